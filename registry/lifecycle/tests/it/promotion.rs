@@ -130,7 +130,8 @@ async fn a_promotion_obeys_permissions_visibility_and_the_quota() {
     assert_eq!(result["visibility"], "internal");
     promote(&site, "npm/ui/1.0.0", wider.clone(), 200).await;
     promote(&site, "npm/ui/2.0.0", json!({}), 409).await;
-    promote(&site, "npm/ui/2.0.0", wider, 413).await;
+    let error = promote(&site, "npm/ui/2.0.0", wider, 403).await;
+    assert!(error.to_string().contains("quota"), "{error}");
 
     // A reader can promote, and the source's visibility does not follow.
     configure(&site, "alice/npm/ui", json!({"visibility": "public"})).await;
