@@ -116,13 +116,20 @@ fn request(repo: &Repo, route: &str, freshness: Freshness) -> Fetch {
     }
 }
 
-async fn read_info(upstream: &Upstream, repo: &Repo, name: &str) -> Result<Option<Arc<Info>>> {
+fn info_request(upstream: &Upstream, repo: &Repo, name: &str) -> Fetch {
     let route = format!("revision/{}", encode_segment(name));
     let fetch = match is_commit_id(name) {
         true => request(repo, &format!("{route}?blobs=true"), Freshness::Immutable),
         false => request(repo, &route, Freshness::Revalidate),
     };
-    Box::pin(upstream.parsed(fetch, parse_info)).await
+    Fetch {
+        keeps_removed: upstream.keeps_removed(),
+        ..fetch
+    }
+}
+
+async fn read_info(upstream: &Upstream, repo: &Repo, name: &str) -> Result<Option<Arc<Info>>> {
+    Box::pin(upstream.parsed(info_request(upstream, repo, name), parse_info)).await
 }
 
 /// Returns the commit with its files. Some mirrors of the Hub list hashes only in the tree.
@@ -185,6 +192,16 @@ pub(crate) async fn find(
         };
         check_renamed(context, repo, &info).await?;
         context.check_age(&repo.name, info.commit.published.unwrap_or_default())?;
+        let id = info.commit.version.as_str();
+        for revision in [name, id] {
+            context
+                .check_upstream_version(&upstream, &repo.name, revision)
+                .await?;
+            let fetch = info_request(&upstream, repo, revision);
+            context
+                .note_upstream_file(&upstream, (&repo.name, id), &fetch)
+                .await?;
+        }
         return Ok(Revision {
             commit: read_commit(&upstream, repo, &info).await?,
             origin: Origin::Remote(Box::new(upstream), Arc::clone(&info.fields)),

@@ -96,6 +96,9 @@ pub(crate) async fn download(context: &Context, repo: &Repo, name: &str, path: &
         Origin::Remote(upstream, _) => {
             let fetch = remote::file_request(repo, &commit.version, file, tag);
             context
+                .note_upstream_file(upstream, (&repo.name, &commit.version), &fetch)
+                .await?;
+            context
                 .download_upstream(upstream, &fetch, (file.size, tag), freshness)
                 .await?
         }

@@ -122,7 +122,10 @@ fn state_of(
     version: &str,
 ) -> VersionState {
     if remote.settings.removed_versions == RemovedVersions::List {
-        return VersionState::Deprecated;
+        return (format
+            .removed_state()
+            .filter(|it| *it != VersionState::Yanked))
+        .unwrap_or_default();
     }
     format.removed_state().unwrap_or_else(|| {
         let offered = (index.releases.iter())
@@ -132,7 +135,7 @@ fn state_of(
             Some(newest) if format.compare_versions(&newest.version, version).is_lt() => {
                 VersionState::Yanked
             }
-            _ => VersionState::Deprecated,
+            _ => VersionState::Active,
         }
     })
 }

@@ -54,7 +54,20 @@ impl Upstream {
                 "an index has more than {MAX_UPSTREAM_DOCUMENTS} documents"
             )));
         }
-        let found = self.server.upstreams.fetch(&self.remote, &fetch).await?;
+        let (upstreams, remote) = (&self.server.upstreams, &self.remote);
+        let is_removed = |entry: Cached| entry.removed.is_some() && remote.keeps_removed();
+        let found = match upstreams.fetch(remote, &fetch).await {
+            // The cached versions of a removed package stay served while the upstream is down.
+            Err(_)
+                if upstreams
+                    .peek(remote, &fetch)
+                    .await?
+                    .is_some_and(is_removed) =>
+            {
+                None
+            }
+            found => found?,
+        };
         self.reads().push((fetch, found.clone()));
         let Some(found) = found else {
             return Ok(None);

@@ -12,7 +12,7 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_common::parse::compare_semver;
 use registry_protocol::{
-    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
 };
 use serde_json::json;
 
@@ -59,6 +59,10 @@ impl Format for Cargo {
 
     fn is_prerelease(&self, version: &str) -> bool {
         version_key(version).contains('-')
+    }
+
+    fn removed_state(&self) -> Option<VersionState> {
+        Some(VersionState::Yanked)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -40,6 +40,15 @@ impl Format for Cran {
         (names::parse_version(a), a).cmp(&(names::parse_version(b), b))
     }
 
+    fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
+        let file = path.last()?;
+        let stem = [".tar.gz", ".tgz", ".zip"]
+            .iter()
+            .find_map(|it| file.strip_suffix(it))?;
+        let (name, version) = stem.split_once('_')?;
+        Some((name.to_owned(), version.to_owned()))
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

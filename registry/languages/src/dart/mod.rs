@@ -10,7 +10,7 @@ use async_trait::async_trait;
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode, header};
 use registry_protocol::{
-    Context, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
 };
 use serde_json::json;
 
@@ -41,6 +41,10 @@ impl Format for Pub {
 
     fn is_prerelease(&self, version: &str) -> bool {
         parse_version(version).is_some_and(|it| !it.pre.is_empty())
+    }
+
+    fn removed_state(&self) -> Option<VersionState> {
+        Some(VersionState::Yanked)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

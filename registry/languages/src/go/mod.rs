@@ -11,7 +11,9 @@ use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_protocol::{Context, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+use registry_protocol::{
+    Context, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
+};
 
 #[derive(Debug)]
 pub(crate) struct Go;
@@ -43,6 +45,25 @@ impl Format for Go {
 
     fn is_prerelease(&self, version: &str) -> bool {
         version.contains('-')
+    }
+
+    fn removed_state(&self) -> Option<VersionState> {
+        Some(VersionState::Yanked)
+    }
+
+    fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
+        if let ["sumdb", _, "lookup", module @ ..] = path {
+            let module = names::unescape(&module.join("/"))?;
+            let (name, version) = module.split_once('@')?;
+            return Some((name.to_owned(), version.to_owned()));
+        }
+        let (name, resource) = routes::Resource::parse(path)?;
+        Some((name, resource.version()?.to_owned()))
+    }
+
+    fn is_exempt_from_refusal(&self, path: &[&str]) -> bool {
+        // The go command reads the go.mod of required versions that it does not select.
+        path.last().is_some_and(|file| file.ends_with(".mod"))
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

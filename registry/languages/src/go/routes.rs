@@ -24,7 +24,7 @@ pub(super) enum Resource {
 
 impl Resource {
     /// Parses the segments of a URL. Returns the module's path too.
-    fn parse(segments: &[&str]) -> Option<(String, Self)> {
+    pub(super) fn parse(segments: &[&str]) -> Option<(String, Self)> {
         let path = |module: &[&str]| {
             names::unescape(&module.join("/")).filter(|it| names::check_path(it).is_ok())
         };
@@ -113,6 +113,7 @@ async fn get(context: &Context, segments: &[&str]) -> Result<Response> {
         return module.serve(context, resource).await;
     }
     let local = match context.local_package(&path).await {
+        _ if resource.version().is_none() && context.merges(&path) => None,
         // The go command first tries an import's whole path as a module, and a 403 would stop it.
         Err(error)
             if error.status == StatusCode::FORBIDDEN

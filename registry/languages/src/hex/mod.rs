@@ -92,6 +92,11 @@ impl Format for Hex {
         repository::split_key(path).1 == repository::UPDATE_CHECK
     }
 
+    fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
+        let (name, version) = path.last()?.strip_suffix(".tar")?.split_once('-')?;
+        Some((name.to_owned(), version.to_owned()))
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         match &context.path()[..] {
             ["api", path @ ..] => api::handle(context, path).await,

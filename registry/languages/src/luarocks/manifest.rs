@@ -44,7 +44,7 @@ pub(super) fn render(
         let mut lines = String::new();
         for release in package.releases.iter().filter(|it| !it.is_yanked()) {
             let constraints: String = parse::from_metadata(&release.metadata);
-            let is_elsewhere = package.head().is_some()
+            let is_elsewhere = package.is_local(release)
                 && version::is_development(&release.version) != (section == DEVELOPMENT);
             if is_elsewhere || lua.is_some_and(|lua| !version::satisfies(lua, &constraints)) {
                 continue;

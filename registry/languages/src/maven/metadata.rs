@@ -112,13 +112,10 @@ fn render_versions(package: &PackageIndex) -> String {
             .or(highest)
             .unwrap_or_default()
     };
-    let updated = match (
-        package.files().filter_map(|(_, file)| file.published).max(),
-        package.releases.first(),
-    ) {
-        (None, Some(release)) => from_metadata::<VersionMetadata>(&release.metadata).updated,
-        (time, _) => format_time(time),
-    };
+    let local = format_time(package.files().filter_map(|(_, file)| file.published).max());
+    let updated = (package.releases.iter())
+        .map(|it| from_metadata::<VersionMetadata>(&it.metadata).updated)
+        .fold(local, Ord::max);
     let versioning = [
         lines(
             2,

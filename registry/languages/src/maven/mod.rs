@@ -67,6 +67,17 @@ impl Format for Maven {
         path.build()
     }
 
+    fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
+        match layout::parse(path).ok()?.0 {
+            Resource::File(path) | Resource::Snapshot(path) => Some((path.name(), path.version)),
+            Resource::Directory(_) => None,
+        }
+    }
+
+    fn resolves_by_version(&self) -> bool {
+        true
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         match (context.method(), layout::parse(&context.path())) {
             ("GET", Ok((Resource::File(path), checksum))) => {

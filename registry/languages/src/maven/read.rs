@@ -196,14 +196,19 @@ pub(super) async fn directory(
 ) -> Result<Response> {
     let (package, is_foreign) = match &directory.artifact {
         None => (Err(context.unknown_route()), true),
+        Some(name) if context.merges(name) => (context.package(name).await, true),
         Some(name) => match context.local_package(name).await {
             Ok(Some(package)) => (Ok(package), false),
             Ok(None) => (context.package(name).await, true),
             Err(error) => (Err(error.clone()), !error.is_not_found()),
         },
     };
+    let is_merged = directory
+        .artifact
+        .as_ref()
+        .is_some_and(|it| context.merges(it));
     let package = match package {
-        Err(error) if !is_absent(&error) => return Err(error),
+        Err(error) if !is_absent(&error) && !is_merged => return Err(error),
         package => package,
     };
     let mut plugins = Vec::new();
@@ -211,7 +216,10 @@ pub(super) async fn directory(
         plugins = local_plugins(context, group).await?;
         // Upstreams do not learn the names of local packages.
         if is_foreign {
-            add_upstream_plugins(context, group, &mut plugins).await?;
+            match add_upstream_plugins(context, group, &mut plugins).await {
+                Err(_) if is_merged && package.is_ok() => {}
+                added => added?,
+            }
         }
     }
     match package {

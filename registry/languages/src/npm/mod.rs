@@ -21,7 +21,7 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use registry_common::parse::compare_semver;
 use registry_protocol::{
-    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
 };
 
 #[derive(Debug)]
@@ -55,6 +55,10 @@ impl Format for Npm {
 
     fn is_open(&self, path: &[&str]) -> bool {
         matches!(path, ["-", "user", ..] | ["-", "v1", "login"])
+    }
+
+    fn removed_state(&self) -> Option<VersionState> {
+        Some(VersionState::Deprecated)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -103,6 +103,9 @@ async fn index(context: &Context, name: &str) -> Result<Response> {
     };
     // A client that sends the document back must see the stored tags.
     let package = match form {
+        Form::Editable if context.merges(name) => {
+            context.local_package(name).await?.unwrap_or(package)
+        }
         Form::Editable => package,
         Form::Abbreviated | Form::Full => context.with_rollouts(package).await?,
     };

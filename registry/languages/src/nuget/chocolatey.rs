@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use registry_common::parse::from_metadata;
 use registry_protocol::{
-    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
 };
 
 use super::manifest::Manifest;
@@ -85,6 +85,10 @@ impl Format for Chocolatey {
 
     fn is_open(&self, path: &[&str]) -> bool {
         NuGet.is_open(below_feed(path))
+    }
+
+    fn removed_state(&self) -> Option<VersionState> {
+        Some(VersionState::Yanked)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

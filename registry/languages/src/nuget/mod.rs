@@ -62,6 +62,10 @@ impl Format for NuGet {
         matches!(path, [] | ["index.json" | "$metadata"])
     }
 
+    fn removed_state(&self) -> Option<VersionState> {
+        Some(VersionState::Yanked)
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         route(context, &context.path()).await
     }

@@ -11,7 +11,9 @@ use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_protocol::{Context, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+use registry_protocol::{
+    Context, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
+};
 
 use names::parse_version;
 
@@ -42,6 +44,10 @@ impl Format for PyPi {
 
     fn is_prerelease(&self, version: &str) -> bool {
         parse_version(version).is_ok_and(|version| version.any_prerelease())
+    }
+
+    fn removed_state(&self) -> Option<VersionState> {
+        Some(VersionState::Yanked)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -75,7 +75,9 @@ pub(super) fn info(package: &Package) -> String {
 
 /// Returns the well-formed versions of a local package.
 fn well_formed(package: &Package) -> impl Iterator<Item = &Release> {
-    (package.releases.iter()).filter(|it| is_name(&package.name) && version::is_valid(&it.version))
+    (package.releases.iter()).filter(|it| {
+        package.is_local(it) && is_name(&package.name) && version::is_valid(&it.version)
+    })
 }
 
 /// Returns the versions of a catalog's package that are not yanked.

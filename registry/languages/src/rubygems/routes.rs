@@ -96,7 +96,7 @@ async fn specification(context: &Context, name: &str) -> Result<Response> {
     let (package, stored) = Readings::of(stem, version::is_valid)
         .find(context, None)
         .await?;
-    if let (None, Some((_, file))) = (package.head(), package.file(name)) {
+    if let Some((_, file)) = package.file(name).filter(|it| !package.is_local(it.0)) {
         return context
             .serve_file(&package, file, Freshness::Immutable)
             .await;

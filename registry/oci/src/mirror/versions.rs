@@ -1,6 +1,5 @@
 //! Tags and digests as the versions of an upstream image, which can be denied and purged.
 
-use futures_util::future::join_all;
 use registry_upstream::Tracking;
 
 use super::remote::{RemoteImage, RemoteManifest};
@@ -41,10 +40,11 @@ impl RemoteImage<'_> {
             &self.context.upstreams,
             Vec::from_iter(blobs.chain(manifests)),
         );
-        let records = requests.iter().map(|fetch| {
-            upstreams.record_file((self.remote, fetch), (&self.name, version), Tracking::Entry)
-        });
-        join_all(Vec::from_iter(records)).await;
+        for fetch in &requests {
+            upstreams
+                .record_file((self.remote, fetch), (&self.name, version), Tracking::Entry)
+                .await;
+        }
         self.check_denied(&digest).await
     }
 }

@@ -65,6 +65,12 @@ impl Format for Alpine {
         version::is_prerelease(version)
     }
 
+    fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
+        let stem = path.last()?.strip_suffix(".apk")?;
+        let (at, _) = stem.rmatch_indices('-').nth(1)?;
+        Some((stem[..at].to_owned(), stem[at + 1..].to_owned()))
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

@@ -39,6 +39,11 @@ impl Format for Arch {
         names::compare(a, b).then_with(|| a.cmp(b))
     }
 
+    fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
+        let file = names::FileName::parse(path.last()?.trim_end_matches(".sig"))?;
+        Some((file.name.to_owned(), file.version.to_owned()))
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

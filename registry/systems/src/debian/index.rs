@@ -147,7 +147,8 @@ fn write_packages<'a>(catalog: &'a Catalog, suite: &str) -> Result<(Writers<'a>,
                 };
                 let text = paragraph(&package.name, release, &entry, key.1);
                 writers.entry(key).or_default().push(&text)?;
-                if package.head().is_none() {
+                // A version that was removed upstream has a reason, and the terms of an old index.
+                if !package.is_local(release) && release.reason.is_empty() {
                     upstream_terms.insert(release.metadata.as_str());
                 }
             }

@@ -44,6 +44,14 @@ impl Format for Debian {
         (version.rsplit_once('-').map_or(version, |it| it.0)).contains('~')
     }
 
+    fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
+        let (stem, "deb" | "udeb" | "ddeb" | "dsc") = path.last()?.rsplit_once('.')? else {
+            return None;
+        };
+        let mut parts = stem.split('_').map(str::to_owned);
+        parts.next().zip(parts.next())
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

@@ -52,6 +52,13 @@ impl Format for Homebrew {
         version::is_prerelease(version)
     }
 
+    fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
+        match *path {
+            ["files", name, version, _] => Some((name.to_owned(), version.to_owned())),
+            _ => None,
+        }
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

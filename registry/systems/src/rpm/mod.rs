@@ -45,6 +45,15 @@ impl Format for Rpm {
         names::Evr::parse(version).version.contains('~')
     }
 
+    fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
+        if let [.., "package", name, version, _] | [.., "package", name, version, _, _] = *path {
+            return Some((name.to_owned(), routes::stored_version(version)));
+        }
+        let (stem, _architecture) = path.last()?.strip_suffix(".rpm")?.rsplit_once('.')?;
+        let (at, _) = stem.rmatch_indices('-').nth(1)?;
+        Some((stem[..at].to_owned(), stem[at + 1..].to_owned()))
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

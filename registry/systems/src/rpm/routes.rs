@@ -81,7 +81,7 @@ fn check_group(segments: &[&str]) -> Result<()> {
 }
 
 /// Accepts `EPOCH-VERSION-RELEASE` too, as Gitea spells it.
-fn stored_version(version: &str) -> String {
+pub(super) fn stored_version(version: &str) -> String {
     let count = usize::from(version.matches('-').count() == 2);
     names::Evr::parse(&version.replacen('-', ":", count)).text()
 }
