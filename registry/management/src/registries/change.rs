@@ -40,6 +40,12 @@ impl RegistryOptions {
             (Kind::Remote, "signing_key", self.signing_key.is_some()),
             (
                 Kind::Remote,
+                "removed_versions",
+                self.removed_versions.is_some(),
+            ),
+            (Kind::Virtual, "merge", self.merge.is_some()),
+            (
+                Kind::Remote,
                 "response_timeout_seconds",
                 self.response_timeout_seconds.is_some(),
             ),
@@ -106,6 +112,7 @@ impl RegistryOptions {
                 .unwrap_or(old.denied_means_missing),
             access_check_path: self.access_check_path.unwrap_or(old.access_check_path),
             signing_key: self.signing_key.unwrap_or(old.signing_key),
+            removed_versions: self.removed_versions.unwrap_or(old.removed_versions),
             ..old
         };
         if new.url.is_empty() {
@@ -186,6 +193,7 @@ impl Registries {
             (Kind::Virtual, None) => {
                 let initial = VirtualSettings {
                     owners: vec![access.owner().id],
+                    merge: package_type.default_merge(),
                     ..VirtualSettings::default()
                 };
                 self.virtual_settings(access, options, initial, package_type)
@@ -213,6 +221,12 @@ impl Registries {
         old: VirtualSettings,
         package_type: PackageType,
     ) -> Result<Settings, UpstreamError> {
+        if !package_type.can_merge() && new.merge.as_ref().is_some_and(|it| !it.is_empty()) {
+            return Err(invalid(
+                "merge",
+                "the histories of repositories cannot be merged",
+            ));
+        }
         Ok(Settings::Virtual(VirtualSettings {
             owners: match new.owners {
                 Some(names) => self.owner_ids(&names, &old.owners, package_type).await?,
@@ -224,6 +238,7 @@ impl Registries {
             },
             allow: new.allow.unwrap_or(old.allow),
             deny: new.deny.unwrap_or(old.deny),
+            merge: new.merge.unwrap_or(old.merge),
             minimum_age_hours: new.minimum_age_hours.unwrap_or(old.minimum_age_hours),
             minimum_age_exempt: new.minimum_age_exempt.unwrap_or(old.minimum_age_exempt),
         }))

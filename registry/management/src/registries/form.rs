@@ -2,7 +2,7 @@
 
 use frontend_ui::form::{Field, Form};
 use registry_core::Visibility;
-use registry_upstream::{NamedRegistry, RemoteSettings, Settings, UpstreamError};
+use registry_upstream::{NamedRegistry, RemoteSettings, RemovedVersions, Settings, UpstreamError};
 use serde::Deserialize;
 
 use super::change::invalid;
@@ -16,6 +16,12 @@ const VISIBILITIES: [(&str, &str); 3] = [
     ),
     ("internal", "Internal: everyone who is signed in"),
     ("public", "Public: everyone"),
+];
+
+const REMOVED_VERSIONS: [(&str, &str); 3] = [
+    ("keep", "Serve them by exact version or tag"),
+    ("list", "Serve them, and keep them in every index"),
+    ("drop", "Drop them from indexes and tags"),
 ];
 
 /// The fields as they were typed. Those that the form lacks are `None`.
@@ -35,10 +41,12 @@ pub(super) struct RegistryForm {
     denied_means_missing: bool,
     access_check_path: Option<String>,
     signing_key: Option<String>,
+    removed_versions: Option<RemovedVersions>,
     owners: Option<String>,
     remotes: Option<String>,
     allow: Option<String>,
     deny: Option<String>,
+    merge: Option<String>,
     minimum_age_hours: Option<String>,
     minimum_age_exempt: Option<String>,
 }
@@ -72,10 +80,12 @@ impl From<RegistryOptions> for RegistryForm {
             denied_means_missing: options.denied_means_missing.unwrap_or_default(),
             access_check_path: options.access_check_path,
             signing_key: options.signing_key,
+            removed_versions: options.removed_versions,
             owners: list(options.owners, " "),
             remotes: list(options.remotes, " "),
             allow: list(options.allow, "\n"),
             deny: list(options.deny, "\n"),
+            merge: list(options.merge, "\n"),
             minimum_age_hours: number(options.minimum_age_hours),
             minimum_age_exempt: list(options.minimum_age_exempt, "\n"),
             ..Self::default()
@@ -98,6 +108,7 @@ impl RegistryForm {
             owners: Some(vec![owner.to_owned()]),
             remotes: Some(remotes.map(|it| it.name.clone()).collect()),
             minimum_age_hours: Some(0),
+            merge: Some(package_type.default_merge()),
             ..RegistryOptions::default()
         })
     }
@@ -142,6 +153,7 @@ impl RegistryForm {
                 denied_means_missing: Some(self.denied_means_missing),
                 access_check_path: Some(text(&self.access_check_path)),
                 signing_key: Some(text(&self.signing_key)),
+                removed_versions: self.removed_versions,
                 ..common
             },
             Kind::Virtual => RegistryOptions {
@@ -149,6 +161,7 @@ impl RegistryForm {
                 remotes: list(&self.remotes),
                 allow: list(&self.allow),
                 deny: list(&self.deny),
+                merge: list(&self.merge),
                 minimum_age_hours: number("minimum_age_hours", &self.minimum_age_hours)?,
                 minimum_age_exempt: list(&self.minimum_age_exempt),
                 ..common
@@ -170,7 +183,7 @@ impl RegistryForm {
             .field(visibility);
         match subject.kind {
             Kind::Remote => self.failure_fields(self.remote_fields(form, subject)),
-            Kind::Virtual => self.virtual_fields(form),
+            Kind::Virtual => self.virtual_fields(form, subject),
         }
     }
 
@@ -203,12 +216,23 @@ impl RegistryForm {
         let key = Field::textarea("signing_key", "Signing key").monospace();
         let key =
             key.hint("The upstream’s public key, as text. Without it, indexes are not verified.");
+        let removed = Field::select(
+            "removed_versions",
+            "Cached versions that the upstream removes",
+            REMOVED_VERSIONS,
+        )
+        .value(
+            self.removed_versions
+                .unwrap_or(RemovedVersions::Keep)
+                .as_str(),
+        );
         form.field(filled(url, &self.url))
             .field(filled(username, &self.username))
             .field(password)
             .field_if(has_password, remove)
             .field(filled(max_age.required(), &self.max_age_seconds))
             .field(filled(keep.required(), &self.keep_unused_days))
+            .field(removed)
             .field_if(
                 subject.package_type.verifies_signatures(),
                 filled(key, &self.signing_key),
@@ -245,11 +269,11 @@ impl RegistryForm {
             .field(filled(check.hint(hint), &self.access_check_path))
     }
 
-    fn virtual_fields(&self, form: Form) -> Form {
+    fn virtual_fields(&self, form: Form, subject: Subject<'_>) -> Form {
         let patterns = |name, label| Field::textarea(name, label).rows(2).monospace();
         let owners = Field::text("owners", "Owners");
         let owners = owners.hint(
-            "Accounts whose packages come first, in order. Their names never come from a remote.",
+            "Accounts whose packages come first, in order. Their names come from no remote unless merged.",
         );
         let remotes =
             Field::text("remotes", "Remotes").hint("Remotes of this owner and type, in order.");
@@ -260,10 +284,15 @@ impl RegistryForm {
         let age = Field::input("number", "minimum_age_hours", "Minimum age (hours)").required();
         let age = age.hint("New upstream versions are withheld for this long.");
         let exempt = patterns("minimum_age_exempt", "Exempt from the minimum age");
+        let merge = patterns("merge", "Merge versions").hint(
+            "These names get the versions of all owners and remotes. Anyone who can publish \
+             such a name upstream can add a version, so deny your private names.",
+        );
         form.field(filled(owners, &self.owners))
             .field(filled(remotes, &self.remotes))
             .field(filled(allow, &self.allow))
             .field(filled(deny, &self.deny))
+            .field_if(subject.package_type.can_merge(), filled(merge, &self.merge))
             .field(filled(age, &self.minimum_age_hours))
             .field(filled(exempt, &self.minimum_age_exempt))
     }

@@ -6,6 +6,7 @@ mod form;
 mod model;
 mod pages;
 mod types;
+mod versions;
 
 use std::sync::Arc;
 
@@ -34,12 +35,15 @@ impl Module for RegistriesModule {
 
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
         api::routes()
+            .merge(versions::api::routes())
             .layer(Extension(Arc::clone(&self.0)))
             .layer(Extension(Arc::clone(&self.0.registry)))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(Arc::clone(&self.0)))
+        pages::routes()
+            .merge(versions::page::routes())
+            .layer(Extension(Arc::clone(&self.0)))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

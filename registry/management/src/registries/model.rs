@@ -10,7 +10,7 @@ use frontend_core::time::rfc3339;
 use platform_db::Failure;
 use registry_core::{OwnerAccess, RegistryError, Visibility};
 use registry_protocol::PackageServer;
-use registry_upstream::{NamedRegistry, Settings, UpstreamError};
+use registry_upstream::{NamedRegistry, RemovedVersions, Settings, UpstreamError};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -75,6 +75,9 @@ pub(super) struct RegistryOptions {
     pub(super) access_check_path: Option<String>,
     /// Remote: the public key that must have signed the indexes: OpenPGP, or RSA in PEM for Hex and Alpine.
     pub(super) signing_key: Option<String>,
+    /// Remote: `keep`, `list` or `drop` the cached versions that the upstream removes.
+    #[schema(value_type = Option<String>)]
+    pub(super) removed_versions: Option<RemovedVersions>,
     /// Virtual: the accounts whose packages come first, in order.
     pub(super) owners: Option<Vec<String>>,
     /// Virtual: remotes of the same owner and type, in order.
@@ -83,6 +86,8 @@ pub(super) struct RegistryOptions {
     pub(super) allow: Option<Vec<String>>,
     /// Virtual: patterns of the names that never come from remotes.
     pub(super) deny: Option<Vec<String>>,
+    /// Virtual: patterns of the names whose versions may come from several owners and remotes.
+    pub(super) merge: Option<Vec<String>>,
     /// Virtual: how long a new upstream version is withheld.
     pub(super) minimum_age_hours: Option<u32>,
     /// Virtual: patterns of the names that are not withheld.
@@ -233,6 +238,7 @@ impl Registries {
                     denied_means_missing: Some(settings.denied_means_missing),
                     access_check_path: Some(settings.access_check_path),
                     signing_key: Some(settings.signing_key),
+                    removed_versions: Some(settings.removed_versions),
                     ..RegistryOptions::default()
                 };
                 return Ok((options, Some(settings.has_password)));
@@ -250,6 +256,7 @@ impl Registries {
             remotes: Some(remotes.into_iter().map(|remote| remote.name).collect()),
             allow: Some(settings.allow),
             deny: Some(settings.deny),
+            merge: Some(settings.merge),
             minimum_age_hours: Some(settings.minimum_age_hours),
             minimum_age_exempt: Some(settings.minimum_age_exempt),
             ..RegistryOptions::default()

@@ -33,8 +33,8 @@ use crate::pages::setup::steps;
 /// The largest form, which can hold a signing key or three lists of patterns.
 const FORM_BYTES: usize = 256 << 10;
 
-type Server = Extension<Arc<PackageServer>>;
-type PageResult<T = Response> = Result<T, PageError>;
+pub(super) type Server = Extension<Arc<PackageServer>>;
+pub(super) type PageResult<T = Response> = Result<T, PageError>;
 
 pub(super) fn routes() -> Router<Arc<AppState>> {
     Router::new()
@@ -50,13 +50,13 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
 }
 
 /// A page request by a visitor who has permission `P` on an owner's packages.
-struct Request<P> {
-    registries: Registries,
-    visitor: Visitor,
-    access: OwnerAccess<P>,
+pub(super) struct Request<P> {
+    pub(super) registries: Registries,
+    pub(super) visitor: Visitor,
+    pub(super) access: OwnerAccess<P>,
 }
 
-async fn open<P: Permission>(
+pub(super) async fn open<P: Permission>(
     server: Server,
     visitor: Visitor,
     owner: &str,
@@ -72,7 +72,7 @@ async fn open<P: Permission>(
     })
 }
 
-fn path_of(named: &NamedRegistry) -> String {
+pub(super) fn path_of(named: &NamedRegistry) -> String {
     format!("/{}/-/registries/{}", named.owner, named.name)
 }
 
@@ -90,7 +90,7 @@ fn cache_size(model: &RegistryModel) -> String {
     format!("{} cached in {entries}", byte_size(model.cache_bytes))
 }
 
-fn errors_of(error: &UpstreamError) -> Errors {
+pub(super) fn errors_of(error: &UpstreamError) -> Errors {
     match error {
         UpstreamError::Invalid { field, .. } => Errors::from_failure(field, error),
         _ => Errors::from_failure("", error),
@@ -186,7 +186,12 @@ impl<P> Request<P> {
         })
     }
 
-    async fn respond(&self, title: &str, content: Markup, errors: &Errors) -> PageResult {
+    pub(super) async fn respond(
+        &self,
+        title: &str,
+        content: Markup,
+        errors: &Errors,
+    ) -> PageResult {
         let page = Page { title, content }.in_owner(&self.visitor, self.access.owner());
         Ok((errors.status(), page.await?).into_response())
     }
@@ -230,6 +235,9 @@ impl<P> Request<P> {
                 div.grow {
                     div.row { h2 { (named.name) } (badges(named)) }
                     @if subject.kind == Kind::Remote { div.meta { span { (size) } } }
+                }
+                @if is_administrator && subject.kind == Kind::Remote {
+                    (Button::link("Versions", format!("{}/versions", path_of(named))).icon(icons::LuPackage))
                 }
             }
             div.card { div.inside.stack {

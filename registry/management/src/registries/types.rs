@@ -38,6 +38,28 @@ impl PackageType {
         self.0.map_or(docker_hub, |format| format.public_upstream())
     }
 
+    /// Whether one name can have versions from several sources.
+    pub(super) fn can_merge(self) -> bool {
+        !self.0.is_some_and(|format| format.has_commits())
+    }
+
+    /// Returns the patterns of the names that a new virtual registry merges.
+    pub(super) fn default_merge(self) -> Vec<String> {
+        let is_all = self.0.is_some_and(|format| format.resolves_by_version());
+        Vec::from_iter(is_all.then(|| "*".to_owned()))
+    }
+
+    /// Returns the stored form of a package name, or the rule that it breaks.
+    pub(super) fn canonical_name(self, name: &str) -> Result<String, String> {
+        match self.0 {
+            Some(format) => format.canonical_name(name).map_err(|it| it.message),
+            None if name.contains([':', '@', ' ']) => {
+                Err("give the image's name without a tag or digest".to_owned())
+            }
+            None => Ok(name.to_owned()),
+        }
+    }
+
     pub(super) fn verifies_signatures(self) -> bool {
         self.0
             .is_some_and(|format| format.verifies_upstream_signatures())
