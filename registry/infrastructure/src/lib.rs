@@ -1,4 +1,4 @@
-//! Package types for infrastructure: Helm charts, Terraform modules and Vagrant boxes.
+//! Package types for infrastructure: Helm charts, Terraform modules and providers, and Vagrant boxes.
 
 mod helm;
 mod terraform;

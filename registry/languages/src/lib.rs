@@ -6,6 +6,7 @@
 
 mod cargo;
 mod composer;
+mod conan;
 mod cran;
 mod dart;
 mod go;
@@ -23,6 +24,7 @@ use registry_protocol::Format;
 pub const ALL: &[&dyn Format] = &[
     &cargo::Cargo,
     &composer::Composer,
+    &conan::Conan,
     &cran::Cran,
     &dart::Pub,
     &go::Go,

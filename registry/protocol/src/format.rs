@@ -130,6 +130,12 @@ pub trait Format: Debug + Send + Sync {
         false
     }
 
+    /// Whether a request may use the remote of `url`, for a path that names an upstream's host. `all`
+    /// has the addresses of all the registry's remotes.
+    fn asks_upstream(&self, _path: &[&str], _url: &str, _all: &[&str]) -> bool {
+        true
+    }
+
     /// Handles a request.
     async fn handle(&self, context: &Context) -> Result<Response>;
 

@@ -11,6 +11,7 @@
 //! functions, and turns an [`Upload`] into a [`Publication`].
 
 mod account;
+mod bearer;
 mod catalog;
 mod commits;
 mod context;
@@ -46,6 +47,7 @@ mod tagged;
 mod upload;
 mod upstream;
 mod upstream_search;
+mod upstream_version;
 mod visibility;
 
 pub use account::{Password, TokenInfo, TokenRequest};
@@ -74,3 +76,4 @@ pub use snapshot::{Snapshot, TreeFile};
 pub use tagged::Tags;
 pub use upload::{Multipart, Part, Upload};
 pub use upstream::Upstream;
+pub use upstream_version::UpstreamVersion;

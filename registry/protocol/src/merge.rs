@@ -14,10 +14,15 @@ use crate::{Context, Error, FileSource, Package, PackageIndex, Release, ReleaseF
 /// The first owner that has each local version.
 type Holders = BTreeMap<String, AccountId>;
 
+/// Drops the `#REVISION` of a Conan version, since all its revisions come from one source.
+fn number(version: &str) -> &str {
+    version.split_once('#').map_or(version, |it| it.0)
+}
+
 /// Whether a source may supply a version: a remote only if no owner has it.
 fn supplies(holders: &Holders, member: &Package, version: &str) -> bool {
     holders
-        .get(version)
+        .get(number(version))
         .is_none_or(|owner| member.head().is_some_and(|it| it.owner_id == *owner))
 }
 
@@ -92,7 +97,7 @@ impl Context {
     /// Finds the source of one version, for a type that reads upstream files by their paths.
     pub(crate) async fn look_up_version(&self, name: String, version: &str) -> Result<Lookup> {
         let (members, holders) = self.local_members(&name).await?;
-        if !holders.contains_key(version) {
+        if !holders.contains_key(number(version)) {
             return Ok(Lookup::Upstream(name));
         }
         let holder = members
@@ -162,7 +167,7 @@ impl Context {
         taken.sort_by_key(|(_, owner)| self.source.rank(*owner));
         let mut holders = Holders::new();
         for (version, owner) in taken {
-            holders.entry(version).or_insert(owner);
+            holders.entry(number(&version).to_owned()).or_insert(owner);
         }
         Ok(holders)
     }

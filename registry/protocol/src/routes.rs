@@ -321,7 +321,11 @@ async fn open(context: &mut Context, address: Address) -> Result<()> {
             _ => Err(no_registry()),
         };
     }
-    context.source.remotes = server.upstreams.remotes(&named).await?;
+    let (remotes, path) = (server.upstreams.remotes(&named).await?, context.path());
+    let urls = Vec::from_iter(remotes.iter().map(|it| it.settings.url.as_str()));
+    let asked =
+        (remotes.iter()).filter(|it| address.format.asks_upstream(&path, &it.settings.url, &urls));
+    context.source.remotes = asked.cloned().collect();
     if let Settings::Virtual(settings) = &named.settings {
         context.source.owners = Owners::Ids(settings.owners.clone());
         context.source.policy = Policy::of(settings);

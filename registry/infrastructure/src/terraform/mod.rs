@@ -1,11 +1,14 @@
-//! The module registry of Terraform and OpenTofu. A module's name is `NAMESPACE/NAME/SYSTEM`.
+//! The registry of Terraform and OpenTofu. A module's name is `NAMESPACE/NAME/SYSTEM`, and a
+//! provider's is `NAMESPACE/TYPE`.
 //!
 //! Clients discover one registry per host. That one takes the namespace for the owner; any other is
 //! reached through a `host` block in the client's configuration.
 
 mod hcl;
+mod instructions;
 mod location;
 mod module;
+mod provider;
 mod routes;
 mod upstream;
 
@@ -54,6 +57,7 @@ impl Format for Terraform {
             {
                 Ok(name.to_owned())
             }
+            [namespace, provider_type] => provider::name(namespace, provider_type),
             _ => Err(Error::invalid(format!(
                 "the name {name:?} is invalid: use NAMESPACE/NAME/SYSTEM, each of up to \
                  {MAX_PART_BYTES} letters and digits; the first two can contain '-' and '_', and \
@@ -78,7 +82,15 @@ impl Format for Terraform {
         &[
             "/.well-known/terraform.json",
             "/api/terraform/modules/{owner}",
+            "/api/terraform/providers/{owner}",
         ]
+    }
+
+    fn asks_upstream(&self, path: &[&str], url: &str, all: &[&str]) -> bool {
+        match path {
+            ["mirror", host, ..] => provider::mirror::is_upstream_of(host, url, all),
+            _ => true,
+        }
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {
@@ -90,42 +102,7 @@ impl Format for Terraform {
     }
 
     fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
-        let (url, label) = (setup.url, setup.label);
-        let words = label.split(['-', '_', '.']).filter(|it| !it.is_empty());
-        let word = Vec::from_iter(words).join("-");
-        let placeholder = format!("{word}/NAME/SYSTEM");
-        let (name, version) = (setup.package).map_or((&*placeholder, "VERSION"), |(name, it)| {
-            (name, it.version.as_str())
-        });
-        let mut host = url.split('/').nth(2).unwrap_or_default().to_owned();
-        let namespace = name.split('/').next().unwrap_or_default();
-        let discovered = format!("https://{host}/api/packages/{namespace}/terraform");
-        let mut settings = String::new();
-        if !url.eq_ignore_ascii_case(&discovered) || !host.contains('.') {
-            // With a `host` block, the name is never resolved.
-            host = format!("{word}.{host}");
-            settings += &format!(
-                "host \"{host}\" {{\n  services = {{ \"modules.v1\" = \"{url}/modules/\" }}\n}}\n"
-            );
-        }
-        if setup.is_private {
-            settings += &format!("credentials \"{host}\" {{\n  token = \"$DEVFLOW_TOKEN\"\n}}\n");
-        }
-        let set_up = format!("cat >> ~/.terraformrc <<EOF\n{settings}EOF");
-        let block = format!(
-            "module \"this\" {{\n  source  = \"{host}/{name}\"\n  version = \"{version}\"\n}}"
-        );
-        let publish = format!(
-            "tar -czf - --exclude=.git --exclude=.terraform --exclude='*.tfstate*' . |\n    \
-             curl --fail-with-body -H \"Authorization: Bearer $DEVFLOW_TOKEN\" --upload-file - \\\n    \
-             {url}/modules/{name}/{version}"
-        );
-        let set_up = (!settings.is_empty()).then(|| Instruction::commands("Set up", set_up));
-        let steps = [
-            Instruction::file("Install", "main.tf", block),
-            Instruction::commands("Publish", publish),
-        ];
-        set_up.into_iter().chain(steps).collect()
+        instructions::instructions(setup)
     }
 
     fn public_upstream(&self) -> Option<&'static str> {
@@ -133,6 +110,9 @@ impl Format for Terraform {
     }
 
     async fn fetch_package(&self, upstream: &Upstream, name: &str) -> Result<Option<PackageIndex>> {
-        upstream::fetch_module(upstream, name).await
+        match provider::is_provider(name) {
+            true => provider::upstream::fetch_provider(upstream, name).await,
+            false => upstream::fetch_module(upstream, name).await,
+        }
     }
 }

@@ -6,25 +6,39 @@ use registry_protocol::{Context, Document, Error, Package, Result};
 use serde_json::json;
 
 use super::location::{HEADER, Location};
-use super::module;
+use super::{module, provider};
 
 pub(super) async fn handle(context: &Context) -> Result<Response> {
     match &context.path()[..] {
         [".well-known", "terraform.json"] if context.method() == "GET" => {
             let site = context.site();
-            let modules = match site.owner.is_empty() {
-                true => format!("{}/api/terraform/modules/", site.base_url),
-                false => format!("{}/modules/", site.url),
+            let root = match site.owner.is_empty() {
+                true => format!("{}/api/terraform", site.base_url),
+                false => site.url.clone(),
             };
-            let services = Document::json(&json!({"modules.v1": without_origin(&modules)}))?;
+            let root = without_origin(&root);
+            let services = Document::json(&json!({
+                "modules.v1": format!("{root}/modules/"),
+                "providers.v1": format!("{root}/providers/"),
+            }))?;
             context.respond(services).await
         }
         ["modules", path @ ..] | ["api", "terraform", "modules", path @ ..] if path.len() > 3 => {
             Box::pin(handle_module(context, &path[..3].join("/"), &path[3..])).await
         }
+        ["providers", path @ ..] | ["api", "terraform", "providers", path @ ..]
+            if path.len() > 2 =>
+        {
+            let name = provider::name(path[0], path[1])?;
+            Box::pin(provider::registry::handle(context, &name, &path[2..])).await
+        }
+        ["mirror", _, namespace, provider_type, path @ ..] => {
+            let name = provider::name(namespace, provider_type)?;
+            Box::pin(provider::mirror::handle(context, &name, path)).await
+        }
         // Gitea keeps state files here. A client would take status 404 for an empty state.
         ["state", ..] => Err(Error::invalid(
-            "this registry stores Terraform modules, and no state files",
+            "this registry stores Terraform modules and providers, and no state files",
         )),
         _ => Err(context.unknown_route()),
     }
@@ -32,7 +46,7 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
 
 /// Returns a URL's path and query. Clients resolve it against the address that they used, so it is
 /// right behind any proxy.
-fn without_origin(url: &str) -> &str {
+pub(super) fn without_origin(url: &str) -> &str {
     let third_slash = url.match_indices('/').nth(2);
     third_slash.map_or(url, |(at, _)| &url[at..])
 }

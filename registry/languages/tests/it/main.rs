@@ -5,6 +5,7 @@
 mod cargo;
 mod chocolatey;
 mod composer;
+mod conan;
 mod cran;
 mod dart;
 mod go;

@@ -18,7 +18,7 @@ const APPLY: &str = "echo 'output \"text\" { value = module.this.text }' > outpu
     tofu output -raw text";
 
 /// Returns a shell, and the URL of a TLS proxy for the forge that it trusts.
-async fn start_shell(h: &Harness) -> Option<(Shell, String)> {
+pub(super) async fn start_shell(h: &Harness) -> Option<(Shell, String)> {
     let mut shell = Shell::with(&["tofu", "curl", "tar"])?;
     let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     shell.write("ca.pem", identity.cert.pem());
@@ -54,7 +54,7 @@ async fn start_shell(h: &Harness) -> Option<(Shell, String)> {
     Some((shell, url))
 }
 
-fn step(h: &Harness, url: &str, title: &str, name: &str) -> String {
+pub(super) fn step(h: &Harness, url: &str, title: &str, name: &str) -> String {
     let release = Release {
         version: "1.0.0".to_owned(),
         ..Release::default()

@@ -20,7 +20,10 @@ async fn the_hosts_registry_takes_the_namespace_for_the_owner() {
             .forge
             .get(&format!("{root}/.well-known/terraform.json"))
             .await;
-        let expected = json!({"modules.v1": format!("{modules}/modules/")});
+        let expected = json!({
+            "modules.v1": format!("{modules}/modules/"),
+            "providers.v1": format!("{modules}/providers/"),
+        });
         assert_eq!(expect(200, services).json(), expected);
     }
     expect(
