@@ -7,7 +7,7 @@ use frontend_core::admission::Cost;
 use frontend_core::request::set_file_policies;
 use http::{HeaderValue, Method, StatusCode, header};
 use platform_blobs::Blob;
-use registry_upstream::{Cached, Remote, Tracking};
+use registry_upstream::{Cached, Content, Remote, Tracking};
 
 use crate::limits::SMALL_DOWNLOAD_BYTES;
 use crate::metrics::ByType;
@@ -16,6 +16,22 @@ use crate::upstream::Subject;
 use crate::{
     Checksums, Context, Error, Fetch, FileSource, Freshness, Package, ReleaseFile, Result,
 };
+
+/// The content of a package's file.
+enum FileContent {
+    Local(Blob),
+    Upstream(Box<Content>),
+}
+
+impl FileContent {
+    /// Waits until the content is stored.
+    async fn into_blob(self) -> Result<Blob> {
+        Ok(match self {
+            Self::Local(blob) => blob,
+            Self::Upstream(content) => content.finish().await?.blob,
+        })
+    }
+}
 
 impl Context {
     /// Responds with a package's main file, which never changes, and counts the download.
@@ -42,10 +58,10 @@ impl Context {
         {
             key = format!("{} {version} {address}", package.name);
         }
-        let blob = self
-            .blob_by_key(package, file, Freshness::Immutable, key)
+        let content = self
+            .content_by_key(package, file, Freshness::Immutable, key)
             .await?;
-        let response = self.send_blob(&blob, package.is_public()).await?;
+        let response = self.send_content(content, "", package.is_public()).await?;
         self.count_response(&response, file);
         Ok(response)
     }
@@ -58,9 +74,9 @@ impl Context {
         (file, tag): (&ReleaseFile, &str),
         freshness: Freshness,
     ) -> Result<Response> {
-        let blob = self.blob_of(package, file, freshness).await?;
+        let content = self.content_of(package, file, freshness).await?;
         let is_cacheable = package.is_public() && freshness == Freshness::Immutable;
-        let response = self.send_tagged_blob(&blob, tag, is_cacheable).await?;
+        let response = self.send_content(content, tag, is_cacheable).await?;
         self.count_response(&response, file);
         Ok(response)
     }
@@ -87,9 +103,10 @@ impl Context {
         file: &ReleaseFile,
         freshness: Freshness,
     ) -> Result<Response> {
-        let blob = self.blob_of(package, file, freshness).await?;
-        self.send_blob(
-            &blob,
+        let content = self.content_of(package, file, freshness).await?;
+        self.send_content(
+            content,
+            "",
             package.is_public() && freshness == Freshness::Immutable,
         )
         .await
@@ -103,7 +120,8 @@ impl Context {
         file: &ReleaseFile,
         limit: u64,
     ) -> Result<Bytes> {
-        let blob = self.blob_of(package, file, Freshness::Immutable).await?;
+        let content = self.content_of(package, file, Freshness::Immutable).await?;
+        let blob = content.into_blob().await?;
         Ok(self
             .registry()
             .state
@@ -113,26 +131,40 @@ impl Context {
             .await?)
     }
 
-    async fn blob_of(
+    /// Returns all hashes of a file. Those of an upstream's file are known once it has arrived.
+    #[boxed::future]
+    pub async fn checksums_of(
         &self,
         package: &Package,
         file: &ReleaseFile,
         freshness: Freshness,
-    ) -> Result<Blob> {
-        self.blob_by_key(package, file, freshness, String::new())
+    ) -> Result<Checksums> {
+        Ok(match self.content_of(package, file, freshness).await? {
+            FileContent::Local(_) => file.checksums.clone(),
+            FileContent::Upstream(content) => content.finish().await?.checksums,
+        })
+    }
+
+    async fn content_of(
+        &self,
+        package: &Package,
+        file: &ReleaseFile,
+        freshness: Freshness,
+    ) -> Result<FileContent> {
+        self.content_by_key(package, file, freshness, String::new())
             .await
     }
 
     /// Returns a file's content. An upstream's is cached under `key`, or under its address if that is empty.
-    async fn blob_by_key(
+    async fn content_by_key(
         &self,
         package: &Package,
         file: &ReleaseFile,
         freshness: Freshness,
         key: String,
-    ) -> Result<Blob> {
+    ) -> Result<FileContent> {
         let location = match &file.source {
-            FileSource::Stored(blob, ..) => return Ok(*blob),
+            FileSource::Stored(blob, ..) => return Ok(FileContent::Local(*blob)),
             FileSource::Upstream(location) => location,
         };
         let admitted = Box::pin(self.admit_file(package, file)).await?;
@@ -142,12 +174,11 @@ impl Context {
             keeps_removed: admitted.remote.keeps_removed(),
             ..Fetch::file(location, file.checksums.clone())
         };
-        let found = self.fetch(admitted.remote, &fetch).await?;
+        let found = self.server.upstreams.open(admitted.remote, &fetch).await?;
         let found = found
             .ok_or_else(|| Error::not_found(format!("the upstream has no file {}", file.name)))?;
-        self.note_file(&admitted, &fetch, found.removed.is_some())
-            .await;
-        Ok(found.blob)
+        self.note_file(&admitted, &fetch, found.is_removed()).await;
+        Ok(FileContent::Upstream(found.into()))
     }
 
     /// Whether the address is a remote, for which [`mirror`](Self::mirror) works.
@@ -173,12 +204,12 @@ impl Context {
             keeps_removed: admitted.is_kept(),
             ..Fetch::file(self.upstream_path()?, expected)
         };
-        let found = self.fetch(remote, &fetch).await?;
+        let found = self.server.upstreams.open(remote, &fetch).await?;
         let found =
             found.ok_or_else(|| Error::not_found("the upstream does not have this file"))?;
-        self.note_file(&admitted, &fetch, found.removed.is_some())
-            .await;
-        self.send_blob(&found.blob, freshness == Freshness::Immutable)
+        self.note_file(&admitted, &fetch, found.is_removed()).await;
+        let content = FileContent::Upstream(found.into());
+        self.send_content(content, "", freshness == Freshness::Immutable)
             .await
     }
 
@@ -194,6 +225,7 @@ impl Context {
     /// Caches and returns an upstream's file in the directory of the request's path, for a type whose
     /// indexes do not list files. The path must belong to the package `name`, whose rules apply. The
     /// minimum age goes by `Last-Modified`. An immutable file must match a `.sha1` file beside it.
+    /// A file that is still arriving has only the hash and the size that were announced.
     #[boxed::future]
     pub async fn upstream_file(
         &self,
@@ -229,7 +261,7 @@ impl Context {
                 }
                 found => found?,
             };
-            let Some(found) = found else {
+            let Some(mut found) = found else {
                 // Unless it is merged, a name belongs to the first remote that has it.
                 if !is_merged && position + 1 < self.source.remotes.len() {
                     let listing = Box::pin(self.listing(remote, Subject::Package(&name))).await?;
@@ -240,7 +272,12 @@ impl Context {
                 continue;
             };
             let cutoff = self.source.policy.cutoff_of(&name, self.now());
-            if cutoff.is_some_and(|cutoff| found.existed() > cutoff) {
+            let is_too_new = |it: &Content| cutoff.is_some_and(|cutoff| it.existed() > cutoff);
+            if is_too_new(&found) {
+                // It may turn out to be the content that was cached before.
+                found = Content::Cached(found.finish().await?);
+            }
+            if is_too_new(&found) {
                 return Err(self.too_new("this file"));
             }
             let package = Package {
@@ -250,8 +287,8 @@ impl Context {
             };
             let file = ReleaseFile {
                 name: file_name.to_owned(),
-                size: found.blob.size,
-                checksums: found.checksums,
+                size: found.size().unwrap_or(0),
+                checksums: found.checksums().clone(),
                 source: FileSource::Upstream(path),
                 ..ReleaseFile::default()
             };
@@ -267,7 +304,7 @@ impl Context {
         path: &str,
         freshness: Freshness,
         has_sha1: bool,
-    ) -> Result<Option<Cached>> {
+    ) -> Result<Option<Content>> {
         let admitted = self.admit_path(remote).await?;
         let mut fetch = Fetch {
             freshness,
@@ -277,10 +314,9 @@ impl Context {
         if has_sha1 {
             fetch.expected.sha1 = self.announced_sha1(remote, &fetch).await?;
         }
-        let found = self.fetch(remote, &fetch).await?;
+        let found = self.server.upstreams.open(remote, &fetch).await?;
         if let Some(found) = &found {
-            self.note_file(&admitted, &fetch, found.removed.is_some())
-                .await;
+            self.note_file(&admitted, &fetch, found.is_removed()).await;
         }
         Ok(found)
     }
@@ -346,7 +382,7 @@ impl Context {
             .split_whitespace()
             .find(is_hash)
             .unwrap_or_default()
-            .to_owned())
+            .to_ascii_lowercase())
     }
 
     fn upstream_sibling(&self, file_name: &str) -> Result<String> {
@@ -375,6 +411,25 @@ impl Context {
 
     async fn fetch(&self, remote: &Remote, fetch: &Fetch) -> Result<Option<Cached>> {
         Ok(Box::pin(self.server.upstreams.fetch(remote, fetch)).await?)
+    }
+
+    /// Responds with a file, while it arrives if need be. An empty `tag` stands for its SHA-256.
+    async fn send_content(
+        &self,
+        content: FileContent,
+        tag: &str,
+        is_cacheable: bool,
+    ) -> Result<Response> {
+        if let FileContent::Upstream(content) = &content
+            && let Some(response) = content.stream(&self.parts, tag)
+        {
+            return Ok(response);
+        }
+        let blob = content.into_blob().await?;
+        match tag {
+            "" => self.send_blob(&blob, is_cacheable).await,
+            tag => self.send_tagged_blob(&blob, tag, is_cacheable).await,
+        }
     }
 
     /// Responds with a blob. A public, immutable one may be kept by shared caches.

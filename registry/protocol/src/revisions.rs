@@ -12,6 +12,7 @@ use futures_util::future::{BoxFuture, Either, select};
 use futures_util::{FutureExt, TryStreamExt, stream};
 use http::{HeaderMap, HeaderValue, Method, header};
 use platform_blobs::Blob;
+use registry_upstream::Content;
 use runtime::Timestamp;
 
 use crate::limits::{MAX_UPSTREAM_INDEX_BYTES, SLOW_FILE_BYTES, TRICKLE_BYTES, TRICKLE_INTERVAL};
@@ -66,23 +67,33 @@ impl Upstream {
         Ok(Some(Arc::clone(&server.cached(key, read).await?.0)))
     }
 
-    /// Starts caching a file of a known size.
-    fn fill(&self, fetch: &Fetch, size: u64) -> BoxFuture<'static, Result<Blob>> {
+    /// Starts caching a file that the upstream lists.
+    fn open(&self, fetch: &Fetch) -> BoxFuture<'static, Result<Content>> {
         let (server, remote, fetch) =
             (Arc::clone(&self.server), self.remote.clone(), fetch.clone());
+        let open = async move {
+            let found = server.upstreams.open(&remote, &fetch).await?;
+            found.ok_or_else(|| remote.failed("it lacks a file that it lists").into())
+        };
+        open.boxed()
+    }
+
+    /// Waits until a file of a known size is cached.
+    fn fill(
+        &self,
+        open: BoxFuture<'static, Result<Content>>,
+        size: u64,
+    ) -> BoxFuture<'static, Result<Blob>> {
+        let wrong_size = self.failed("a file has another size than it lists");
         let fill = async move {
-            let cause = match server.upstreams.fetch(&remote, &fetch).await? {
-                Some(found) if found.blob.size == size => return Ok(found.blob),
-                Some(_) => "a file has another size than it lists",
-                None => "it lacks a file that it lists",
-            };
-            Err(remote.failed(cause).into())
+            let blob = open.await?.finish().await?.blob;
+            (blob.size == size).then_some(blob).ok_or(wrong_size)
         };
         fill.boxed()
     }
 }
 
-/// A response that has started while its file is still being cached.
+/// A response that has started before the upstream's own.
 struct Trickle {
     server: Arc<PackageServer>,
     tenant: Tenant,
@@ -171,7 +182,7 @@ impl Context {
     }
 
     /// Responds with an upstream's file whose size and entity tag are known, so `HEAD` fetches nothing.
-    /// While a large file is being cached, the client gets a byte now and then, and does not time out.
+    /// If a large file is slow to begin, the client gets a byte now and then, and does not time out.
     #[boxed::future]
     pub async fn download_upstream(
         &self,
@@ -190,20 +201,20 @@ impl Context {
         let Some(range) = range.filter(|_| self.parts.method == Method::GET) else {
             return Ok((status, headers).into_response());
         };
-        let mut fill = upstream.fill(fetch, size);
+        let mut open = upstream.open(fetch);
         if size >= SLOW_FILE_BYTES {
             let pause = self.registry().state.runtime.clock.sleep(TRICKLE_INTERVAL);
-            match select(fill, pause).await {
-                Either::Left((filled, _)) => fill = async { filled }.boxed(),
-                Either::Right(((), filling)) => {
+            match select(open, pause).await {
+                Either::Left((opened, _)) => open = async { opened }.boxed(),
+                Either::Right(((), opening)) => {
                     let start = range.start..(range.end - 1).min(range.start + TRICKLE_BYTES);
                     let start = (self.server.upstreams).fetch_range(&upstream.remote, fetch, start);
-                    fill = filling;
+                    open = opening;
                     if let Ok(start) = Box::pin(start).await {
                         let trickle = Trickle {
                             server: Arc::clone(&self.server),
                             tenant: self.tenant(),
-                            fill,
+                            fill: upstream.fill(open, size),
                             range,
                             start,
                             sent: 0,
@@ -214,6 +225,14 @@ impl Context {
                 }
             }
         }
+        let content = open.await?;
+        if content.size().is_none_or(|it| it == size)
+            && let Some(response) = content.stream(&self.parts, tag)
+        {
+            self.count_download();
+            return Ok(response);
+        }
+        let fill = upstream.fill(async { Ok(content) }.boxed(), size);
         let (blob, is_immutable) = (fill.await?, freshness == Freshness::Immutable);
         self.count_download();
         self.send_tagged_blob(&blob, tag, is_immutable).await

@@ -11,10 +11,11 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use frontend_core::request::part;
+use frontend_core::request::{part, set_file_policies};
 use futures_util::stream;
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version, header};
+use registry_core::Checksums;
 use runtime::Timestamp;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -44,6 +45,19 @@ impl Content {
             Self::Cached(entry) => entry.existed(),
             Self::Arriving(arriving) => arriving.existed,
         }
+    }
+
+    /// Returns the hashes; of a running download, those that it must have.
+    pub fn checksums(&self) -> &Checksums {
+        match self {
+            Self::Cached(entry) => &entry.checksums,
+            Self::Arriving(arriving) => &arriving.read.fetch.expected,
+        }
+    }
+
+    /// Whether the upstream has removed it.
+    pub fn is_removed(&self) -> bool {
+        matches!(self, Self::Cached(entry) if entry.removed.is_some())
     }
 
     /// Returns the size, if it is known.
@@ -96,6 +110,7 @@ impl Content {
             header::CONTENT_TYPE,
             HeaderValue::from_static("application/octet-stream"),
         );
+        set_file_policies(&mut headers);
         // nginx would otherwise collect the single bytes that keep the client waiting.
         headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
         if arriving.size.is_some() {

@@ -81,8 +81,12 @@ async fn send(
 ) -> Result<Response> {
     let mut response = match checksum {
         Some(algorithm) => {
+            let checksums = match algorithm.of(&file.checksums).is_empty() {
+                true => context.checksums_of(package, file, freshness).await?,
+                false => file.checksums.clone(),
+            };
             return context
-                .respond(Document::text(algorithm.of(&file.checksums)))
+                .respond(Document::text(algorithm.of(&checksums)))
                 .await;
         }
         None if is_main => context.download(package, file).await?,
@@ -92,7 +96,9 @@ async fn send(
     for algorithm in ALGORITHMS {
         let value =
             HeaderValue::try_from(algorithm.of(&file.checksums)).map_err(Error::internal)?;
-        response.headers_mut().insert(algorithm.header, value);
+        if !value.is_empty() {
+            response.headers_mut().insert(algorithm.header, value);
+        }
     }
     Ok(response)
 }

@@ -17,6 +17,7 @@ mod nuget;
 mod parse;
 mod pypi;
 mod rubygems;
+mod transfers;
 mod upstreams;
 
 use registry_languages::ALL;

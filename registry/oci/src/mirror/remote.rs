@@ -118,10 +118,17 @@ impl<'a> RemoteImage<'a> {
                     .await
             }
             Endpoint::Blob(digest) => {
-                let Some(entry) = self.fetch(&self.by_digest("blobs", digest)).await? else {
+                let (fetch, digest) = (self.by_digest("blobs", digest), digest.to_string());
+                let Some(content) = context.upstreams.open(self.remote, &fetch).await? else {
                     return Ok(None);
                 };
-                let served = pull::serve(context, caller, &entry.blob, &digest.to_string()).await;
+                if let Some(response) = content.stream(&context.parts, &digest) {
+                    return Ok(Some(
+                        ([(pull::CONTENT_DIGEST, digest)], response).into_response(),
+                    ));
+                }
+                let entry = content.finish().await?;
+                let served = pull::serve(context, caller, &entry.blob, &digest).await;
                 served.map(Some)
             }
             Endpoint::Tags => (self.tags().await?)

@@ -1,6 +1,7 @@
 //! The tests that every package type passes. A type implements [`Fixture`] and calls [`shared_suite!`].
 
 pub mod local;
+pub mod misbehaving;
 pub mod remote;
 
 use platform_testkit::{Request, Response};

@@ -95,8 +95,12 @@ async fn respond(
             challenge(status, &content.urls[host])
         }
         ("auth", ..) => {
-            let token = format!("{}/{}", query["service"], query["scope"]);
+            let scope = query.get("scope").map_or("login", String::as_str);
+            let token = format!("{}/{scope}", query["service"]);
             Json(json!({"access_token": token, "expires_in": 300})).into_response()
+        }
+        ("registry", ..) if path.is_empty() && authorization == "Bearer hub/login" => {
+            StatusCode::OK.into_response()
         }
         ("registry", ..) if content.basic.is_some_and(|basic| basic != authorization) => (
             StatusCode::UNAUTHORIZED,

@@ -209,3 +209,30 @@ async fn the_minimum_age_counts_from_the_first_sight_or_last_modified() {
     hub.content().last_modified = Some("Mon, 01 Jan 2001 00:00:00 GMT");
     h.bob.assert_pulls(name, "old", &old).await;
 }
+
+#[tokio::test]
+async fn a_denied_image_is_missing_only_while_the_credentials_are_valid() {
+    let (h, hub, _) = start(Some("secret")).await;
+    let missing = h.alice.manifest("GET", "alice/hub/team/absent", "v1").await;
+    missing.fails(404, "MANIFEST_UNKNOWN");
+    for part in ["auth", "registry"] {
+        hub.content().failure = Some((part, 403));
+        let refused = h.alice.manifest("GET", NAME, "v1").await;
+        assert!(refused.ok(502).text().contains("credentials"), "{part}");
+    }
+}
+
+#[tokio::test]
+async fn a_large_layer_is_served_with_its_digest_while_it_is_cached() {
+    let (h, hub, _) = start(None).await;
+    let layer = vec![7_u8; 1_100_000];
+    let path = format!("team/app/blobs/{}", sha256(&layer));
+    hub.content().files.insert(path, layer.clone());
+    let response = h.anonymous.blob("GET", NAME, &layer).await.ok(200);
+    assert_eq!(
+        response.header("docker-content-digest").unwrap(),
+        sha256(&layer)
+    );
+    assert!(response.body == layer);
+    assert_eq!(h.count("registry_cache").await, 1);
+}

@@ -1,0 +1,252 @@
+//! Streaming, resuming, pauses and denials, with each test playing the upstream's side of the connection.
+
+use std::time::Duration;
+
+use domain::Viewer;
+use platform_testkit::Response;
+use registry_core::Visibility;
+use registry_protocol::Upload;
+use registry_testkit::harness::{Harness, expect};
+use registry_testkit::suite::misbehaving::read_head;
+use registry_upstream::{Definition, Fetch, Remote, RemoteSettings, Settings};
+use runtime::ManualClock;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+
+const JAR: &str = "/api/registries/alice/remote/io/io/1/io-1.jar";
+const SIZE: usize = 1_100_000;
+const START: usize = 20_000;
+
+struct Scene {
+    h: Harness,
+    clock: ManualClock,
+    listener: TcpListener,
+    remote: Remote,
+}
+
+impl Scene {
+    async fn start(mut settings: RemoteSettings, password: Option<&str>) -> Self {
+        let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        settings.url = format!("http://{}", listener.local_addr().unwrap());
+        let (upstreams, viewer) = (&h.server.upstreams, Viewer::with_password(h.alice.clone()));
+        let access = h
+            .server
+            .registry
+            .open_owner(&viewer, "alice")
+            .await
+            .unwrap();
+        let definition = Definition {
+            name: "remote".to_owned(),
+            package_type: "maven".to_owned(),
+            visibility: Visibility::Public,
+            settings: Settings::Remote(settings),
+            password: password.map(str::to_owned),
+        };
+        let named = upstreams.save(&access, None, definition).await.unwrap();
+        let remote = upstreams.remotes(&named).await.unwrap().remove(0);
+        Self {
+            h,
+            clock,
+            listener,
+            remote,
+        }
+    }
+
+    /// Answers the next request, which must contain `expected`. `head` is a status, and may go on with headers.
+    async fn answer(&self, expected: &str, head: &str, body: &[u8]) -> TcpStream {
+        let accepted = tokio::time::timeout(Duration::from_secs(60), self.listener.accept());
+        let (mut stream, _) = accepted.await.unwrap().unwrap();
+        let request = read_head(&mut stream).await.join("\n");
+        assert!(request.contains(expected), "{request}");
+        let head = format!("HTTP/1.1 {head}\nconnection: close\n\n").replace('\n', "\r\n");
+        stream
+            .write_all(&[head.as_bytes(), body].concat())
+            .await
+            .unwrap();
+        stream
+    }
+
+    /// Reads an index while the upstream gives these answers. Returns the content, `missing`, or the error.
+    async fn read(&self, path: &str, answers: &[(&str, &str, &str)]) -> String {
+        let (server, fetch) = (&self.h.server, Fetch::index(path));
+        let upstream = async {
+            for (expected, head, body) in answers {
+                self.answer(expected, head, body.as_bytes()).await;
+            }
+        };
+        match tokio::join!(server.upstreams.fetch(&self.remote, &fetch), upstream).0 {
+            Ok(Some(entry)) => {
+                let blobs = &server.registry.state.forge.blobs;
+                String::from_utf8_lossy(&blobs.read_to_bytes(&entry.blob, 100).await.unwrap())
+                    .into_owned()
+            }
+            Ok(None) => "missing".to_owned(),
+            Err(error) => error.to_string(),
+        }
+    }
+
+    /// Asks for the jar, and returns once the response's head has arrived.
+    async fn client(&self, method: &str, headers: &str) -> (Response, TcpStream) {
+        let mut stream = TcpStream::connect(self.h.forge.address).await.unwrap();
+        let request =
+            format!("{method} {JAR} HTTP/1.1\r\nHost: forge\r\nConnection: close\r\n{headers}\r\n");
+        stream.write_all(request.as_bytes()).await.unwrap();
+        let mut head = Vec::new();
+        while !head.ends_with(b"\r\n\r\n") {
+            head.push(stream.read_u8().await.unwrap());
+        }
+        (Response::parse(&head), stream)
+    }
+
+    /// Starts a download whose client leaves after the first byte. Returns the jar and the upstream's end.
+    async fn begin_download(&self) -> (Vec<u8>, TcpStream) {
+        let jar = Vec::from_iter(0..250_u8).repeat(SIZE / 250);
+        let sha1 = Upload::from_bytes(jar.clone()).checksums().sha1;
+        let upstream = async {
+            self.answer(".jar.sha1", "200 OK", sha1.as_bytes()).await;
+            let head = format!("200 OK\ncontent-length: {SIZE}");
+            self.answer("accept-encoding: identity", &head, &jar[..START])
+                .await
+        };
+        let ((head, mut client), upstream) = tokio::join!(self.client("GET", ""), upstream);
+        assert_eq!(head.header("x-checksum-sha1"), Some(sha1.as_str()));
+        assert_eq!(client.read_u8().await.unwrap(), jar[0]);
+        (jar, upstream)
+    }
+}
+
+async fn rest(mut stream: TcpStream) -> Vec<u8> {
+    let mut body = Vec::new();
+    // A response that fails midway may end with a reset.
+    stream.read_to_end(&mut body).await.ok();
+    body
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_clients_follow_one_download_that_outlives_its_first_client_and_a_cut() {
+    let scene = Scene::start(RemoteSettings::default(), None).await;
+    let (jar, upstream) = scene.begin_download().await;
+    let (head, _) = scene.client("HEAD", "").await;
+    assert_eq!(head.header("content-length").unwrap(), SIZE.to_string());
+    let (_, late) = scene.client("GET", "").await;
+    let (_, slow) = scene.client("GET", "").await;
+    let (head, tail) = scene.client("GET", "Range: bytes=-7\r\n").await;
+    assert_eq!(head.status, 206);
+
+    drop(upstream);
+    let head = format!("206 Part\ncontent-range: bytes {START}-{}/{SIZE}", SIZE - 1);
+    scene
+        .answer(&format!("range: bytes={START}-"), &head, &jar[START..])
+        .await;
+    assert!(rest(late).await == jar);
+    assert_eq!(rest(tail).await, jar[SIZE - 7..]);
+    assert!(expect(200, scene.h.get(JAR).await).body == jar);
+    assert!(rest(slow).await == jar);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_response_completes_if_the_hash_is_wrong() {
+    let scene = Scene::start(RemoteSettings::default(), None).await;
+    let (mut jar, mut upstream) = scene.begin_download().await;
+    let (_, whole) = scene.client("GET", "").await;
+    let (_, part) = scene.client("GET", "Range: bytes=0-9\r\n").await;
+    jar[START] ^= 1;
+    upstream.write_all(&jar[START..]).await.unwrap();
+    assert!(rest(whole).await.len() < SIZE);
+    assert!(rest(part).await.len() < 10);
+    assert_eq!(scene.h.count("registry_cache WHERE size > 40").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_versions_of_a_document_are_never_joined() {
+    let scene = Scene::start(RemoteSettings::default(), None).await;
+    let plain = "200 OK\ncontent-length: 6";
+    let (cut, new) = (
+        ("accept-encoding: gzip", plain, "old"),
+        ("", plain, "newNEW"),
+    );
+    assert_eq!(
+        scene.read("same", &[cut, ("", plain, "oldOLD")]).await,
+        "oldOLD"
+    );
+    assert_eq!(scene.read("changed", &[cut, new, new]).await, "newNEW");
+    let tagged = ("", "200 OK\ncontent-length: 6\netag: \"1\"", "old");
+    let other = (
+        "if-range: \"1\"",
+        "206 Part\ncontent-range: bytes 3-5/6\netag: \"2\"",
+        "NEW",
+    );
+    assert_eq!(
+        scene.read("tagged", &[tagged, other, new, new]).await,
+        "newNEW"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_long_retry_after_pauses_the_remote() {
+    let scene = Scene::start(RemoteSettings::default(), None).await;
+    let first = scene
+        .read("a", &[("/a", "429 Wait\nretry-after: 60", "")])
+        .await;
+    assert!(first.contains("try again in 60 seconds"), "{first}");
+    assert_eq!(scene.read("b", &[]).await, first);
+    scene.clock.advance(Duration::from_secs(60));
+    assert_eq!(scene.read("c", &[("/c", "200 OK", "c")]).await, "c");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_remote_has_its_own_time_limit() {
+    let settings = RemoteSettings {
+        response_timeout_seconds: 1,
+        ..RemoteSettings::default()
+    };
+    let error = Scene::start(settings, None).await.read("a", &[]).await;
+    assert!(error.contains("no response within 1s"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_denial_means_missing_only_while_the_remote_has_access() {
+    let [ok, challenge, denied, absent] =
+        ["200 OK", "401 No", "403 No", "404 No"].map(|head| ("", head, "x"));
+    let anonymous = Scene::start(RemoteSettings::default(), None).await;
+    let signed_in = Scene::start(RemoteSettings::default(), Some("token")).await;
+    let settings = RemoteSettings {
+        access_check_path: "private".to_owned(),
+        ..RemoteSettings::default()
+    };
+    let checked = Scene::start(settings, Some("token")).await;
+    let older = Scene::start(serde_json::from_str("{}").unwrap(), None).await;
+    let cases = [
+        (&anonymous, vec![denied], "missing"),
+        (&anonymous, vec![challenge, ok], "missing"),
+        (
+            &anonymous,
+            vec![challenge, challenge],
+            "give the remote credentials",
+        ),
+        (
+            &anonymous,
+            vec![("", "403 No\nx-ratelimit-remaining: 0", "")],
+            "403",
+        ),
+        (&older, vec![denied], "403"),
+        (&signed_in, vec![denied], "renew"),
+        (
+            &checked,
+            vec![denied, ("/private", "200 OK", ""), challenge],
+            "missing",
+        ),
+        (&checked, vec![denied, denied], "does not serve"),
+        (&checked, vec![absent, absent], "does not serve"),
+        (&checked, vec![denied, ok, ok], "without credentials"),
+    ];
+    for (number, (scene, answers, expected)) in cases.into_iter().enumerate() {
+        let found = scene.read(&number.to_string(), &answers).await;
+        assert!(found.contains(expected), "{number}: {found}");
+        assert_eq!(found == "missing", expected == "missing", "{found}");
+    }
+    anonymous.read("cached", &[ok]).await;
+    anonymous.clock.advance(Duration::from_secs(600));
+    assert_eq!(anonymous.read("cached", &[denied]).await, "x");
+}
