@@ -181,6 +181,7 @@ impl Registry {
     ) -> Result<Authorized<P>, RegistryError> {
         let found = self.locate(viewer, key).await?;
         RegistryError::require(authorize(viewer, P::ACTION, &found.protection))?;
+        crate::Migration::check_visibility(found.protection.visibility)?;
         Ok(found)
     }
 

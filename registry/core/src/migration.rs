@@ -1,9 +1,9 @@
-//! Publishing on behalf of a repository import, which replays the requests of each type's client.
+//! Publishing on behalf of an import, which replays the requests of each type's client.
 
 use domain::{RepositoryKey, Viewer};
 use runtime::Timestamp;
 
-use crate::VisibilitySetting;
+use crate::{RegistryError, Visibility, VisibilitySetting};
 
 tokio::task_local! {
     static CURRENT: Migration;
@@ -16,7 +16,7 @@ pub struct Migration {
     pub viewer: Viewer,
     /// The repository that a new package is linked to.
     pub repository: Option<RepositoryKey>,
-    /// The visibility of a new package.
+    /// The visibility of a new package. An existing one that is more visible is refused.
     pub visibility: VisibilitySetting,
     /// The time at which the source published the version.
     pub published: Option<Timestamp>,
@@ -31,6 +31,20 @@ impl Migration {
     /// Returns the migration of the current task.
     pub fn current() -> Option<Self> {
         CURRENT.try_with(Self::clone).ok()
+    }
+
+    /// Refuses a package that would show imported content to more users than the import allows.
+    pub(crate) fn check_visibility(actual: Visibility) -> Result<(), RegistryError> {
+        match (CURRENT.try_with(|it| it.visibility), actual) {
+            (Ok(VisibilitySetting::Private), Visibility::Internal | Visibility::Public)
+            | (Ok(VisibilitySetting::Internal), Visibility::Public) => {
+                Err(RegistryError::Invalid {
+                    field: "visibility",
+                    rule: "the package exists here, and is more visible than the import allows",
+                })
+            }
+            _ => Ok(()),
+        }
     }
 
     pub(crate) fn published() -> Option<Timestamp> {
