@@ -3,6 +3,7 @@
 pub mod local;
 pub mod misbehaving;
 pub mod remote;
+pub mod versions;
 
 use platform_testkit::{Request, Response};
 
@@ -96,6 +97,9 @@ macro_rules! shared_suite {
         }
     };
     ($fixture:ty, $formats:expr, local_names) => {
+        $crate::shared_suite!($fixture, $formats, versions:
+            versions_survive_removal_and_can_be_denied_purged_and_merged
+        );
         #[tokio::test(flavor = "multi_thread")]
         async fn a_virtual_registry_never_merges_a_local_name_with_an_upstream() {
             let test = $crate::suite::remote::a_virtual_registry_never_merges_a_local_name_with_an_upstream::<$fixture>;

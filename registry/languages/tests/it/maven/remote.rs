@@ -2,7 +2,7 @@
 
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
-use registry_upstream::VirtualSettings;
+use registry_upstream::{RemoteSettings, Settings, VirtualSettings};
 
 use super::{deploy, plugin_jar, sha1, texts};
 
@@ -136,4 +136,67 @@ async fn a_group_has_local_plugins_first_and_obeys_patterns() {
         h.get(&format!("{all}/org/example/ours/2/ours-2.jar")).await,
     );
     assert_eq!(upstream.take_requests(), []);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_merged_artifact_has_the_versions_of_all_sources() {
+    let h = Harness::start(crate::ALL).await;
+    let (central, vendor) = (StaticUpstream::start().await, StaticUpstream::start().await);
+    let mut settings = VirtualSettings {
+        owners: vec![h.alice.id],
+        merge: vec!["*".to_owned()],
+        ..VirtualSettings::default()
+    };
+    for (name, upstream, version) in [("central", &central, "2"), ("vendor", &vendor, "3")] {
+        let metadata = format!(
+            "<metadata><versioning><release>{version}</release><versions><version>{version}</version>
+            </versions><lastUpdated>{version}9990101120000</lastUpdated></versioning></metadata>"
+        );
+        upstream.put("/org/example/lib/maven-metadata.xml", metadata);
+        upstream.put(
+            &format!("/org/example/lib/{version}/lib-{version}.txt"),
+            name,
+        );
+        let remote = RemoteSettings {
+            url: upstream.url.clone(),
+            max_age_seconds: 0,
+            ..RemoteSettings::default()
+        };
+        let remote = h
+            .create_registry(name, "maven", Settings::Remote(remote))
+            .await;
+        settings.remotes.push(remote.id);
+    }
+    h.create_registry("all", "maven", Settings::Virtual(settings))
+        .await;
+    deploy(&h, "lib/1-patched/lib-1-patched.txt", "local").await;
+    deploy(&h, "own/1/own-1.txt", "local").await;
+    let get = async |path: &str| {
+        expect(
+            200,
+            h.get(&format!("/api/registries/alice/all/org/example/{path}"))
+                .await,
+        )
+    };
+    for is_down in [false, true] {
+        central.set_down(is_down);
+        let index = get("lib/maven-metadata.xml").await;
+        assert_eq!(texts(&index, "version"), ["1-patched", "2", "3"]);
+        let fields = ["release", "lastUpdated"].map(|name| texts(&index, name).concat());
+        assert_eq!(fields, ["3", "39990101120000"]);
+        assert_eq!(
+            get("lib/maven-metadata.xml.sha1").await.text(),
+            sha1(index.body)
+        );
+        for (version, source) in [("1-patched", "local"), ("2", "central"), ("3", "vendor")] {
+            assert_eq!(
+                get(&format!("lib/{version}/lib-{version}.txt"))
+                    .await
+                    .text(),
+                source
+            );
+        }
+        let own = get("own/maven-metadata.xml").await;
+        assert_eq!(own.header("warning").is_some(), is_down);
+    }
 }

@@ -2,6 +2,7 @@
 
 mod pages;
 mod rest;
+mod versions;
 
 use std::sync::{Arc, OnceLock};
 

@@ -3,6 +3,7 @@
 mod hub;
 mod names;
 mod remote;
+mod versions;
 
 use domain::Viewer;
 use registry_core::Visibility;
