@@ -13,7 +13,7 @@ use platform_outbound::HttpRequest;
 use crate::fetch::Read;
 use crate::limits::{BLOCK_BYTES, SNIFFED_BYTES};
 use crate::transfer::Transfer;
-use crate::{Freshness, UpstreamError};
+use crate::{Cached, Freshness, UpstreamError};
 
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
@@ -22,6 +22,11 @@ const GZIP: [&str; 5] = ["gz", "tgz", "crate", "rds", "svgz"];
 
 /// The extensions of other archives, which gain nothing by gzip.
 const ARCHIVES: [&str; 9] = ["bz2", "xz", "zst", "br", "zip", "jar", "war", "db", "files"];
+
+/// The extensions of further files that are never web pages.
+const DATA: [&str; 13] = [
+    "pom", "module", "aar", "mod", "info", "nupkg", "whl", "gem", "deb", "rpm", "apk", "exe", "msi",
+];
 
 impl Read {
     fn extension(&self) -> &str {
@@ -32,6 +37,26 @@ impl Read {
     fn is_gzip_file(&self) -> bool {
         let is_index = self.extension() != "tar" && !self.url.path().ends_with("/public_key");
         GZIP.contains(&self.extension()) || self.remote.has_gzip_indexes && is_index
+    }
+
+    /// Whether a body that begins with `start` is a sign-in or maintenance page in place of the content.
+    pub(crate) fn is_stray_page(
+        &self,
+        content_type: &str,
+        start: &[u8],
+        cached: Option<&Cached>,
+    ) -> bool {
+        if !content_type.starts_with("text/html") || self.fetch.accept.contains("html") {
+            return false;
+        }
+        let start =
+            String::from_utf8_lossy(&start[..start.len().min(SNIFFED_BYTES)]).to_lowercase();
+        let start = start.trim_start_matches('\u{feff}').trim_start();
+        let mut extensions = GZIP.iter().chain(&ARCHIVES).chain(&DATA);
+        let was_data = cached
+            .is_some_and(|it| !it.content_type.is_empty() && !it.content_type.contains("html"));
+        (start.starts_with("<!doctype html") || start.starts_with("<html"))
+            && (was_data || extensions.any(|it| *it == self.extension()))
     }
 
     /// Asks for gzip if the content is an uncompressed index. Files keep their length and their ranges.

@@ -58,6 +58,10 @@ impl Read {
             self.charge(transfer.length().unwrap_or(0), false).await?;
             let mut body = Decoded::new(self, &mut transfer, attempt.inverts_guess).await?;
             let (start, is_all) = self.buffer(&mut body).await?;
+            let content_type = text(&headers, header::CONTENT_TYPE);
+            if self.is_stray_page(&content_type, &start, cached) {
+                return Err(self.remote.failed("it sent a web page instead of the file"));
+            }
             if !is_all
                 && (waiters.mode == Mode::Stream || self.fetch.freshness == Freshness::Immutable)
             {
@@ -69,7 +73,7 @@ impl Read {
             }
             let staged = Box::pin(self.write(start, &mut body, spool.as_mut())).await?;
             let mut entry = Cached {
-                content_type: text(&headers, header::CONTENT_TYPE),
+                content_type,
                 etag: text(&headers, header::ETAG),
                 modified,
                 ..Cached::new(&staged, scope, self.now())

@@ -250,3 +250,19 @@ async fn a_denial_means_missing_only_while_the_remote_has_access() {
     anonymous.clock.advance(Duration::from_secs(600));
     assert_eq!(anonymous.read("cached", &[denied]).await, "x");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_maintenance_page_is_not_cached_as_a_file_or_over_an_index() {
+    let scene = Scene::start(RemoteSettings::default(), None).await;
+    let page = (
+        "",
+        "200 OK\ncontent-type: text/html",
+        "<!DOCTYPE html>Later",
+    );
+    assert!(scene.read("a.jar", &[page]).await.contains("web page"));
+    assert_eq!(scene.read("a.html", &[page]).await, page.2);
+    let index = ("", "200 OK\ncontent-type: application/json", "{}");
+    scene.read("index", &[index]).await;
+    scene.clock.advance(Duration::from_secs(600));
+    assert_eq!(scene.read("index", &[page]).await, "{}");
+}
