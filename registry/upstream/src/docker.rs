@@ -72,7 +72,8 @@ impl Read {
         mut request: HttpRequest,
     ) -> Result<Option<HttpResponse>, UpstreamError> {
         let (tokens, remote) = (&self.upstreams.tokens, &self.remote);
-        let image = self.image_and_endpoint().0.to_owned();
+        // A Helm remote reads from several registries.
+        let image = format!("{} {}", remote.settings.url, self.image_and_endpoint().0);
         let key = (remote.id, remote.updated, image);
         let credentials = request.headers.remove(header::AUTHORIZATION);
         let cached = tokens.get(&key).filter(|token| self.now() < token.expires);

@@ -94,10 +94,18 @@ impl Read {
                 return (Found::failed(cached, failure), "stale");
             }
         }
-        let mut attempt = Attempt::default();
-        let mut outcome = Box::pin(self.download(cached.as_ref(), waiters, &mut attempt)).await;
+        let layer = match self.url.scheme() {
+            "oci" => match Box::pin(self.artifact_layer()).await {
+                Ok(None) => return (Found::current(cached), "missing"),
+                Ok(layer) => layer,
+                Err(error) => return (Found::failed(cached, error), "failed"),
+            },
+            _ => None,
+        };
+        let (read, mut attempt) = (layer.as_ref().unwrap_or(self), Attempt::default());
+        let mut outcome = Box::pin(read.download(cached.as_ref(), waiters, &mut attempt)).await;
         if outcome.is_err() && attempt.is_worth_repeating {
-            outcome = Box::pin(self.download(cached.as_ref(), waiters, &mut attempt)).await;
+            outcome = Box::pin(read.download(cached.as_ref(), waiters, &mut attempt)).await;
         }
         match outcome {
             Ok((entry, result)) => (Found::current(entry), result),

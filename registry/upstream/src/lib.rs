@@ -6,6 +6,7 @@
 //! container registries.
 
 mod arriving;
+mod artifact;
 mod cache;
 mod curation;
 mod denial;

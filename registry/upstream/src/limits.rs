@@ -50,6 +50,9 @@ pub(crate) const TOKENS: usize = 2000;
 /// The largest response of a token service.
 pub(crate) const MAX_TOKEN_RESPONSE_BYTES: u64 = 64 << 10;
 
+/// The largest manifest of an artifact that an index names.
+pub(crate) const MAX_ARTIFACT_MANIFEST_BYTES: u64 = 4 << 20;
+
 /// The longest time for which a token is used.
 pub(crate) const MAX_TOKEN_LIFETIME: Duration = Duration::from_secs(60 * 60);
 

@@ -41,7 +41,7 @@ impl From<Value> for Entries {
     }
 }
 
-/// Whether a URL is relative or uses HTTP. Some indexes name `oci://` charts.
+/// Whether a URL is relative or uses HTTP.
 fn is_fetchable(location: &str) -> bool {
     match url::Url::parse(location) {
         Ok(url) => matches!(url.scheme(), "http" | "https"),
@@ -49,12 +49,31 @@ fn is_fetchable(location: &str) -> bool {
     }
 }
 
+/// Returns the location of a layer of a chart in a container registry.
+fn layer_location(address: &str, version: &str, kind: &str, sha256: &str) -> Option<String> {
+    let mut url = url::Url::parse(address).ok().filter(url::Url::has_host)?;
+    let path = match url.path() {
+        path if path.contains(':') => path.to_owned(),
+        path => format!("{path}:{version}"),
+    };
+    // A tag cannot contain a plus sign.
+    url.set_path(&path.replace('+', "_"));
+    url.query_pairs_mut()
+        .clear()
+        .append_pair("layer", &format!("application/vnd.cncf.helm.chart.{kind}"))
+        .extend_pairs((!sha256.is_empty()).then_some(("sha256", sha256)));
+    Some(url.into())
+}
+
 fn parse_entry(entry: Value) -> Option<Release> {
     let Value::Object(entry) = entry else {
         return None;
     };
     let mut urls = list(&entry, "urls").iter().filter_map(Value::as_str);
-    let location = urls.find(|it| is_fetchable(it))?.to_owned();
+    let location = urls.clone().find(|it| is_fetchable(it));
+    let location = location
+        .or_else(|| urls.find(|it| it.starts_with("oci://")))?
+        .to_owned();
     let sha256 = text(&entry, "digest")
         .trim_start_matches("sha256:")
         .to_ascii_lowercase();
@@ -68,21 +87,34 @@ fn parse_entry(entry: Value) -> Option<Release> {
         return None;
     }
     let archive = chart::file_name(text(&chart, "name"), version);
-    let file = |extension: &str, sha256| ReleaseFile {
+    let file = |extension: &str, location, sha256| ReleaseFile {
         name: format!("{archive}{extension}"),
         checksums: Checksums {
             sha256,
             ..Checksums::default()
         },
-        source: FileSource::Upstream(format!("{location}{extension}")),
+        source: FileSource::Upstream(location),
         ..ReleaseFile::default()
+    };
+    let layer = |kind| layer_location(&location, version, kind, &sha256);
+    let (content, provenance, sha256) = match is_fetchable(&location) {
+        true => (location.clone(), format!("{location}.prov"), sha256.clone()),
+        // Its digest may be the manifest's, which a client would find wrong for the archive.
+        false => (
+            layer("content.v1.tar+gzip")?,
+            layer("provenance.v1.prov")?,
+            String::new(),
+        ),
     };
     Some(Release {
         version: version.to_owned(),
         metadata: parse::to_metadata(&chart).ok()?,
         published,
         // An index does not say which charts are signed.
-        files: vec![file("", sha256), file(".prov", String::new())],
+        files: vec![
+            file("", content, sha256),
+            file(".prov", provenance, String::new()),
+        ],
         ..Release::default()
     })
 }

@@ -58,7 +58,10 @@ async fn charts_on_other_hosts_are_served_and_malformed_entries_are_skipped() {
 
     let entries = &index(&h, &all).await["entries"];
     assert_eq!(entries.as_object().unwrap().len(), 1);
-    assert_eq!(versions(&entries["web"]), ["v3.0.0", "2.0.0", "1.0.0"]);
+    assert_eq!(
+        versions(&entries["web"]),
+        ["v3.0.0", "2.0.0", "1.0.0", "0.9.0"]
+    );
     assert_eq!(entries["web"][0]["urls"][0], "web-v3.0.0.tgz");
     assert_eq!(entries["web"][1]["created"], "2024-05-01T12:00:00Z");
     assert_eq!(entries["web"][1]["appVersion"], "5");
@@ -134,4 +137,65 @@ async fn an_index_beyond_the_limits_of_a_manifest_is_read() {
         h.get(&format!("{all}/web99-1.299.0.tgz")).await.text(),
         "chart"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn charts_at_oci_addresses_are_verified_and_cached() {
+    let h = Harness::start(crate::ALL).await;
+    let (upstream, registry) = (StaticUpstream::start().await, StaticUpstream::start().await);
+    let layer = |kind: &str, content: &str| {
+        let digest = format!("sha256:{}", sha256(content.as_bytes()));
+        registry.put(&format!("/v2/charts/web/blobs/{digest}"), content);
+        registry.put(&format!("/v2/damaged/blobs/{digest}"), "other");
+        serde_json::json!({"mediaType": format!("application/vnd.cncf.helm.chart.{kind}"), "digest": digest})
+    };
+    let layers = [
+        layer("provenance.v1.prov", "signed"),
+        layer("content.v1.tar+gzip", "chart"),
+    ];
+    let manifest = serde_json::json!({"layers": layers}).to_string();
+    for path in [
+        "charts/web/manifests/a",
+        "charts/web/manifests/4.0.0_b",
+        "damaged/manifests/a",
+    ] {
+        registry.put(&format!("/v2/{path}"), manifest.clone());
+    }
+    let oci = registry.url.replace("http", "oci");
+    let entries = [
+        ("4.0.0+b", "charts/web", "chart"),
+        ("3.0.0", "charts/web:a", &manifest),
+        ("2.0.0", "charts/web:a", "other"),
+        ("1.0.0", "damaged:a", "chart"),
+    ]
+    .map(|(version, path, hashed)| {
+        entry(
+            version,
+            &format!("{oci}/{path}"),
+            &format!("digest: sha256:{}", sha256(hashed.as_bytes())),
+        )
+    });
+    upstream.put(
+        "/index.yaml",
+        format!("apiVersion: v1\nentries:\n  web:\n{}", entries.concat()),
+    );
+    let all = h
+        .virtual_registry("helm", &upstream.url, VirtualSettings::default())
+        .await;
+    assert_eq!(
+        index(&h, &all).await["entries"]["web"][1]["urls"][0],
+        "web-3.0.0.tgz"
+    );
+    for (file, status, content) in [
+        ("web-4.0.0+b.tgz", 200, "chart"),
+        ("web-3.0.0.tgz", 200, "chart"),
+        ("web-3.0.0.tgz.prov", 200, "signed"),
+        ("web-2.0.0.tgz", 502, "checksum"),
+        ("web-1.0.0.tgz", 502, "checksum"),
+    ] {
+        let text = expect(status, h.get(&format!("{all}/{file}")).await).text();
+        assert!(text.contains(content), "{file}: {text}");
+    }
+    registry.set_down(true);
+    assert_eq!(h.get(&format!("{all}/web-3.0.0.tgz")).await.text(), "chart");
 }
