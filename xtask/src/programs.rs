@@ -54,6 +54,9 @@ pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
     if let Some((_, rest)) = arguments.split_first().filter(|(first, _)| *first == "ci") {
         return crate::ci_clients::run(rest);
     }
+    if arguments == ["import-registry"] {
+        return registry_import();
+    }
     if arguments == ["import"] {
         // One test kills the real server.
         setup::for_building()?;
@@ -88,6 +91,16 @@ fn with_gitea(packages: &str) -> Result<(), String> {
     let mut tests = Command::new(program);
     tests.args(["test", "--all"]).args(packages.split(' '));
     tools::install(tests.env("GITEA", tools::directory("gitea")?.join("bin/gitea")))
+}
+
+/// Imports from a real Verdaccio and a real docker-registry.
+fn registry_import() -> Result<(), String> {
+    setup::for_building()?;
+    tools::require_docker_registry()?;
+    build::quick(&[])?;
+    let mut tests = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
+    tests.args("test --all -p integrations-import registries".split(' '));
+    tools::install(tests.env("VERDACCIO", tools::verdaccio()?))
 }
 
 /// Runs the named tests in `e2e/`, or all of them.

@@ -40,14 +40,20 @@ pub(crate) fn oci_clients() -> Result<Vec<String>, String> {
 
 /// Installs the peers of `./dev bench registry` and returns the arguments that locate them.
 pub(crate) fn registry_peers() -> Result<Vec<String>, String> {
-    if !Path::new("/usr/bin/docker-registry").exists() {
-        return Err("install Debian's docker-registry first; its service need not run".to_owned());
-    }
+    require_docker_registry()?;
     gitea()
 }
 
-/// Installs the peers of `./dev bench packages` and returns the arguments that locate them.
-pub(crate) fn package_peers() -> Result<Vec<String>, String> {
+/// Fails without docker-registry, which is not installed unasked because its package starts a service.
+pub(crate) fn require_docker_registry() -> Result<(), String> {
+    if !Path::new("/usr/bin/docker-registry").exists() {
+        return Err("install Debian's docker-registry first; its service need not run".to_owned());
+    }
+    Ok(())
+}
+
+/// Installs Verdaccio and returns its program. A failure is only printed.
+pub(crate) fn verdaccio() -> Result<PathBuf, String> {
     let prefix = directory("verdaccio")?;
     let program = prefix.join("node_modules/.bin/verdaccio");
     if !program.exists() {
@@ -56,6 +62,12 @@ pub(crate) fn package_peers() -> Result<Vec<String>, String> {
             Command::new("npm").args(options).arg(prefix).arg(VERDACCIO),
         ));
     }
+    Ok(program)
+}
+
+/// Installs the peers of `./dev bench packages` and returns the arguments that locate them.
+pub(crate) fn package_peers() -> Result<Vec<String>, String> {
+    let program = verdaccio()?;
     let verdaccio = format!("--verdaccio={}", program.display());
     let mut arguments = gitea()?;
     arguments.extend(program.exists().then_some(verdaccio));

@@ -62,10 +62,11 @@ pub(crate) enum Command {
     /// Run it as the server's user, with the server's --data, --config and environment. The server may
     /// be running or stopped, and nothing is changed. The exit code is 1 if a check fails.
     Doctor(crate::commands::doctor::DoctorArguments),
-    /// Import repositories from GitHub, GitLab, Bitbucket, Gitea or a git address into a forge
+    /// Import repositories from GitHub, GitLab, Bitbucket, Gitea or a git address into a forge, or packages
+    /// from Nexus, Artifactory, Harbor, Verdaccio or an OCI registry
     ///
     /// The imports run on the forge, and continue if this command is interrupted. Run it again to
-    /// follow them, or to continue those that failed.
+    /// follow them, or to continue those that failed. From a registry, another run copies what is new.
     Import(Box<crate::commands::import::ImportArguments>),
     /// Benchmark a running forge or cluster
     ///

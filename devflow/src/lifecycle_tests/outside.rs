@@ -59,6 +59,7 @@ impl Outside {
 }
 
 /// Accepts every request. As a git server it lists refs and then fails, which keeps an import waiting.
+/// As a container registry it fails to list tags.
 async fn receive_request(State(outside): State<Arc<Outside>>, uri: Uri, body: Bytes) -> Response {
     outside.record(uri.path(), &String::from_utf8_lossy(&body));
     match uri.path().rsplit('/').next() {
@@ -69,7 +70,7 @@ async fn receive_request(State(outside): State<Arc<Outside>>, uri: Uri, body: By
             )];
             (headers, ADVERTISEMENT).into_response()
         }
-        Some("git-upload-pack") => StatusCode::SERVICE_UNAVAILABLE.into_response(),
+        Some("git-upload-pack" | "list") => StatusCode::SERVICE_UNAVAILABLE.into_response(),
         _ => StatusCode::OK.into_response(),
     }
 }

@@ -82,7 +82,9 @@ impl Import {
     }
 }
 
-fn from_json<'de, D: Deserializer<'de>, T: DeserializeOwned>(input: D) -> Result<T, D::Error> {
+pub(crate) fn from_json<'de, D: Deserializer<'de>, T: DeserializeOwned>(
+    input: D,
+) -> Result<T, D::Error> {
     serde_json::from_str(&String::deserialize(input)?).map_err(D::Error::custom)
 }
 

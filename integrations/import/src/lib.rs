@@ -1,4 +1,5 @@
-//! Imports of repositories from a git address, Gitea, GitHub, GitLab and Bitbucket.
+//! Imports of repositories from a git address, Gitea, GitHub, GitLab and Bitbucket, and of
+//! other package registries (see `registries`).
 //!
 //! An import is a row with a plan and a checkpoint, and a repository that stays hidden until the last
 //! stage. One job per owner runs that owner's imports, one at a time. Every row that it writes has an id
@@ -18,10 +19,12 @@ mod limits;
 mod pages;
 mod plan;
 mod publisher;
+mod registries;
 mod report;
 mod run;
 mod schema;
 mod start;
+mod upload;
 
 use std::sync::Arc;
 
@@ -103,15 +106,21 @@ impl Module for ImportModule {
     }
 
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+        let registry = Arc::clone(self.publisher.registry());
+        api::routes()
+            .merge(registries::api::routes().layer(Extension(registry)))
+            .layer(Extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes()
+            .merge(registries::pages::routes())
+            .layer(Extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
         registry.register(self.clone(), job::run_imports);
+        registry.register(self.clone(), registries::job::run);
         registry.register(self.db.clone(), authors::reassign);
     }
 
@@ -126,7 +135,7 @@ impl Module for ImportModule {
     }
 
     fn owned_data(&self) -> Vec<OwnedData> {
-        vec![schema::OWNED_DATA]
+        vec![schema::OWNED_DATA, registries::schema::OWNED_DATA]
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

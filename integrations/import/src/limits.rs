@@ -61,6 +61,25 @@ pub(crate) const IMAGE_MANIFESTS: usize = 2000;
 /// The most bytes of those manifests together.
 pub(crate) const IMAGE_MANIFEST_BYTES: usize = 32 << 20;
 
+/// The largest crate.
+pub(crate) const CRATE_BYTES: usize = 128 << 20;
+/// The most registry imports of an owner.
+pub(crate) const REGISTRY_IMPORTS: u64 = 100;
+/// The most names that a registry import selects.
+pub(crate) const SELECTED_NAMES: usize = 1000;
+/// The most files, tags and lists of one run of a registry import.
+pub(crate) const REGISTRY_ITEMS: u64 = 10_000_000;
+/// The temporary errors after which an item is left out, if the rest of its source works.
+pub(crate) const ITEM_ATTEMPTS: u32 = 3;
+/// The most bytes of an item's name or reason, and of a registry's address.
+pub(crate) const ITEM_TEXT_BYTES: usize = 1000;
+/// The most bytes of an item's stored task.
+pub(crate) const ITEM_TASK_BYTES: usize = 16 << 10;
+/// The items that one batch deletes.
+pub(crate) const DELETED_ITEMS: u64 = 1000;
+/// The most suites of a Debian package, and the most components.
+pub(crate) const FILE_PLACES: usize = 32;
+
 /// The time for each step of a sign-in at a source.
 pub(crate) const SIGN_IN_TIME: Duration = Duration::from_secs(30 * 60);
 /// The time before its end at which an OAuth token is renewed.

@@ -7,28 +7,23 @@ use axum::Router;
 use axum::body::{Body, to_bytes};
 use domain::{DbError, Repository, Viewer};
 use frontend_core::Module;
-use http::{Request, StatusCode, header};
+use http::{HeaderMap, Request, StatusCode, header};
 use platform_db::sql;
-use registry_core::{Migration, PackageKey, RegistryError, Visibility, VisibilitySetting};
+use registry_core::{
+    Migration, PackageKey, Registry, RegistryError, Visibility, VisibilitySetting,
+};
 use registry_oci::OciModule;
 use registry_protocol::{PackageServer, ProtocolModule};
 use runtime::Runtime;
 use serde_json::Value;
 use tower::ServiceExt;
 
+use crate::upload::Upload;
+
 /// The largest response that is read for its error message.
 const MESSAGE_BYTES: usize = 64 << 10;
 /// The packages that one round of a purge deletes.
 const PURGED_PACKAGES: u64 = 20;
-
-/// A request to a registry.
-pub(crate) struct Upload {
-    pub(crate) method: &'static str,
-    /// The encoded path and query.
-    pub(crate) target: String,
-    pub(crate) content_type: String,
-    pub(crate) body: Body,
-}
 
 /// The response to an upload that failed.
 pub(crate) struct Refusal {
@@ -51,6 +46,10 @@ impl Publisher {
             server: Arc::clone(server),
             routes: routes.with_state(Arc::clone(state)),
         }
+    }
+
+    pub(crate) fn registry(&self) -> &Arc<Registry> {
+        &self.server.registry
     }
 
     pub(crate) fn runtime(&self) -> &Runtime {
@@ -92,7 +91,82 @@ impl Publisher {
         Ok(found.await?.is_some())
     }
 
+    /// Like [`has_file`](Self::has_file) for any package of a type.
+    pub(crate) async fn has_content(
+        &self,
+        owner: &str,
+        kind: &str,
+        sha256: &str,
+    ) -> Result<bool, DbError> {
+        let select = "SELECT v.id FROM registry_blobs b JOIN registry_files f ON f.blob_id = b.id \
+            JOIN registry_versions v ON v.id = f.version_id AND v.deletion IS NULL \
+            WHERE b.owner_id = (SELECT id FROM users WHERE name_key = $1) AND b.type = $2 \
+            AND b.sha256 = $3 LIMIT 1";
+        let select = sql!(
+            select,
+            owner.to_lowercase(),
+            kind,
+            registry_core::search_text(sha256)
+        );
+        Ok(self
+            .registry()
+            .db
+            .fetch_optional::<i64>(select)
+            .await?
+            .is_some())
+    }
+
+    /// Returns the version that a dist-tag was set to.
+    pub(crate) async fn alias(
+        &self,
+        key: &PackageKey,
+        name: &str,
+    ) -> Result<Option<String>, RegistryError> {
+        let target = self.registry().open_for_job(key.clone()).await?;
+        let Ok(package) = target.package() else {
+            return Ok(None);
+        };
+        let select = "SELECT version FROM registry_aliases WHERE package_id = $1 AND name = $2 AND version <> ''";
+        let select = sql!(select, package.id, registry_core::search_text(name));
+        Ok(self.registry().db.fetch_optional(select).await?)
+    }
+
+    /// Returns the digest of the manifest that a tag or a digest names.
+    pub(crate) async fn digest(
+        &self,
+        key: &PackageKey,
+        reference: &str,
+    ) -> Result<Option<String>, RegistryError> {
+        let target = self.registry().open_for_job(key.clone()).await?;
+        let mut found = self
+            .registry()
+            .find_versions(&target, &[reference.to_owned()])
+            .await?;
+        Ok(found.pop().map(|it| it.target))
+    }
+
+    /// Returns the hash of the generic or Maven file at an address, if there is one.
+    pub(crate) async fn sha256_at(
+        &self,
+        migration: &Migration,
+        target: &str,
+    ) -> Result<Option<String>, Refusal> {
+        let head = Upload::binary("HEAD", target.to_owned(), Body::empty());
+        match self.request(migration, head).await {
+            Ok(headers) => Ok(headers
+                .get("x-checksum-sha256")
+                .and_then(|it| Some(it.to_str().ok()?.to_owned()))),
+            // The upload to an invalid address gets the reason, which a `HEAD` does not.
+            Err(refusal) if matches!(refusal.status.as_u16(), 400 | 404 | 422) => Ok(None),
+            Err(refusal) => Err(refusal),
+        }
+    }
+
     pub(crate) async fn send(&self, migration: &Migration, upload: Upload) -> Result<(), Refusal> {
+        self.request(migration, upload).await.map(drop)
+    }
+
+    async fn request(&self, migration: &Migration, upload: Upload) -> Result<HeaderMap, Refusal> {
         let request = Request::builder()
             .method(upload.method)
             .uri(upload.target)
@@ -106,14 +180,22 @@ impl Publisher {
         let Ok(response) = migration.clone().scope(handled).await;
         let status = response.status();
         if status.is_success() {
-            return Ok(());
+            return Ok(response.into_parts().0.headers);
         }
         let body = to_bytes(response.into_body(), MESSAGE_BYTES).await;
         let text = String::from_utf8_lossy(&body.unwrap_or_default()).into_owned();
         let json: Value = serde_json::from_str(&text).unwrap_or_default();
-        let pointers = ["/errors/0/message", "/error", "/message"];
+        let pointers = [
+            "/errors/0/message",
+            "/errors/0/detail",
+            "/error",
+            "/message",
+        ];
         let message = pointers.iter().find_map(|it| json.pointer(it)?.as_str());
-        let message = message.unwrap_or(text.trim()).to_owned();
+        let message = match message.unwrap_or(text.trim()) {
+            "" => status.to_string(),
+            message => message.to_owned(),
+        };
         Err(Refusal { status, message })
     }
 

@@ -13,7 +13,10 @@ use crate::publisher::Publisher;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "import",
-    migrations: &[("imports and their authors", TABLES)],
+    migrations: &[
+        ("imports and their authors", TABLES),
+        ("imports of registries", crate::registries::schema::TABLES),
+    ],
 };
 
 /// `plan` and `checkpoint` are JSON. `revision` fences the job that writes the checkpoint. `due` is when a

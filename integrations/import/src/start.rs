@@ -107,7 +107,7 @@ fn is_private_key(secret: &str) -> bool {
     secret.contains("PRIVATE KEY-----")
 }
 
-fn trim(text: &str) -> &str {
+pub(crate) fn trim(text: &str) -> &str {
     text.trim_start_matches('\u{feff}').trim()
 }
 
@@ -115,7 +115,7 @@ pub(crate) fn invalid(field: &str, problem: impl std::fmt::Display) -> ApiError 
     ApiError::invalid(format!("invalid field `{field}`: {problem}"))
 }
 
-fn refusal(error: SourceError) -> ApiError {
+pub(crate) fn refusal(error: SourceError) -> ApiError {
     match error {
         SourceError::RateLimited(until) => ApiError::new(
             StatusCode::TOO_MANY_REQUESTS,

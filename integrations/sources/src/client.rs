@@ -176,7 +176,13 @@ async fn message_of(mut response: HttpResponse) -> String {
         body.extend_from_slice(&chunk);
     }
     let json: Value = serde_json::from_slice(&body).unwrap_or_default();
-    let message = json.first_text(&["/message", "/error/message", "/error_description", "/error"]);
+    let message = json.first_text(&[
+        "/message",
+        "/error/message",
+        "/error_description",
+        "/error",
+        "/errors/0/message",
+    ]);
     let printable = message.chars().filter(|it| !it.is_control());
     match String::from_iter(printable.take(MESSAGE_CHARS)) {
         message if message.is_empty() => message,

@@ -18,6 +18,7 @@ pub mod model;
 mod oauth;
 mod packages;
 mod paging;
+pub mod registries;
 mod shared;
 mod source;
 

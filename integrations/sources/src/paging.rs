@@ -146,7 +146,7 @@ impl Cursor {
     }
 }
 
-fn next_link(headers: &HeaderMap) -> Option<String> {
+pub(crate) fn next_link(headers: &HeaderMap) -> Option<String> {
     let values = headers.get_all(header::LINK).into_iter();
     let mut links = values.flat_map(|value| value.to_str().unwrap_or_default().split('<'));
     links.find_map(|link| {

@@ -74,7 +74,7 @@ impl Report {
 }
 
 /// Keeps a source's texts from controlling the terminal.
-fn printable(text: &str) -> String {
+pub(super) fn printable(text: &str) -> String {
     text.replace(|it: char| it.is_control() && it != '\n', " ")
 }
 
@@ -104,18 +104,33 @@ impl Bar {
     }
 
     pub(super) fn show(&mut self, report: &Report) {
-        let status = match &report.resume_at {
-            Some(time) => format!("waiting until {time}: {}", report.message),
-            None => report.stage.replace('_', " "),
+        let wait = report
+            .resume_at
+            .as_deref()
+            .map(|time| (time, report.message.as_str()));
+        self.update(&report.full_name, &report.stage, report.percent, wait);
+    }
+
+    /// Shows an import's progress. `wait` says until when it waits, and why.
+    pub(super) fn update(
+        &mut self,
+        name: &str,
+        stage: &str,
+        percent: usize,
+        wait: Option<(&str, &str)>,
+    ) {
+        let status = match wait {
+            Some((time, reason)) => format!("waiting until {time}: {reason}"),
+            None => stage.replace('_', " "),
         };
-        let status = printable(&format!("{}: {status}", report.full_name));
-        if status != self.announced && (!self.is_terminal || report.resume_at.is_some()) {
+        let status = printable(&format!("{name}: {status}"));
+        if status != self.announced && (!self.is_terminal || wait.is_some()) {
             self.clear();
             eprintln!("{status}");
             self.announced.clone_from(&status);
         }
         if self.is_terminal {
-            let percent = (self.done * 100 + report.percent) / self.total;
+            let percent = (self.done * 100 + percent) / self.total;
             let (bar, position) = ("#".repeat(percent * BAR_WIDTH / 100), self.done + 1);
             let line = format!(
                 "[{bar:-<BAR_WIDTH$}] {percent:>3}% {position}/{} {status}",

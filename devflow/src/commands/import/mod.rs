@@ -2,6 +2,7 @@
 
 mod client;
 mod display;
+mod registry;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -36,16 +37,18 @@ enum Part {
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportArguments {
-    /// Address of a repository, or of an organisation, group or workspace for all its repositories
+    /// Address of a repository, an organisation, a group or a workspace, or of a package registry
     #[arg(value_name = "SOURCE")]
     source: String,
     /// Address of the forge to import into, such as https://code.example.org
     #[arg(long, value_name = "URL")]
     url: String,
     /// File with an access token of that forge, with the scopes write:repository and write:package
+    /// (for a registry: write:package and write:user)
     #[arg(long, value_name = "FILE")]
     token_file: PathBuf,
-    /// git, gitea, github, gitlab or bitbucket [default: by the host, or else git]
+    /// git, gitea, github, gitlab or bitbucket; for a registry nexus, artifactory, harbor, verdaccio
+    /// or oci [default: by the host, or else git]
     #[arg(long)]
     service: Option<String>,
     /// File with an access token or a password of the source, or a private key for an SSH address
@@ -57,10 +60,10 @@ pub(crate) struct ImportArguments {
     /// Fingerprint or public key of the server at an SSH address
     #[arg(long, value_name = "KEY")]
     host_key: Vec<String>,
-    /// User or organisation that gets the repositories [default: the token's user]
+    /// User or organisation that gets the repositories or packages [default: the token's user]
     #[arg(long, value_name = "NAME")]
     owner: Option<String>,
-    /// Import only the repositories with these names
+    /// Import only the repositories, Harbor projects, images or npm packages with these names
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     only: Vec<String>,
     /// Leave these parts out
@@ -72,6 +75,9 @@ pub(crate) struct ImportArguments {
     /// Make every repository private [default: as at the source]
     #[arg(long)]
     private: bool,
+    /// Visibility of the new packages from a registry [default: private]
+    #[arg(long, value_parser = ["private", "internal", "public"], conflicts_with = "private")]
+    visibility: Option<String>,
     /// PEM file with certificate authorities to trust for the forge
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
@@ -120,6 +126,18 @@ impl ImportArguments {
 
 async fn import(arguments: &ImportArguments) -> anyhow::Result<()> {
     let client = Client::new(arguments)?;
+    let service = arguments.service.as_deref().unwrap_or_default();
+    if registry::SERVICES.contains(&service.trim().to_lowercase().as_str()) {
+        return registry::import(&client, arguments).await;
+    }
+    ensure!(
+        arguments.visibility.is_none(),
+        "--visibility needs the --service of a registry"
+    );
+    import_repositories(client, arguments).await
+}
+
+async fn import_repositories(client: Client, arguments: &ImportArguments) -> anyhow::Result<()> {
     let source = json!({
         "clone_addr": arguments.source,
         "service": arguments.service,

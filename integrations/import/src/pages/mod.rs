@@ -14,11 +14,13 @@ use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
 
+pub(crate) use self::progress::refreshing;
+
 const WIZARD: &str = "/repo/migrate";
 const SELECTION: &str = "/repo/migrate/start";
 const IMPORTS: &str = "/repo/imports";
 
-type Result<T = axum::response::Response, E = PageError> = std::result::Result<T, E>;
+pub(crate) type Result<T = axum::response::Response, E = PageError> = std::result::Result<T, E>;
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
@@ -44,12 +46,12 @@ pub(crate) fn navigation() -> Vec<NavigationEntry> {
     vec![entry.icon(icons::LuImport).order(15)]
 }
 
-fn page_error(error: ApiError) -> PageError {
+pub(crate) fn page_error(error: ApiError) -> PageError {
     PageError::new(error.status(), message(&error))
 }
 
 /// Returns an error's message without the name that the REST API has for the field.
-fn message(error: &ApiError) -> String {
+pub(crate) fn message(error: &ApiError) -> String {
     let text = error.message();
     let rest = text
         .strip_prefix("invalid field `")
@@ -57,7 +59,7 @@ fn message(error: &ApiError) -> String {
     sentence(rest.map_or(text, |(_, problem)| problem))
 }
 
-fn sentence(text: &str) -> String {
+pub(crate) fn sentence(text: &str) -> String {
     let mut characters = text.trim_end_matches('.').chars();
     let first = characters.next().map(|it| it.to_ascii_uppercase());
     String::from_iter(first.into_iter().chain(characters).chain(['.']))

@@ -43,7 +43,7 @@ fn status_badge(report: &Report) -> Markup {
 
 /// Makes the browser load the page again every few seconds, if the condition holds. The page needs
 /// `data-full-load="page"`, because only a page load stops the timer.
-fn refreshing(mut response: Response, condition: bool) -> Response {
+pub(crate) fn refreshing(mut response: Response, condition: bool) -> Response {
     if condition {
         response
             .headers_mut()

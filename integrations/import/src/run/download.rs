@@ -2,46 +2,109 @@
 
 use std::sync::{Arc, OnceLock};
 
-use axum::body::Bytes;
-use futures_util::{Stream, stream};
+use axum::body::{Body, Bytes, to_bytes};
+use futures_util::{Stream, StreamExt, stream};
+use integrations_sources::registries::Hashes;
 use platform_outbound::{HttpError, HttpResponse};
-use sha2::{Digest, Sha256};
+use registry_core::Checksums;
+use sha1::Sha1;
+use sha2::{Digest, Sha256, Sha512};
 
 use super::{Result, Stop};
 
-/// The end of a download whose stream is read elsewhere: its SHA-256 hash, or why it broke off.
+/// Computes SHA-256, and the other hashes that a source states.
+#[derive(Default)]
+struct Verifier {
+    expected: Hashes,
+    sha1: Sha1,
+    sha256: Sha256,
+    sha512: Sha512,
+}
+
+impl Verifier {
+    fn update(&mut self, chunk: &[u8]) {
+        self.sha256.update(chunk);
+        if !self.expected.sha1.is_empty() {
+            self.sha1.update(chunk);
+        }
+        if !self.expected.sha512.is_empty() {
+            self.sha512.update(chunk);
+        }
+    }
+
+    fn finish(self) -> Result<String> {
+        let actual = Checksums {
+            sha1: hex::encode(self.sha1.finalize()),
+            sha256: hex::encode(self.sha256.finalize()),
+            sha512: hex::encode(self.sha512.finalize()),
+            md5: String::new(),
+        };
+        let Hashes {
+            sha1,
+            sha256,
+            sha512,
+        } = self.expected;
+        let expected = Checksums {
+            sha1,
+            sha256,
+            sha512,
+            md5: String::new(),
+        };
+        actual.verify(&expected).map_err(Stop::Permanent)?;
+        Ok(actual.sha256)
+    }
+}
+
+/// The end of a download whose stream is read elsewhere: its SHA-256 hash, or why it failed.
 #[derive(Clone, Default)]
-pub(super) struct Outcome(Arc<OnceLock<Result<String, String>>>);
+pub(crate) struct Outcome(Arc<OnceLock<Result<String>>>);
 
 impl Outcome {
     /// Returns the hash if the stream was read to its end.
-    pub(super) fn sha256(&self) -> Result<Option<String>> {
-        let broken = |cause| Stop::Temporary(format!("a download broke off: {cause}"));
-        self.0.get().cloned().transpose().map_err(broken)
+    pub(crate) fn sha256(&self) -> Result<Option<String>> {
+        self.0.get().cloned().transpose()
     }
 
-    /// Streams a response, and records how that ends.
-    pub(super) fn watch(
+    /// Streams a response, and records how that ends. With a wrong hash, the stream ends in an error,
+    /// so that its reader stores nothing.
+    pub(crate) fn verify(
         &self,
         response: HttpResponse,
-    ) -> impl Stream<Item = Result<Bytes, HttpError>> + Send + use<> {
-        let start = (response, Sha256::new(), self.clone());
-        stream::try_unfold(start, |(mut response, mut hasher, outcome)| async move {
-            match response.chunk().await {
+        expected: Hashes,
+    ) -> impl Stream<Item = Result<Bytes, &'static str>> + Send + use<> {
+        let verifier = Verifier {
+            expected,
+            ..Verifier::default()
+        };
+        let start = (response, verifier, self.clone());
+        stream::try_unfold(start, |(mut response, mut verifier, outcome)| async move {
+            let end = match response.chunk().await {
                 Ok(Some(chunk)) => {
-                    hasher.update(&chunk);
-                    Ok(Some((chunk, (response, hasher, outcome))))
+                    verifier.update(&chunk);
+                    return Ok(Some((chunk, (response, verifier, outcome))));
                 }
-                Ok(None) => {
-                    outcome.0.get_or_init(|| Ok(hex::encode(hasher.finalize())));
-                    Ok(None)
-                }
-                Err(error) => {
-                    outcome.0.get_or_init(|| Err(error.to_string()));
-                    Err(error)
-                }
+                Ok(None) => verifier.finish(),
+                Err(cause) => Err(Stop::Temporary(format!("a download broke off: {cause}"))),
+            };
+            match outcome.0.get_or_init(|| end) {
+                Ok(_) => Ok(None),
+                Err(_) => Err("the download failed"),
             }
         })
+    }
+
+    /// Reads this outcome's stream into memory.
+    pub(crate) async fn collect(&self, content: Body, limit: usize) -> Result<Bytes> {
+        let bytes = to_bytes(content, limit).await;
+        self.sha256()?;
+        bytes.map_err(|_| Stop::Permanent(format!("it is larger than {limit} bytes")))
+    }
+
+    /// Reads this outcome's stream only for its hash.
+    pub(crate) async fn finish(&self, content: Body) -> Result<String> {
+        let mut chunks = content.into_data_stream();
+        while let Some(Ok(_)) = chunks.next().await {}
+        Ok(self.sha256()?.unwrap_or_default())
     }
 }
 
@@ -56,7 +119,7 @@ pub(super) fn chunks(
 }
 
 /// Reads a whole response of at most `limit` bytes.
-pub(super) async fn read(mut response: HttpResponse, limit: usize) -> Result<Vec<u8>> {
+pub(crate) async fn read(mut response: HttpResponse, limit: usize) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let broken = |cause| Stop::Temporary(format!("a download broke off: {cause}"));
     while let Some(chunk) = response.chunk().await.map_err(broken)? {

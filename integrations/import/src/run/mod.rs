@@ -2,9 +2,9 @@
 
 mod attachments;
 mod convert;
-mod download;
+pub(crate) mod download;
 mod git;
-mod images;
+pub(crate) mod images;
 mod issues;
 mod lists;
 mod packages;
@@ -12,7 +12,7 @@ mod publish;
 mod pulls;
 mod releases;
 mod reviews;
-mod rows;
+pub(crate) mod rows;
 mod stop;
 pub(crate) mod text;
 mod token;
@@ -33,7 +33,7 @@ use crate::import::{Import, to_json};
 use crate::limits::RUN_TIME;
 use crate::plan::Stage;
 
-type Result<T = (), E = Stop> = std::result::Result<T, E>;
+pub(crate) type Result<T = (), E = Stop> = std::result::Result<T, E>;
 
 pub(crate) struct Run<'a> {
     module: &'a ImportModule,

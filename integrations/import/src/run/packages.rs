@@ -1,26 +1,21 @@
 //! The stage that copies packages.
 
-use axum::body::{Body, Bytes};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+use axum::body::Body;
 use domain::Viewer;
-use futures_util::{StreamExt, stream};
 use http::StatusCode;
+use integrations_sources::registries::Hashes;
 use integrations_sources::{Package, PackageFile, Source, SourceError};
 use platform_db::ReadPoint;
-use platform_outbound::HttpResponse;
 use registry_core::{Migration, PackageKey, VisibilitySetting};
 use registry_protocol::encode_segment;
-use serde_json::json;
-use sha2::{Digest, Sha256};
 
-use super::download::{Outcome, read};
-use super::{Result, Run, Stop, images};
+use super::download::Outcome;
+use super::images::Destination;
+use super::{Result, Run, Stop};
 use crate::checkpoint::Kind;
 use crate::limits::NPM_TARBALL_BYTES;
-use crate::publisher::{Publisher, Refusal, Upload};
-
-pub(super) const BINARY: &str = "application/octet-stream";
+use crate::publisher::{Publisher, Refusal};
+use crate::upload::{Upload, encode_path};
 
 /// A version on its way from the source to its place here.
 pub(super) struct Transfer<'a> {
@@ -110,7 +105,15 @@ impl Run<'_> {
             migration,
         };
         let copied = match package.kind.as_str() {
-            "container" => Box::pin(images::copy(&transfer)).await,
+            "container" => {
+                let destination = Destination {
+                    publisher,
+                    key: &transfer.key,
+                    migration: &transfer.migration,
+                };
+                let copy = destination.copy(source.image(package), &package.version, &package.tags);
+                Box::pin(copy).await.map(|()| false)
+            }
             _ => Box::pin(transfer.copy_files()).await,
         };
         match copied {
@@ -144,16 +147,25 @@ impl Transfer<'_> {
                 response => response?,
             };
             let outcome = Outcome::default();
-            let (upload, sha256) = match self.package.kind.as_str() {
-                "npm" => self.npm_upload(file, &read(response, NPM_TARBALL_BYTES).await?),
-                _ => (self.upload(file, response, &outcome), None),
+            let expected = Hashes {
+                sha256: file.sha256.clone(),
+                ..Hashes::default()
             };
+            let content = Body::from_stream(outcome.verify(response, expected));
+            let upload = self.upload(file, content, &outcome).await?;
+            let target = upload.target.clone();
             let sent = self.publisher.send(&self.migration, upload).await;
-            let sha256 = sha256.or(outcome.sha256()?).unwrap_or_default();
+            let sha256 = outcome.sha256()?.unwrap_or_else(|| file.sha256.clone());
             let Err(refusal) = sent else { continue };
             // An earlier run, or the import of another repository, may have published it.
-            let is_conflict = refusal.status == StatusCode::CONFLICT;
-            if !(is_conflict && self.publisher.has_file(&self.key, &sha256).await?) {
+            let is_same = match self.package.kind.as_str() {
+                _ if refusal.status != StatusCode::CONFLICT => false,
+                "generic" => {
+                    self.publisher.sha256_at(&self.migration, &target).await? == Some(sha256)
+                }
+                _ => self.publisher.has_file(&self.key, &sha256).await?,
+            };
+            if !is_same {
                 return Err(refusal.into());
             }
         }
@@ -165,30 +177,24 @@ impl Transfer<'_> {
         format!("/api/packages/{}/{}/{path}", key.owner, key.package_type)
     }
 
-    /// Returns the request of `npm publish`, and the tarball's hash.
-    fn npm_upload(&self, file: &PackageFile, tarball: &[u8]) -> (Upload, Option<String>) {
-        let Package { name, version, .. } = self.package;
-        let tags = file.tags.iter().map(|tag| (tag.clone(), json!(version)));
-        let packument = json!({
-            "name": name,
-            "dist-tags": serde_json::Map::from_iter(tags),
-            "versions": { version: { "name": name, "version": version, "dist": {} } },
-            "_attachments": { &file.name: { "data": STANDARD.encode(tarball) } },
-        });
-        let upload = Upload {
-            method: "PUT",
-            target: self.target(&encode_segment(name)),
-            content_type: "application/json".to_owned(),
-            body: packument.to_string().into(),
-        };
-        (upload, Some(hex::encode(Sha256::digest(tarball))))
-    }
-
     /// Returns the request with which a type's client uploads a file.
-    fn upload(&self, file: &PackageFile, response: HttpResponse, outcome: &Outcome) -> Upload {
+    async fn upload(&self, file: &PackageFile, content: Body, outcome: &Outcome) -> Result<Upload> {
         let (package, name) = (self.package, file.name.as_str());
-        let content = outcome.watch(response);
         let (method, path) = match package.kind.as_str() {
+            "npm" => {
+                let tarball = outcome.collect(content, NPM_TARBALL_BYTES).await?;
+                let target = self.target(&encode_segment(&package.name));
+                return Ok(Upload::npm(
+                    target,
+                    (&package.name, &package.version),
+                    &file.tags,
+                    &tarball,
+                ));
+            }
+            "generic" => (
+                "PUT",
+                encode_path(&format!("{}/{}/{name}", package.name, package.version)),
+            ),
             "maven" => {
                 let (group, artifact) = package.name.split_once(':').unwrap_or_default();
                 let parts = group.split('.').chain([artifact, &package.version, name]);
@@ -200,35 +206,19 @@ impl Transfer<'_> {
             "helm" => ("POST", "api/charts".to_owned()),
             "rubygems" => ("POST", "api/v1/gems".to_owned()),
             _ => {
-                let random = &self.publisher.runtime().random;
-                let boundary = format!("{:032x}", random.id128());
-                let [start, end] = form_around(&boundary, package, name)
-                    .map(|text| stream::iter([Ok(Bytes::from(text))]));
-                return Upload {
-                    method: "POST",
-                    target: self.target(""),
-                    content_type: format!("multipart/form-data; boundary={boundary}"),
-                    body: Body::from_stream(start.chain(content).chain(end)),
-                };
+                let texts = [
+                    ("name", package.name.clone()),
+                    ("version", package.version.clone()),
+                ];
+                return Ok(Upload::form(
+                    self.publisher.runtime(),
+                    self.target(""),
+                    &texts,
+                    ("content", name),
+                    content,
+                ));
             }
         };
-        Upload {
-            method,
-            target: self.target(&path),
-            content_type: BINARY.to_owned(),
-            body: Body::from_stream(content),
-        }
+        Ok(Upload::binary(method, self.target(&path), content))
     }
-}
-
-/// Returns the parts of twine's form before and after the file's content.
-fn form_around(boundary: &str, package: &Package, file: &str) -> [String; 2] {
-    let part = format!("--{boundary}\r\nContent-Disposition: form-data; name=");
-    let file = file.replace(|it: char| it.is_control() || matches!(it, '"' | '\\'), "_");
-    let Package { name, version, .. } = package;
-    let start = format!(
-        "{part}\"name\"\r\n\r\n{name}\r\n{part}\"version\"\r\n\r\n{version}\r\n\
-         {part}\"content\"; filename=\"{file}\"\r\n\r\n"
-    );
-    [start, format!("\r\n--{boundary}--\r\n")]
 }

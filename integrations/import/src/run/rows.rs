@@ -17,7 +17,7 @@ pub(super) struct Rows {
 }
 
 /// Estimates the encoded size of some values.
-fn size(values: &[Value]) -> usize {
+pub(crate) fn size(values: &[Value]) -> usize {
     let sizes = values
         .iter()
         .map(|it| it.as_text().map_or(0, str::len) + 24);
@@ -25,7 +25,7 @@ fn size(values: &[Value]) -> usize {
 }
 
 /// Splits items into groups of at most `count` and [`BATCH_BYTES`]. A larger item is a group of its own.
-fn groups<T>(items: Vec<T>, count: usize, size: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
+pub(crate) fn groups<T>(items: Vec<T>, count: usize, size: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
     let (mut groups, mut bytes) = (Vec::<Vec<T>>::new(), 0);
     for item in items {
         let item_bytes = size(&item);

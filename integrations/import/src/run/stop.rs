@@ -8,7 +8,7 @@ use git_client::{AddressError, ClientError};
 use integrations_sources::SourceError;
 use runtime::Timestamp;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Stop {
     /// The import was cancelled or retried, or another run has advanced it.
     Superseded,

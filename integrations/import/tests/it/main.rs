@@ -12,6 +12,7 @@ mod oauth;
 mod packages;
 mod pages;
 mod plain;
+mod registries;
 mod samples;
 
 use std::sync::Arc;
@@ -66,7 +67,11 @@ fn modules(
     let mirrors = MirrorsModule::new(Arc::clone(state), http.clone());
     let registry = Registry::new(state, registry_core::Config::default());
     let upstreams = Upstreams::new(&registry, http.clone());
-    let types = [registry_infrastructure::ALL, registry_languages::ALL];
+    let types = [
+        registry_infrastructure::ALL,
+        registry_languages::ALL,
+        registry_systems::ALL,
+    ];
     let packages = PackageServer::new(&upstreams, types.concat().leak());
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
     vec![

@@ -34,7 +34,7 @@ fn serve_npm(fake: &Fake, registry: &str, tarball: Vec<u8>) {
     fake.put_file(format!("{registry}/download/1"), BINARY, tarball);
 }
 
-/// Starts a public GitLab project with five supported versions and a generic one.
+/// Starts a public GitLab project with six supported versions and another one.
 async fn gitlab() -> Arc<Fake> {
     let fake = Fake::start().await;
     fake.init("acme/project.git", "a.txt", "a").await;
@@ -53,13 +53,15 @@ async fn gitlab() -> Arc<Fake> {
         ),
         ("pypi", "tool", Some("1.0"), "tool-1.0.tar.gz"),
         ("nuget", "Acme.Lib", Some("1.0.0"), "acme.lib.1.0.0.nupkg"),
-        ("generic", "blob", Some("1"), "blob.bin"),
+        ("generic", "blob", Some("1"), "bin%2Fblob.bin"),
+        ("ml_model", "model", Some("1"), "model.bin"),
     ] {
-        let id = listed.len() + 1;
+        let (id, hash) = (listed.len() + 1, digest(b"blob"));
+        let hash = if kind == "generic" { &hash[7..] } else { "abc" };
         listed.push(json!({"id": id, "package_type": kind, "name": name, "version": version, "created_at": TIME}));
         let files = files
             .split(' ')
-            .map(|it| json!({"file_name": it, "file_sha256": "abc"}));
+            .map(|it| json!({"file_name": it, "file_sha256": hash}));
         fake.put(format!("{base}/{id}/package_files"), files.collect());
     }
     fake.put(base.clone(), json!(listed));
@@ -71,6 +73,7 @@ async fn gitlab() -> Arc<Fake> {
     for (path, content) in [
         ("maven/org/acme/lib/1.0/lib-1.0.pom", samples::pom()),
         ("maven/org/acme/lib/1.0/lib-1.0.jar", samples::jar()),
+        ("generic/blob/1/bin/blob.bin", b"blob".to_vec()),
         ("pypi/files/abc/tool-1.0.tar.gz", samples::sdist()),
         (
             "nuget/download/Acme.Lib/1.0.0/acme.lib.1.0.0.nupkg",
@@ -91,7 +94,7 @@ async fn gitlab() -> Arc<Fake> {
 }
 
 impl World {
-    async fn fetch(&self, user: &str, path: &str) -> (u16, Vec<u8>) {
+    pub(crate) async fn fetch(&self, user: &str, path: &str) -> (u16, Vec<u8>) {
         let request = Request::get(path);
         let request = if user.is_empty() {
             request
@@ -118,10 +121,12 @@ async fn gitlab_packages_appear_with_their_repository_and_send_no_webhook() {
     let report = world.after(10, &report).await;
     assert_eq!(
         counts(&report),
-        "branches 1, tags 0, package_versions 5 of 6",
+        "branches 1, tags 0, package_versions 6 of 7",
         "{report:#}"
     );
-    assert_eq!(left_out(&report, "these types"), "generic blob 1");
+    assert_eq!(left_out(&report, "these types"), "ml_model model 1");
+    let blob = "/api/packages/alice/generic/blob/1/bin/blob.bin";
+    assert_eq!(world.fetch("", blob).await, (200, b"blob".to_vec()));
     assert_eq!(
         (fake.requests("npm/download"), fake.requests("/hook")),
         (1, 0)
@@ -145,7 +150,7 @@ async fn gitlab_packages_appear_with_their_repository_and_send_no_webhook() {
     let again = |changes| world.import(with(request(&fake, "gitlab"), changes));
     let report = again(json!({"repo_name": "same"})).await;
     assert!(
-        counts(&report).ends_with("package_versions 5 of 6"),
+        counts(&report).ends_with("package_versions 6 of 7"),
         "{report:#}"
     );
     let report = again(json!({"repo_name": "secret", "private": true})).await;

@@ -36,6 +36,7 @@ pub(super) async fn list(source: &Source, packages: &mut Packages) -> Result<()>
             "maven" if package.name.contains(':') => {
                 format!("{registry}/{}", maven_directory(&package))
             }
+            "generic" => format!("{registry}/{name}/{version}"),
             "pypi" => format!("{registry}/files/{name}/{version}"),
             "nuget" => format!("{registry}/package/{name}/{version}"),
             "rubygems" => format!("{registry}/gems"),

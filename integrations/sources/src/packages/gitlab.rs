@@ -60,6 +60,7 @@ fn version(base: &str, json: &Value) -> Package {
     let [name, version] = [&package.name, &package.version].map(|it| segment(it));
     package.registry = match package.kind.as_str() {
         "npm" => registry,
+        "generic" => format!("{registry}/{name}/{version}"),
         "pypi" => format!("{registry}/files"),
         "nuget" => format!("{registry}/download/{name}/{version}"),
         "maven" => {

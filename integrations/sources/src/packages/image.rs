@@ -1,7 +1,7 @@
 //! Pulls from a container registry, with Docker's token authentication.
 
 use http::{HeaderValue, StatusCode, header};
-use platform_outbound::HttpResponse;
+use platform_outbound::{HttpRequest, HttpResponse};
 use registry_upstream::{bearer_parameters, parse_realm};
 
 use super::{Package, segment};
@@ -20,22 +20,22 @@ const MANIFESTS: &str = "application/vnd.oci.image.index.v1+json, \
 pub struct ImageReader<'a> {
     client: &'a Client,
     /// The address of the image below `/v2`.
-    url: &'a str,
+    url: String,
     token: Option<HeaderValue>,
 }
 
 impl Source {
     /// Returns the reader for a package of the type `container`.
     pub fn image<'a>(&'a self, package: &'a Package) -> ImageReader<'a> {
-        ImageReader {
-            client: &self.client,
-            url: &package.registry,
-            token: None,
-        }
+        ImageReader::new(&self.client, package.registry.clone(), None)
     }
 }
 
-impl ImageReader<'_> {
+impl<'a> ImageReader<'a> {
+    pub(crate) fn new(client: &'a Client, url: String, token: Option<HeaderValue>) -> Self {
+        Self { client, url, token }
+    }
+
     /// Starts the download of a manifest by its tag or digest.
     #[boxed::future]
     pub async fn manifest(&mut self, reference: &str) -> Result<HttpResponse> {
@@ -51,7 +51,22 @@ impl ImageReader<'_> {
     async fn get(&mut self, kind: &str, name: &str, accept: &'static str) -> Result<HttpResponse> {
         let name = segment(name).replace("%3A", ":");
         let url = format!("{}/{kind}/{name}", self.url);
-        let mut request = self.client.file_request(&url, accept)?;
+        let request = self.client.file_request(&url, accept)?;
+        let path = request.url.path().to_owned();
+        let response = Box::pin(self.send(request)).await?;
+        self.client.check(response, &path).await
+    }
+
+    /// Requests a list below the reader's address, and returns a response of any status.
+    pub(crate) async fn document(&mut self, endpoint: &str) -> Result<HttpResponse> {
+        let mut request = self
+            .client
+            .json_request(&format!("{}/{endpoint}", self.url))?;
+        request.headers.remove(header::ACCEPT);
+        Box::pin(self.send(request)).await
+    }
+
+    async fn send(&mut self, mut request: HttpRequest) -> Result<HttpResponse> {
         request.headers.remove(header::AUTHORIZATION);
         let authorized = |token: &Option<HeaderValue>| {
             let (mut request, token) = (request.clone(), token.clone());
@@ -62,10 +77,10 @@ impl ImageReader<'_> {
         // The host of a redirect may not name a token service.
         let is_own = response.url().origin() == request.url.origin();
         if response.status() != StatusCode::UNAUTHORIZED || !is_own {
-            return self.client.check(response, request.url.path()).await;
+            return Ok(response);
         }
         self.token = Box::pin(self.answer(response)).await?;
-        self.client.send(authorized(&self.token)).await
+        self.client.send_unchecked(authorized(&self.token)).await
     }
 
     /// Returns the `Authorization` header that answers a challenge.
@@ -78,10 +93,18 @@ impl ImageReader<'_> {
         let refused = |cause| SourceError::Refused(format!("the container registry: {cause}"));
         let realm = challenge.get("realm").map_or("", String::as_str);
         let mut url = parse_realm(realm, response.url()).map_err(refused)?;
-        let image = self.url.split_once("/v2/").unwrap_or_default().1;
+        let pull = self
+            .url
+            .split_once("/v2/")
+            .map(|(_, image)| format!("repository:{image}:pull"));
+        let scope = challenge
+            .get("scope")
+            .or(pull.as_ref())
+            .map(|it| ("scope", it));
         let service = challenge.get("service").map(|name| ("service", name));
-        (url.query_pairs_mut().extend_pairs(service))
-            .append_pair("scope", &format!("repository:{image}:pull"));
+        url.query_pairs_mut()
+            .extend_pairs(service)
+            .extend_pairs(scope);
         let mut request = self.client.json_request(url.as_str())?;
         self.client.use_basic(&mut request);
         let (json, _) = self.client.read_json(request).await?;

@@ -5,7 +5,7 @@ mod github;
 mod gitlab;
 mod image;
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use platform_outbound::HttpResponse;
 use runtime::Timestamp;
 use serde_json::Value;
@@ -85,6 +85,8 @@ pub struct PackageFile {
     pub is_guess: bool,
     /// The dist-tags of an npm version.
     pub tags: Vec<String>,
+    /// Its SHA-256 hash, if the source states one.
+    pub sha256: String,
     url: String,
 }
 
@@ -92,19 +94,19 @@ impl PackageFile {
     /// Describes a file in a directory.
     fn new(directory: &str, name: String) -> Self {
         Self {
-            url: format!("{directory}/{}", segment(&name)),
+            url: format!("{directory}/{}", path(&name)),
             name,
             ..Self::default()
         }
     }
 }
 
-fn segment(text: &str) -> String {
+pub(crate) fn segment(text: &str) -> String {
     utf8_percent_encode(text, SEGMENT).to_string()
 }
 
 /// Encodes a name and keeps its slashes.
-fn path(text: &str) -> String {
+pub(crate) fn path(text: &str) -> String {
     Vec::from_iter(text.split('/').map(segment)).join("/")
 }
 
@@ -174,7 +176,16 @@ impl Source {
                 }
                 _ => package.registry.clone(),
             };
-            PackageFile::new(&directory, json.first_text(&["/file_name", "/name"]))
+            let mut file = PackageFile::new(&directory, json.first_text(&["/file_name", "/name"]));
+            if package.kind == "generic" {
+                if self.service() == Service::GitLab {
+                    // GitLab lists a file in a directory under its encoded path.
+                    let name = percent_decode_str(&file.name).decode_utf8_lossy();
+                    file = PackageFile::new(&directory, name.into_owned());
+                }
+                file.sha256 = json.first_text(&["/file_sha256", "/sha256"]);
+            }
+            file
         }));
         files.retain(|file| !is_derived(&package.kind, &file.name));
         // Symbols and signatures come after their package.
@@ -195,6 +206,7 @@ impl Source {
         Ok(PackageFile {
             name: "package.tgz".to_owned(),
             is_guess: false,
+            sha256: String::new(),
             tags: tags.map(|(tag, _)| tag.clone()).collect(),
             url: on_origin(&url, tarball)?,
         })
@@ -208,8 +220,9 @@ impl Source {
         file: &PackageFile,
     ) -> Result<HttpResponse> {
         // Each registry is sure to take the kind of credentials that its own clients send.
-        let takes_token =
-            package.kind == "npm" || (package.kind == "maven" && self.service() == Service::GitLab);
+        let takes_token = package.kind == "npm"
+            || (matches!(package.kind.as_str(), "maven" | "generic")
+                && self.service() == Service::GitLab);
         let mut request = self.client.file_request(&file.url, "*/*")?;
         if !takes_token {
             self.client.use_basic(&mut request);

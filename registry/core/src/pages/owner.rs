@@ -125,6 +125,10 @@ async fn owner_sections(
         .action(
             Button::link("Package rules", format!("/{}/-/package-rules", owner.name))
                 .icon(icons::LuListChecks),
+        )
+        .action(
+            Button::link("Import", format!("/{}/-/package-imports", owner.name))
+                .icon(icons::LuImport),
         );
     Ok(html! { (deleted) (heading) div.card { div.inside { (form) } } })
 }

@@ -146,7 +146,7 @@ async fn verify(ours: SocketAddr, gitea: &Gitea, proxy: &Fake, report: &str) {
         counts(&report),
         "branches 2, tags 1, lfs_objects 1, wiki_branches 1, labels 1, milestones 1, issues 16, \
          pull_requests 3, comments 19, reviews 2, review_comments 2, attachments 2, releases 2, \
-         release_assets 2, package_versions 8",
+         release_assets 2, package_versions 9",
         "{report:#}"
     );
     assert_eq!(left_out(&report, ""), "", "{report:#}");

@@ -201,6 +201,7 @@ impl Gitea {
         for (line, content) in [
             ("PUT maven/org/acme/lib/1.0/lib-1.0.pom", samples::pom()),
             ("PUT maven/org/acme/lib/1.0/lib-1.0.jar", samples::jar()),
+            ("PUT generic/tool/1.0/tool.bin", b"tool".to_vec()),
             ("PUT nuget/", samples::nupkg()),
             ("POST helm/api/charts", samples::chart()),
             ("POST rubygems/api/v1/gems", samples::gem()),

@@ -1,0 +1,236 @@
+//! The layouts in which Nexus and Artifactory store each format.
+
+use platform_testkit::api;
+use registry_testkit::harness::archive::{tar_gz, zip};
+use serde_json::json;
+
+use super::fake::{Files, Server};
+use super::{IMPORTS, request};
+use crate::{World, fields, samples};
+
+const CRATE_ENTRY: &str = r#"{"name": "demo", "vers": "1.0.0", "deps": [], "yanked": true}"#;
+
+fn crate_file() -> Vec<u8> {
+    tar_gz(&[(
+        "demo-1.0.0/Cargo.toml",
+        b"[package]\nname = \"demo\"\nversion = \"1.0.0\"\n",
+    )])
+}
+
+fn deb() -> Vec<u8> {
+    let control =
+        b"Package: demo\nVersion: 1.0\nArchitecture: amd64\nMaintainer: acme\nDescription: demo\n";
+    let mut archive = b"!<arch>\n".to_vec();
+    for (name, content) in [
+        ("debian-binary", b"2.0\n".to_vec()),
+        ("control.tar.gz", tar_gz(&[("control", control)])),
+        ("data.tar.gz", tar_gz(&[])),
+    ] {
+        archive.extend(
+            format!(
+                "{name:<16}{0:<12}{0:<6}{0:<6}100644  {1:<10}`\n",
+                0,
+                content.len()
+            )
+            .bytes(),
+        );
+        archive.extend(content);
+        archive.resize(archive.len().next_multiple_of(2), b'\n');
+    }
+    archive
+}
+
+async fn assert_served(world: &World, expected: &[(&str, &str)]) {
+    for (path, content) in expected {
+        let text = world.package_text(path).await;
+        assert!(
+            text.starts_with("200") && text.contains(content),
+            "{path}: {text}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn nexus_formats_are_copied_without_their_indexes() {
+    let (world, server) = (World::start().await, Server::start().await);
+    let files: Files = vec![
+        ("maven2/org/acme/lib/1.0/lib-1.0.pom", samples::pom()),
+        ("maven2/org/acme/lib/1.0/lib-1.0.pom.sha1", Vec::new()),
+        (
+            "maven2/org/acme/lib/2-SNAPSHOT/lib-2-20200101.100000-7.jar",
+            samples::jar(),
+        ),
+        ("maven2/org/acme/lib/maven-metadata.xml", Vec::new()),
+        ("npm/@acme/web", Vec::new()),
+        (
+            "npm/@acme/web/-/web-1.0.0.tgz",
+            samples::npm("@acme/web", "1.0.0"),
+        ),
+        ("pypi/packages/tool/1.0/tool-1.0.tar.gz", samples::sdist()),
+        ("pypi/simple/tool/", Vec::new()),
+        ("nuget/Acme.Lib/1.0.0", samples::nupkg()),
+        ("rubygems/gems/jewel-1.0.0.gem", samples::gem()),
+        (
+            "rubygems/quick/Marshal.4.8/jewel-1.0.0.gemspec.rz",
+            Vec::new(),
+        ),
+        ("helm/chart-1.0.0.tgz", samples::chart()),
+        ("apt/pool/d/demo/demo_1.0_amd64.deb", deb()),
+        ("cargo/crates/demo/1.0.0/download", crate_file()),
+        ("cargo/de/mo/demo", CRATE_ENTRY.into()),
+    ];
+    server.nexus(&files, &[("docker", "hosted")]);
+    let packument =
+        json!({"dist-tags": {"next": "1.0.0"}, "versions": {"1.0.0": {"deprecated": "use app"}}});
+    server.json("/nexus/repository/npm/@acme%2Fweb", packument);
+    server.json(
+        "/nexus/service/rest/v1/repositories/apt/hosted/apt",
+        json!({"apt": {"distribution": "noble"}}),
+    );
+    let (docker, link) = (
+        "/nexus/repository/docker/v2",
+        "</v2/_catalog?last=a>; rel=\"next\"",
+    );
+    server.put(
+        &format!("{docker}/_catalog?n=100"),
+        200,
+        &[("link", link)],
+        r#"{"repositories": []}"#,
+    );
+    server.json(
+        &format!("{docker}/_catalog?last=a"),
+        json!({"repositories": ["app"]}),
+    );
+    server.image(&format!("{docker}/app"));
+
+    let request = request(&server, "nexus", "/nexus");
+    let report = world.import_registry(&request).await;
+    assert_eq!(world.items(&report, "left_out", "/name /reason").await, "");
+    let expected = [
+        (
+            "maven/org/acme/lib/2-SNAPSHOT/maven-metadata.xml",
+            "<buildNumber>7<",
+        ),
+        ("npm/@acme%2Fweb", "use app"),
+        ("npm/@acme%2Fweb", "\"next\":\"1.0.0\""),
+        ("npm/@acme%2Fweb", "2020-01-01T10:00:00"),
+        ("pypi/simple/tool/", "tool-1.0.tar.gz"),
+        ("nuget/package/acme.lib/index.json", "1.0.0"),
+        ("rubygems/info/jewel", "1.0.0"),
+        ("helm/index.yaml", "chart-1.0.0.tgz"),
+        ("debian/pool/noble/main/demo_1.0_amd64.deb", "!<arch>"),
+        ("cargo/de/mo/demo", "\"yanked\":true"),
+    ];
+    assert_served(&world, &expected).await;
+    assert_eq!(
+        world.fetch("alice", "/v2/alice/app/manifests/v1").await.1,
+        samples::image().index
+    );
+
+    // As after a crash between a publish and its record, everything is sent again.
+    api::call(
+        &world.forge,
+        "alice",
+        &format!("DELETE {IMPORTS}/{}", report["id"]),
+        204,
+    )
+    .await;
+    let report = world.import_registry(&request).await;
+    assert_eq!(world.items(&report, "left_out", "/name /reason").await, "");
+    assert_eq!(
+        fields(&report, "/complete /counts/maven/unchanged"),
+        "true 2"
+    );
+}
+
+#[tokio::test]
+async fn artifactory_formats_are_placed_by_their_paths_and_properties() {
+    let (world, server) = (World::start().await, Server::start().await);
+    let files: Files = vec![
+        ("gradle/org/acme/lib/1.0/lib-1.0.jar", samples::jar()),
+        ("npm/.npm/@acme/web/package.json", Vec::new()),
+        (
+            "npm/@acme/web/-/@acme/web-1.0.0.tgz",
+            samples::npm("@acme/web", "1.0.0"),
+        ),
+        ("debian/pool/demo.deb", deb()),
+        ("debian/pool/unplaced.deb", deb()),
+        ("cargo/crates/demo/demo-1.0.0.crate", crate_file()),
+        ("generic/.config/a b.txt", b"text".to_vec()),
+        (
+            "go/example.org/m/@v/v1.0.0.zip",
+            zip(&[("example.org/m@v1.0.0/go.mod", b"module example.org/m\n")]),
+        ),
+        (
+            "composer/lib.zip",
+            zip(&[("composer.json", br#"{"name": "acme/lib"}"#)]),
+        ),
+        (
+            "cran/src/contrib/demo_1.0.tar.gz",
+            tar_gz(&[("demo/DESCRIPTION", b"Package: demo\nVersion: 1.0\n")]),
+        ),
+        (
+            "pub/demo/demo-1.0.0.tar.gz",
+            tar_gz(&[("pubspec.yaml", b"name: demo\nversion: 1.0.0\n")]),
+        ),
+        ("terraform/acme/net/aws/1.0.0.zip", zip(&[("main.tf", b"")])),
+        (
+            "terraform/acme/dns/1.0.0/terraform-provider-dns_1.0.0_linux_amd64.zip",
+            zip(&[("terraform-provider-dns_v1.0.0", b"x")]),
+        ),
+        (
+            "vagrant/base.box",
+            tar_gz(&[("metadata.json", br#"{"provider": "libvirt"}"#)]),
+        ),
+    ];
+    server.artifactory(&files);
+    server.json(
+        "/artifactory/api/npm/npm/@acme%2Fweb",
+        json!({"versions": {}}),
+    );
+    server.put(
+        "/artifactory/api/cargo/cargo/index/de/mo/demo",
+        200,
+        &[],
+        CRATE_ENTRY,
+    );
+    for (path, properties) in [
+        (
+            "debian/pool/demo.deb",
+            json!({"deb.distribution": ["jammy", "noble"], "deb.component": ["main"]}),
+        ),
+        ("composer/lib.zip", json!({"composer.version": ["1.2.0"]})),
+        (
+            "vagrant/base.box",
+            json!({"box_name": ["base"], "box_version": ["1.0.0"], "box_provider": ["libvirt"]}),
+        ),
+    ] {
+        server.json(
+            &format!("/artifactory/api/storage/{path}?properties"),
+            json!({"properties": properties}),
+        );
+    }
+    let report = world
+        .import_registry(&request(&server, "artifactory", ""))
+        .await;
+    assert_eq!(
+        world.items(&report, "left_out", "/name /reason").await,
+        "debian/pool/unplaced.deb it lacks the property deb.distribution"
+    );
+    assert_eq!(
+        world
+            .items(&report, "copied", "/type")
+            .await
+            .split(',')
+            .count(),
+        files.len() - 2
+    );
+    let expected = [
+        ("debian/pool/jammy/main/demo_1.0_amd64.deb", "!<arch>"),
+        ("debian/pool/noble/main/demo_1.0_amd64.deb", "!<arch>"),
+        ("generic/generic/.config/a%20b.txt", "text"),
+        ("composer/p2/acme/lib.json", "1.2.0"),
+        ("go/example.org/m/@v/list", "v1.0.0"),
+    ];
+    assert_served(&world, &expected).await;
+}
