@@ -46,7 +46,7 @@ use review_analysis::Analyzer;
 use review_dashboard::DashboardModule;
 use review_dependencies::{Advisories, Neo4jModule};
 use review_findings::{Findings, ScanModule};
-use review_images::ImageScanner;
+use review_images::{Firewall, ImageScanner};
 use review_merge::Merger;
 use review_model::Model;
 use review_pages::PullPagesModule;
@@ -131,8 +131,8 @@ pub(crate) fn features(
         Box::new(ManagementModule::new(&packages).with_cluster(cluster)),
         Box::new(RegistriesModule::new(&packages)),
         Box::new(LifecycleModule::new(&packages, http.clone())),
-        Box::new(OciModule::new(state, &upstreams).with_security(images)),
     ];
+    modules.extend(guarded_pulls(state, &packages, images));
     modules.extend(issue_tracking(&tracker, &engine));
     modules.extend::<Modules>(vec![
         Box::new(protection.clone()),
@@ -251,6 +251,16 @@ fn integrations(
         Box::new(RolloutsModule::new(registry)),
         Box::new(RepositoryPolicies::new(&engine.state)),
     ])
+}
+
+/// Returns the container registry, and the firewall that it shares with the other package types.
+fn guarded_pulls(state: &Arc<AppState>, packages: &PackageServer, images: ImageScanner) -> Modules {
+    let firewall = Firewall::new(&images, packages);
+    let containers = OciModule::new(state, &packages.upstreams).with_security(images);
+    vec![
+        Box::new(containers.with_firewall(firewall.clone())),
+        Box::new(firewall),
+    ]
 }
 
 /// Returns the modules of the automated review and of security scanning, and the two that others call.

@@ -18,7 +18,7 @@ use crate::auth::Caller;
 use crate::error::{Code, OciError};
 use crate::name::ImageName;
 use crate::scope::Action;
-use crate::{ImageSecurity, OciModule};
+use crate::{ImageFirewall, ImageSecurity, OciModule};
 
 /// Decoded query parameters or form fields. Names can repeat.
 #[derive(Debug)]
@@ -49,6 +49,7 @@ pub(crate) struct Context {
     pub(crate) registry: Arc<Registry>,
     pub(crate) upstreams: Arc<Upstreams>,
     pub(crate) security: Option<Arc<dyn ImageSecurity>>,
+    pub(crate) firewall: Option<Arc<dyn ImageFirewall>>,
     pub(crate) parts: Parts,
     pub(crate) query: Query,
     body: Mutex<Body>,
@@ -68,6 +69,7 @@ impl Context {
             registry: Arc::clone(&module.upstreams.registry),
             upstreams: Arc::clone(&module.upstreams),
             security: module.security.clone(),
+            firewall: module.firewall.clone(),
             query: Query::parse(parts.uri.query().unwrap_or_default().as_bytes()),
             parts,
             body: Mutex::new(body),

@@ -6,6 +6,7 @@
 mod auth;
 mod bottle;
 mod context;
+mod cosign;
 mod digest;
 mod endpoint;
 mod error;
@@ -21,6 +22,7 @@ mod push;
 mod routes;
 mod scope;
 mod security;
+mod signatures;
 mod summary;
 mod uploads;
 
@@ -33,8 +35,10 @@ use frontend_core::request::{Area, observe, security_headers};
 use frontend_core::{AppState, Module};
 use registry_upstream::Upstreams;
 
+pub use crate::cosign::SigningKey;
 pub use crate::manifest::IMAGE_CONFIGS;
 use crate::metrics::Metrics;
+pub use crate::mirror::{ImageFirewall, UpstreamImage};
 pub use crate::security::{ImageSecurity, StoredImage};
 
 /// The container registry. It needs the registry's and the upstreams' modules in the same frontend.
@@ -43,6 +47,7 @@ pub struct OciModule {
     state: Arc<AppState>,
     upstreams: Arc<Upstreams>,
     security: Option<Arc<dyn ImageSecurity>>,
+    firewall: Option<Arc<dyn ImageFirewall>>,
     metrics: Metrics,
 }
 
@@ -53,8 +58,16 @@ impl OciModule {
             state: Arc::clone(state),
             upstreams: Arc::clone(upstreams),
             security: None,
+            firewall: None,
             metrics: Metrics::new(),
         }
+    }
+
+    /// Lets a firewall refuse pulls through remotes.
+    #[must_use]
+    pub fn with_firewall(mut self, firewall: impl ImageFirewall + 'static) -> Self {
+        self.firewall = Some(Arc::new(firewall));
+        self
     }
 
     /// Lets a scanner refuse pulls and add to the pages of images.

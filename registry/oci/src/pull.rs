@@ -52,6 +52,15 @@ pub(crate) async fn manifest(
     let download = rolled_out(context, &caller, (image, reference), download).await?;
     if is_gated? && let Some(gate) = gate {
         let (_permit, base) = (context.admit(&caller.viewer).await?, context.base_url());
+        let keys = gate.signing_keys(image.key(), &download.version).await?;
+        let pulled = (reference, download.version.as_str());
+        Box::pin(crate::signatures::require(
+            (context, &caller),
+            image,
+            pulled,
+            &keys,
+        ))
+        .await?;
         if let Some(message) = gate.refusal(image.key(), &download.version, &base).await? {
             return Err(Code::Denied.error(message));
         }

@@ -9,6 +9,7 @@ use maud::Markup;
 use platform_blobs::Blob;
 use registry_core::{Authorized, PackageKey, Registry, RegistryError, Version};
 
+use crate::SigningKey;
 use crate::digest::Digest;
 use crate::limits::MAX_MANIFEST_BYTES;
 use crate::manifest::{Descriptor, Manifest, is_image_config};
@@ -19,6 +20,13 @@ pub trait ImageSecurity: Debug + Send + Sync {
     /// Returns whether pulls of an owner's images need [`refusal`](Self::refusal). It runs beside the
     /// lookup of every manifest.
     async fn is_gated(&self, owner: &str) -> Result<bool, RegistryError>;
+
+    /// Returns the keys of which one must have signed a manifest; none if it needs no signature.
+    async fn signing_keys(
+        &self,
+        image: PackageKey,
+        digest: &str,
+    ) -> Result<Vec<SigningKey>, RegistryError>;
 
     /// Returns the message for a client that may read a manifest but must not pull it.
     async fn refusal(

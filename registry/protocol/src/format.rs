@@ -136,6 +136,11 @@ pub trait Format: Debug + Send + Sync {
         true
     }
 
+    /// The type's part in audits and in the firewall. Without it, a remote can have no firewall.
+    fn inspector(&self) -> Option<&'static dyn crate::Inspector> {
+        None
+    }
+
     /// Handles a request.
     async fn handle(&self, context: &Context) -> Result<Response>;
 

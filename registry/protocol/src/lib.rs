@@ -11,6 +11,7 @@
 //! functions, and turns an [`Upload`] into a [`Publication`].
 
 mod account;
+mod audit;
 mod bearer;
 mod catalog;
 mod commits;
@@ -40,6 +41,7 @@ mod revisions;
 mod rollout;
 mod routes;
 mod rsa_keys;
+mod security;
 mod server;
 mod signing;
 mod snapshot;
@@ -51,6 +53,7 @@ mod upstream_version;
 mod visibility;
 
 pub use account::{Password, TokenInfo, TokenRequest};
+pub use audit::{Advisory, Audit, AuditQuery, MAX_AUDIT_BYTES};
 pub use catalog::Catalog;
 pub use chunking::BlobId;
 pub use context::{Context, Site, encode_segment};
@@ -70,6 +73,7 @@ pub use registry_core::{
 pub use registry_upstream::{Fetch, Freshness};
 pub use revisions::Location;
 pub use rsa_keys::{RsaHash, RsaPublicKeys, RsaSigner};
+pub use security::{Inspector, PackageSecurity, UpstreamVersion};
 pub use server::{PackageServer, ProtocolModule};
 pub use signing::{Signer, split_keyring};
 pub use snapshot::{Snapshot, TreeFile};

@@ -130,10 +130,17 @@ impl Context {
             return Err(Error::internal("an upstream's file has no remote"));
         };
         let Some(release) = release else {
-            return self.admit_path(remote).await;
+            let admitted = self.admit_path(remote).await?;
+            // Only here is it known that this remote has the file.
+            if let Some((name, version)) = &admitted.version {
+                self.check_firewall(remote, (name, version), None).await?;
+            }
+            return Ok(admitted);
         };
         let (name, version) = (package.name.clone(), release.version.clone());
         self.check_version(remote, &name, &version, Some(release))
+            .await?;
+        self.check_firewall(remote, (&name, &version), Some(release))
             .await?;
         let mut resolution = self.resolution();
         resolution.version = Some(version.clone());

@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use axum::Router;
 use frontend_core::{AppState, Module};
@@ -63,6 +63,7 @@ pub struct PackageServer {
     /// The types.
     pub formats: &'static [&'static dyn Format],
     pub(crate) metrics: Metrics,
+    pub(crate) security: OnceLock<Arc<dyn crate::PackageSecurity>>,
     cache: Cache<Fingerprint, (Arc<dyn Any + Send + Sync>, usize), ByBytes>,
 }
 
@@ -87,6 +88,7 @@ impl PackageServer {
             upstreams: Arc::clone(upstreams),
             formats,
             metrics: Metrics::new(),
+            security: OnceLock::new(),
             cache: Cache::with_options(
                 options,
                 ByBytes,

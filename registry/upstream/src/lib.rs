@@ -21,6 +21,7 @@ mod metrics;
 mod model;
 mod module;
 mod policy;
+mod query;
 mod range;
 mod receive;
 mod request;

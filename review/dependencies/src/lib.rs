@@ -4,6 +4,7 @@ mod admin;
 mod config;
 mod graph;
 mod import;
+mod listing;
 mod neo4j;
 mod registries;
 mod scanner;
@@ -24,6 +25,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 pub use config::{Address, Config, RegistryKind};
+pub use listing::ListedAdvisory;
 pub use neo4j::{Neo4jConfig, Neo4jModule};
 
 /// An import or a sync added, changed or withdrew advisories.

@@ -13,7 +13,7 @@ use crate::{Advisories, AdvisoriesChanged};
 /// The most keys in one query.
 pub(crate) const KEYS_PER_QUERY: usize = 500;
 /// The most advisories that one query reads.
-const ROWS_PER_QUERY: usize = 2000;
+pub(crate) const ROWS_PER_QUERY: usize = 2000;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "advisories",

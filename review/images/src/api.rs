@@ -20,7 +20,7 @@ use crate::gate::ImagePolicy;
 use crate::inventory::{ImageVulnerability, Inventory};
 use crate::packages::ImagePackage;
 use crate::store::{ALL_PLATFORMS, INVENTORY, ImageScan, VULNERABILITIES};
-use crate::{ImageScanner, Service};
+use crate::{ImageScanner, Service, signatures};
 
 pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
     OpenApiRouter::new()
@@ -28,6 +28,7 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(vulnerabilities))
         .routes(routes!(packages))
         .routes(routes!(policy, replace_policy))
+        .routes(routes!(signatures::get, signatures::replace))
 }
 
 #[derive(Deserialize, utoipa::IntoParams)]

@@ -9,13 +9,15 @@ use maud::Markup;
 use platform_db::{Batch, DbError, sql};
 use platform_jobs::Job;
 use registry_core::{Authorized, OwnerAccess, PackageKey, RegistryError, Version};
-use registry_oci::{ImageSecurity, StoredImage};
+use registry_oci::{ImageSecurity, SigningKey, StoredImage};
 use scan_core::Severity;
 use serde::{Deserialize, Serialize};
 
+use crate::firewall::is_exempt;
 use crate::inventory::ImageVulnerability;
 use crate::jobs::Sweep;
 use crate::limits::{ACCEPTED, UNGATED_TIME};
+use crate::signatures::stored_keys;
 use crate::store::{ALL_PLATFORMS, VULNERABILITIES, parse};
 use crate::{ImageScanner, pages};
 
@@ -115,11 +117,25 @@ impl ImageSecurity for ImageScanner {
             return Ok(false);
         }
         let policy = self.policy(owner).await?;
-        let is_gated = policy.severity.is_some() || policy.require_scan;
+        let is_gated = policy.severity.is_some()
+            || policy.require_scan
+            || !self.signature_policy(owner).await?.signing_keys.is_empty();
         if !is_gated {
             self.ungated.insert(owner.to_owned(), now + UNGATED_TIME);
         }
         Ok(is_gated)
+    }
+
+    async fn signing_keys(
+        &self,
+        image: PackageKey,
+        digest: &str,
+    ) -> Result<Vec<SigningKey>, RegistryError> {
+        let policy = self.signature_policy(&image.owner).await?;
+        match is_exempt(&policy.exempt, &image.name, digest) {
+            true => Ok(Vec::new()),
+            false => Ok(stored_keys(&policy.signing_keys)?),
+        }
     }
 
     async fn refusal(

@@ -26,6 +26,8 @@ const SYSTEM: [&str; 3] = ["deb", "apk", "rpm"];
 pub(crate) struct Inventory {
     /// The `ID` and `VERSION_ID` of `os-release`.
     release: [String; 2],
+    /// The licence in the image's label; may be empty.
+    pub(crate) license: String,
     pub(crate) packages: Vec<ImagePackage>,
     pub(crate) warnings: Vec<String>,
     pub(crate) problems: Vec<ImageProblem>,

@@ -275,7 +275,7 @@ impl ImageScanner {
         }
     }
 
-    async fn read(&self, image: &StoredImage) -> Result<Inventory, JobError> {
+    pub(crate) async fn read(&self, image: &StoredImage) -> Result<Inventory, JobError> {
         let mut files = Files::default();
         for layer in image.layers.iter().flatten() {
             files = self.apply(files, layer).await?;
@@ -294,8 +294,12 @@ impl ImageScanner {
         let is_whole = image.layers.iter().all(Option::is_some);
         let finish = move || {
             let mut inventory = Inventory::of(files);
-            match serde_json::from_slice(&config) {
-                Ok(config) => inventory.problems = checks::check(&config),
+            match serde_json::from_slice::<serde_json::Value>(&config) {
+                Ok(config) => {
+                    inventory.problems = checks::check(&config);
+                    let label = &config["config"]["Labels"]["org.opencontainers.image.licenses"];
+                    inventory.license = excerpt(label.as_str().unwrap_or_default(), TEXT_CHARS);
+                }
                 Err(_) => (inventory.warnings)
                     .push("The configuration is invalid or too large.".to_owned()),
             }

@@ -1,9 +1,11 @@
-//! Scans of the registry's container images, and the gate on their pulls.
+//! Scans of the registry's container images, the gate on their pulls, and the firewall of remotes.
 //!
 //! A job reads an image's layers once and stores its inventory. New advisories are matched against that.
 
 mod api;
 mod checks;
+mod fields;
+mod firewall;
 mod gate;
 mod inventory;
 mod jobs;
@@ -13,6 +15,7 @@ mod packages;
 mod pages;
 mod repository;
 mod rpm;
+mod signatures;
 mod store;
 
 use std::sync::Arc;
@@ -29,6 +32,8 @@ use review_dependencies::Advisories;
 use review_findings::Findings;
 use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
+
+pub use crate::firewall::Firewall;
 
 /// The package type of images.
 const CONTAINER: &str = "container";
@@ -94,7 +99,10 @@ impl Module for ImageScanner {
             name: "image policies",
             exists: "SELECT id FROM users WHERE id = $1 AND 1 = 0",
             delete_foreign: None,
-            delete: &["DELETE FROM image_policies WHERE owner_id = $1"],
+            delete: &[
+                "DELETE FROM image_policies WHERE owner_id = $1",
+                "DELETE FROM image_signature_policies WHERE owner_id = $1",
+            ],
         }]
     }
 }

@@ -22,6 +22,9 @@ pub(crate) struct ImagePackage {
     pub(crate) source_version: String,
     /// The file that describes it.
     pub(crate) path: String,
+    /// The licence that it states, if that was read.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) license: String,
 }
 
 /// The result of reading one file.
@@ -82,6 +85,7 @@ pub(crate) enum Kind {
 struct NpmManifest {
     name: String,
     version: String,
+    license: serde_json::Value,
 }
 
 impl Kind {
@@ -182,8 +186,9 @@ impl Contents {
 
     /// Estimates its memory.
     pub(crate) fn weight(&self) -> usize {
-        let size =
-            |it: &ImagePackage| 256 + 2 * (it.name.len() + it.source_name.len() + it.version.len());
+        let size = |it: &ImagePackage| {
+            256 + it.license.len() + 2 * (it.name.len() + it.source_name.len() + it.version.len())
+        };
         512 + 8 * self.owned.len() + self.packages.iter().map(size).sum::<usize>()
     }
 
@@ -205,9 +210,37 @@ impl Contents {
                 source_name: or(source[0], name),
                 source_version: or(source[1], version),
                 path: String::new(),
+                license: String::new(),
             });
         }
         ensure(self.packages.len() <= PACKAGES, "it has too many packages")
+    }
+
+    /// Sets the licence of the package that was just added under a name.
+    pub(crate) fn set_license(&mut self, name: &str, license: &str) {
+        if let Some(package) = self.packages.last_mut().filter(|it| it.name == name) {
+            package.license = excerpt(license, TEXT_CHARS);
+        }
+    }
+
+    fn read_apk(&mut self, text: &str) -> io::Result<()> {
+        for entry in text.split("\n\n") {
+            self.add(
+                "apk",
+                ["P:", "V:"].map(|key| field(entry, key)),
+                [field(entry, "o:"), ""],
+            )?;
+            self.set_license(field(entry, "P:"), field(entry, "L:"));
+        }
+        let mut directory = "";
+        for line in text.lines() {
+            match line.split_once(':') {
+                Some(("F", name)) if name.len() <= TEXT_CHARS => directory = name,
+                Some(("R", name)) => self.owned.push(path_hash(&format!("{directory}/{name}"))),
+                _ => {}
+            }
+        }
+        Ok(())
     }
 
     fn read_text(&mut self, kind: Kind, file: &TextFile) -> io::Result<()> {
@@ -232,34 +265,33 @@ impl Contents {
                     }
                 }
             }
-            Kind::Apk => {
-                for entry in text.split("\n\n") {
-                    self.add(
-                        "apk",
-                        ["P:", "V:"].map(|key| field(entry, key)),
-                        [field(entry, "o:"), ""],
-                    )?;
-                }
-                let mut directory = "";
-                for line in text.lines() {
-                    match line.split_once(':') {
-                        Some(("F", name)) if name.len() <= TEXT_CHARS => directory = name,
-                        Some(("R", name)) => {
-                            self.owned.push(path_hash(&format!("{directory}/{name}")))
-                        }
-                        _ => {}
-                    }
-                }
-            }
+            Kind::Apk => self.read_apk(text)?,
             Kind::Npm => {
-                let NpmManifest { name, version } = serde_json::from_str(text).unwrap_or_default();
+                let NpmManifest {
+                    name,
+                    version,
+                    license,
+                } = serde_json::from_str(text).unwrap_or_default();
                 self.add("npm", [&name, &version], [""; 2])?;
+                self.set_license(&name, license.as_str().unwrap_or_default());
             }
-            Kind::Python => self.add(
-                "PyPI",
-                ["Name:", "Version:"].map(|key| field(text, key)),
-                [""; 2],
-            )?,
+            Kind::Python => {
+                self.add(
+                    "PyPI",
+                    ["Name:", "Version:"].map(|key| field(text, key)),
+                    [""; 2],
+                )?;
+                let keys = [
+                    "License-Expression:",
+                    "Classifier: License :: OSI Approved ::",
+                    "License:",
+                ];
+                let stated = keys
+                    .map(|key| field(text, key))
+                    .into_iter()
+                    .find(|it| !it.is_empty());
+                self.set_license(field(text, "Name:"), stated.unwrap_or_default());
+            }
             Kind::Gem => {
                 let mut words = field(text, "# stub:").split(' ');
                 self.add(

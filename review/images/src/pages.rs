@@ -27,7 +27,7 @@ use serde::Deserialize;
 use crate::gate::ImagePolicy;
 use crate::inventory::ImageVulnerability;
 use crate::store::{ALL_PLATFORMS, ImageScan, ImageScanStatus, VULNERABILITIES};
-use crate::{CONTAINER, Service};
+use crate::{CONTAINER, Service, signatures};
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
@@ -38,6 +38,10 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route(
             "/{owner}/-/image-policy",
             get(show_policy).post(save_policy),
+        )
+        .route(
+            "/{owner}/-/signature-policy",
+            get(signatures::show).post(signatures::save),
         )
 }
 
@@ -253,8 +257,10 @@ async fn policy_page(
         ))
         .submit("Save");
     let title = "Pull policy for images";
-    let about = "It applies to all images that were pushed to this owner. Images of remote registries are not scanned.";
-    let content = html! { div.medium { (Heading::page(title).description(about)) (form) } };
+    let about = "It applies to all images that were pushed to this owner. Each remote registry has its own firewall.";
+    let link = Button::link("Required signatures", signatures::page_path(owner));
+    let content =
+        html! { div.medium { (Heading::page(title).description(about).action(link)) (form) } };
     let page = Page { title, content }
         .in_owner(&visitor.under_tab(owner_path(owner)), owner)
         .await?;

@@ -15,6 +15,7 @@ const NAME: u32 = 1000;
 const VERSION: u32 = 1001;
 const RELEASE: u32 = 1002;
 const EPOCH: u32 = 1003;
+const LICENSE: u32 = 1014;
 const SOURCE_RPM: u32 = 1044;
 const DIRECTORY_INDEXES: u32 = 1116;
 const BASE_NAMES: u32 = 1117;
@@ -92,6 +93,7 @@ pub(crate) fn read(file: Vec<u8>, contents: &mut Contents) -> io::Result<()> {
                 _ => ("", String::new()),
             };
         contents.add("rpm", [text(header, NAME), &own], [name, &version])?;
+        contents.set_license(text(header, NAME), text(header, LICENSE));
         let directories = Vec::from_iter(strings(header, DIRECTORY_NAMES).take(ENTRIES));
         let indexes = numbers(find(header, DIRECTORY_INDEXES).unwrap_or_default().0);
         for (index, name) in indexes.zip(strings(header, BASE_NAMES)) {

@@ -23,7 +23,10 @@ use crate::limits::{DOCUMENT_BYTES, PLATFORMS};
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "review_images",
-    migrations: &[("scans, documents, policies and links", TABLES)],
+    migrations: &[
+        ("scans, documents, policies and links", TABLES),
+        ("signature policies", crate::signatures::TABLE),
+    ],
 };
 
 /// Scans and documents are purged with their version. `result` and `policy` are JSON, and `content` is

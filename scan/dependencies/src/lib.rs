@@ -1,6 +1,7 @@
 //! Lockfiles, OSV advisories, version ranges, licences and CycloneDX. No I/O.
 
 mod ecosystem;
+mod intervals;
 mod license;
 mod lockfiles;
 mod matching;
@@ -11,6 +12,7 @@ use scan_core::{Category, Finding, Severity};
 use serde::{Deserialize, Serialize};
 
 pub use ecosystem::compare_versions;
+pub use intervals::Interval;
 pub use license::{is_license_permitted, normalize_license};
 pub use lockfiles::{
     MAX_LOCKFILE_BYTES, is_lockfile, parse_graph, parse_lockfile, supply_chain_risks,

@@ -330,6 +330,8 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         &[
             "registry-core",
             "registry-oci",
+            "registry-protocol",
+            "registry-upstream",
             "review-dependencies",
             "review-findings",
             "scan-core",

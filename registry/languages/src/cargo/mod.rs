@@ -1,6 +1,7 @@
 //! Rust crates: cargo's sparse index and web API.
 
 mod index;
+mod inspector;
 mod manifest;
 mod routes;
 mod upstream;
@@ -12,7 +13,8 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_common::parse::compare_semver;
 use registry_protocol::{
-    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
+    Context, Error, Format, Inspector, Instruction, PackageIndex, Result, Setup, Upstream,
+    VersionState,
 };
 use serde_json::json;
 
@@ -63,6 +65,10 @@ impl Format for Cargo {
 
     fn removed_state(&self) -> Option<VersionState> {
         Some(VersionState::Yanked)
+    }
+
+    fn inspector(&self) -> Option<&'static dyn Inspector> {
+        Some(&Self)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -1,5 +1,6 @@
 //! Composer 2 repositories (<https://getcomposer.org/doc/05-repositories.md#composer>).
 
+mod audit;
 mod index;
 mod package;
 mod routes;
@@ -12,7 +13,7 @@ use async_trait::async_trait;
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_protocol::{
-    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, Error, Format, Inspector, Instruction, PackageIndex, Result, Setup, Upstream,
 };
 use serde_json::json;
 
@@ -40,6 +41,10 @@ impl Format for Composer {
 
     fn is_prerelease(&self, version: &str) -> bool {
         version::is_prerelease(version)
+    }
+
+    fn inspector(&self) -> Option<&'static dyn Inspector> {
+        Some(&Self)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -9,7 +9,7 @@ use registry_protocol::{
 use serde_json::{Value, json};
 
 use super::package::{self, Fields};
-use super::{Composer, index};
+use super::{Composer, audit, index};
 
 /// The results on a page of a search, by default and at most.
 const PAGE_SIZES: (usize, usize) = (30, 100);
@@ -33,6 +33,7 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
             })?;
             context.download(&package, found).await
         }
+        ("POST", [audit::PATH]) => Box::pin(audit::handle(context)).await,
         ("PUT", []) => {
             // A `+` that is not percent-encoded arrives as a space.
             let version = context
@@ -94,15 +95,17 @@ async fn root(context: &Context) -> Result<Response> {
         "search": format!("{url}/search.json?q=%query%&type=%type%"),
         "list": format!("{url}/list.json"),
     });
+    audit::announce(context, &mut root).await?;
     if context.has_remotes() {
         return context.respond(Document::json(&root)?).await;
     }
+    let variant = format!("root {}", root[audit::PATH]);
     // Without the list, Composer asks for every package of a project, and stops at a 401.
     let render = |packages: &[Package]| {
         root["available-packages"] = packages.iter().map(|it| it.name.as_str()).collect();
         root
     };
-    catalog(context, "root", render).await
+    catalog(context, &variant, render).await
 }
 
 /// Returns the fields of a package's latest version, if it has the type `kind` or that is empty.

@@ -1,6 +1,7 @@
 //! Go module proxies, which serve uploaded modules, tagged repositories and upstreams.
 
 mod archive;
+mod inspector;
 mod manifest;
 mod names;
 mod repository;
@@ -12,7 +13,7 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    Context, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
+    Context, Format, Inspector, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
 };
 
 #[derive(Debug)]
@@ -64,6 +65,10 @@ impl Format for Go {
     fn is_exempt_from_refusal(&self, path: &[&str]) -> bool {
         // The go command reads the go.mod of required versions that it does not select.
         path.last().is_some_and(|file| file.ends_with(".mod"))
+    }
+
+    fn inspector(&self) -> Option<&'static dyn Inspector> {
+        Some(&Self)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -1,5 +1,6 @@
 //! Maven repositories, for Maven, Gradle and other JVM build tools. A package is `group:artifact`.
 
+mod inspector;
 mod instructions;
 mod layout;
 mod metadata;
@@ -13,7 +14,8 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    BuildFile, Context, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    BuildFile, Context, Error, Fetch, Format, Inspector, Instruction, PackageIndex, Result, Setup,
+    Upstream,
 };
 
 use self::layout::{METADATA_FILE, Resource};
@@ -76,6 +78,10 @@ impl Format for Maven {
 
     fn resolves_by_version(&self) -> bool {
         true
+    }
+
+    fn inspector(&self) -> Option<&'static dyn Inspector> {
+        Some(&Self)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

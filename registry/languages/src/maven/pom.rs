@@ -37,7 +37,7 @@ pub(super) struct Pom {
     pub(super) dependencies: Vec<Dependency>,
 }
 
-fn decode(bytes: &[u8]) -> Result<String> {
+pub(super) fn decode(bytes: &[u8]) -> Result<String> {
     let start = String::from_utf8_lossy(&bytes[..bytes.len().min(100)]).to_ascii_uppercase();
     match start.contains("ISO-8859-1")
         && !start.contains("ISO-8859-15")
@@ -50,7 +50,7 @@ fn decode(bytes: &[u8]) -> Result<String> {
 
 /// Rewrites what Maven accepts and an XML parser does not. HTML entities become characters or stay
 /// as text, and a document type that declares nothing is dropped.
-fn repair(text: &str) -> String {
+pub(super) fn repair(text: &str) -> String {
     let doctype = text
         .split_once("<!DOCTYPE")
         .and_then(|(before, rest)| Some((before, rest.split_once('>')?)));

@@ -4,6 +4,8 @@
 //! entry of an upstream's packument. Dist-tags are aliases.
 
 mod account;
+mod audit;
+mod audit_tree;
 mod edit;
 mod json;
 mod manifest;
@@ -21,7 +23,8 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use registry_common::parse::compare_semver;
 use registry_protocol::{
-    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
+    Context, Error, Format, Inspector, Instruction, PackageIndex, Result, Setup, Upstream,
+    VersionState,
 };
 
 #[derive(Debug)]
@@ -59,6 +62,10 @@ impl Format for Npm {
 
     fn removed_state(&self) -> Option<VersionState> {
         Some(VersionState::Deprecated)
+    }
+
+    fn inspector(&self) -> Option<&'static dyn Inspector> {
+        Some(&Self)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

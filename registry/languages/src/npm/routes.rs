@@ -10,7 +10,7 @@ use serde_json::json;
 use super::json::{ok, respond};
 use super::packument::{self, ABBREVIATED, Form};
 use super::search::search;
-use super::{account, edit, publish};
+use super::{account, audit, edit, publish};
 
 /// Splits a path after its package name, whose scope may be a segment of its own.
 fn split_name<'a>(path: &'a [&'a str]) -> Option<(String, &'a [&'a str])> {
@@ -85,10 +85,7 @@ async fn service(context: &Context, path: &[&str]) -> Result<Response> {
         }
         // After this status npm asks for a name and a password.
         ("POST", ["v1", "login"]) => unsupported("log in with a user name and a password"),
-        // An empty report would mean that there are no vulnerabilities. Installs ignore the error.
-        ("POST", ["npm", "v1", "security", ..]) => unsupported(
-            "this registry has no security advisories; audit with --registry set to one that does",
-        ),
+        ("POST", ["npm", "v1", "security", rest @ ..]) => audit::handle(context, rest).await,
         _ => Err(context.unknown_route()),
     }
 }

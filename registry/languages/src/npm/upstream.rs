@@ -34,9 +34,13 @@ struct Manifest {
     deprecated: Value,
 }
 
+/// Returns the request for a packument.
+pub(super) fn request(name: &str) -> Fetch {
+    Fetch::index(encode_segment(name)).accept("application/json")
+}
+
 pub(super) async fn fetch(upstream: &Upstream, name: &str) -> Result<Option<PackageIndex>> {
-    let fetch = Fetch::index(encode_segment(name)).accept("application/json");
-    let Some(bytes) = upstream.get(fetch).await? else {
+    let Some(bytes) = upstream.get(request(name)).await? else {
         return Ok(None);
     };
     let name = name.to_owned();

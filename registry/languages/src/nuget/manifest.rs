@@ -50,6 +50,9 @@ pub(super) struct Manifest {
     pub(super) require_license_acceptance: bool,
     pub(super) package_types: Vec<PackageType>,
     pub(super) dependency_groups: Vec<Group>,
+    /// The advisories that an upstream lists for the version.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) vulnerabilities: Option<Vec<Value>>,
     /// The properties that Chocolatey adds to a V2 feed, by name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) chocolatey: BTreeMap<String, String>,
@@ -304,6 +307,7 @@ pub(super) fn parse_nuspec(bytes: &[u8]) -> Result<Nuspec> {
             })
             .collect(),
         dependency_groups: parse_groups(metadata)?,
+        vulnerabilities: None,
         chocolatey: links.into_iter().filter(|it| !it.1.is_empty()).collect(),
     };
     let details = manifest.details(text("license"), attribute_at("repository", "url"));

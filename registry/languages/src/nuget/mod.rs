@@ -1,5 +1,6 @@
 //! NuGet feeds: the V3 and V2 protocols and a symbol server, at one address.
 
+mod audit;
 mod chocolatey;
 mod filter;
 mod manifest;
@@ -17,8 +18,8 @@ use async_trait::async_trait;
 use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use registry_protocol::{
-    Context, Error, Format, Freshness, Instruction, Package, PackageIndex, Release, Result, Setup,
-    Upstream, VersionState,
+    Context, Error, Format, Freshness, Inspector, Instruction, Package, PackageIndex, Release,
+    Result, Setup, Upstream, VersionState,
 };
 
 pub(crate) use self::chocolatey::Chocolatey;
@@ -66,8 +67,21 @@ impl Format for NuGet {
         Some(VersionState::Yanked)
     }
 
+    fn inspector(&self) -> Option<&'static dyn Inspector> {
+        Some(&Self)
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
-        route(context, &context.path()).await
+        match (context.method(), &context.path()[..]) {
+            ("GET", ["index.json"]) => {
+                let has_audits = Box::pin(audit::is_offered(context)).await?;
+                context
+                    .respond(v3::service_index(context.site(), has_audits)?)
+                    .await
+            }
+            ("GET", ["vulnerabilities", file]) => Box::pin(audit::handle(context, file)).await,
+            (_, path) => route(context, path).await,
+        }
     }
 
     fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
@@ -107,7 +121,11 @@ impl Format for NuGet {
 
 async fn route(context: &Context, path: &[&str]) -> Result<Response> {
     match (context.method(), path) {
-        ("GET", ["index.json"]) => context.respond(v3::service_index(context.site())?).await,
+        ("GET", ["index.json"]) => {
+            context
+                .respond(v3::service_index(context.site(), false)?)
+                .await
+        }
         ("GET", ["query"]) => search::query(context).await,
         ("GET", ["autocomplete"]) => search::autocomplete(context).await,
         ("GET", ["registration", id, rest @ ..]) => v3::registration(context, id, rest).await,

@@ -28,7 +28,7 @@ const REGISTRATIONS: [&str; 5] = [
 ];
 
 /// Reads JSON, which nuget.org sends gzipped whatever the request accepts.
-async fn get(upstream: &Upstream, url: &str) -> Result<Option<Value>> {
+pub(super) async fn get(upstream: &Upstream, url: &str) -> Result<Option<Value>> {
     let Some(bytes) = upstream.get(Fetch::index(url)).await? else {
         return Ok(None);
     };
@@ -46,22 +46,26 @@ fn list(value: &Value) -> &[Value] {
 }
 
 /// Returns the address of a resource of the service index, without a trailing slash.
-fn resource(index: &Value, kind: &str) -> Option<String> {
+pub(super) fn resource(index: &Value, kind: &str) -> Option<String> {
     let is_kind =
         |it: &&Value| it["@type"] == kind || list(&it["@type"]).iter().any(|it| it == kind);
     let url = list(&index["resources"]).iter().find(is_kind)?["@id"].as_str()?;
     Some(url.trim_end_matches('/').to_owned())
 }
 
-pub(super) async fn fetch_package(upstream: &Upstream, name: &str) -> Result<Option<PackageIndex>> {
+pub(super) async fn service_index(upstream: &Upstream) -> Result<Value> {
     let url = if upstream.url().ends_with(".json") {
         upstream.url()
     } else {
         "index.json"
     };
-    let services = get(upstream, url)
+    get(upstream, url)
         .await?
-        .or_invalid("it has no V3 service index")?;
+        .or_invalid("it has no V3 service index")
+}
+
+pub(super) async fn fetch_package(upstream: &Upstream, name: &str) -> Result<Option<PackageIndex>> {
+    let services = service_index(upstream).await?;
     let registrations = REGISTRATIONS
         .iter()
         .find_map(|kind| resource(&services, kind));

@@ -5,13 +5,14 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use registry_common::parse::format_time;
 use registry_protocol::{
-    Context, Document, Error, Package, Release, Result, Site, VersionState, encode_segment,
+    Advisory, Context, Document, Error, Package, Release, Result, Site, VersionState,
+    encode_segment,
 };
 use serde_json::{Value, json};
 
-use super::find_release;
 use super::manifest::{Manifest, download_url};
 use super::names::{self, Version};
+use super::{audit, find_release};
 
 /// The versions of one registration page.
 const PAGE_VERSIONS: usize = 64;
@@ -41,13 +42,16 @@ const RESOURCES: [(&str, &str, &[&str]); 6] = [
     ("/symbolpackage", "SymbolPackagePublish", &["/4.9.0"]),
 ];
 
-pub(super) fn service_index(site: &Site) -> Result<Document> {
+pub(super) fn service_index(site: &Site, has_audits: bool) -> Result<Document> {
     let resources = RESOURCES.iter().flat_map(|(path, kind, versions)| {
         let url = format!("{}{path}", site.url);
         versions
             .iter()
             .map(move |version| json!({"@id": url, "@type": format!("{kind}{version}")}))
     });
+    let url = format!("{}/vulnerabilities/index.json", site.url);
+    let resources =
+        resources.chain(has_audits.then(|| json!({"@id": url, "@type": audit::RESOURCE})));
     Document::json(&json!({"version": "3.0.0", "resources": Vec::from_iter(resources)}))
 }
 
@@ -99,7 +103,7 @@ pub(super) fn compact(mut object: Value) -> Value {
     object
 }
 
-fn page_item(site: &Site, package: &Package, release: &Release) -> Value {
+fn page_item(site: &Site, package: &Package, release: &Release, advisories: &[Advisory]) -> Value {
     let (manifest, url) = (
         Manifest::of(release),
         registration_url(site, package, &release.version),
@@ -118,10 +122,17 @@ fn page_item(site: &Site, package: &Package, release: &Release) -> Value {
     if release.state == VersionState::Deprecated {
         entry["deprecation"] = json!({"reasons": ["Other"], "message": release.reason});
     }
+    audit::annotate(&mut entry, &release.version, advisories);
     json!({"@id": url, "catalogEntry": compact(entry), "packageContent": content})
 }
 
-fn page(site: &Site, package: &Package, releases: &[&Release], has_items: bool) -> Value {
+fn page(
+    site: &Site,
+    package: &Package,
+    releases: &[&Release],
+    has_items: bool,
+    advisories: &[Advisory],
+) -> Value {
     let [lower, upper] =
         [releases.first(), releases.last()].map(|it| it.map_or("", |it| it.version.as_str()));
     let url = registration_url(site, package, &format!("page/{lower}/{upper}"));
@@ -130,19 +141,19 @@ fn page(site: &Site, package: &Package, releases: &[&Release], has_items: bool) 
         page["parent"] = json!(registration_url(site, package, "index"));
         page["items"] = releases
             .iter()
-            .map(|release| page_item(site, package, release))
+            .map(|release| page_item(site, package, release, advisories))
             .collect();
     }
     page
 }
 
-fn index(package: &Package, site: &Site) -> Result<Document> {
+fn index(package: &Package, site: &Site, advisories: &[Advisory]) -> Result<Document> {
     let releases = releases(package);
     let is_inlined = releases.len() <= MAX_INLINED_VERSIONS;
     let pages = Vec::from_iter(
         releases
             .chunks(PAGE_VERSIONS)
-            .map(|it| page(site, package, it, is_inlined)),
+            .map(|it| page(site, package, it, is_inlined, advisories)),
     );
     Document::json(
         &json!({"@id": registration_url(site, package, "index"), "count": pages.len(), "items": pages}),
@@ -152,15 +163,23 @@ fn index(package: &Package, site: &Site) -> Result<Document> {
 /// Serves a package's registration index, one of its pages, or the leaf of a version.
 pub(super) async fn registration(context: &Context, id: &str, path: &[&str]) -> Result<Response> {
     let package = context.package(id).await?;
+    let advisories = context
+        .advisories(Some(&[id.to_lowercase()]))
+        .await?
+        .unwrap_or_default();
     match path {
-        ["index.json"] => context.document(&package, "index", index).await,
+        ["index.json"] => {
+            let variant = format!("index {advisories:?}");
+            let render = move |package: &Package, site: &Site| index(package, site, &advisories);
+            context.document(&package, &variant, render).await
+        }
         // A page is named by its bounds, so an index stays valid while versions come and go.
         ["page", lower, upper] => {
             let (lower, upper) = (
                 (*lower).to_owned(),
                 upper.trim_end_matches(".json").to_owned(),
             );
-            let variant = format!("page {lower:?} {upper:?}");
+            let variant = format!("page {lower:?} {upper:?} {advisories:?}");
             let render = move |package: &Package, site: &Site| {
                 let mut releases = releases(package);
                 releases.retain(|it| {
@@ -169,7 +188,7 @@ pub(super) async fn registration(context: &Context, id: &str, path: &[&str]) -> 
                 });
                 match releases.is_empty() {
                     true => Err(Error::not_found("the page has no versions")),
-                    false => Document::json(&page(site, package, &releases, true)),
+                    false => Document::json(&page(site, package, &releases, true, &advisories)),
                 }
             };
             context.document(&package, &variant, render).await

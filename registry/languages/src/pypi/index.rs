@@ -193,6 +193,7 @@ pub(super) fn api(
     site: &Site,
     release: &Release,
     lists_releases: bool,
+    vulnerabilities: Option<Vec<Value>>,
 ) -> Result<Document> {
     let files = |release: &Release| {
         let describe = |file: &ReleaseFile| {
@@ -227,6 +228,9 @@ pub(super) fn api(
             .filter(|_| release.is_yanked())
     );
     let mut body = json!({"info": info, "urls": urls});
+    if let Some(known) = vulnerabilities {
+        body["vulnerabilities"] = Value::Array(known);
+    }
     if lists_releases {
         let releases = package.releases.iter();
         body["releases"] =

@@ -75,6 +75,19 @@ impl<'a> CoreMetadata<'a> {
         Some(Vec::from_iter(words).join(" "))
     }
 
+    /// Returns the licence expression, or else the names in the classifiers and in `License`.
+    pub(super) fn licenses(&self) -> Vec<String> {
+        if let Some(expression) = self.get("License-Expression") {
+            return vec![expression];
+        }
+        let classifiers = self
+            .all("Classifier")
+            .filter(|it| it.starts_with("License ::"));
+        let names = classifiers.filter_map(|it| it.rsplit(" :: ").next());
+        let stated = self.all("License").flat_map(str::lines).take(1);
+        names.chain(stated).map(str::to_owned).collect()
+    }
+
     pub(super) fn info(&self) -> Info {
         let list = |name| {
             Some(Vec::from_iter(self.all(name).map(str::to_owned))).filter(|it| !it.is_empty())

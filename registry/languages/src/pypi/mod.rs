@@ -1,5 +1,6 @@
 //! Python packages: the upload API, the simple index and the JSON API.
 
+mod audit;
 mod index;
 mod metadata;
 mod names;
@@ -12,7 +13,7 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    Context, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
+    Context, Format, Inspector, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
 };
 
 use names::parse_version;
@@ -48,6 +49,10 @@ impl Format for PyPi {
 
     fn removed_state(&self) -> Option<VersionState> {
         Some(VersionState::Yanked)
+    }
+
+    fn inspector(&self) -> Option<&'static dyn Inspector> {
+        Some(&Self)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

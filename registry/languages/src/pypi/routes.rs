@@ -7,7 +7,7 @@ use registry_protocol::{
 };
 
 use super::names::{FileName, METADATA_SUFFIX, SIGNATURE_SUFFIX, parse_version, project_of};
-use super::{PyPi, index, upload};
+use super::{PyPi, audit, index, upload};
 
 pub(super) async fn handle(context: &Context) -> Result<Response> {
     match (context.method(), &context.path()[..]) {
@@ -128,14 +128,17 @@ async fn by_hash(context: &Context, sha256: &str, file: &str) -> Result<Response
 async fn api(context: &Context, name: &str, version: Option<&str>) -> Result<Response> {
     let package = context.package(name).await?;
     let wanted = version.map(|it| find_release(&package, it)).transpose()?;
-    let variant = format!("api {wanted:?}");
+    let release = match wanted {
+        Some(at) => package.releases.get(at),
+        None => package.latest(&PyPi).or(package.releases.last()),
+    };
+    let release = release
+        .ok_or_else(|| Error::not_found("the project has no versions"))?
+        .clone();
+    let found = Box::pin(audit::vulnerabilities(context, &package, &release)).await?;
+    let variant = format!("api {wanted:?} {found:?}");
     let response = context.document(&package, &variant, move |package, site| {
-        let release = match wanted {
-            Some(at) => package.releases.get(at),
-            None => package.latest(&PyPi).or(package.releases.last()),
-        };
-        let release = release.ok_or_else(|| Error::not_found("the project has no versions"))?;
-        index::api(package, site, release, wanted.is_none())
+        index::api(package, site, &release, wanted.is_none(), found)
     });
     response.await
 }

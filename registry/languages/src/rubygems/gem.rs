@@ -267,3 +267,9 @@ pub(super) fn read(gem: Upload) -> Result<Publication> {
         ..Publication::default()
     })
 }
+
+/// Returns the licences that a gem states.
+pub(super) fn licenses(gem: &Upload) -> Result<Vec<String>> {
+    let manifest: Manifest = Members::read(gem)?.yaml(METADATA)?;
+    Ok(texts(&manifest.licenses))
+}

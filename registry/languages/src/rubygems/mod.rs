@@ -2,6 +2,7 @@
 
 mod compact;
 mod gem;
+mod inspector;
 mod legacy;
 mod marshal;
 mod routes;
@@ -15,7 +16,8 @@ use async_trait::async_trait;
 use axum::response::Response;
 use registry_common::file_names::check_name;
 use registry_protocol::{
-    Context, Fetch, Format, Instruction, OrInvalid, PackageIndex, Result, Setup, Upstream,
+    Context, Fetch, Format, Inspector, Instruction, OrInvalid, PackageIndex, Result, Setup,
+    Upstream,
 };
 
 #[derive(Debug)]
@@ -49,6 +51,10 @@ impl Format for RubyGems {
 
     fn is_prerelease(&self, version: &str) -> bool {
         version::is_prerelease(version)
+    }
+
+    fn inspector(&self) -> Option<&'static dyn Inspector> {
+        Some(&Self)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -238,6 +238,9 @@ impl<P> Request<P> {
                 }
                 @if is_administrator && subject.kind == Kind::Remote {
                     (Button::link("Versions", format!("{}/versions", path_of(named))).icon(icons::LuPackage))
+                    @if subject.package_type.has_firewall() {
+                        (Button::link("Firewall", format!("{}/firewall", path_of(named))).icon(icons::LuShieldAlert))
+                    }
                 }
             }
             div.card { div.inside.stack {

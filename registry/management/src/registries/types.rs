@@ -33,6 +33,10 @@ impl PackageType {
         self.0.map_or("Container images", |format| format.title())
     }
 
+    pub(super) fn has_firewall(self) -> bool {
+        self.0.is_none_or(|format| format.inspector().is_some())
+    }
+
     pub(super) fn public_upstream(self) -> Option<&'static str> {
         let docker_hub = Some("https://registry-1.docker.io");
         self.0.map_or(docker_hub, |format| format.public_upstream())

@@ -80,7 +80,7 @@ impl RemoteImage<'_> {
     }
 
     /// Reads a record about this image from the remote's cache.
-    async fn load<T: DeserializeOwned>(&self, key: &str) -> Result<Option<T>, OciError> {
+    pub(super) async fn load<T: DeserializeOwned>(&self, key: &str) -> Result<Option<T>, OciError> {
         let (upstreams, key) = (&self.context.upstreams, self.record_key(key));
         Ok(match upstreams.cached(&self.remote.scope, &key).await? {
             Some(entry) => serde_json::from_slice(&self.content(&entry).await?).ok(),
@@ -88,7 +88,11 @@ impl RemoteImage<'_> {
         })
     }
 
-    async fn save(&self, key: &str, value: &(impl Serialize + Sync)) -> Result<(), OciError> {
+    pub(super) async fn save(
+        &self,
+        key: &str,
+        value: &(impl Serialize + Sync),
+    ) -> Result<(), OciError> {
         let (upstreams, key) = (&self.context.upstreams, self.record_key(key));
         let bytes = serde_json::json!(value).to_string().into();
         Ok(upstreams

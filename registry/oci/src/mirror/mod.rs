@@ -5,6 +5,7 @@
 //! gives the reasons for each rule.
 
 mod age;
+mod firewall;
 mod merge;
 mod remote;
 mod versions;
@@ -23,6 +24,7 @@ use crate::name::{ImageName, LIBRARY};
 use crate::routes::read_local;
 use crate::scope::Action;
 use crate::summary::PACKAGE_TYPE;
+pub use firewall::{ImageFirewall, UpstreamImage};
 use remote::RemoteImage;
 
 /// Marks a successful response about an image that does not exist here.

@@ -290,7 +290,7 @@ impl<'a> RemoteImage<'a> {
         Ok(self.context.upstreams.fetch(self.remote, fetch).await?)
     }
 
-    async fn read(&self, fetch: &Fetch) -> Result<Option<(Cached, Bytes)>, OciError> {
+    pub(super) async fn read(&self, fetch: &Fetch) -> Result<Option<(Cached, Bytes)>, OciError> {
         let Some(entry) = self.fetch(fetch).await? else {
             return Ok(None);
         };

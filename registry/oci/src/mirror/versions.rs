@@ -45,6 +45,7 @@ impl RemoteImage<'_> {
                 .record_file((self.remote, fetch), (&self.name, version), Tracking::Entry)
                 .await;
         }
-        self.check_denied(&digest).await
+        self.check_denied(&digest).await?;
+        Box::pin(self.check_firewall(reference, manifest)).await
     }
 }

@@ -13,7 +13,7 @@ use crate::harness::{POLICY, Test, debian};
 
 impl Test {
     /// Returns the message that refuses `NAME:REFERENCE`, or nothing if the pull succeeds.
-    async fn refusal(&self, image: &str) -> String {
+    pub(crate) async fn refusal(&self, image: &str) -> String {
         let path = format!("/v2/alice/{}", image.replacen(':', "/manifests/", 1));
         let head = self
             .h

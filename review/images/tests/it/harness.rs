@@ -7,10 +7,12 @@ use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::{Request, Response, api};
 use registry_core::{Registry, RegistryModule};
+use registry_management::RegistriesModule;
 use registry_oci::OciModule;
+use registry_protocol::{PackageServer, ProtocolModule};
 use registry_upstream::{UpstreamModule, Upstreams};
 use review_dependencies::Advisories;
-use review_images::ImageScanner;
+use review_images::{Firewall, ImageScanner};
 use review_testkit::Harness;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -62,19 +64,31 @@ impl Test {
         let shared = Arc::new(OnceLock::new());
         let first = Arc::clone(&shared);
         let start = Harness::start(move |findings, _| {
-            let http = HttpClient::new(&OutboundConfig::default()).unwrap();
+            let outbound = OutboundConfig {
+                allow: "127.0.0.1/32".parse().unwrap(),
+                ..OutboundConfig::default()
+            };
+            let http = HttpClient::new(&outbound).unwrap();
             let registry = Registry::new(&findings.state, Default::default());
             let upstreams = Upstreams::new(&registry, http.clone());
             let advisories = Advisories::new(findings, Default::default(), http);
             let scanner = ImageScanner::new(&registry, findings, &advisories);
+            let formats = [registry_languages::ALL, registry_infrastructure::ALL].concat();
+            let packages = PackageServer::new(&upstreams, formats.leak());
+            let firewall = Firewall::new(&scanner, &packages);
             let modules: Vec<Box<dyn Module>> = vec![
                 Box::new(RegistryModule::new(&registry)),
                 Box::new(UpstreamModule::new(&upstreams)),
                 Box::new(
-                    OciModule::new(&findings.state, &upstreams).with_security(scanner.clone()),
+                    OciModule::new(&findings.state, &upstreams)
+                        .with_security(scanner.clone())
+                        .with_firewall(firewall.clone()),
                 ),
                 Box::new(advisories.clone()),
                 Box::new(scanner),
+                Box::new(ProtocolModule::new(&packages)),
+                Box::new(RegistriesModule::new(&packages)),
+                Box::new(firewall),
             ];
             first.get_or_init(|| (upstreams, advisories));
             (Vec::new(), modules)
@@ -108,7 +122,12 @@ impl Test {
     }
 
     /// Uploads a blob, or a manifest if there is a tag, and returns its descriptor.
-    async fn upload(&self, media_type: &str, content: &[u8], tag: Option<&str>) -> Value {
+    pub(crate) async fn upload(
+        &self,
+        media_type: &str,
+        content: &[u8],
+        tag: Option<&str>,
+    ) -> Value {
         let digest = format!("sha256:{:x}", Sha256::digest(content));
         let request = match tag {
             Some(tag) => Request::new("PUT", &format!("/v2/alice/app/manifests/{tag}")),

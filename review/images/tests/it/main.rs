@@ -2,7 +2,11 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
+mod audits;
 mod clients;
+mod firewall;
 mod gate;
 mod harness;
 mod scans;
+mod signatures;
+mod upstream;

@@ -1,0 +1,136 @@
+//! The firewall's check of an upstream's manifest.
+
+use std::fmt::Debug;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use http::Method;
+use registry_core::RegistryError;
+use registry_upstream::{Fetch, Remote};
+
+use super::remote::{RemoteImage, RemoteManifest};
+use crate::SigningKey;
+use crate::digest::Digest;
+use crate::error::{Code, OciError};
+use crate::limits::MAX_DATED_ENTRIES;
+use crate::manifest::{Descriptor, Manifest, OCI_INDEX, is_image_config};
+use crate::name::Reference;
+use crate::signatures::{MAX_SIGNATURE_BYTES, SignatureSource, is_attachment, signed_root};
+
+/// A gate on pulls through remotes.
+#[async_trait]
+pub trait ImageFirewall: Debug + Send + Sync {
+    /// Returns the keys of which one must have signed a manifest; none if it needs no signature.
+    async fn signing_keys(&self, image: &UpstreamImage) -> Result<Vec<SigningKey>, RegistryError>;
+
+    /// Returns the message for a client that must not pull a manifest.
+    async fn refusal(&self, image: UpstreamImage) -> Result<Option<String>, RegistryError>;
+}
+
+/// A manifest that is about to be served from a remote.
+#[derive(Clone, Debug)]
+pub struct UpstreamImage {
+    /// The remote.
+    pub remote: Remote,
+    /// The image's name at the upstream.
+    pub name: String,
+    /// The manifest's digest.
+    pub digest: String,
+    /// The request for the configuration. An index or another artifact has none.
+    pub config: Option<Fetch>,
+    /// The requests for the layers, the lowest first. Non-distributable ones have none.
+    pub layers: Vec<Option<Fetch>>,
+    /// The reason why it lacks a signature that it needs.
+    pub signature_fault: Option<String>,
+}
+
+/// Returns the key of the record of the signed index that lists a manifest.
+fn index_key(entry: &Digest) -> String {
+    format!("signed index {entry}")
+}
+
+#[async_trait]
+impl SignatureSource for RemoteImage<'_> {
+    async fn find_manifest(&self, reference: &Reference) -> Result<Option<Manifest>, OciError> {
+        Ok(self.manifest(reference).await?.map(|it| it.parsed))
+    }
+
+    async fn find_blob(&self, digest: &Digest) -> Result<Option<Bytes>, OciError> {
+        let found = self.read(&self.by_digest("blobs", digest)).await?;
+        Ok((found.map(|it| it.1)).filter(|it| it.len() as u64 <= MAX_SIGNATURE_BYTES))
+    }
+
+    async fn find_referrers(&self, subject: &Digest) -> Result<Vec<Digest>, OciError> {
+        let fetch = Fetch::index(format!("{}/referrers/{subject}", self.path));
+        let found = self.read(&fetch.accept(OCI_INDEX)).await?;
+        let index = found.and_then(|it| Manifest::parse(&it.1, Some(OCI_INDEX)).ok());
+        let entries = index.into_iter().flat_map(|it| it.manifests);
+        Ok(entries.map(|it| it.digest).collect())
+    }
+
+    async fn find_indexes(&self, entry: &Digest) -> Result<Vec<Digest>, OciError> {
+        Ok(Vec::from_iter(
+            self.load::<Digest>(&index_key(entry)).await?,
+        ))
+    }
+}
+
+impl RemoteImage<'_> {
+    /// Fails if the remote's firewall refuses a manifest. The response to `HEAD` could not carry the
+    /// message, so only `GET` is checked.
+    pub(super) async fn check_firewall(
+        &self,
+        reference: &Reference,
+        manifest: &RemoteManifest,
+    ) -> Result<(), OciError> {
+        let (context, parsed) = (self.context, &manifest.parsed);
+        let is_checked = context.parts.method == Method::GET && !is_attachment(reference, parsed);
+        let Some(firewall) = context.firewall.as_ref().filter(|_| is_checked) else {
+            return Ok(());
+        };
+        let blob = |it: &Descriptor| self.by_digest("blobs", &it.digest);
+        // Docker also runs an image whose configuration has a generic type.
+        let is_runnable = |it: &&Descriptor| {
+            is_image_config(&it.media_type) || !it.media_type.starts_with("application/vnd.")
+        };
+        let layer = |it: &Descriptor| (!it.is_foreign()).then(|| blob(it));
+        let mut image = UpstreamImage {
+            remote: self.remote.clone(),
+            name: self.name.clone(),
+            digest: manifest.digest.to_string(),
+            config: parsed.config.as_ref().filter(is_runnable).map(blob),
+            layers: parsed.layers.iter().map(layer).collect(),
+            signature_fault: None,
+        };
+        let keys = firewall.signing_keys(&image).await?;
+        if !keys.is_empty() {
+            image.signature_fault = match Box::pin(self.is_signed(manifest, &keys)).await {
+                Ok(true) => None,
+                Ok(false) => Some("it has no cosign signature by a trusted key".to_owned()),
+                Err(error) => Some(format!("its signatures cannot be read: {}", error.message)),
+            };
+        }
+        match firewall.refusal(image).await? {
+            Some(message) => Err(Code::Denied.error(message)),
+            None => Ok(()),
+        }
+    }
+
+    /// Verifies a manifest, and records that the signature of an index covers its entries.
+    async fn is_signed(
+        &self,
+        manifest: &RemoteManifest,
+        keys: &[SigningKey],
+    ) -> Result<bool, OciError> {
+        let Some(root) = signed_root(self, manifest.digest, keys).await? else {
+            return Ok(false);
+        };
+        for entry in manifest.parsed.manifests.iter().take(MAX_DATED_ENTRIES) {
+            let key = index_key(&entry.digest);
+            if self.load::<Digest>(&key).await? != Some(root) {
+                self.save(&key, &root).await?;
+            }
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,43 @@
+//! Queries of an upstream that are sent with `POST` and are not cached, such as audits.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::{HeaderValue, Method, header};
+
+use crate::fetch::Read;
+use crate::{Fetch, Remote, UpstreamError, Upstreams};
+
+/// The largest response to a query.
+const MAX_RESPONSE_BYTES: u64 = 16 << 20;
+
+/// The longest time for a query.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+impl Upstreams {
+    /// Posts a query and returns the response's body. `None` means that the upstream has no such
+    /// endpoint. It is sent once, and its failure does not pause the remote's downloads.
+    #[boxed::future]
+    pub async fn query(
+        self: &Arc<Self>,
+        remote: &Remote,
+        location: &str,
+        (content_type, body): (&'static str, Bytes),
+    ) -> Result<Option<Bytes>, UpstreamError> {
+        let fetch = Fetch::index(location).accept("application/json");
+        let read = Read::new(self, remote, &fetch)?;
+        let mut request = read.request(None).await?;
+        (request.method, request.body) = (Method::POST, body);
+        (request.timeout, request.max_response_bytes) = (Some(TIMEOUT), MAX_RESPONSE_BYTES);
+        let content_type = HeaderValue::from_static(content_type);
+        request.headers.insert(header::CONTENT_TYPE, content_type);
+        let response = self.http.send(request).await;
+        let response = response.map_err(|error| remote.failed(error))?;
+        match response.status().as_u16() {
+            200 => (response.bytes().await.map(Some)).map_err(|error| remote.failed(error)),
+            404 | 405 | 410 | 501 => Ok(None),
+            _ => Err(remote.failed(format!("it responded with {}", response.status()))),
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Checks of upstreams' packages, and the advisories that audits serve.
+
+use std::cmp::Reverse;
+
+use async_trait::async_trait;
+use registry_protocol::{Advisory, PackageSecurity, Result, UpstreamVersion};
+use review_dependencies::ListedAdvisory;
+use scan_dependencies::Package;
+
+use super::licenses::LicenseFault;
+use super::policy::FirewallPolicy;
+use super::violations::summarize;
+use super::{Firewall, is_exempt};
+
+fn convert(ecosystem: &str, listed: ListedAdvisory) -> Option<Advisory> {
+    let advisory = &listed.advisory;
+    let (id, aliases) = advisory.ids().split_first()?;
+    Some(Advisory {
+        package: listed.package,
+        id: id.clone(),
+        aliases: aliases.to_vec(),
+        summary: match advisory.summary() {
+            "" => id.clone(),
+            summary => summary.to_owned(),
+        },
+        severity: advisory.severity().as_str(),
+        modified: listed.modified,
+        intervals: Some(advisory.intervals(ecosystem)).filter(|it| !it.is_empty())?,
+    })
+}
+
+#[async_trait]
+impl PackageSecurity for Firewall {
+    async fn revision(&self, ecosystem: &str) -> Result<Option<String>> {
+        let advisories = &self.scanner.advisories;
+        Ok(match advisories.has_ecosystem(ecosystem).await? {
+            true => Some(advisories.revision().await?),
+            false => None,
+        })
+    }
+
+    async fn advisories(&self, ecosystem: &str, names: Option<&[String]>) -> Result<Vec<Advisory>> {
+        let listed = self.scanner.advisories.list(ecosystem, names).await?;
+        Ok(listed
+            .into_iter()
+            .filter_map(|it| convert(ecosystem, it))
+            .collect())
+    }
+
+    async fn refusal(&self, version: &UpstreamVersion<'_>) -> Result<Option<String>> {
+        let policy = self.policy(version.remote.id).await?;
+        if !policy.checks_content() || is_exempt(&policy.exempt, version.name, version.version) {
+            return Ok(None);
+        }
+        let mut reason = self.vulnerability_reason(&policy, version).await?;
+        if reason.is_none() && policy.checks_licenses() {
+            let licenses = match version.licenses().await {
+                Err(_) if policy.report_only => Vec::new(),
+                licenses => licenses?,
+            };
+            reason = policy.license_fault(&licenses).map(|fault| match fault {
+                LicenseFault::Forbidden(it) => format!("its licence {it} is not allowed"),
+                LicenseFault::Unknown(Some(it)) => format!("its licence '{it}' is not recognised"),
+                LicenseFault::Unknown(None) => "its licence is unknown".to_owned(),
+            });
+        }
+        let subject = (version.name, version.version);
+        Ok(match reason {
+            Some(reason) => {
+                self.violate((version.remote, &*policy), subject, &reason)
+                    .await
+            }
+            None => None,
+        })
+    }
+}
+
+impl Firewall {
+    async fn vulnerability_reason(
+        &self,
+        policy: &FirewallPolicy,
+        version: &UpstreamVersion<'_>,
+    ) -> Result<Option<String>> {
+        let (advisories, ecosystem) = (&self.scanner.advisories, version.inspector.ecosystem());
+        if policy.severity.is_none() {
+            return Ok(None);
+        } else if !policy.allow_unchecked && !advisories.has_ecosystem(ecosystem).await? {
+            return Ok(Some(format!(
+                "it cannot be checked, since this server has no advisories for {ecosystem}"
+            )));
+        }
+        let package = Package {
+            ecosystem: ecosystem.to_owned(),
+            name: version.name.to_owned(),
+            version: version.version.to_owned(),
+            ..Package::default()
+        };
+        let mut found = advisories.matches(&[package]).await?.concat();
+        found.retain(|it| {
+            policy.counts(
+                (&it.id, &it.aliases),
+                it.severity,
+                it.fixed_version.is_some(),
+            )
+        });
+        found.sort_by_key(|it| Reverse(it.severity));
+        let faults = found.iter().map(|it| match &it.fixed_version {
+            Some(fixed) => format!("{} ({}, fixed in {fixed})", it.id, it.severity),
+            None => format!("{} ({})", it.id, it.severity),
+        });
+        Ok(summarize("it is affected by", &Vec::from_iter(faults)))
+    }
+}
