@@ -16,7 +16,7 @@ use maud::html;
 use registry_core::pages::action_path;
 
 use super::rule::Values;
-use super::{Service, VersionQuery, frame};
+use super::{Service, VersionQuery};
 
 pub(super) async fn show(
     Extension(service): Service,
@@ -50,7 +50,7 @@ pub(super) async fn show(
     };
     let title = &format!("Builds of {} {version}", package.name);
     let content = html! {
-        (Heading::section(title).action(Button::link("Back to the package", package.path())))
+        (Heading::page(title).action(Button::link("Back to the package", package.path())))
         div.card.scroll {
             @if builds.is_empty() {
                 (EmptyState::new(icons::LuPackage, "No builds", "Each timestamped deployment of a snapshot adds one."))
@@ -71,7 +71,7 @@ pub(super) async fn show(
         }
         (pager.links(builds.len() as u64))
     };
-    frame(Page { title, content }, &visitor, target.owner()).await
+    Ok(Page { title, content }.render(&visitor))
 }
 
 pub(super) async fn delete(

@@ -15,7 +15,7 @@ use registry_core::Authorized;
 use registry_core::pages::action_path;
 
 use super::rule::Values;
-use super::{Service, VersionQuery, frame};
+use super::{Service, VersionQuery};
 use crate::error::Error;
 use crate::promotion::Promotion;
 
@@ -31,7 +31,7 @@ pub(super) async fn show(
     let version = registry.version(&source, &query.version).await?;
     let tags = service.own_tags(&version).await?;
     let values = Values::from([("tags", tags.join(" "))]);
-    page(&visitor, &source, &query.version, &values, &Errors::new()).await
+    page(&visitor, &source, &query.version, &values, &Errors::new())
 }
 
 pub(super) async fn submit(
@@ -70,10 +70,10 @@ pub(super) async fn submit(
         Err(error @ Error::TargetForbidden) => Errors::from_failure("target_owner", &error),
         Err(error) => Errors::from_failure("", &error),
     };
-    page(&visitor, &source, version, &values, &errors).await
+    page(&visitor, &source, version, &values, &errors)
 }
 
-async fn page(
+fn page(
     visitor: &Visitor,
     source: &Authorized<Read>,
     version: &str,
@@ -96,7 +96,7 @@ async fn page(
         .cancel(package.path());
     let title = &format!("Promote {} {version}", package.name);
     let purpose = "Publishes the same files under another owner. The version also stays here.";
-    let content = html! { (Heading::section(title).description(purpose)) (form) };
-    let page = frame(Page { title, content }, visitor, source.owner()).await?;
+    let content = html! { (Heading::page(title).description(purpose)) (form) };
+    let page = Page { title, content }.render(visitor);
     Ok((errors.status(), page).into_response())
 }
