@@ -9,6 +9,7 @@ use registry_upstream::Remote;
 use runtime::Timestamp;
 
 use crate::limits::{INDEX_PACKAGES, MAX_FILTERED_RESULTS, MAX_SEARCH_RESULTS};
+use crate::removed::REASON;
 use crate::server::{Fingerprint, Weighed};
 use crate::upstream::Subject;
 use crate::{Context, Error, FileSource, Format, PackageIndex, PackageServer, Release, Result};
@@ -56,7 +57,7 @@ impl Package {
         }
     }
 
-    /// Returns the highest version that is not yanked, preferring a stable one.
+    /// Returns the highest version that is not yanked, preferring a stable one that its upstream still has.
     pub fn latest(&self, format: &dyn Format) -> Option<&Release> {
         let offered = || {
             self.index
@@ -65,8 +66,9 @@ impl Package {
                 .rev()
                 .filter(|release| !release.is_yanked())
         };
-        offered()
-            .find(|release| !format.is_prerelease(&release.version))
+        let is_stable = |release: &&Release| !format.is_prerelease(&release.version);
+        (offered().filter(|it| it.reason != REASON).find(is_stable))
+            .or_else(|| offered().find(is_stable))
             .or_else(|| offered().next())
     }
 

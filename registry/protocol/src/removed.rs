@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The reason that indexes give for the state of a removed version.
-const REASON: &str = "This version was removed upstream and is served from the cache.";
+pub(crate) const REASON: &str = "This version was removed upstream and is served from the cache.";
 
 /// Files by their package's lower-case name, their version and their own name.
 pub(crate) type RemovedFiles = BTreeSet<(String, String, String)>;
