@@ -54,6 +54,26 @@ impl Context {
         Ok(pages)
     }
 
+    /// Returns those of a package's `versions` that a remote denies.
+    #[boxed::future]
+    pub async fn denied_versions(
+        &self,
+        name: &str,
+        versions: &[String],
+    ) -> Result<BTreeSet<String>> {
+        let mut denied = BTreeSet::new();
+        for remote in &self.source.remotes {
+            let denials = self.server.upstreams.denials(remote).await?;
+            denied.extend(
+                versions
+                    .iter()
+                    .filter(|it| denials.refusal(name, it).is_some())
+                    .cloned(),
+            );
+        }
+        Ok(denied)
+    }
+
     /// Lets a deleted version be published again. It stays restorable under another name.
     #[boxed::future]
     pub async fn rename_deleted_version(&self, name: &str, version: &str) -> Result<()> {

@@ -82,7 +82,12 @@ pub(super) async fn serve(context: &Context, directory: &[&str]) -> Result<Respo
     }
     if asks_upstream {
         for (url, page) in context.upstream_directories().await? {
-            for (name, is_directory) in context.blocking(move || links(&url, &page)).await? {
+            let links = context.blocking(move || links(&url, &page)).await?;
+            let names = Vec::from_iter(links.iter().map(|(name, _)| name.clone()));
+            let denied = context
+                .denied_versions(&directory.join("/"), &names)
+                .await?;
+            for (name, is_directory) in links.into_iter().filter(|it| !denied.contains(&it.0)) {
                 let package = version.as_ref().map_or(&name, |(package, _)| package);
                 if is_directory || has_upstream_files && context.allows_upstream(package) {
                     entries.entry((name, is_directory)).or_default();
