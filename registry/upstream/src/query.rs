@@ -35,7 +35,10 @@ impl Upstreams {
         let response = self.http.send(request).await;
         let response = response.map_err(|error| remote.failed(error))?;
         match response.status().as_u16() {
-            200 => (response.bytes().await.map(Some)).map_err(|error| remote.failed(error)),
+            200 => {
+                let body = response.bytes().await;
+                Ok(Some(body.map_err(|error| remote.failed(error))?.into()))
+            }
             404 | 405 | 410 | 501 => Ok(None),
             _ => Err(remote.failed(format!("it responded with {}", response.status()))),
         }
