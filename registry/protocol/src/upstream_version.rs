@@ -63,6 +63,13 @@ impl UpstreamVersion<'_> {
         }
     }
 
+    /// Returns the message for a revision of the version, if the remote denies it by that name.
+    #[boxed::future]
+    pub async fn denial(&self, revision: &str) -> Result<Option<String>> {
+        let denials = self.context.server.upstreams.denials(self.remote).await?;
+        Ok(denials.refusal(self.name, revision))
+    }
+
     /// Reads a document through the cache, also a removed one if the remote keeps those.
     #[boxed::future]
     pub async fn read(&self, mut fetch: Fetch, limit: u64) -> Result<Option<Bytes>> {

@@ -30,7 +30,7 @@ pub(super) struct Reference<'a> {
 pub(super) struct Revision {
     pub(super) id: String,
     pub(super) time: Timestamp,
-    /// Whether it is yanked, or removed upstream. It is then the latest only if all others are too.
+    /// Whether it is yanked, denied or removed upstream. It is then the latest only if all others are too.
     pub(super) is_withdrawn: bool,
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use registry_common::parse::{parse_time, to_metadata};
 use registry_protocol::{
-    Context, FileSource, Package, ReleaseFile, Result, UpstreamVersion, encode_segment,
+    Context, Error, FileSource, Package, ReleaseFile, Result, UpstreamVersion, encode_segment,
 };
 use runtime::Timestamp;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -125,11 +125,23 @@ impl<'a> Proxied<'a> {
             self.version.check_age(&what, oldest.time)?;
         }
         revisions.retain(|it| self.version.check_age(&what, it.time).is_ok());
+        for revision in &mut revisions {
+            revision.is_withdrawn |= self.denial(&revision.id).await?.is_some();
+        }
         Ok(revisions)
+    }
+
+    async fn denial(&self, revision: &str) -> Result<Option<String>> {
+        self.version
+            .denial(&self.reference.stored_version(revision))
+            .await
     }
 
     /// Returns the time of a revision that may be served.
     async fn admit(&self, revision: &str) -> Result<Timestamp> {
+        if let Some(message) = self.denial(revision).await? {
+            return Err(Error::forbidden(message));
+        }
         for is_urgent in [false, true] {
             let revisions = self.all_revisions(is_urgent).await?;
             if let Some(found) = revisions.iter().find(|it| it.id == revision) {

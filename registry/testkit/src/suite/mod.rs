@@ -41,6 +41,11 @@ pub trait Fixture {
         number.to_owned()
     }
 
+    /// Returns the version as a remote lists it.
+    fn upstream_version(number: &str) -> String {
+        Self::version(number)
+    }
+
     /// Returns a word whose name is easily confused with that of `demo-lib`, unless the type treats
     /// all such names as one package.
     fn similar_word() -> Option<&'static str> {

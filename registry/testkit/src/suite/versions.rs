@@ -111,7 +111,7 @@ pub async fn versions_survive_removal_and_can_be_denied_purged_and_merged<F: Fix
         .await
         .unwrap();
     let removed = Vec::from_iter(removed.into_iter().map(|it| it.version));
-    assert_eq!(removed, ["1.0.0", "2.0.0"].map(F::version));
+    assert_eq!(removed, ["1.0.0", "2.0.0"].map(F::upstream_version));
 
     assert!(
         upstreams
@@ -132,7 +132,11 @@ pub async fn versions_survive_removal_and_can_be_denied_purged_and_merged<F: Fix
 }
 
 async fn check_denial<F: Fixture>(h: &Harness, remote: &NamedRegistry) {
-    let (upstreams, name, version) = (&h.server.upstreams, F::name(WORD), F::version("2.0.0"));
+    let (upstreams, name, version) = (
+        &h.server.upstreams,
+        F::name(WORD),
+        F::upstream_version("2.0.0"),
+    );
     upstreams
         .deny_version(remote, (&name, &version), "malware")
         .await

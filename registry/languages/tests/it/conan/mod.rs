@@ -28,6 +28,10 @@ impl Fixture for Recipes {
         format!("{number}#r1")
     }
 
+    fn upstream_version(number: &str) -> String {
+        number.to_owned()
+    }
+
     fn sample(base: &str, word: &str, number: &str, payload: &str) -> Sample {
         let download =
             format!("{base}/v2/conans/{word}/{number}/_/_/revisions/r1/files/conanmanifest.txt");

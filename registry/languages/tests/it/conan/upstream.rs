@@ -12,6 +12,10 @@ use super::revisions;
 const ZLIB: &str = "/v2/conans/zlib/1.3/_/_";
 
 #[tokio::test(flavor = "multi_thread")]
+#[expect(
+    clippy::too_many_lines,
+    reason = "each step builds on the cache of the last"
+)]
 async fn new_revisions_wait_for_the_minimum_age_and_downloaded_ones_stay() {
     let (h, upstream) = (
         Harness::start(crate::ALL).await,
@@ -73,6 +77,12 @@ async fn new_revisions_wait_for_the_minimum_age_and_downloaded_ones_stay() {
     upstream.set_down(true);
     expect(404, get(&binary("absent")).await);
     expect(502, get(&binary("unknown")).await);
+
+    let upstreams = &h.server.upstreams;
+    let remote = upstreams.find("alice", "remote").await.unwrap().unwrap();
+    let denied = upstreams.deny_version(&remote, ("zlib", "1.3#used"), "");
+    denied.await.unwrap();
+    expect(403, get(&manifest("used")).await);
 
     // A local revision takes the whole version, also for those who may not read it.
     expect(
