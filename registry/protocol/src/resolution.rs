@@ -6,6 +6,7 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use registry_upstream::{REMOVED_HEADER, Remote, Tracking};
+use runtime::Timestamp;
 
 use crate::limits::{MAX_CONSULTED_INDEXES, MAX_FILE_RECORD_BYTES};
 use crate::package::Origin;
@@ -75,11 +76,12 @@ impl Context {
 
     /// Handles a read. If it misses in a cached index that the upstream has changed, it runs once more.
     pub(crate) async fn handle_read(&self) -> Result<Response> {
+        let started = self.now();
         let mut result = self.format.handle(self).await;
         let status = result
             .as_ref()
             .map_or_else(|it| it.status, Response::status);
-        if status == StatusCode::NOT_FOUND && Box::pin(self.revalidate_indexes()).await {
+        if status == StatusCode::NOT_FOUND && Box::pin(self.revalidate_indexes(started)).await {
             result = self.format.handle(self).await;
         }
         let (mut response, resolution) = (result?, self.resolution());
@@ -95,7 +97,7 @@ impl Context {
     }
 
     /// Revalidates the indexes in which nothing was found, and returns whether one has changed.
-    async fn revalidate_indexes(&self) -> bool {
+    async fn revalidate_indexes(&self, started: Timestamp) -> bool {
         let resolution = std::mem::take(&mut *self.resolution());
         let mut has_changed = false;
         for Consulted {
@@ -108,7 +110,11 @@ impl Context {
             for (fetch, digest) in &listing.documents {
                 if digest.is_some()
                     && fetch.freshness == Freshness::Revalidate
-                    && let Ok(found) = self.server.upstreams.revalidate(remote, fetch).await
+                    && let Ok(found) = self
+                        .server
+                        .upstreams
+                        .revalidate(remote, fetch, started)
+                        .await
                     && found.map(|entry| entry.blob.digest) != *digest
                 {
                     has_changed = true;
