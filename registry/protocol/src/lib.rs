@@ -73,7 +73,7 @@ pub use registry_core::{
 pub use registry_upstream::{Fetch, Freshness};
 pub use revisions::Location;
 pub use rsa_keys::{RsaHash, RsaPublicKeys, RsaSigner};
-pub use security::{Inspector, PackageSecurity, UpstreamVersion};
+pub use security::{Inspector, PackageSecurity, RequestedVersion};
 pub use server::{PackageServer, ProtocolModule};
 pub use signing::{Signer, split_keyring};
 pub use snapshot::{Snapshot, TreeFile};

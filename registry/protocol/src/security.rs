@@ -22,7 +22,7 @@ pub trait PackageSecurity: Debug + Send + Sync {
     async fn advisories(&self, ecosystem: &str, names: Option<&[String]>) -> Result<Vec<Advisory>>;
 
     /// Returns the message for a client that must not get a version.
-    async fn refusal(&self, version: &UpstreamVersion<'_>) -> Result<Option<String>>;
+    async fn refusal(&self, version: &RequestedVersion<'_>) -> Result<Option<String>>;
 }
 
 /// The part of a package type that audits and the firewall use.
@@ -44,12 +44,12 @@ pub trait Inspector: Debug + Send + Sync {
 
     /// Returns the names or SPDX expressions of the licences among which a version offers a choice.
     /// A 400 or 413 error counts as no licence.
-    async fn licenses(&self, version: &UpstreamVersion<'_>) -> Result<Vec<String>>;
+    async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>>;
 }
 
 /// A version that is about to be served from a remote.
 #[derive(Debug)]
-pub struct UpstreamVersion<'a> {
+pub struct RequestedVersion<'a> {
     context: &'a Context,
     /// The remote.
     pub remote: &'a Remote,
@@ -71,7 +71,7 @@ impl Weighed for Licenses {
     }
 }
 
-impl UpstreamVersion<'_> {
+impl RequestedVersion<'_> {
     /// Returns the result of [`Inspector::licenses`], which a frontend remembers.
     #[boxed::future]
     pub async fn licenses(&self) -> Result<Vec<String>> {
@@ -149,7 +149,7 @@ impl Context {
         let Some((security, inspector)) = self.server.security.get().zip(inspector) else {
             return Ok(());
         };
-        let version = UpstreamVersion {
+        let version = RequestedVersion {
             context: self,
             remote,
             inspector,

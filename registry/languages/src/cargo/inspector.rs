@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use registry_common::parse::{self, Links};
-use registry_protocol::{Inspector, OrInvalid, Result, Upload, UpstreamVersion};
+use registry_protocol::{Inspector, OrInvalid, RequestedVersion, Result, Upload};
 
 #[async_trait]
 impl Inspector for super::Cargo {
@@ -10,7 +10,7 @@ impl Inspector for super::Cargo {
         "crates.io"
     }
 
-    async fn licenses(&self, version: &UpstreamVersion<'_>) -> Result<Vec<String>> {
+    async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         version.inspect(version.file(""), licenses).await
     }
 }

@@ -7,7 +7,7 @@ use axum::response::Response;
 use registry_common::parse::{self, decompress_to_vec, from_metadata};
 use registry_protocol::{
     Advisory, AuditQuery, Context, Document, Error, Fetch, Inspector, MAX_AUDIT_BYTES, OrInvalid,
-    Result, Upstream, UpstreamVersion,
+    RequestedVersion, Result, Upstream,
 };
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -50,7 +50,7 @@ impl Inspector for Composer {
         path == [PATH]
     }
 
-    async fn licenses(&self, version: &UpstreamVersion<'_>) -> Result<Vec<String>> {
+    async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         Ok(
             match &from_metadata::<Value>(version.metadata())["license"] {
                 Value::String(one) => vec![one.clone()],

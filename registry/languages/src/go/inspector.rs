@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use registry_common::parse;
 use registry_protocol::{
-    FileSource, Inspector, ReleaseFile, Result, Upload, UpstreamVersion, encode_segment,
+    FileSource, Inspector, ReleaseFile, RequestedVersion, Result, Upload, encode_segment,
 };
 
 /// Licences by a phrase of their text, without case, spaces and punctuation.
@@ -34,7 +34,7 @@ impl Inspector for super::Go {
         !file_name.ends_with(".zip")
     }
 
-    async fn licenses(&self, version: &UpstreamVersion<'_>) -> Result<Vec<String>> {
+    async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         let path = Vec::from_iter(version.path().into_iter().map(encode_segment));
         let file = ReleaseFile {
             name: format!("{}.zip", version.version),

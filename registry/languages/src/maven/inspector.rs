@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use registry_common::parse::tree::{elements, text_at};
 use registry_common::parse::{self, MAX_MANIFEST_BYTES};
 use registry_protocol::{
-    Checksums, Error, Fetch, Inspector, OrInvalid, Result, UpstreamVersion, encode_segment,
+    Checksums, Error, Fetch, Inspector, OrInvalid, RequestedVersion, Result, encode_segment,
 };
 
 use super::layout::{self, Resource, is_segment};
@@ -35,7 +35,7 @@ impl Inspector for super::Maven {
         METADATA.iter().any(|end| file_name.ends_with(end))
     }
 
-    async fn licenses(&self, version: &UpstreamVersion<'_>) -> Result<Vec<String>> {
+    async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         let (Resource::File(path), _) = layout::parse(&version.path())? else {
             return Ok(Vec::new());
         };

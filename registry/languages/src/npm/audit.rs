@@ -9,8 +9,8 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use registry_common::parse::{self, decompress_to_vec, from_metadata};
 use registry_protocol::{
-    Advisory, Audit, AuditQuery, Context, Error, Fetch, Inspector, MAX_AUDIT_BYTES, Result,
-    Upstream, UpstreamVersion,
+    Advisory, Audit, AuditQuery, Context, Error, Fetch, Inspector, MAX_AUDIT_BYTES,
+    RequestedVersion, Result, Upstream,
 };
 use semver::Version;
 use serde::Deserialize;
@@ -43,7 +43,7 @@ impl Inspector for Npm {
         path.starts_with(&["-", "npm", "v1", "security"])
     }
 
-    async fn licenses(&self, version: &UpstreamVersion<'_>) -> Result<Vec<String>> {
+    async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         let manifest: Object = from_metadata(version.metadata());
         let fields = ["license", "licenses"].map(|key| match manifest.get(key) {
             Value::Array(list) => list,

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use axum::response::Response;
 use registry_common::parse::{format_time, from_metadata};
 use registry_protocol::{
-    Advisory, Context, Document, Inspector, OrInvalid, Result, Upstream, UpstreamVersion,
+    Advisory, Context, Document, Inspector, OrInvalid, RequestedVersion, Result, Upstream,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -41,7 +41,7 @@ impl Inspector for NuGet {
         file_name.ends_with(".nuspec") && super::names::Version::parse(file_name).is_none()
     }
 
-    async fn licenses(&self, version: &UpstreamVersion<'_>) -> Result<Vec<String>> {
+    async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         let manifest: Manifest = from_metadata(version.metadata());
         let stated = [manifest.license_expression, manifest.license_url];
         Ok(Vec::from_iter(stated.into_iter().find(|it| !it.is_empty())))

@@ -6,8 +6,8 @@ use std::ops::Bound;
 use async_trait::async_trait;
 use registry_common::parse::{self, Links, MAX_MANIFEST_BYTES, unpack_limit};
 use registry_protocol::{
-    Advisory, Context, Fetch, Inspector, OrInvalid, Package, Release, Result, Upload, Upstream,
-    UpstreamVersion, encode_segment,
+    Advisory, Context, Fetch, Inspector, OrInvalid, Package, Release, RequestedVersion, Result,
+    Upload, Upstream, encode_segment,
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -31,7 +31,7 @@ impl Inspector for PyPi {
         file_name.ends_with(METADATA_SUFFIX)
     }
 
-    async fn licenses(&self, version: &UpstreamVersion<'_>) -> Result<Vec<String>> {
+    async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         let requested = version.path().pop().unwrap_or_default();
         match version.file(METADATA_SUFFIX) {
             Some(file) => version.inspect(Some(file), in_metadata).await,

@@ -1,7 +1,7 @@
 //! The licences of an upstream's gem, which the compact index leaves out.
 
 use async_trait::async_trait;
-use registry_protocol::{Inspector, Result, UpstreamVersion};
+use registry_protocol::{Inspector, RequestedVersion, Result};
 
 #[async_trait]
 impl Inspector for super::RubyGems {
@@ -13,7 +13,7 @@ impl Inspector for super::RubyGems {
         file_name.ends_with(".gemspec.rz")
     }
 
-    async fn licenses(&self, version: &UpstreamVersion<'_>) -> Result<Vec<String>> {
+    async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         (version.inspect(version.file(".gem"), super::gem::licenses)).await
     }
 }

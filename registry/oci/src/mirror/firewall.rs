@@ -107,7 +107,7 @@ impl RemoteImage<'_> {
             image.signature_fault = match Box::pin(self.is_signed(manifest, &keys)).await {
                 Ok(true) => None,
                 Ok(false) => Some("it has no cosign signature by a trusted key".to_owned()),
-                Err(error) => Some(format!("its signatures cannot be read: {}", error.message)),
+                Err(error) => Some(format!("its signatures cannot be read: {error}")),
             };
         }
         match firewall.refusal(image).await? {

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use async_trait::async_trait;
-use registry_protocol::{Advisory, PackageSecurity, Result, UpstreamVersion};
+use registry_protocol::{Advisory, PackageSecurity, RequestedVersion, Result};
 use review_dependencies::ListedAdvisory;
 use scan_dependencies::Package;
 
@@ -47,7 +47,7 @@ impl PackageSecurity for Firewall {
             .collect())
     }
 
-    async fn refusal(&self, version: &UpstreamVersion<'_>) -> Result<Option<String>> {
+    async fn refusal(&self, version: &RequestedVersion<'_>) -> Result<Option<String>> {
         let policy = self.policy(version.remote.id).await?;
         if !policy.checks_content() || is_exempt(&policy.exempt, version.name, version.version) {
             return Ok(None);
@@ -79,7 +79,7 @@ impl Firewall {
     async fn vulnerability_reason(
         &self,
         policy: &FirewallPolicy,
-        version: &UpstreamVersion<'_>,
+        version: &RequestedVersion<'_>,
     ) -> Result<Option<String>> {
         let (advisories, ecosystem) = (&self.scanner.advisories, version.inspector.ecosystem());
         if policy.severity.is_none() {
