@@ -124,6 +124,8 @@ async fn it_ends_with_a_reason() {
     }
 
     world.merge("bob", number, auto(), 201).await;
+    // The first attempt must end here: one that overlaps the removal gives the branch rule as its reason.
+    assert!(world.take_reasons().await.is_empty());
     let (forge, repository) = (&world.forge.forge, world.repository().await);
     let bob = forge.accounts.by_name("bob").await.unwrap().unwrap();
     let removal = forge.repositories.remove_collaborator(&repository, &bob);
