@@ -22,7 +22,7 @@ pub(super) fn render(objects: &Objects, location: &Location) -> Result<Option<Ma
     };
     let open: Vec<_> = location.path.split('/').take(MAX_TREE_DEPTH).collect();
     Ok(Some(html! {
-        nav.source-tree aria-label="File tree" data-revision={ (location.url("src", "")) "@" (location.tip) } {
+        nav.source-tree aria-label="File tree" data-revision={ (location.tip) "@" (location.url("src", "")) } {
             (list(objects, location, &root, &open)?)
         }
     }))
