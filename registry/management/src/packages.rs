@@ -132,7 +132,7 @@ impl Packages {
 
     /// Like [`key`](Self::key), but the namespace may be the name's `@scope`. The owner is then the
     /// first one of the default registry that has the package, or else the account of that name.
-    pub(crate) async fn resolve(
+    pub(crate) async fn scoped_key(
         &self,
         namespace: &str,
         package_type: &str,

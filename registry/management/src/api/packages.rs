@@ -82,7 +82,7 @@ pub(super) async fn get(
     Path(path): Path<NamePath>,
 ) -> Result<Json<RegistryPackageDetail>, ApiError> {
     let key = packages
-        .resolve(&path.namespace, &path.package_type, &path.name)
+        .scoped_key(&path.namespace, &path.package_type, &path.name)
         .await?;
     let access = packages.open::<Read>(key).await?;
     let (package, versions) = (access.package()?, Versions::read(&packages, &access).await?);
@@ -116,7 +116,7 @@ pub(super) async fn delete(
     Path(path): Path<NamePath>,
 ) -> Result<StatusCode, ApiError> {
     let key = packages
-        .resolve(&path.namespace, &path.package_type, &path.name)
+        .scoped_key(&path.namespace, &path.package_type, &path.name)
         .await?;
     let target = packages.open(key).await?;
     packages.registry().delete_package(&target).await?;
