@@ -13,7 +13,7 @@ use frontend_core::time::rfc3339;
 use http::StatusCode;
 use registry_core::OwnerAccess;
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -27,7 +27,7 @@ pub(in crate::registries) fn routes() -> OpenApiRouter<Arc<AppState>> {
         .routes(routes!(list_denied, deny, allow))
 }
 
-#[derive(Deserialize, IntoParams)]
+#[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct Filter {
     /// The start of the package's name.
@@ -36,7 +36,7 @@ struct Filter {
     removed: Option<bool>,
 }
 
-#[derive(Deserialize, IntoParams)]
+#[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct VersionQuery {
     /// The name of the package or image.
