@@ -55,38 +55,43 @@ async fn upload(h: &Harness, revision: &str, archive: &str) {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_revision_is_offered_once_it_is_complete_and_then_keeps_its_content() {
-    let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
-    let first = format!("{ZLIB}/revisions/r1");
-    let binary = format!("{first}/packages/id/revisions/p1");
-    expect(201, h.send(file(&first, "conanfile.py", RECIPE)).await);
+/// Sends bad files to a revision that has only its recipe.
+async fn assert_bad_files_are_refused(h: &Harness, revision: &str) {
+    let binary = format!("{revision}/packages/id/revisions/p1");
     for (request, cause) in [
         (
-            manifest(&first, "conanfile.py", RECIPE),
+            manifest(revision, "conanfile.py", RECIPE),
             "needs conan_export",
         ),
         (
-            file(&first, "conanmanifest.txt", "1\nconanfile.py: 00"),
+            file(revision, "conanmanifest.txt", "1\nconanfile.py: 00"),
             "another checksum",
         ),
         (
-            file(&first, "conanmanifest.txt", "text"),
+            file(revision, "conanmanifest.txt", "text"),
             "start with a time",
         ),
-        (file(&first, "notes.txt", "x"), "below metadata/"),
+        (file(revision, "notes.txt", "x"), "below metadata/"),
         (
-            file(&first, "metadata/..%2Fconanfile.py", "x"),
+            file(revision, "metadata/..%2Fconanfile.py", "x"),
             "relative path",
         ),
         (
-            file(&format!("{first}%23"), "conanfile.py", "x"),
+            file(&format!("{revision}%23"), "conanfile.py", "x"),
             "the revision",
         ),
         (file(&binary, "conan_package.tgz", "x"), "upload it first"),
     ] {
         h.assert_refused(request, 400, cause).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revision_is_offered_once_it_is_complete_and_then_keeps_its_content() {
+    let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
+    let first = format!("{ZLIB}/revisions/r1");
+    expect(201, h.send(file(&first, "conanfile.py", RECIPE)).await);
+    assert_bad_files_are_refused(&h, &first).await;
     expect(
         201,
         h.send(file(&first, "conan_export.txz", "abandoned")).await,
