@@ -92,15 +92,7 @@ pub(super) fn routes(file: &File) -> Result<Vec<Route>, String> {
             field: "file",
             texts: Vec::new(),
         },
-        ("composer", "zip", _) => match (property(file, "composer.version"), &parts[..]) {
-            (Ok([version, ..]), _) => {
-                Route::Body("PUT", format!("?version={}", encode_segment(version)))
-            }
-            (_, [_, _, version, _]) => {
-                Route::Body("PUT", format!("?version={}", encode_segment(version)))
-            }
-            _ => put(&[]),
-        },
+        ("composer", "zip", _) => composer(file, &parts),
         ("cran", "zip" | "tgz", ["bin", platform @ .., "contrib", version, _]) => {
             let (platform, version) =
                 (encode_segment(&platform.join("/")), encode_segment(version));
@@ -139,6 +131,16 @@ pub(super) fn routes(file: &File) -> Result<Vec<Route>, String> {
         _ => return Err(unknown()),
     };
     Ok(vec![route])
+}
+
+/// Takes the version from Artifactory's property or Nexus's path, or else leaves it to the archive.
+fn composer(file: &File, parts: &[&str]) -> Route {
+    let version = match (property(file, "composer.version"), parts) {
+        (Ok([version, ..]), _) => version.as_str(),
+        (_, [_, _, version, _]) => *version,
+        _ => return put(&[]),
+    };
+    Route::Body("PUT", format!("?version={}", encode_segment(version)))
 }
 
 fn debian(file: &File) -> Result<Vec<Route>, String> {

@@ -104,14 +104,14 @@ impl Destination<'_> {
                 content_type: manifest.content_type.clone(),
                 body: manifest.content.clone().into(),
             };
-            self.publisher.send(&self.migration, upload).await?;
+            self.publisher.send(self.migration, upload).await?;
         }
         Ok(())
     }
 
     async fn copy_blob(&self, reader: &mut ImageReader<'_>, digest: &str) -> Result {
         let sha256 = digest.strip_prefix("sha256:").unwrap_or_default();
-        if self.publisher.has_file(&self.key, sha256).await? {
+        if self.publisher.has_file(self.key, sha256).await? {
             return Ok(());
         }
         let (outcome, response) = (Outcome::default(), reader.blob(digest).await?);
@@ -122,7 +122,7 @@ impl Destination<'_> {
             content_type: BINARY.to_owned(),
             body: Body::from_stream(outcome.verify(response, Hashes::default())),
         };
-        let sent = self.publisher.send(&self.migration, upload).await;
+        let sent = self.publisher.send(self.migration, upload).await;
         outcome.sha256()?;
         Ok(sent?)
     }

@@ -50,10 +50,8 @@ async fn assert_served(world: &World, expected: &[(&str, &str)]) {
     }
 }
 
-#[tokio::test]
-async fn nexus_formats_are_copied_without_their_indexes() {
-    let (world, server) = (World::start().await, Server::start().await);
-    let files: Files = vec![
+fn nexus_files() -> Files {
+    vec![
         ("maven2/org/acme/lib/1.0/lib-1.0.pom", samples::pom()),
         ("maven2/org/acme/lib/1.0/lib-1.0.pom.sha1", Vec::new()),
         (
@@ -78,7 +76,13 @@ async fn nexus_formats_are_copied_without_their_indexes() {
         ("apt/pool/d/demo/demo_1.0_amd64.deb", deb()),
         ("cargo/crates/demo/1.0.0/download", crate_file()),
         ("cargo/de/mo/demo", CRATE_ENTRY.into()),
-    ];
+    ]
+}
+
+#[tokio::test]
+async fn nexus_formats_are_copied_without_their_indexes() {
+    let (world, server) = (World::start().await, Server::start().await);
+    let files = nexus_files();
     server.nexus(&files, &[("docker", "hosted")]);
     let packument =
         json!({"dist-tags": {"next": "1.0.0"}, "versions": {"1.0.0": {"deprecated": "use app"}}});
@@ -143,15 +147,21 @@ async fn nexus_formats_are_copied_without_their_indexes() {
     );
 }
 
-#[tokio::test]
-async fn artifactory_formats_are_placed_by_their_paths_and_properties() {
-    let (world, server) = (World::start().await, Server::start().await);
-    let files: Files = vec![
+fn artifactory_files() -> Files {
+    vec![
         ("gradle/org/acme/lib/1.0/lib-1.0.jar", samples::jar()),
         ("npm/.npm/@acme/web/package.json", Vec::new()),
         (
             "npm/@acme/web/-/@acme/web-1.0.0.tgz",
             samples::npm("@acme/web", "1.0.0"),
+        ),
+        (
+            "conan/_/demo/1.0/_/r1/export/conanmanifest.txt",
+            b"1\n".to_vec(),
+        ),
+        (
+            "conan/_/demo/1.0/_/r1/package/a1/b1/conanmanifest.txt",
+            b"1\n".to_vec(),
         ),
         ("debian/pool/demo.deb", deb()),
         ("debian/pool/unplaced.deb", deb()),
@@ -182,7 +192,13 @@ async fn artifactory_formats_are_placed_by_their_paths_and_properties() {
             "vagrant/base.box",
             tar_gz(&[("metadata.json", br#"{"provider": "libvirt"}"#)]),
         ),
-    ];
+    ]
+}
+
+#[tokio::test]
+async fn artifactory_formats_are_placed_by_their_paths_and_properties() {
+    let (world, server) = (World::start().await, Server::start().await);
+    let files = artifactory_files();
     server.artifactory(&files);
     server.json(
         "/artifactory/api/npm/npm/@acme%2Fweb",

@@ -55,9 +55,8 @@ impl World {
     }
 }
 
-#[tokio::test]
-async fn the_report_names_what_is_left_out_and_a_second_run_brings_the_rest() {
-    let (world, server) = (World::start().await, Server::start().await);
+/// Serves a raw repository with a damaged and a lost file, and returns the intact files.
+fn faulty_nexus(server: &Server) -> Files {
     let names = [
         "raw/changing",
         "raw/damaged",
@@ -66,10 +65,17 @@ async fn the_report_names_what_is_left_out_and_a_second_run_brings_the_rest() {
         "raw/taken",
         "raw/unhashed",
     ];
-    let mut files = Files::from_iter(names.map(|it| (it, b"one".to_vec())));
+    let files = Files::from_iter(names.map(|it| (it, b"one".to_vec())));
     server.nexus(&files, &[("cocoapods", "hosted"), ("npm", "proxy")]);
     server.put("/nexus/repository/raw/damaged", 200, &[], "two");
     server.put("/nexus/repository/raw/lost", 500, &[], "");
+    files
+}
+
+#[tokio::test]
+async fn the_report_names_what_is_left_out_and_a_second_run_brings_the_rest() {
+    let (world, server) = (World::start().await, Server::start().await);
+    let mut files = faulty_nexus(&server);
     let own = Request::new("PUT", "/api/packages/alice/generic/raw/taken").by("alice");
     assert_eq!(
         world
@@ -134,12 +140,7 @@ async fn the_report_names_what_is_left_out_and_a_second_run_brings_the_rest() {
     assert_eq!(world.package_text("generic/raw/taken").await, "200 ours");
 }
 
-#[tokio::test]
-async fn an_import_continues_after_its_credentials_ended_and_widens_no_audience() {
-    let (world, server) = (World::start().await, Server::start().await);
-    let mut files = Files::from_iter(["raw/a", "raw/b"].map(|it| (it, b"one".to_vec())));
-    server.nexus(&files, &[]);
-    let private = request(&server, "nexus", "/nexus");
+async fn assert_bad_requests_are_refused(world: &World, valid: &Value) {
     for (change, cause) in [
         (json!({"auth_token": "wrong"}), "401"),
         (json!({"auth_username": ""}), "needs a user name"),
@@ -148,11 +149,20 @@ async fn an_import_continues_after_its_credentials_ended_and_widens_no_audience(
         (json!({"source": "nexus"}), "https://"),
     ] {
         let refusal = world
-            .send("alice", START, with(private.clone(), change), 422)
+            .send("alice", START, with(valid.clone(), change), 422)
             .await;
         assert!(fields(&refusal, "/message").contains(cause), "{refusal}");
     }
-    world.send("bob", START, private.clone(), 404).await;
+    world.send("bob", START, valid.clone(), 404).await;
+}
+
+#[tokio::test]
+async fn an_import_continues_after_its_credentials_ended_and_widens_no_audience() {
+    let (world, server) = (World::start().await, Server::start().await);
+    let mut files = Files::from_iter(["raw/a", "raw/b"].map(|it| (it, b"one".to_vec())));
+    server.nexus(&files, &[]);
+    let private = request(&server, "nexus", "/nexus");
+    assert_bad_requests_are_refused(&world, &private).await;
 
     server.put("/nexus/repository/raw/b", 429, &[("retry-after", "5")], "");
     let public = with(private.clone(), json!({"visibility": "public"}));
@@ -214,17 +224,12 @@ async fn an_import_continues_after_its_credentials_ended_and_widens_no_audience(
     );
 }
 
-#[tokio::test]
-async fn harbor_s_images_come_with_signatures_and_follow_moved_tags() {
-    let (world, server, image) = (
-        World::start().await,
-        Server::start().await,
-        samples::image(),
-    );
-    let (api, page, base) = (
+/// Serves a Harbor with one image. Returns the digests of a signature and of an untagged manifest.
+fn harbor(server: &Server, base: &str) -> [String; 2] {
+    let (api, page, image) = (
         "/api/v2.0/projects",
         "?page=1&page_size=100",
-        "/v2/team/web/app",
+        samples::image(),
     );
     let manifest: Value = serde_json::from_slice(&image.manifest).unwrap();
     let subject = json!({"mediaType": MANIFEST, "digest": digest(&image.manifest), "size": image.manifest.len()});
@@ -257,6 +262,18 @@ async fn harbor_s_images_come_with_signatures_and_follow_moved_tags() {
         &format!("{api}/team/repositories/web%252Fapp/artifacts{page}"),
         artifacts,
     );
+    [signature, untagged]
+}
+
+#[tokio::test]
+async fn harbor_images_come_with_signatures_and_follow_moved_tags() {
+    let (world, server, image) = (
+        World::start().await,
+        Server::start().await,
+        samples::image(),
+    );
+    let base = "/v2/team/web/app";
+    let [signature, untagged] = harbor(&server, base);
     let refusal = world
         .send("alice", START, request(&server, "oci", ""), 422)
         .await;

@@ -30,10 +30,9 @@ fn shell(directory: &Path, line: &str) -> Command {
 async fn run(directory: &Path, line: &str, code: i32, expected: &str) {
     let output = shell(directory, line).output().await.unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    println!("$ {line}\n{text}");
     assert!(
         output.status.code() == Some(code) && text.contains(expected),
-        "expected {expected:?}"
+        "expected {expected:?} from {line}:\n{text}"
     );
 }
 
