@@ -36,7 +36,7 @@ async fn versions_are_listed_purged_and_denied() {
             .await;
     }
     let file = upstreams
-        .listed_files(&remote, "2")
+        .listed_files(&remote, "2", None)
         .await
         .unwrap()
         .remove(0);
