@@ -87,12 +87,8 @@ async fn npm_audits_are_relayed_without_private_names_and_never_pass_unchecked()
     );
 }
 
-#[tokio::test]
-async fn nuget_composer_and_pypi_combine_both_sources() {
-    let (t, upstream) = (Test::start().await, Upstream::start().await);
-    for (kind, path) in [("nuget", ""), ("composer", ""), ("pypi", "/simple")] {
-        t.remote(kind, &format!("{}{path}", upstream.url)).await;
-    }
+/// Offers a package with one advisory for NuGet, Composer and PyPI.
+fn offer_advisories(upstream: &Upstream) {
     let kinds = [
         "VulnerabilityInfo/6.7.0",
         "RegistrationsBaseUrl",
@@ -128,10 +124,23 @@ async fn nuget_composer_and_pypi_combine_both_sources() {
         "/pypi/lib/1.0/json",
         &json!({"vulnerabilities": [{"id": "PYSEC-1"}]}),
     );
+}
+
+#[tokio::test]
+async fn nuget_composer_and_pypi_combine_both_sources() {
+    let (t, upstream) = (Test::start().await, Upstream::start().await);
+    for (kind, path) in [("nuget", ""), ("composer", ""), ("pypi", "/simple")] {
+        t.remote(kind, &format!("{}{path}", upstream.url)).await;
+    }
+    offer_advisories(&upstream);
     for (path, is_offered) in [("registries", true), ("packages", false)] {
         let request = Request::get(&format!("/api/{path}/alice/nuget/index.json"));
         assert_eq!(
-            t.h.forge.send(request).await.text().contains(kinds[0]),
+            t.h.forge
+                .send(request)
+                .await
+                .text()
+                .contains("VulnerabilityInfo"),
             is_offered
         );
     }

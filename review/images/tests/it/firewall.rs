@@ -20,6 +20,18 @@ async fn expect(t: &Test, path: &str, reason: &str) {
     );
 }
 
+async fn expect_bad_rules_to_fail(t: &Test) {
+    for (remote, policy, cause) in [
+        ("npm", json!({"denied_licenses": ["GPL"]}), "not an SPDX id"),
+        ("npm", json!({"exempt": ["pad@^1"]}), "NAME@VERSION"),
+        ("npm", json!({"signing_keys": ["x"]}), "only container"),
+        ("all", json!({"severity": "low"}), "its remotes"),
+        ("helm", json!({"severity": "low"}), "cannot check helm"),
+    ] {
+        assert!(t.firewall(remote, policy, 422).await.text().contains(cause));
+    }
+}
+
 #[tokio::test]
 async fn cached_packages_are_refused_by_severity_unless_an_exception_applies() {
     let (t, upstream) = (Test::start().await, Upstream::start().await);
@@ -64,15 +76,7 @@ async fn cached_packages_are_refused_by_severity_unless_an_exception_applies() {
     assert_eq!(rows(&listed, &["name", "version"]), ["pad 1.0.0"]);
     assert_eq!(listed[0]["is_refused"], false);
     t.call("carol", line, 404).await;
-    for (remote, policy, cause) in [
-        ("npm", json!({"denied_licenses": ["GPL"]}), "not an SPDX id"),
-        ("npm", json!({"exempt": ["pad@^1"]}), "NAME@VERSION"),
-        ("npm", json!({"signing_keys": ["x"]}), "only container"),
-        ("all", json!({"severity": "low"}), "its remotes"),
-        ("helm", json!({"severity": "low"}), "cannot check helm"),
-    ] {
-        assert!(t.firewall(remote, policy, 422).await.text().contains(cause));
-    }
+    expect_bad_rules_to_fail(&t).await;
     let (browser, page) = (
         Browser::sign_in(&t.h.forge, "alice").await,
         "/alice/-/registries/npm/firewall",
