@@ -91,6 +91,7 @@ test('an issue is fixed by a reviewed pull request', NEEDS_BROWSER, async (t) =>
     await bob.page.goto('/alice/rocket');
     await bob.follow('Pull requests');
     await bob.follow('New pull request');
+    await bob.page.getByText('Enter another branch or fork').click();
     await bob.submit('Compare', { From: 'bob:gravity' });
     await bob.sees('can be merged without conflicts');
     await inspect(bob, '/alice/rocket/pulls/new?head=bob:gravity', 'compare-', () => false);

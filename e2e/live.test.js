@@ -16,6 +16,8 @@ test('pages are live', NEEDS_BROWSER, async (t) => {
   const { people: [alice], errors } = await launch(t, url, 1);
   const { page } = alice;
   page.setDefaultTimeout(60_000);
+  // As on a laptop that has no network and runs the server itself.
+  await page.addInitScript('Object.defineProperty(navigator, "onLine", { value: false })');
   const post = (route, body) => api('POST', REPO + route, body);
   const check = async (name) => assert.deepEqual(await inspect(page, `live-${name}`), []);
   const code = (thrust) => btoa(`def launch():\n    ignite()\n    throttle(${thrust})\n    release()\n`);

@@ -27,7 +27,7 @@ let source;
 let [connected, timer, failures, lastContact] = ["", 0, 0, Date.now()];
 
 function wantedTopics() {
-  const topics = document.hidden || !navigator.onLine ? [] : [...followers].flatMap((it) => it.topics);
+  const topics = document.hidden ? [] : [...followers].flatMap((it) => it.topics);
   return [...new Set(topics)].sort().join();
 }
 
@@ -115,4 +115,6 @@ tabs.addEventListener("message", ({ data }) => {
   else newerTabs.delete(data.tab);
   if (wasStreaming && newerTabs.size >= STREAMING_TABS) connect();
 });
-for (const name of ["visibilitychange", "online", "offline"]) addEventListener(name, synchronize);
+addEventListener("visibilitychange", synchronize);
+// A change of network can leave a dead connection. A browser that is "offline" may still reach a local server.
+for (const name of ["online", "offline"]) addEventListener(name, connect);
