@@ -78,7 +78,7 @@ impl Values {
             .0
             .iter()
             .map(|(name, value)| (name.as_str(), value.trim()));
-        let is_setting = |name| !["token", "action", "page"].contains(&name);
+        let is_setting = |name| !["token", "_submission", "action", "page"].contains(&name);
         fields
             .filter(|(name, value)| is_setting(*name) && !value.is_empty())
             .collect()
