@@ -302,7 +302,7 @@ async fn an_invalid_record_is_reported_and_not_imported() {
     let npm = [
         ("/type", json!("cobol"), "no package type"),
         ("/name", json!("../ui"), "invalid name"),
-        ("/name", json!("my_ui"), "existing package my-ui"),
+        ("/name", json!("My-UI"), "existing package my-ui"),
         ("/version", json!("1\n"), "control characters"),
         ("/metadata", json!("\u{0}"), "NUL"),
         ("/state", json!("deleted"), "invalid state"),
