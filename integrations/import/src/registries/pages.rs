@@ -137,7 +137,7 @@ async fn list_page(
         )
         .submit("Start import");
     let title = "Import a registry";
-    let content = html! { div.medium.stack {
+    let content = html! { div.stack {
         (Heading::page(title).description("Copies hosted packages and images. A later run copies what is new."))
         @if !imports.items.is_empty() {
             div.card.scroll { table.data {

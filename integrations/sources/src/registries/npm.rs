@@ -32,7 +32,12 @@ pub(super) fn package(repository: &Repository, name: &str) -> Item {
 pub(super) async fn packages(source: &RegistrySource) -> Result<Vec<Item>> {
     let mut names = source.selection.only.clone();
     if names.is_empty() {
-        let all = match source.array("/-/verdaccio/data/packages").await {
+        let mut all = source.array("/-/verdaccio/data/packages").await;
+        if matches!(all, Err(SourceError::NotFound(_))) {
+            // For a client with npm's credentials, Verdaccio 6.8 has the list below a doubled prefix.
+            all = source.array("/-/verdaccio/-/verdaccio/data/packages").await;
+        }
+        let all = match all {
             Err(SourceError::NotFound(_)) => {
                 let message = "the source does not list its packages; enable Verdaccio's web interface, or select them by name";
                 return Err(SourceError::Refused(message.to_owned()));

@@ -163,6 +163,10 @@ fn artifactory_files() -> Files {
             "conan/_/demo/1.0/_/r1/package/a1/b1/conanmanifest.txt",
             b"1\n".to_vec(),
         ),
+        (
+            "conan/_/demo/1.0/_/r1/package/a1/b1/conan_package.tgz",
+            tar_gz(&[("a", b"a")]),
+        ),
         ("debian/pool/demo.deb", deb()),
         ("debian/pool/unplaced.deb", deb()),
         ("cargo/crates/demo/demo-1.0.0.crate", crate_file()),
