@@ -49,7 +49,7 @@ pub(super) fn instructions(
     package: Option<(&str, &Release)>,
 ) -> Vec<Instruction> {
     // No type checks the versions of an imported bundle, and a command must not run one.
-    let is_safe = |c: char| c.is_alphanumeric() || ".-_+~:,!^/=@".contains(c);
+    let is_safe = |c: char| c.is_alphanumeric() || ".-_+~:,!^/=@#".contains(c);
     let package = package.filter(|(_, release)| release.version.chars().all(is_safe));
     format.instructions(&Setup {
         url: &address(packages, owner, format.name()),
