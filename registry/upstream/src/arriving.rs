@@ -96,6 +96,10 @@ impl Content {
         if tag.is_empty() {
             headers.remove(header::ETAG);
         }
+        // uv would ask for the end of a wheel next, and time out if the upstream has no ranges.
+        if request.method == Method::HEAD {
+            headers.remove(header::ACCEPT_RANGES);
+        }
         // Without a length or chunks, as in HTTP/1.0, a response that breaks off looks complete.
         let needs_size = status != StatusCode::OK
             || request.method != Method::GET

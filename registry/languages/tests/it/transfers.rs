@@ -6,8 +6,9 @@ use domain::Viewer;
 use platform_testkit::Response;
 use registry_core::Visibility;
 use registry_protocol::Upload;
+use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
-use registry_testkit::suite::misbehaving::read_head;
+use registry_testkit::suite::misbehaving::{assert_file_survives_habits, read_head};
 use registry_upstream::{Definition, Fetch, Remote, RemoteSettings, Settings};
 use runtime::ManualClock;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -129,6 +130,7 @@ async fn all_clients_follow_one_download_that_outlives_its_first_client_and_a_cu
     let (jar, upstream) = scene.begin_download().await;
     let (head, _) = scene.client("HEAD", "").await;
     assert_eq!(head.header("content-length").unwrap(), SIZE.to_string());
+    assert_eq!(head.header("accept-ranges"), None);
     let (_, late) = scene.client("GET", "").await;
     let (_, slow) = scene.client("GET", "").await;
     let (head, tail) = scene.client("GET", "Range: bytes=-7\r\n").await;
@@ -265,4 +267,21 @@ async fn a_maintenance_page_is_not_cached_as_a_file_or_over_an_index() {
     scene.read("index", &[index]).await;
     scene.clock.advance(Duration::from_secs(600));
     assert_eq!(scene.read("index", &[page]).await, "{}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_layer_survives_a_misbehaving_upstream() {
+    let (h, upstream) = (
+        Harness::start(crate::ALL).await,
+        StaticUpstream::start().await,
+    );
+    // An empty gzip file: only its digest shows that it must not be decoded.
+    let layer = [&[0x1f_u8, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3, 3][..], &[0; 9][..]].concat();
+    let blob = format!(
+        "app/blobs/sha256:{}",
+        Upload::from_bytes(layer.clone()).checksums().sha256
+    );
+    upstream.put(&format!("/v2/{blob}"), layer.clone());
+    let path = format!("/v2/alice/{{remote}}/{blob}");
+    assert_file_survives_habits(&h, "container", &upstream.url, &path, &layer).await;
 }

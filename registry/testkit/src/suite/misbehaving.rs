@@ -26,6 +26,8 @@ enum Habit {
     Mislabelling,
 }
 
+const HABITS: [Habit; 3] = [Habit::Flaky, Habit::Compressing, Habit::Mislabelling];
+
 const FAILURES: [&str; 3] = [
     "HTTP/1.1 503 Busy\r\nconnection: close\r\n\r\n",
     "HTTP/1.1 429 Wait\r\nretry-after: 0\r\nconnection: close\r\n\r\n",
@@ -121,7 +123,7 @@ pub(super) async fn assert_habits_are_hidden<F: Fixture>(
         Some(path) => upstream.get(&format!("{base}{path}")).await.text(),
         None => String::new(),
     };
-    for habit in [Habit::Flaky, Habit::Compressing, Habit::Mislabelling] {
+    for habit in HABITS {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let settings = RemoteSettings {
             url: F::upstream_url(&format!("http://{}{base}", listener.local_addr().unwrap())),
@@ -142,6 +144,33 @@ pub(super) async fn assert_habits_are_hidden<F: Fixture>(
         if let Habit::Flaky = habit {
             assert!(offered::<F>(h, &remote, "absent").await.is_empty());
         }
+        proxy.abort();
+    }
+}
+
+/// The same for a type without a [`Fixture`]: `path`, in which `{remote}` stands for a remote of the
+/// upstream at `url`, always has this `content`.
+#[boxed::future]
+pub async fn assert_file_survives_habits(
+    h: &Harness,
+    package_type: &str,
+    url: &str,
+    path: &str,
+    content: &[u8],
+) {
+    let upstream = url.split('/').nth(2).unwrap();
+    for habit in HABITS {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let settings = RemoteSettings {
+            url: url.replace(upstream, &listener.local_addr().unwrap().to_string()),
+            ..RemoteSettings::default()
+        };
+        let proxy = tokio::spawn(relay(listener, upstream.parse().unwrap(), habit));
+        let name = format!("{habit:?}").to_lowercase();
+        h.create_registry(&name, package_type, Settings::Remote(settings))
+            .await;
+        let response = h.get(&path.replace("{remote}", &name)).await;
+        assert!(expect(200, response).body == content, "{name}");
         proxy.abort();
     }
 }

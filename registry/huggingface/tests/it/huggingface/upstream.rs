@@ -6,6 +6,7 @@ use platform_testkit::Request;
 use registry_huggingface::ALL;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
+use registry_testkit::suite::misbehaving::assert_file_survives_habits;
 use registry_upstream::VirtualSettings;
 use serde_json::json;
 
@@ -90,6 +91,9 @@ async fn a_remote_follows_a_branch_and_serves_from_its_cache_while_the_upstream_
     );
     assert_missing(h.get(&format!("{api}2")).await, "RepoNotFound");
     expect(405, h.send(create_request(REMOTE, "new")).await);
+
+    let path = model.replace("/remote/", "/{remote}/");
+    assert_file_survives_habits(&h, "huggingface", &upstream.url(BASE), &path, b"weights").await;
 
     let second = commit(&upstream, "main", &[file("new", "text")]).await;
     assert_eq!(expect(200, h.get(&api).await).json()["sha"], second);

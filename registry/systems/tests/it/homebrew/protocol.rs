@@ -3,6 +3,7 @@
 use platform_testkit::Request;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
+use registry_testkit::suite::misbehaving::assert_file_survives_habits;
 use registry_upstream::VirtualSettings;
 
 use super::{BASE, bottle_block, formula, sha256, tap_file, upload};
@@ -249,6 +250,11 @@ async fn a_remote_mirrors_signed_files_and_a_virtual_registry_is_a_tap_of_its_ow
             VirtualSettings::default(),
         )
         .await;
+    let (url, path) = (
+        format!("{}/api", upstream.url),
+        "/api/registries/alice/{remote}/formula.jws.json",
+    );
+    assert_file_survives_habits(&h, "homebrew", &url, path, b"{ \"payload\": \"signed\" }").await;
     for is_down in [false, true] {
         upstream.set_down(is_down);
         let response = h.get("/api/registries/alice/remote/formula.jws.json").await;
