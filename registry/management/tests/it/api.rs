@@ -310,7 +310,10 @@ async fn only_an_owners_administrators_set_the_default_visibility() {
     h.publish("alice old 1", json!({})).await;
     h.send("alice", line, public.clone(), 200).await;
     h.publish("alice new 1", json!({})).await;
-    assert_eq!(h.get("alice", "/packages/alice/-/settings").await, public);
+    assert_eq!(
+        h.get("alice", "/packages/alice/-/settings").await,
+        json!({"default_visibility": "public", "allow_public_publish": false})
+    );
     assert_eq!(h.listed("", "/registry/packages", "name").await, "new");
 }
 
