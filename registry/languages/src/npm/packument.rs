@@ -107,6 +107,15 @@ pub(super) fn version(name: &str, release: &Release, site: &Site) -> Result<Obje
     Ok(manifest)
 }
 
+/// Returns the upstream versions that the registry refuses, in the form from which npm prints why.
+fn restrictions(package: &Package) -> Option<Value> {
+    let refused = || (package.releases.iter()).filter(|it| it.is_yanked() && !package.is_local(it));
+    let manifest = |it: &Release| json!({"name": package.name, "version": it.version});
+    let versions = BTreeMap::from_iter(refused().map(|it| (&it.version, manifest(it))));
+    let message = Vec::from_iter(refused().map(deprecation)).join("\n");
+    (!versions.is_empty()).then(|| json!({"message": message, "versions": versions}))
+}
+
 /// Renders the document that lists a package's versions.
 pub(super) fn render(package: &Package, site: &Site, form: Form) -> Result<Document> {
     let install_fields = Vec::from_iter(INSTALL_FIELDS.split(' '));
@@ -127,6 +136,9 @@ pub(super) fn render(package: &Package, site: &Site, form: Form) -> Result<Docum
     document.set("name", &package.name)?;
     document.set("dist-tags", &tags)?;
     document.set("versions", Ordered(versions))?;
+    if let Some(restrictions) = restrictions(package) {
+        document.set("policyRestrictions", restrictions)?;
+    }
     if form == Form::Abbreviated {
         if let Some(modified) = modified {
             document.set("modified", format_time(modified))?;

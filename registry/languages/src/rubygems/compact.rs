@@ -82,10 +82,15 @@ fn well_formed(package: &Package) -> impl Iterator<Item = &Release> {
 
 /// Returns the versions of a catalog's package that are not yanked.
 pub(super) fn offered(package: &Package) -> Vec<&str> {
-    if package.head().is_some() {
-        let releases = well_formed(package).filter(|it| !it.is_yanked());
-        return releases.map(|it| it.version.as_str()).collect();
-    }
+    let local = well_formed(package).filter(|it| !it.is_yanked());
+    local
+        .map(|it| it.version.as_str())
+        .chain(upstream_versions(package))
+        .collect()
+}
+
+/// Returns the versions that upstreams offer and that are not local.
+fn upstream_versions(package: &Package) -> BTreeSet<&str> {
     let mut versions = BTreeSet::new();
     for (_, line) in upstream::lines(package) {
         let (changes, _checksum) = line.split_once(' ').unwrap_or_default();
@@ -96,7 +101,10 @@ pub(super) fn offered(package: &Package) -> Vec<&str> {
             };
         }
     }
-    versions.into_iter().collect()
+    for release in well_formed(package) {
+        versions.remove(release.version.as_str());
+    }
+    versions
 }
 
 /// Renders `/versions`: a line for each local gem, and then the upstreams' lines in their order.
@@ -112,12 +120,16 @@ pub(super) fn versions(catalog: &Catalog) -> String {
     let mut text = format!("created_at: {created}\n{SEPARATOR}");
     for package in local {
         // A gem whose versions are all yanked is listed too, or clients would keep their old `/info`.
-        let changes = Vec::from_iter(well_formed(package).map(|it| match it.is_yanked() {
+        let mut changes = Vec::from_iter(well_formed(package).map(|it| match it.is_yanked() {
             true => format!("-{}", it.version),
             false => it.version.clone(),
         }));
+        changes.extend(upstream_versions(package).into_iter().map(str::to_owned));
         if !changes.is_empty() {
-            let checksum = hex::encode(Md5::digest(info(package)));
+            // A merged gem's `/info` is not known here. Clients revalidate it as its checksum differs.
+            let mut content = info(package);
+            content.extend(upstream::lines(package).map(|(_, line)| line));
+            let checksum = hex::encode(Md5::digest(content));
             text += &format!("{} {} {checksum}\n", package.name, changes.join(","));
         }
     }

@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, HashSet};
 
 use registry_common::file_names::is_name;
 use registry_common::parse;
-use registry_protocol::{Checksums, Error, FileSource, PackageIndex, Release, ReleaseFile, Result};
+use registry_protocol::{
+    Checksums, Error, FileSource, Package, PackageIndex, Release, ReleaseFile, Result,
+};
 use runtime::Timestamp;
 
 use super::spec::{GemDependency, Spec};
@@ -60,8 +62,9 @@ pub(super) fn parse_versions(bytes: &[u8]) -> Result<Vec<PackageIndex>> {
 }
 
 /// Returns the positions and texts of the lines that [`parse_versions`] has kept for a gem.
-pub(super) fn lines(package: &PackageIndex) -> impl Iterator<Item = (usize, &str)> {
+pub(super) fn lines(package: &Package) -> impl Iterator<Item = (usize, &str)> {
     (package.releases.iter())
+        .filter(|it| !package.is_local(it))
         .map(|it| (it.version.parse().unwrap_or_default(), it.metadata.as_str()))
 }
 

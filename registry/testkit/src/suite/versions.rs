@@ -87,7 +87,10 @@ pub async fn versions_survive_removal_and_can_be_denied_purged_and_merged<F: Fix
 
     // The upstream deletes a version, and then the last one.
     let name = F::name(WORD);
-    for (number, path, content) in [("2.0.0", &second, &new), ("1.0.0", &first, &old)] {
+    for (number, path, content, minutes) in [
+        ("2.0.0", &second, &new, 25 * 60),
+        ("1.0.0", &first, &old, 6),
+    ] {
         let version = format!(
             "/{}",
             registry_protocol::encode_segment(&F::version(number))
@@ -99,7 +102,7 @@ pub async fn versions_survive_removal_and_can_be_denied_purged_and_merged<F: Fix
                 .await,
         );
         h.forge.run_jobs().await;
-        clock.advance(Duration::from_secs(25 * 3600));
+        clock.advance(Duration::from_secs(minutes * 60));
         assert_eq!(get_removed(&h, path).await.body, *content);
     }
     let slice = Slice {
