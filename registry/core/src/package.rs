@@ -154,9 +154,10 @@ impl Package {
 
 impl PackageKey {
     /// Whether an owner may have names that differ only in `-`, `_` and `.`. Ordinary npm projects
-    /// depend on both `object.assign` and `object-assign`, and generic names are any directories.
+    /// depend on both `object.assign` and `object-assign`, conda environments on `typing_extensions`
+    /// and `typing-extensions`, and generic names are any directories.
     pub(crate) fn allows_similar_names(&self) -> bool {
-        matches!(self.package_type.as_str(), "npm" | "generic")
+        matches!(self.package_type.as_str(), "npm" | "conda" | "generic")
     }
 
     /// Whether the name is `app`, `app/…` or `@scope/app` for the repository `app`.

@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use frontend_core::request::{part, set_file_policies};
-use futures_util::stream;
+use futures_util::{FutureExt, stream};
 use http::{HeaderMap, HeaderValue, header};
 use runtime::Timestamp;
 
@@ -59,8 +59,30 @@ impl Upstream {
         let Some(blob) = self.first_document(locations).await? else {
             return Ok(None);
         };
+        let key = Fingerprint::of(("large index", self.remote.id, locations));
+        let cached = self.server.peek::<ParsedIndex<T>>(key);
+        if cached.as_ref().is_some_and(|it| it.digest == blob.digest) {
+            return Ok(cached);
+        }
+        drop(cached);
+        let upstream = Self {
+            server: Arc::clone(&self.server),
+            remote: self.remote.clone(),
+            reads: Mutex::default(),
+        };
+        // The work continues if the client times out, so that its retry does not start over.
+        let parse = upstream.parse_once::<T>(key, blob).boxed().shared();
+        let tasks = &self.server.registry.state.runtime.tasks;
+        tasks.spawn("large index", Box::pin(parse.clone().map(drop)));
+        parse.await.map(Some)
+    }
+
+    async fn parse_once<T: LargeIndex>(
+        self,
+        key: Fingerprint,
+        blob: Blob,
+    ) -> Result<Arc<ParsedIndex<T>>> {
         let (remote, digest) = (&self.remote, blob.digest);
-        let key = Fingerprint::of(("large index", remote.id, locations));
         loop {
             let parse = async {
                 let mut input = BufReader::new(self.copy_to_file(&blob).await?);
@@ -70,7 +92,7 @@ impl Upstream {
             };
             let parsed = self.server.cached(key, parse).await?;
             if parsed.digest == digest {
-                return Ok(Some(parsed));
+                return Ok(parsed);
             }
             self.server.forget(key, &parsed);
         }

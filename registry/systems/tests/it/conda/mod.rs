@@ -42,6 +42,10 @@ struct Conda;
 impl Fixture for Conda {
     const TYPE: &'static str = "conda";
 
+    fn similar_word() -> Option<&'static str> {
+        None
+    }
+
     fn sample(base: &str, word: &str, number: &str, payload: &str) -> Sample {
         let (file, content) = (
             format!("{word}-{number}-0.conda"),

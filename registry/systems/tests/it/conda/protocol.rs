@@ -82,6 +82,19 @@ async fn each_channel_lists_its_own_valid_packages_in_every_encoding() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn names_that_differ_in_punctuation_are_different_packages() {
+    let h = Harness::start(crate::ALL).await;
+    for name in ["typing_extensions", "typing-extensions"] {
+        let (path, content) = (
+            format!("{BASE}/noarch/{name}-1-0.conda"),
+            conda_package(&manifest(name, "1"), ""),
+        );
+        expect(201, h.send(put(&path, content.clone())).await);
+        assert_eq!(h.get(&path).await.body, content);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_upstream_index_is_filtered_by_build_and_leads_to_no_other_host() {
     let (h, upstream) = (
         Harness::start(crate::ALL).await,
