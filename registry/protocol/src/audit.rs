@@ -139,7 +139,7 @@ impl Upstream {
         body: String,
     ) -> Result<Option<Bytes>> {
         let (upstreams, body) = (&self.server.upstreams, (content_type, body.into()));
-        Ok(upstreams.query(&self.remote, location, body).await?)
+        Ok(upstreams.query(&self.remote, location, Some(body)).await?)
     }
 
     /// Turns a parser's error into a failure of this upstream.

@@ -55,6 +55,12 @@ pub trait Format: Debug + Send + Sync {
         version
     }
 
+    /// Returns the text that all spellings and builds of a version share. A merged package takes them
+    /// from one source, since clients accept any of them for that version.
+    fn release_key(&self, version: &str) -> String {
+        self.release_of(version).to_owned()
+    }
+
     /// Whether a pre-release can hold several builds, as a Maven snapshot does.
     fn has_builds(&self) -> bool {
         false

@@ -11,18 +11,13 @@ use crate::server::Fingerprint;
 use crate::upstream::Subject;
 use crate::{Context, Error, FileSource, Package, PackageIndex, Release, ReleaseFile, Result};
 
-/// The first owner that has each local version.
+/// The first owner that has each local version, by its [release key](crate::Format::release_key).
 type Holders = BTreeMap<String, AccountId>;
 
-/// Drops the `#REVISION` of a Conan version, since all its revisions come from one source.
-fn number(version: &str) -> &str {
-    version.split_once('#').map_or(version, |it| it.0)
-}
-
 /// Whether a source may supply a version: a remote only if no owner has it.
-fn supplies(holders: &Holders, member: &Package, version: &str) -> bool {
+fn supplies(holders: &Holders, member: &Package, key: &str) -> bool {
     holders
-        .get(number(version))
+        .get(key)
         .is_none_or(|owner| member.head().is_some_and(|it| it.owner_id == *owner))
 }
 
@@ -97,12 +92,11 @@ impl Context {
     /// Finds the source of one version, for a type that reads upstream files by their paths.
     pub(crate) async fn look_up_version(&self, name: String, version: &str) -> Result<Lookup> {
         let (members, holders) = self.local_members(&name).await?;
-        if !holders.contains_key(number(version)) {
+        let key = self.format.release_key(version);
+        if !holders.contains_key(&key) {
             return Ok(Lookup::Upstream(name));
         }
-        let holder = members
-            .into_iter()
-            .find(|it| supplies(&holders, it, version));
+        let holder = members.into_iter().find(|it| supplies(&holders, it, &key));
         holder.map(Lookup::Local).ok_or_else(|| missing(&name))
     }
 
@@ -167,17 +161,24 @@ impl Context {
         taken.sort_by_key(|(_, owner)| self.source.rank(*owner));
         let mut holders = Holders::new();
         for (version, owner) in taken {
-            holders.entry(number(&version).to_owned()).or_insert(owner);
+            holders
+                .entry(self.format.release_key(&version))
+                .or_insert(owner);
         }
         Ok(holders)
     }
 
     fn merge_indexes(&self, members: &[Package], holders: &Holders) -> PackageIndex {
         let (mut releases, mut aliases) = (BTreeMap::new(), BTreeMap::new());
-        for member in members {
-            let supplied = member.releases.iter();
-            for release in supplied.filter(|it| supplies(holders, member, &it.version)) {
-                releases.entry(&release.version).or_insert(release);
+        let mut sources = HashMap::new();
+        for (position, member) in members.iter().enumerate() {
+            for release in &member.releases {
+                let key = self.format.release_key(&release.version);
+                if supplies(holders, member, &key)
+                    && *sources.entry(key).or_insert(position) == position
+                {
+                    releases.entry(&release.version).or_insert(release);
+                }
             }
             for (alias, version) in &member.aliases {
                 if releases.contains_key(version) && !self.format.resolves_by_version() {

@@ -1,4 +1,6 @@
 //! Searching the upstreams of a remote or virtual registry.
+//!
+//! Searches bypass the cache, so that they use no quota and their rate limit pauses no downloads.
 
 use std::collections::HashSet;
 
@@ -6,10 +8,7 @@ use futures_util::future::join_all;
 use registry_core::similar_key;
 use registry_upstream::Remote;
 
-use crate::{Context, Fetch, Result};
-
-/// The largest response to a search.
-const MAX_RESPONSE_BYTES: u64 = 4 << 20;
+use crate::{Context, Result};
 
 /// Reads the response to a search as pairs of a package's name and its entry.
 type Parser<T> = fn(&[u8]) -> Result<Vec<(String, T)>>;
@@ -19,7 +18,7 @@ impl Context {
     /// Names that the registry would not serve from a remote are left out.
     pub async fn search_upstreams<T>(
         &self,
-        fetch: &Fetch,
+        location: &str,
         parse: Parser<T>,
     ) -> Result<(Vec<T>, usize)> {
         let (source, mut matches, mut failures) = (&self.source, Vec::new(), 0);
@@ -34,7 +33,7 @@ impl Context {
         let searches = source
             .remotes
             .iter()
-            .map(|remote| self.search_remote(remote, fetch, parse));
+            .map(|remote| self.search_remote(remote, location, parse));
         for found in join_all(searches).await {
             failures += usize::from(found.is_err());
             for (name, entry) in found.unwrap_or_default() {
@@ -52,12 +51,10 @@ impl Context {
     async fn search_remote<T>(
         &self,
         remote: &Remote,
-        fetch: &Fetch,
+        location: &str,
         parse: Parser<T>,
     ) -> Result<Vec<(String, T)>> {
-        let found = self.server.upstreams.fetch(remote, fetch).await?;
-        let found = found.ok_or_else(|| self.unknown_route())?;
-        let blobs = &self.registry().state.forge.blobs;
-        parse(&blobs.read_to_bytes(&found.blob, MAX_RESPONSE_BYTES).await?)
+        let found = self.server.upstreams.query(remote, location, None).await?;
+        parse(&found.ok_or_else(|| self.unknown_route())?)
     }
 }

@@ -1,4 +1,4 @@
-//! Queries of an upstream that are sent with `POST` and are not cached, such as audits.
+//! Queries of an upstream that are not cached, such as audits and searches.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,22 +16,25 @@ const MAX_RESPONSE_BYTES: u64 = 16 << 20;
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Upstreams {
-    /// Posts a query and returns the response's body. `None` means that the upstream has no such
-    /// endpoint. It is sent once, and its failure does not pause the remote's downloads.
+    /// Sends a query, with `POST` if it has a media type and a body, and returns the response's body.
+    /// `None` means that the upstream has no such endpoint. It is sent once, and its failure does not
+    /// pause the remote's downloads.
     #[boxed::future]
     pub async fn query(
         self: &Arc<Self>,
         remote: &Remote,
         location: &str,
-        (content_type, body): (&'static str, Bytes),
+        content: Option<(&'static str, Bytes)>,
     ) -> Result<Option<Bytes>, UpstreamError> {
         let fetch = Fetch::index(location).accept("application/json");
         let read = Read::new(self, remote, &fetch)?;
         let mut request = read.request(None).await?;
-        (request.method, request.body) = (Method::POST, body);
         (request.timeout, request.max_response_bytes) = (Some(TIMEOUT), MAX_RESPONSE_BYTES);
-        let content_type = HeaderValue::from_static(content_type);
-        request.headers.insert(header::CONTENT_TYPE, content_type);
+        if let Some((content_type, body)) = content {
+            (request.method, request.body) = (Method::POST, body);
+            let content_type = HeaderValue::from_static(content_type);
+            request.headers.insert(header::CONTENT_TYPE, content_type);
+        }
         let response = self.http.send(request).await;
         let response = response.map_err(|error| remote.failed(error))?;
         match response.status().as_u16() {

@@ -150,7 +150,7 @@ pub(super) fn read(archive: Upload) -> Result<Publication> {
     })
 }
 
-fn version_key(version: &str) -> String {
+pub(super) fn version_key(version: &str) -> String {
     version::parse(version)
         .map(|it| it.to_string())
         .unwrap_or_default()

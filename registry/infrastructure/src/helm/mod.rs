@@ -39,6 +39,10 @@ impl Format for Helm {
         version::compare(a, b)
     }
 
+    fn release_key(&self, version: &str) -> String {
+        chart::version_key(version)
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         version::parse(version).is_some_and(|it| !it.pre.is_empty())
     }

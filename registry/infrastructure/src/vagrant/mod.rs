@@ -50,6 +50,10 @@ impl Format for Vagrant {
         version::compare(a, b)
     }
 
+    fn release_key(&self, version: &str) -> String {
+        version::key(version)
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         version.contains(|c: char| c != '.' && !c.is_ascii_digit())
     }

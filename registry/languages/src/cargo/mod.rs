@@ -59,6 +59,10 @@ impl Format for Cargo {
         compare_semver(a, b)
     }
 
+    fn release_key(&self, version: &str) -> String {
+        version_key(version).to_owned()
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         version_key(version).contains('-')
     }

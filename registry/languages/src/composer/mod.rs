@@ -39,6 +39,10 @@ impl Format for Composer {
         version::compare(a, b)
     }
 
+    fn release_key(&self, version: &str) -> String {
+        version::normalize(version).unwrap_or_else(|| version.to_owned())
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         version::is_prerelease(version)
     }

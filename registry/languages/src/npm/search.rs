@@ -1,7 +1,7 @@
 //! `npm search`: local packages, followed by those of the upstreams.
 
 use axum::response::Response;
-use registry_protocol::{Context, Document, Fetch, OrInvalid, Result, encode_segment};
+use registry_protocol::{Context, Document, OrInvalid, Result, encode_segment};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -13,6 +13,9 @@ const DEFAULT_RESULTS: u32 = 20;
 
 /// The results that are read from each upstream, which is the public registry's largest page.
 const UPSTREAM_RESULTS: u32 = 250;
+
+/// The largest response of an upstream, once it is decompressed.
+const MAX_RESPONSE_BYTES: u64 = 4 << 20;
 
 #[derive(Deserialize)]
 struct UpstreamResults {
@@ -31,8 +34,8 @@ pub(super) async fn search(context: &Context) -> Result<Response> {
     let text = context.query("text").unwrap_or_default();
     let local = context.search(&text, offset, size).await?;
     let text = encode_segment(&text);
-    let fetch = Fetch::index(format!("-/v1/search?text={text}&size={UPSTREAM_RESULTS}"));
-    let (upstream, failures) = Box::pin(context.search_upstreams(&fetch, parse)).await?;
+    let location = format!("-/v1/search?text={text}&size={UPSTREAM_RESULTS}");
+    let (upstream, failures) = Box::pin(context.search_upstreams(&location, parse)).await?;
 
     let total = local.total + upstream.len() as u64;
     let [start, end] =
@@ -50,7 +53,9 @@ pub(super) async fn search(context: &Context) -> Result<Response> {
 }
 
 fn parse(bytes: &[u8]) -> Result<Vec<(String, Value)>> {
-    let results: UpstreamResults = registry_common::parse::json("the search result", bytes)?;
+    let bytes =
+        registry_common::parse::decompress_to_vec("the search result", bytes, MAX_RESPONSE_BYTES)?;
+    let results: UpstreamResults = registry_common::parse::json("the search result", &bytes)?;
     let named = |mut entry: Value| {
         let package = entry.get_mut("package")?.as_object_mut()?;
         // npm fails on an entry without this list.

@@ -75,6 +75,10 @@ impl Format for Chocolatey {
         names::compare(a, b)
     }
 
+    fn release_key(&self, version: &str) -> String {
+        version.to_lowercase()
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         names::is_prerelease(version)
     }

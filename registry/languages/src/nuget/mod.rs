@@ -50,6 +50,10 @@ impl Format for NuGet {
         names::compare(a, b)
     }
 
+    fn release_key(&self, version: &str) -> String {
+        version.to_lowercase()
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         names::is_prerelease(version)
     }

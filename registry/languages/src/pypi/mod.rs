@@ -43,6 +43,10 @@ impl Format for PyPi {
         (parse_version(a).ok().cmp(&parse_version(b).ok())).then_with(|| a.cmp(b))
     }
 
+    fn release_key(&self, version: &str) -> String {
+        parse_version(version).map_or_else(|_| version.to_owned(), |it| names::version_key(&it))
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         parse_version(version).is_ok_and(|version| version.any_prerelease())
     }

@@ -101,9 +101,9 @@ fn upstream_versions(package: &Package) -> BTreeSet<&str> {
             };
         }
     }
-    for release in well_formed(package) {
-        versions.remove(release.version.as_str());
-    }
+    let key = |it: &str| version::key(version::split(it).0);
+    let local = BTreeSet::from_iter(well_formed(package).map(|it| key(&it.version)));
+    versions.retain(|it| local.is_empty() || !local.contains(&key(it)));
     versions
 }
 

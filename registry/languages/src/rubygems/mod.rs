@@ -45,6 +45,14 @@ impl Format for RubyGems {
         version::compare(a, b)
     }
 
+    fn release_key(&self, version: &str) -> String {
+        // The releases of an upstream's catalog are the numbers of its lines.
+        match version.parse::<usize>() {
+            Ok(_) => version.to_owned(),
+            Err(_) => version::key(self.release_of(version)),
+        }
+    }
+
     fn release_of<'a>(&self, version: &'a str) -> &'a str {
         version::split(version).0
     }

@@ -47,6 +47,10 @@ impl Format for Winget {
         names::compare(a, b)
     }
 
+    fn release_key(&self, version: &str) -> String {
+        names::version_key(version)
+    }
+
     fn token_header(&self) -> Option<&'static str> {
         Some(CUSTOM_HEADER)
     }

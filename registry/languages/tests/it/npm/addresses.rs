@@ -50,4 +50,5 @@ async fn a_search_lists_local_packages_and_then_the_allowed_ones_of_the_upstream
         assert_eq!(page["objects"].as_array().unwrap().len(), 1);
         assert_eq!(page["objects"][0]["package"]["name"], name);
     }
+    assert_eq!(h.count("registry_cache").await, 0);
 }

@@ -163,3 +163,22 @@ async fn what_an_upstream_appends_is_appended() {
 async fn an_upstream_as_large_as_the_public_one_is_served() {
     Box::pin(follow_an_upstream_of(200_000)).await;
 }
+
+#[tokio::test]
+async fn a_merged_version_has_no_other_spelling_or_platform_from_the_upstream() {
+    let h = Harness::start(crate::ALL).await;
+    let upstream = StaticUpstream::start().await;
+    let lines = ["1.0.0", "1.0-x86_64-linux", "2.0", "2.0-java"]
+        .map(|version| format!("{version} |checksum:{}\n", sha256(b"")));
+    upstream.put("/info/demo", format!("---\n{}", lines.concat()));
+    let rules = VirtualSettings {
+        merge: vec!["demo".to_owned()],
+        ..VirtualSettings::default()
+    };
+    let all = h.virtual_registry("rubygems", &upstream.url, rules).await;
+    push(&h, gem("demo", "1.0", "")).await;
+    let info = text(&h, &all, "info/demo").await;
+    let mut versions = listed(&info);
+    versions.sort_unstable();
+    assert_eq!(versions, ["1.0", "2.0", "2.0-java"]);
+}
