@@ -216,13 +216,6 @@ impl Context {
             .await?)
     }
 
-    /// Restores a deleted version, or fails with a 404 error if there is none.
-    #[boxed::future]
-    pub async fn restore_version(&self, name: &str, version: &str) -> Result<()> {
-        let target = self.target(name).await?;
-        Ok(self.registry().restore_version(&target, version).await?)
-    }
-
     /// Removes files for good, or deletes the version if they are all that it has.
     #[boxed::future]
     pub async fn delete_files(&self, name: &str, version: &str, files: &[String]) -> Result<()> {

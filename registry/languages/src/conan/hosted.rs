@@ -29,7 +29,13 @@ pub(super) struct FileMetadata {
 fn releases<'a>(package: &'a PackageIndex, version: &str) -> Vec<(&'a str, &'a Release)> {
     let with_revision =
         |it: &'a Release| Some((it.version.strip_prefix(version)?.strip_prefix('#')?, it));
-    package.releases.iter().filter_map(with_revision).collect()
+    let current = package.releases.iter().filter(|it| !is_replaced(it));
+    current.filter_map(with_revision).collect()
+}
+
+/// Whether a revision was restored as `REVISION~deleted-ID`, which no client can ask for.
+pub(super) fn is_replaced(release: &Release) -> bool {
+    release.version.contains('~')
 }
 
 pub(super) fn has_version(package: &PackageIndex, version: &str) -> bool {
@@ -137,7 +143,7 @@ pub(super) async fn remove_binaries(
     remove_files(context, &reference.name, &release.version, names).await
 }
 
-pub(super) fn file_names(release: &Release, is_wanted: impl Fn(&str) -> bool) -> Vec<String> {
+fn file_names(release: &Release, is_wanted: impl Fn(&str) -> bool) -> Vec<String> {
     let files = release.files.iter().filter(|file| is_wanted(&file.name));
     files.map(|file| file.name.clone()).collect()
 }

@@ -10,6 +10,7 @@ use registry_protocol::{
 };
 use serde::{Deserialize, Serialize};
 
+use super::hosted::is_replaced;
 use super::reference::{self, MANIFEST};
 use super::version::without_revision;
 
@@ -58,7 +59,7 @@ impl Pattern {
             for release in &package.releases {
                 let version = without_revision(&release.version);
                 let is_complete = version == release.version || release.file(MANIFEST).is_some();
-                if is_complete && !release.is_yanked() {
+                if is_complete && !release.is_yanked() && !is_replaced(release) {
                     results.push(reference::format(&package.name, version));
                 }
             }

@@ -138,18 +138,17 @@ impl Target<'_> {
         let parsed = context
             .blocking(move || read(&file, &content, is_binary))
             .await?;
+        if !self.is_addition() {
+            context
+                .rename_deleted_version(name, &self.version())
+                .await?;
+        }
         match self.store(context, &upload, &parsed).await {
-            Err(error) if error.status == StatusCode::CONFLICT => {}
-            result => return result,
-        }
-        // The recipe may be deleted, or another client may have sent the file at the same time.
-        if self.is_addition() {
-            return self.store(context, &upload, &parsed).await;
-        }
-        match context.restore_version(name, &self.version()).await {
-            Ok(()) => self.replace_deleted(context, &upload, &parsed).await,
-            Err(error) if error.is_not_found() => self.store(context, &upload, &parsed).await,
-            Err(error) => Err(error),
+            // Another client may have sent the file at the same time.
+            Err(error) if error.status == StatusCode::CONFLICT => {
+                self.store(context, &upload, &parsed).await
+            }
+            result => result,
         }
     }
 
@@ -229,24 +228,6 @@ impl Target<'_> {
         // Clients refuse a revision that has one archive in two compressions.
         let other = Vec::from_iter((*old_name != self.file).then(|| old.name.clone()));
         hosted::remove_files(context, name, &self.version(), other).await
-    }
-
-    /// Makes this the only file of a recipe revision that was deleted until now.
-    async fn replace_deleted(
-        &self,
-        context: &Context,
-        upload: &Upload,
-        parsed: &Parsed,
-    ) -> Result<()> {
-        let (name, version) = (&self.reference.name, self.version());
-        if let Err(error) = self.publish(context, upload, parsed, true).await {
-            context.delete_version(name, &version).await?;
-            return Err(error);
-        }
-        let package = context.writable_package(name).await?;
-        let release = package.as_ref().and_then(|it| it.release(&version));
-        let others = release.map(|it| hosted::file_names(it, |name| name != self.file));
-        hosted::remove_files(context, name, &version, others.unwrap_or_default()).await
     }
 
     async fn publish(

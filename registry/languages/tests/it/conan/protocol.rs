@@ -230,3 +230,22 @@ async fn a_password_gives_a_token_for_one_registry_that_expires() {
     expect(401, get(&check).await);
     expect(200, get(&format!("{BASE}/v1/ping")).await);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn uploading_a_removed_revision_neither_offers_nor_destroys_its_binaries() {
+    let h = Harness::start(crate::ALL).await;
+    let recipe = format!("{ZLIB}/revisions/r1");
+    upload(&h, &recipe, "old").await;
+    upload(&h, &format!("{recipe}/packages/a/revisions/p1"), "old").await;
+    expect(200, h.send(Request::new("DELETE", ZLIB)).await);
+    tokio::join!(upload(&h, &recipe, "linux"), upload(&h, &recipe, "macos"));
+    assert_eq!(h.count("registry_files").await, 9);
+
+    let deleted = "/api/v1/packages/alice/conan/zlib/-/deleted";
+    let list = h.get(deleted).await.json();
+    let version = list[0]["version"].as_str().unwrap().replace('#', "%23");
+    let restore = Request::new("POST", &format!("{deleted}/{version}/restore"));
+    expect(204, h.send(restore).await);
+    assert_eq!(revisions(&h, ZLIB).await, ["r1"]);
+    assert_eq!(h.get(&format!("{ZLIB}/search")).await.json(), json!({}));
+}
