@@ -142,6 +142,12 @@ fn head_columns() -> String {
     )
 }
 
+/// Returns the similar keys under which a package of a lower-case name can be stored.
+fn stored_keys(name: &str) -> [String; 3] {
+    let exact = format!("{EXACT_KEY_PREFIX}{name}");
+    [similar_key(name), name.to_owned(), exact]
+}
+
 impl Registry {
     /// Finds the packages of a name with one query.
     #[boxed::future]
@@ -153,14 +159,7 @@ impl Registry {
     ) -> Result<NameMatches, RegistryError> {
         let name = search_text(name).to_lowercase();
         let query = select(&head_columns(), owners, package_type)
-            .push_in(
-                "AND p.similar_key",
-                [
-                    &similar_key(&name),
-                    &name,
-                    &format!("{EXACT_KEY_PREFIX}{name}"),
-                ],
-            )
+            .push_in("AND p.similar_key", stored_keys(&name))
             .build();
         let mut found: Vec<PackageHead> = self.db.fetch_all(query).await?;
         let is_taken = !found.is_empty();
@@ -282,7 +281,7 @@ impl Registry {
              JOIN registry_versions v ON v.package_id = p.id WHERE p.type = $1 AND";
         let query = SqlBuilder::new(sql!(from, package_type))
             .push(owners.condition("p.owner_id"))
-            .push_in("AND p.similar_key", [&similar_key(&name), &name])
+            .push_in("AND p.similar_key", stored_keys(&name))
             .build();
         Ok(self.db.fetch_all(query).await?)
     }

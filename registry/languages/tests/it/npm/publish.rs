@@ -291,4 +291,9 @@ async fn names_that_differ_in_punctuation_and_symbolic_links_are_accepted() {
     for name in names {
         assert_eq!(read(&h, name).await["name"], name);
     }
+    // A virtual registry that merges the name must not take this version from an upstream.
+    publish(&h, names[2], &["2.0.0"]).await;
+    let owners = registry_core::Owners::Ids(vec![h.alice.id]);
+    let taken = h.server.registry.taken_versions(&owners, "npm", names[2]);
+    assert!(taken.await.unwrap().iter().any(|it| it.0 == "2.0.0"));
 }
