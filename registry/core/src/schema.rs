@@ -13,6 +13,7 @@ pub const SCHEMA: Schema = Schema {
         ("rollouts", ROLLOUTS),
         ("usage by digest", USAGE_INDEX),
         ("publish policy", PUBLISH_POLICY),
+        ("unchecked metadata", UNCHECKED),
     ],
 };
 
@@ -175,3 +176,7 @@ const USAGE_INDEX: &str = "CREATE INDEX registry_blobs_usage ON registry_blobs (
 
 const PUBLISH_POLICY: &str =
     "ALTER TABLE registry_owners ADD COLUMN allow_public_publish BIGINT NOT NULL DEFAULT 0";
+
+/// Marks the versions whose metadata came from a bundle, and was not read from their files.
+const UNCHECKED: &str =
+    "ALTER TABLE registry_versions ADD COLUMN is_unchecked BIGINT NOT NULL DEFAULT 0";

@@ -19,6 +19,10 @@ pub(crate) enum Error {
     BuildNotFound,
     #[error("the target owner does not exist, or you may not publish this package there")]
     TargetForbidden,
+    #[error(
+        "the version came from a bundle or by replication; to promote it, you must administer the target, and a token also needs write:user"
+    )]
+    UncheckedMetadata,
     #[error("{version} cannot be promoted: {cause}")]
     NotPromoted { version: String, cause: String },
     #[error("the package is {} here, but would be {} at the target; allow wider visibility to promote it", .0.as_str(), .1.as_str())]
@@ -73,7 +77,7 @@ impl ToFailure for Error {
     fn failure(&self) -> Failure {
         match self {
             Self::RuleNotFound | Self::BuildNotFound => Failure::NotFound,
-            Self::TargetForbidden => Failure::Forbidden,
+            Self::TargetForbidden | Self::UncheckedMetadata => Failure::Forbidden,
             Self::NotPromoted { .. } | Self::WiderVisibility(..) => Failure::Conflict,
             Self::Invalid { .. } | Self::Bundle(_) => Failure::Invalid,
             Self::Paused | Self::Unauthorized(_) => Failure::Conflict,

@@ -6,8 +6,9 @@
 use std::collections::HashSet;
 
 use domain::Viewer;
-use frontend_core::permission::{Read, Write};
+use frontend_core::permission::{Administer, Read, Write};
 use platform_blobs::Blob;
+use platform_db::sql;
 use registry_core::{
     Authorized, ImportOptions, Imported, Package, PackageKey, RegistryError, Version,
     VersionRecord, VersionState, Visibility,
@@ -110,6 +111,9 @@ impl Lifecycle {
         let tags = self.promoted_tags(package, &root, promotion).await?;
         let moved = self.moved_tags(&target, &tags, &root.target).await?;
         let (mut records, skipped_signatures) = self.promoted_records(&root, &target).await?;
+        if records.iter().any(|(record, _)| !record.is_checked) {
+            self.check_may_import(viewer, &key.owner).await?;
+        }
         let mut aliases = Vec::new();
         for name in moved {
             if package.package_type == CONTAINER {
@@ -163,6 +167,17 @@ impl Lifecycle {
         }
         self.checked_key(&target.owner().name, &key.package_type, &key.name)?;
         Ok((key, target))
+    }
+
+    /// Anyone can import forged metadata into their own account, so passing it on needs the same right.
+    async fn check_may_import(&self, viewer: &Viewer, owner: &str) -> Result<()> {
+        match Box::pin(self.registry.open_owner::<Administer>(viewer, owner)).await {
+            Ok(_) => Ok(()),
+            Err(RegistryError::Forbidden(_) | RegistryError::PackageNotFound) => {
+                Err(Error::UncheckedMetadata)
+            }
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Returns the name of a tag, or the aliases of a version.
@@ -251,11 +266,13 @@ impl Lifecycle {
         let skipped = Vec::from_iter(existing.into_iter().map(|tag| tag.name));
         let mut records = Vec::new();
         for item in with_signatures(&outline, root, &skipped)? {
-            records.push(
-                self.record(item.id)
-                    .await?
-                    .ok_or(RegistryError::Contended)?,
-            );
+            let found = self.record(item.id).await?;
+            let (mut record, blobs) = found.ok_or(RegistryError::Contended)?;
+            // The mark is read last, so that it covers an import that ran meanwhile.
+            let checked =
+                "SELECT count(*) FROM registry_versions WHERE id = $1 AND is_unchecked = 0";
+            record.is_checked = self.db.fetch_one::<u64>(sql!(checked, item.id)).await? == 1;
+            records.push((record, blobs));
         }
         Ok((records, skipped))
     }

@@ -76,7 +76,7 @@ struct CurrentRows<'a> {
 
 impl Registry {
     /// Writes a version or tag in one batch, after its target or parts. Its metadata is taken as
-    /// given, so the caller must have checked that the viewer administers the owner's packages.
+    /// given, so unless the record `is_checked`, the viewer must administer the owner's packages.
     #[boxed::future]
     pub async fn import_version(
         &self,

@@ -58,6 +58,12 @@ impl Registry {
         if !found.files.is_empty() {
             self.plan_files(&mut batch, record, found, (package, id));
         }
+        let adds_metadata =
+            !found.files.is_empty() || found.old.is_none_or(|old| old.metadata != record.metadata);
+        if adds_metadata && !record.is_checked && record.target.is_none() {
+            let mark = "UPDATE registry_versions SET is_unchecked = 1 WHERE id = $1";
+            batch.push(sql!(mark, id));
+        }
         self.plan_events(&mut batch, target, record, found, package)?;
         Ok(batch)
     }

@@ -47,6 +47,9 @@ pub struct VersionRecord {
     /// The owner on this instance that it is promoted from. A bundle cannot set it.
     #[serde(skip)]
     pub promoted_from: Option<String>,
+    /// Whether its metadata has passed the checks of a publish here. A bundle cannot set it.
+    #[serde(skip)]
+    pub is_checked: bool,
 }
 
 /// A file of a [`VersionRecord`]. Hashes are in lower-case hexadecimal.

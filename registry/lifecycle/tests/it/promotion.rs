@@ -185,3 +185,25 @@ async fn a_promotion_copies_all_records_and_overwrites_nothing() {
         assert!(error.to_string().contains(cause), "{error}");
     }
 }
+
+#[tokio::test]
+async fn promoting_a_version_from_a_bundle_needs_the_right_to_import() {
+    let (site, other) = (start().await, Site::start().await);
+    site.publish("npm/ui", "1.0.0").await;
+    other.publish("npm/ui", "2.0.0").await;
+    let bundle = other.get("/api/v1/registry/export/alice").await.body;
+    let import = Request::new("POST", "/api/v1/registry/import/alice").by("alice");
+    let import = import.body("application/x-tar", bundle);
+    assert_eq!(site.forge.send(import).await.status, 200);
+    let token = site.forge.token(&site.alice, &["write:package"]).await;
+    let as_publisher = async |source: &str, version: &str, target: &str| {
+        let path = format!("/api/v1/packages/{source}/npm/ui/{version}/promote");
+        let request = Request::new("POST", &path).json(&json!({"target_owner": target}));
+        site.forge.send(request.token(&token)).await.status
+    };
+    assert_eq!(as_publisher("alice", "1.0.0", "acme").await, 201);
+    assert_eq!(as_publisher("acme", "1.0.0", "alice").await, 200);
+    assert_eq!(as_publisher("alice", "2.0.0", "acme").await, 403);
+    promote(&site, "npm/ui/2.0.0", json!({}), 201).await;
+    assert_eq!(as_publisher("acme", "2.0.0", "alice").await, 403);
+}
