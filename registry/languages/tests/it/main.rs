@@ -16,6 +16,7 @@ mod npm;
 mod nuget;
 mod parse;
 mod pypi;
+mod removed_versions;
 mod rubygems;
 mod transfers;
 mod upstreams;

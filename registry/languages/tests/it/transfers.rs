@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use domain::Viewer;
+use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::Response;
 use registry_core::Visibility;
 use registry_protocol::Upload;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
 use registry_testkit::suite::misbehaving::{assert_file_survives_habits, read_head};
-use registry_upstream::{Definition, Fetch, Remote, RemoteSettings, Settings};
+use registry_upstream::{Definition, Fetch, Remote, RemoteSettings, Settings, Upstreams};
 use runtime::ManualClock;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -205,6 +206,38 @@ async fn a_remote_has_its_own_time_limit() {
     };
     let error = Scene::start(settings, None).await.read("a", &[]).await;
     assert!(error.contains("no response within 1s"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_cached_copy_is_served_while_the_upstream_hangs() {
+    let settings = RemoteSettings {
+        response_timeout_seconds: 120,
+        ..RemoteSettings::default()
+    };
+    let scene = Scene::start(settings, None).await;
+    assert_eq!(scene.read("a", &[("/a", "200 OK", "old")]).await, "old");
+    scene.clock.advance(Duration::from_secs(600));
+    let outbound = OutboundConfig {
+        allow: "127.0.0.1/32".parse().unwrap(),
+        timeout: Duration::from_millis(200),
+        ..OutboundConfig::default()
+    };
+    let upstreams = Upstreams::new(
+        &scene.h.server.registry,
+        HttpClient::new(&outbound).unwrap(),
+    );
+    let fetch = Fetch::index("a");
+    let read = tokio::time::timeout(
+        Duration::from_secs(20),
+        upstreams.fetch(&scene.remote, &fetch),
+    );
+    let entry = read.await.unwrap().unwrap().unwrap();
+    assert_eq!(
+        entry.checksums.sha256,
+        Upload::from_bytes(b"old".to_vec()).checksums().sha256
+    );
+    // The upstream was asked, and has not answered until now.
+    scene.answer("/a", "200 OK", b"new").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
