@@ -174,7 +174,7 @@ impl Context {
             keeps_removed: admitted.remote.keeps_removed(),
             ..Fetch::file(location, file.checksums.clone())
         };
-        let found = self.server.upstreams.open(admitted.remote, &fetch).await?;
+        let found = self.open_checked(admitted.remote, &fetch).await?;
         let found = found
             .ok_or_else(|| Error::not_found(format!("the upstream has no file {}", file.name)))?;
         self.note_file(&admitted, &fetch, found.is_removed()).await;
@@ -204,7 +204,7 @@ impl Context {
             keeps_removed: admitted.is_kept(),
             ..Fetch::file(self.upstream_path()?, expected)
         };
-        let found = self.server.upstreams.open(remote, &fetch).await?;
+        let found = self.open_checked(remote, &fetch).await?;
         let found =
             found.ok_or_else(|| Error::not_found("the upstream does not have this file"))?;
         self.note_file(&admitted, &fetch, found.is_removed()).await;

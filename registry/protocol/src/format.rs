@@ -142,8 +142,13 @@ pub trait Format: Debug + Send + Sync {
         true
     }
 
-    /// The type's part in audits and in the firewall. Without it, a remote can have no firewall.
+    /// The type's part in audits and in the firewall, for the packages of a language.
     fn inspector(&self) -> Option<&'static dyn crate::Inspector> {
+        None
+    }
+
+    /// The same for those of a Linux distribution. With neither, a remote can have no firewall.
+    fn system_inspector(&self) -> Option<crate::SystemInspector> {
         None
     }
 

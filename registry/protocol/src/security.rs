@@ -4,12 +4,13 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use platform_blobs::Blob;
 use registry_upstream::Remote;
 
 use crate::server::{Fingerprint, Weighed};
 use crate::{
-    Advisory, Context, Error, Fetch, FileSource, PackageServer, Release, ReleaseFile, Result,
-    Upload, Upstream,
+    Advisory, Context, Error, Fetch, FileSource, PackageServer, Release, ReleaseFile,
+    RequestedFile, Result, Upload, Upstream,
 };
 
 /// The advisory database and the firewall.
@@ -23,6 +24,9 @@ pub trait PackageSecurity: Debug + Send + Sync {
 
     /// Returns the message for a client that must not get a version.
     async fn refusal(&self, version: &RequestedVersion<'_>) -> Result<Option<String>>;
+
+    /// Returns the message for a client that must not get a system package.
+    async fn file_refusal(&self, file: &RequestedFile<'_>) -> Result<Option<String>>;
 }
 
 /// The part of a package type that audits and the firewall use.
@@ -118,14 +122,9 @@ impl RequestedVersion<'_> {
         let (context, fetch) = (self.context, Fetch::file(location, file.checksums.clone()));
         let found = context.server.upstreams.fetch(self.remote, &fetch).await?;
         let missing = || Error::not_found(format!("the upstream has no file {}", file.name));
-        let (blob, registry) = (found.ok_or_else(missing)?.blob, context.registry());
-        let _permit = context.admit_expensive().await?;
-        let reader = registry.state.forge.blobs.read(&blob, 0..blob.size);
-        let blocks = futures_util::stream::try_unfold(reader, |mut reader| async move {
-            Ok::<_, Error>(reader.next().await?.map(|block| (block, reader)))
-        });
-        let content = Box::pin(context.spool(blocks, registry.config.max_upload_bytes)).await?;
-        context.blocking(move || read(&content)).await
+        context
+            .inspect_blob(found.ok_or_else(missing)?.blob, read)
+            .await
     }
 }
 
@@ -137,6 +136,22 @@ impl PackageServer {
 }
 
 impl Context {
+    /// Reads a stored file on another thread.
+    pub(crate) async fn inspect_blob<T: Send + 'static>(
+        &self,
+        blob: Blob,
+        read: fn(&Upload) -> Result<T>,
+    ) -> Result<T> {
+        let registry = self.registry();
+        let _permit = self.admit_expensive().await?;
+        let reader = registry.state.forge.blobs.read(&blob, 0..blob.size);
+        let blocks = futures_util::stream::try_unfold(reader, |mut reader| async move {
+            Ok::<_, Error>(reader.next().await?.map(|block| (block, reader)))
+        });
+        let content = Box::pin(self.spool(blocks, registry.config.max_upload_bytes)).await?;
+        self.blocking(move || read(&content)).await
+    }
+
     /// Fails with a 403 error if the remote's firewall refuses the requested file's version.
     pub(crate) async fn check_firewall(
         &self,

@@ -10,6 +10,7 @@ use scan_dependencies::Package;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::ImageProblem;
+use crate::distribution::{Distribution, is_kernel_headers};
 use crate::layers::Files;
 use crate::limits::{PACKAGES, TEXT_CHARS, VULNERABILITIES, WARNINGS};
 use crate::packages::{ImagePackage, path_hash};
@@ -85,7 +86,10 @@ impl Inventory {
         };
         let (mut owned, mut unread) = (HashSet::<u64>::new(), Vec::new());
         // Distributions fix their copies of libraries without changing the upstream version.
-        if SYSTEM.iter().any(|it| inventory.ecosystem(it).is_some()) {
+        if SYSTEM
+            .iter()
+            .any(|it| inventory.distribution().ecosystem(it).is_some())
+        {
             owned.extend(files.values().flat_map(|it| &it.owned));
         }
         let (mut installed, mut pinned) = (Vec::new(), Vec::new());
@@ -133,50 +137,27 @@ impl Inventory {
         }
     }
 
-    /// Returns OSV's ecosystem for a kind of package; none if the distribution is unknown.
-    fn ecosystem(&self, kind: &str) -> Option<String> {
+    fn distribution(&self) -> Distribution<'_> {
         let [id, version] = &self.release;
-        let mut numbers = version.split('.').map(|it| it.parse::<u32>().ok());
-        Some(
-            match (
-                kind,
-                &**id,
-                numbers.next().flatten(),
-                numbers.next().flatten(),
-            ) {
-                ("deb", "debian", Some(major), _) => format!("Debian:{major}"),
-                ("deb", "ubuntu", Some(year), Some(4)) if year % 2 == 0 => {
-                    format!("Ubuntu:{year}.04:LTS")
-                }
-                ("deb", "ubuntu", Some(_), Some(_)) => format!("Ubuntu:{version}"),
-                ("apk", "alpine", Some(major), Some(minor)) => format!("Alpine:v{major}.{minor}"),
-                ("apk", "wolfi", ..) => "Wolfi".to_owned(),
-                ("apk", "chainguard", ..) => "Chainguard".to_owned(),
-                ("rpm", "rocky", Some(major), _) => format!("Rocky Linux:{major}"),
-                ("rpm", "almalinux", Some(major), _) => format!("AlmaLinux:{major}"),
-                ("rpm", "rhel", Some(major), _) => format!("Red Hat:{major}"),
-                ("deb" | "apk" | "rpm", ..) => return None,
-                (language, ..) => language.to_owned(),
-            },
-        )
+        Distribution { id, version }
     }
 
     /// Returns each package as advisories name it, with its first file.
     fn queries(&self, warnings: &mut BTreeSet<String>) -> Vec<(Package, &str)> {
         let (mut seen, mut queries) = (HashSet::new(), Vec::new());
-        // A container does not run the kernel whose headers it has.
-        let is_checked =
-            |it: &&ImagePackage| !matches!(&*it.name, "linux-libc-dev" | "kernel-headers");
-        for it in self.packages.iter().filter(is_checked) {
-            let Some(ecosystem) = self.ecosystem(&it.ecosystem) else {
+        for it in self
+            .packages
+            .iter()
+            .filter(|it| !is_kernel_headers(&it.name))
+        {
+            let Some(ecosystem) = self.distribution().ecosystem(&it.ecosystem) else {
                 let kind = &it.ecosystem;
                 warnings.insert(format!("The {kind} packages were not checked: the distribution is unknown or not supported."));
                 continue;
             };
-            // These two list binary packages.
-            let (name, version) = match &*self.release[0] {
-                "almalinux" | "rhel" => (&it.name, &it.version),
-                _ => (&it.source_name, &it.source_version),
+            let (name, version) = match self.distribution().lists_binaries() {
+                true => (&it.name, &it.version),
+                false => (&it.source_name, &it.source_version),
             };
             if seen.insert((ecosystem.clone(), name, version)) {
                 let (name, version) = (name.clone(), version.clone());

@@ -4,6 +4,7 @@
 
 mod api;
 mod checks;
+mod distribution;
 mod fields;
 mod firewall;
 mod gate;

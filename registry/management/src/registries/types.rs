@@ -34,7 +34,9 @@ impl PackageType {
     }
 
     pub(super) fn has_firewall(self) -> bool {
-        self.0.is_none_or(|format| format.inspector().is_some())
+        self.0.is_none_or(|format| {
+            format.inspector().is_some() || format.system_inspector().is_some()
+        })
     }
 
     pub(super) fn public_upstream(self) -> Option<&'static str> {

@@ -12,7 +12,8 @@ use async_trait::async_trait;
 use axum::response::Response;
 use registry_common::distro::{is_word, placed};
 use registry_protocol::{
-    Context, Error, Format, Instruction, PackageIndex, Result, RsaPublicKeys, Setup, Upstream,
+    Context, Error, Format, Instruction, PackageIndex, Result, RsaPublicKeys, Setup,
+    SystemInspector, Upstream,
 };
 
 /// The architecture of a package that every architecture lists.
@@ -69,6 +70,14 @@ impl Format for Alpine {
         let stem = path.last()?.strip_suffix(".apk")?;
         let (at, _) = stem.rmatch_indices('-').nth(1)?;
         Some((stem[..at].to_owned(), stem[at + 1..].to_owned()))
+    }
+
+    fn system_inspector(&self) -> Option<SystemInspector> {
+        Some(SystemInspector {
+            kind: "apk",
+            is_package: |path| path.ends_with(".apk"),
+            read: package::identify,
+        })
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use registry_common::distro::Parsed;
 use registry_common::parse::{MAX_MANIFEST_BYTES, to_metadata};
 use registry_protocol::{
-    Dependency, Details, Error, OrInvalid, Property, PublishedFile, Result, Upload,
+    Dependency, Details, Error, OrInvalid, Property, PublishedFile, Result, SystemPackage, Upload,
 };
 use sha1::Sha1;
 use sha2::{Digest, Sha256};
@@ -127,4 +127,30 @@ fn details(fields: &Fields) -> Details {
         properties: properties.collect(),
         ..Details::default()
     }
+}
+
+/// Reads the header of an upstream's package for the firewall.
+pub(super) fn identify(file: &Upload) -> Result<SystemPackage> {
+    let control = Signed::read("the package", file.reader(), MAX_MANIFEST_BYTES)?;
+    let info = control
+        .file(".PKGINFO")
+        .or_invalid("the package needs one file .PKGINFO")?;
+    let text = String::from_utf8_lossy(info);
+    let get = |key: &str| {
+        let mut fields = text.lines().filter_map(|line| line.split_once(" = "));
+        fields
+            .rfind(|it| it.0 == key && !it.1.is_empty())
+            .map(|it| it.1.to_owned())
+    };
+    let name = get("pkgname").or_invalid(".PKGINFO has no pkgname")?;
+    let version = get("pkgver").or_invalid(".PKGINFO has no pkgver")?;
+    Ok(SystemPackage {
+        source: Some((
+            get("origin").unwrap_or_else(|| name.clone()),
+            version.clone(),
+        )),
+        license: get("license"),
+        name,
+        version,
+    })
 }

@@ -12,7 +12,9 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_common::distro::placed;
-use registry_protocol::{Context, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+use registry_protocol::{
+    Context, Format, Instruction, PackageIndex, Result, Setup, SystemInspector, Upstream,
+};
 
 #[derive(Debug)]
 pub(crate) struct Debian;
@@ -50,6 +52,18 @@ impl Format for Debian {
         };
         let mut parts = stem.split('_').map(str::to_owned);
         parts.next().zip(parts.next())
+    }
+
+    fn system_inspector(&self) -> Option<SystemInspector> {
+        Some(SystemInspector {
+            kind: "deb",
+            is_package: |path| {
+                [".deb", ".udeb", ".ddeb"]
+                    .iter()
+                    .any(|it| path.ends_with(it))
+            },
+            read: package::identify,
+        })
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -5,7 +5,7 @@ use std::io::{BufRead, Read, Seek, SeekFrom};
 use registry_common::distro::{Parsed, single, split_cleartext};
 use registry_common::parse::{Links, decode, read_tar, to_metadata};
 use registry_protocol::{
-    Checksums, Dependency, Details, Error, OrInvalid, PublishedFile, Result, Upload,
+    Checksums, Dependency, Details, Error, OrInvalid, PublishedFile, Result, SystemPackage, Upload,
 };
 
 use super::control::{Metadata, Paragraph};
@@ -198,4 +198,26 @@ fn dependencies(fields: &Paragraph) -> Vec<Dependency> {
         })
     };
     RELATIONS.iter().copied().flat_map(of_field).collect()
+}
+
+/// Reads the header of an upstream's package for the firewall.
+pub(super) fn identify(file: &Upload) -> Result<SystemPackage> {
+    let control = read_control(file.reader(), file.size())?;
+    let fields = Paragraph::parse("the control file", &String::from_utf8_lossy(&control))?;
+    let (name, version) = (fields.require("Package")?, fields.require("Version")?);
+    let mut source = fields.require("Source").unwrap_or(name);
+    // A signed kernel or boot loader only repackages the source that advisories name.
+    if source.contains("-signed")
+        && let Ok(list) = fields.require("Built-Using")
+    {
+        source = list.split(',').next().unwrap_or(list);
+    }
+    let (source, source_version) = source.split_once('(').unwrap_or((source, version));
+    let source_version = source_version.trim_matches(['=', ' ', ')']);
+    Ok(SystemPackage {
+        name: name.to_owned(),
+        version: version.to_owned(),
+        source: Some((source.trim().to_owned(), source_version.to_owned())),
+        license: None,
+    })
 }

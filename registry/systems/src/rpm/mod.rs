@@ -14,7 +14,9 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_common::distro::placed;
-use registry_protocol::{Context, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+use registry_protocol::{
+    Context, Format, Instruction, PackageIndex, Result, Setup, SystemInspector, Upstream,
+};
 
 #[derive(Debug)]
 pub(crate) struct Rpm;
@@ -52,6 +54,16 @@ impl Format for Rpm {
         let (stem, _architecture) = path.last()?.strip_suffix(".rpm")?.rsplit_once('.')?;
         let (at, _) = stem.rmatch_indices('-').nth(1)?;
         Some((stem[..at].to_owned(), stem[at + 1..].to_owned()))
+    }
+
+    fn system_inspector(&self) -> Option<SystemInspector> {
+        Some(SystemInspector {
+            kind: "rpm",
+            is_package: |path| {
+                path.ends_with(".drpm") || path.ends_with(".rpm") && !path.ends_with(".src.rpm")
+            },
+            read: package::identify,
+        })
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, HashSet};
 
 use registry_common::distro::Parsed;
 use registry_common::parse::to_metadata;
-use registry_protocol::{Dependency, Details, Error, OrInvalid, PublishedFile, Result, Upload};
+use registry_protocol::{
+    Dependency, Details, Error, OrInvalid, PublishedFile, Result, SystemPackage, Upload,
+};
 use rpm::{DependencyFlags, IndexSignatureTag, IndexTag, PackageMetadata};
 
 use super::layout::read_headers;
@@ -243,4 +245,22 @@ fn dependencies(header: &Header, is_source: bool) -> Vec<Dependency> {
         }
     }
     all
+}
+
+/// Reads the header of an upstream's package for the firewall.
+pub(super) fn identify(file: &Upload) -> Result<SystemPackage> {
+    let package = read_headers(file)?;
+    let epoch = package.get_epoch().unwrap_or(0).to_string();
+    let evr = Evr {
+        epoch: &epoch,
+        version: package.get_version().or_invalid(DAMAGED)?,
+        release: package.get_release().or_invalid(DAMAGED)?,
+    };
+    Ok(SystemPackage {
+        name: package.get_name().or_invalid(DAMAGED)?.to_owned(),
+        version: evr.text(),
+        // The source package's epoch is not recorded, and can differ.
+        source: None,
+        license: package.get_license().ok().map(str::to_owned),
+    })
 }

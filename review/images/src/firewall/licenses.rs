@@ -87,6 +87,15 @@ pub(super) enum LicenseFault {
 }
 
 impl FirewallPolicy {
+    /// Returns the reason why a package's licences break the rules.
+    pub(super) fn license_reason(&self, stated: &[String]) -> Option<String> {
+        self.license_fault(stated).map(|fault| match fault {
+            LicenseFault::Forbidden(it) => format!("its licence {it} is not allowed"),
+            LicenseFault::Unknown(Some(it)) => format!("its licence '{it}' is not recognised"),
+            LicenseFault::Unknown(None) => "its licence is unknown".to_owned(),
+        })
+    }
+
     /// Checks the licences among which a version offers a choice.
     pub(super) fn license_fault(&self, stated: &[String]) -> Option<LicenseFault> {
         let known = Vec::from_iter(

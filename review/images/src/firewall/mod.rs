@@ -9,6 +9,7 @@ mod licenses;
 mod packages;
 mod pages;
 mod policy;
+mod systems;
 mod violations;
 
 use std::sync::Arc;

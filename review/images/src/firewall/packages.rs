@@ -3,11 +3,10 @@
 use std::cmp::Reverse;
 
 use async_trait::async_trait;
-use registry_protocol::{Advisory, PackageSecurity, RequestedVersion, Result};
+use registry_protocol::{Advisory, PackageSecurity, RequestedFile, RequestedVersion, Result};
 use review_dependencies::ListedAdvisory;
 use scan_dependencies::Package;
 
-use super::licenses::LicenseFault;
 use super::policy::FirewallPolicy;
 use super::violations::summarize;
 use super::{Firewall, is_exempt};
@@ -47,24 +46,29 @@ impl PackageSecurity for Firewall {
             .collect())
     }
 
+    async fn file_refusal(&self, file: &RequestedFile<'_>) -> Result<Option<String>> {
+        self.system_refusal(file).await
+    }
+
     async fn refusal(&self, version: &RequestedVersion<'_>) -> Result<Option<String>> {
         let policy = self.policy(version.remote.id).await?;
         if !policy.checks_content() || is_exempt(&policy.exempt, version.name, version.version) {
             return Ok(None);
         }
-        let mut reason = self.vulnerability_reason(&policy, version).await?;
+        let (ecosystem, subject) = (
+            version.inspector.ecosystem(),
+            (version.name, version.version),
+        );
+        let mut reason = self
+            .vulnerability_reason(&policy, ecosystem, subject)
+            .await?;
         if reason.is_none() && policy.checks_licenses() {
             let licenses = match version.licenses().await {
                 Err(_) if policy.report_only => Vec::new(),
                 licenses => licenses?,
             };
-            reason = policy.license_fault(&licenses).map(|fault| match fault {
-                LicenseFault::Forbidden(it) => format!("its licence {it} is not allowed"),
-                LicenseFault::Unknown(Some(it)) => format!("its licence '{it}' is not recognised"),
-                LicenseFault::Unknown(None) => "its licence is unknown".to_owned(),
-            });
+            reason = policy.license_reason(&licenses);
         }
-        let subject = (version.name, version.version);
         Ok(match reason {
             Some(reason) => {
                 self.violate((version.remote, &*policy), subject, &reason)
@@ -76,12 +80,13 @@ impl PackageSecurity for Firewall {
 }
 
 impl Firewall {
-    async fn vulnerability_reason(
+    pub(super) async fn vulnerability_reason(
         &self,
         policy: &FirewallPolicy,
-        version: &RequestedVersion<'_>,
+        ecosystem: &str,
+        (name, version): (&str, &str),
     ) -> Result<Option<String>> {
-        let (advisories, ecosystem) = (&self.scanner.advisories, version.inspector.ecosystem());
+        let advisories = &self.scanner.advisories;
         if policy.severity.is_none() {
             return Ok(None);
         } else if !policy.allow_unchecked && !advisories.has_ecosystem(ecosystem).await? {
@@ -91,8 +96,8 @@ impl Firewall {
         }
         let package = Package {
             ecosystem: ecosystem.to_owned(),
-            name: version.name.to_owned(),
-            version: version.version.to_owned(),
+            name: name.to_owned(),
+            version: version.to_owned(),
             ..Package::default()
         };
         let mut found = advisories.matches(&[package]).await?.concat();

@@ -22,6 +22,7 @@ use serde::Deserialize;
 use super::Firewall;
 use super::api::RemotePath;
 use super::policy::FirewallPolicy;
+use super::systems::examples;
 use crate::CONTAINER;
 use crate::fields::{FORM_BYTES, errors_of, keys_field, list_field, split_keys, split_list};
 
@@ -36,6 +37,7 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
 #[serde(default)]
 struct PolicyForm {
     severity: String,
+    distribution: String,
     only_fixed: bool,
     accepted: String,
     allowed_licenses: String,
@@ -51,7 +53,17 @@ fn remote_path(remote: &NamedRegistry) -> String {
     format!("/{}/-/registries/{}", remote.owner, remote.name)
 }
 
-fn form(visitor: &Visitor, remote: &NamedRegistry, it: &FirewallPolicy, errors: &Errors) -> Markup {
+fn form(
+    visitor: &Visitor,
+    (remote, system_kind): (&NamedRegistry, Option<&str>),
+    it: &FirewallPolicy,
+    errors: &Errors,
+) -> Markup {
+    let has_licenses = system_kind != Some("deb");
+    let examples = system_kind.map_or("", examples);
+    let hint =
+        format!("The release whose advisories apply, as in {examples}. Use one remote for each.");
+    let distribution = Field::text("distribution", "Distribution").hint(&hint);
     let levels = Severity::ALL
         .iter()
         .rev()
@@ -61,6 +73,7 @@ fn form(visitor: &Visitor, remote: &NamedRegistry, it: &FirewallPolicy, errors: 
     let form = Form::post(visitor, remote_path(remote) + "/firewall")
         .errors(errors)
         .field(severity.value(it.severity.map_or("", Severity::as_str)))
+        .field_if(system_kind.is_some(), distribution.value(&it.distribution))
         .field(Field::checkbox(
             "only_fixed",
             "Only if a fixed version exists",
@@ -75,20 +88,23 @@ fn form(visitor: &Visitor, remote: &NamedRegistry, it: &FirewallPolicy, errors: 
             list_field("accepted", "Accepted advisories", &it.accepted)
                 .hint("One id per line, such as CVE-2024-1234."),
         )
-        .field(
+        .field_if(
+            has_licenses,
             list_field("allowed_licenses", "Allowed licences", &it.allowed_licenses)
                 .hint("SPDX ids, such as MIT. Empty allows all that are not denied."),
         )
-        .field(list_field(
-            "denied_licenses",
-            "Denied licences",
-            &it.denied_licenses,
-        ))
-        .field(Field::checkbox(
-            "allow_unknown_license",
-            "Serve versions whose licence is unknown",
-            it.allow_unknown_license,
-        ))
+        .field_if(
+            has_licenses,
+            list_field("denied_licenses", "Denied licences", &it.denied_licenses),
+        )
+        .field_if(
+            has_licenses,
+            Field::checkbox(
+                "allow_unknown_license",
+                "Serve versions whose licence is unknown",
+                it.allow_unknown_license,
+            ),
+        )
         .field_if(
             remote.package_type == CONTAINER,
             keys_field(&it.signing_keys),
@@ -114,7 +130,9 @@ async fn page(
     firewall.check_supported(remote)?;
     let (pager, advisories) = (Pager::new(visitor), &firewall.scanner.advisories);
     let violations = firewall.violations(remote.id, pager.slice()).await?;
-    let has_advisories = match firewall.ecosystem(remote) {
+    let system_kind = firewall.system_kind(remote);
+    let release = system_kind.and_then(|kind| policy.ecosystem(kind));
+    let has_advisories = match release.as_deref().or(firewall.ecosystem(remote)) {
         Some(ecosystem) => advisories.has_ecosystem(ecosystem).await?,
         None => !advisories.revision().await?.is_empty(),
     };
@@ -126,7 +144,7 @@ async fn page(
             @if !has_advisories {
                 (Alert::warning("This server has no advisories for this type, so vulnerabilities cannot be checked. A site administrator can import them."))
             }
-            (form(visitor, remote, policy, errors))
+            (form(visitor, (remote, system_kind), policy, errors))
         }
         (Heading::section("Violations"))
         @if violations.items.is_empty() { p.faint { "None have been recorded." } } @else {
@@ -181,6 +199,7 @@ async fn save(
     let remote = firewall.registry(&access, &path.name).await?;
     let policy = FirewallPolicy {
         severity: Severity::parse(&form.severity),
+        distribution: form.distribution.trim().to_lowercase(),
         only_fixed: form.only_fixed,
         accepted: split_list(&form.accepted),
         allowed_licenses: split_list(&form.allowed_licenses),

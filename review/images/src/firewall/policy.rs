@@ -31,6 +31,8 @@ pub(super) struct FirewallPolicy {
     /// The lowest severity that is refused: `info`, `low`, `medium`, `high` or `critical`. Null refuses none.
     #[schema(value_type = Option<String>)]
     pub(super) severity: Option<Severity>,
+    /// For Debian, Alpine and RPM: the release whose advisories apply, such as `debian 12`.
+    pub(super) distribution: String,
     /// Whether only vulnerabilities that have a fixed version count. Malicious packages always do.
     pub(super) only_fixed: bool,
     /// The ids of advisories that do not count.
@@ -60,7 +62,7 @@ pub(crate) fn is_exempt(patterns: &[String], name: &str, version: &str) -> bool 
     })
 }
 
-fn invalid(field: &'static str, rule: impl Into<String>) -> UpstreamError {
+pub(super) fn invalid(field: &'static str, rule: impl Into<String>) -> UpstreamError {
     let rule = rule.into();
     UpstreamError::Invalid { field, rule }
 }
@@ -165,6 +167,15 @@ impl Firewall {
         Some(format?.inspector()?.ecosystem())
     }
 
+    /// Returns `deb`, `apk` or `rpm` for a registry of such packages.
+    pub(super) fn system_kind(&self, named: &NamedRegistry) -> Option<&'static str> {
+        let format = self
+            .formats
+            .iter()
+            .find(|it| it.name() == named.package_type);
+        Some(format?.system_inspector()?.kind)
+    }
+
     /// Fails for a registry whose downloads no rule would check.
     pub(super) fn check_supported(&self, named: &NamedRegistry) -> Result<(), UpstreamError> {
         let kind = &named.package_type;
@@ -173,7 +184,7 @@ impl Firewall {
                 "registry",
                 "a virtual registry applies the firewalls of its remotes; set the rules there",
             ))
-        } else if kind != CONTAINER && self.ecosystem(named).is_none() {
+        } else if kind != CONTAINER && self.ecosystem(named).or(self.system_kind(named)).is_none() {
             Err(invalid(
                 "registry",
                 format!("the firewall cannot check {kind} packages"),
@@ -213,6 +224,7 @@ impl Firewall {
     ) -> Result<(), UpstreamError> {
         self.check_supported(remote)?;
         policy.check(remote)?;
+        policy.check_system(self.system_kind(remote))?;
         let earlier = self.stored_policy(remote.id).await?;
         let added = |new: &[String], old: &[String]| {
             Vec::from_iter(new.iter().filter(|it| !old.contains(it)).cloned()).join(" ")
@@ -223,6 +235,7 @@ impl Firewall {
         )
         .owner(remote.owner_id)
         .detail("severity", policy.severity.map_or("off", Severity::as_str))
+        .detail("distribution", policy.distribution.clone())
         .detail("only_fixed", policy.only_fixed)
         .detail("allowed_licenses", policy.allowed_licenses.join(" "))
         .detail("denied_licenses", policy.denied_licenses.join(" "))

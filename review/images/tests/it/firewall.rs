@@ -10,7 +10,7 @@ use crate::harness::{Test, debian, layer, rows};
 use crate::upstream::{Upstream, gzip};
 
 /// Asserts that a path is refused with a reason, or served if that is empty.
-async fn expect(t: &Test, path: &str, reason: &str) {
+pub(crate) async fn expect(t: &Test, path: &str, reason: &str) {
     let response = t.read(path).await;
     let text = String::from_utf8_lossy(&response.body);
     let status = if reason.is_empty() { 200 } else { 403 };

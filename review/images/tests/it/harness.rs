@@ -73,7 +73,12 @@ impl Test {
             let upstreams = Upstreams::new(&registry, http.clone());
             let advisories = Advisories::new(findings, Default::default(), http);
             let scanner = ImageScanner::new(&registry, findings, &advisories);
-            let formats = [registry_languages::ALL, registry_infrastructure::ALL].concat();
+            let formats = [
+                registry_languages::ALL,
+                registry_infrastructure::ALL,
+                registry_systems::ALL,
+            ]
+            .concat();
             let packages = PackageServer::new(&upstreams, formats.leak());
             let firewall = Firewall::new(&scanner, &packages);
             let modules: Vec<Box<dyn Module>> = vec![

@@ -9,4 +9,5 @@ mod gate;
 mod harness;
 mod scans;
 mod signatures;
+mod system_packages;
 mod upstream;
