@@ -13,7 +13,7 @@ use domain::AccountId;
 use futures_util::future::{Either, select};
 use http::StatusCode;
 use platform_db::{SqlBuilder, sql};
-use registry_core::{Owners, similar_key};
+use registry_core::{Owners, similar_key, stored_keys};
 use registry_upstream::Remote;
 use serde_json::{Map, Value};
 
@@ -28,7 +28,7 @@ pub const MAX_AUDIT_BYTES: usize = 16 << 20;
 const MAX_AUDIT_NAMES: usize = 20_000;
 
 /// The names that one query looks up.
-const NAMES_PER_QUERY: usize = 500;
+const NAMES_PER_QUERY: usize = 300;
 
 /// How long an upstream may delay a response that can be given without it. Composer waits 10 s.
 const OPTIONAL_WAIT: Duration = Duration::from_secs(5);
@@ -374,17 +374,15 @@ impl Context {
         };
         let _permit = self.admit().await?;
         for names in names.chunks(NAMES_PER_QUERY) {
-            let select = "SELECT similar_key, owner_id FROM registry_packages WHERE type = $1";
-            let keys = names
-                .iter()
-                .flat_map(|it| [similar_key(it), it.to_lowercase()]);
+            let select = "SELECT name, owner_id FROM registry_packages WHERE type = $1";
+            let keys = names.iter().flat_map(|it| stored_keys(&it.to_lowercase()));
             let keys = BTreeSet::from_iter(keys);
             let query = SqlBuilder::new(sql!(select, self.format.name()))
                 .push_in("AND similar_key", &keys)
                 .build();
             let rows: Vec<(String, AccountId)> = self.registry().db.fetch_all(query).await?;
-            for (key, owner) in rows {
-                let (key, is_served) = (similar_key(&key), self.source.rank(owner).is_some());
+            for (name, owner) in rows {
+                let (key, is_served) = (similar_key(&name), self.source.rank(owner).is_some());
                 if is_served {
                     hosted.served.insert(key.clone());
                 }
