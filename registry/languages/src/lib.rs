@@ -6,7 +6,6 @@
 
 mod cargo;
 mod composer;
-mod conan;
 mod cran;
 mod dart;
 mod go;
@@ -24,7 +23,6 @@ use registry_protocol::Format;
 pub const ALL: &[&dyn Format] = &[
     &cargo::Cargo,
     &composer::Composer,
-    &conan::Conan,
     &cran::Cran,
     &dart::Pub,
     &go::Go,

@@ -1,7 +1,8 @@
-//! Package types for any software: apk, conda, Debian, Homebrew, pacman, RPM, winget and generic files.
+//! Package types for any software: apk, Conan, conda, Debian, Homebrew, pacman, RPM, winget and generic files.
 
 mod alpine;
 mod arch;
+mod conan;
 mod conda;
 mod debian;
 mod generic;
@@ -15,6 +16,7 @@ use registry_protocol::Format;
 pub const ALL: &[&dyn Format] = &[
     &alpine::Alpine,
     &arch::Arch,
+    &conan::Conan,
     &conda::Conda,
     &debian::Debian,
     &generic::Generic,

@@ -22,12 +22,6 @@ pub(super) const TYPES: &[Clients] = &[
         ..NONE
     },
     Clients {
-        names: &["conan"],
-        debian: &[tools::VENV],
-        python: &["conan==2.35.0"],
-        ..NONE
-    },
-    Clients {
         names: &["cran"],
         debian: &[
             ("r-base-core", "/usr/bin/R"),

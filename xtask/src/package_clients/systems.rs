@@ -24,6 +24,12 @@ pub(super) const TYPES: &[Clients] = &[
         ..NONE
     },
     Clients {
+        names: &["conan"],
+        debian: &[tools::VENV],
+        python: &["conan==2.35.0"],
+        ..NONE
+    },
+    Clients {
         names: &["conda", "mamba"],
         conda: &["conda=26.7.3", "micromamba=2.9.0"],
         ..NONE

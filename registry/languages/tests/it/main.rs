@@ -5,7 +5,6 @@
 mod cargo;
 mod chocolatey;
 mod composer;
-mod conan;
 mod cran;
 mod dart;
 mod go;

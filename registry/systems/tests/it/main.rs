@@ -4,6 +4,7 @@
 
 mod alpine;
 mod arch;
+mod conan;
 mod conda;
 mod debian;
 mod distro;
