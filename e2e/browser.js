@@ -5,8 +5,10 @@ import fs from 'node:fs';
 import { chromium, firefox } from 'playwright-core';
 
 const CHROMIUM = process.env.E2E_CHROMIUM ?? '/usr/bin/chromium';
-/** The path of an ordinary Firefox, to use instead. */
+/** The path of an ordinary Firefox, to use instead. Playwright 1.65 and later need a command that Firefox 157 lacks. */
 const FIREFOX = process.env.E2E_FIREFOX;
+/** The hash of `body {}`, which Playwright tries to insert before a screenshot in Firefox. */
+const SCREENSHOT_STYLE = 'sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT+SmwNZWA=';
 
 /** The options of a test that needs the browser. */
 export const NEEDS_BROWSER = { skip: !fs.existsSync(CHROMIUM) && 'Chromium is not installed' };
@@ -48,7 +50,7 @@ async function open(browser, baseURL, errors) {
   waitAfterActions(page);
   const fetchedPages = new Set();
   page.on('request', (request) => request.headers()['x-devflow-in-place'] === '1' && fetchedPages.add(request.url()));
-  page.on('pageerror', (error) => errors.push(`${page.url()}: ${error}`));
+  page.on('pageerror', (error) => String(error).includes(SCREENSHOT_STYLE) || errors.push(`${page.url()}: ${error}`));
   page.on('dialog', (dialog) => (errors.push(`${page.url()}: an injected script ran`), dialog.dismiss()));
   page.on('console', (message) => {
     const { url } = message.location();

@@ -150,6 +150,8 @@ test('two people review a pull request', NEEDS_BROWSER, async (t) => {
     await link(alice, 'Add stages').click();
     await link(alice, 'Previous commit').click();
     await link(alice, 'Split').click();
+    // In Firefox, a key presses a button only in the active window.
+    await alice.bringToFront();
     await alice.locator('#diff-1 .diff-comment').focus();
     for (const key of ['ArrowDown', 'Shift+ArrowDown', 'Enter']) await alice.keyboard.press(key);
     const row = below(alice, 'diff-1R12');
@@ -178,7 +180,8 @@ test('two people review a pull request', NEEDS_BROWSER, async (t) => {
     assert.equal(await below(alice, 'diff-11R90').locator('textarea').inputValue(), 'Unsent');
   });
 
-  await t.test('a review works without scripts', async () => {
+  const skip = Boolean(process.env.E2E_FIREFOX) && 'Playwright does not switch scripts off in Firefox';
+  await t.test('a review works without scripts', { skip }, async () => {
     const storageState = { cookies: await alice.context().cookies(), origins: [] };
     const page = await alice.context().browser().newPage({ baseURL: server.url, javaScriptEnabled: false, reducedMotion: 'reduce', storageState });
     await page.goto(`${PULL}/files`);

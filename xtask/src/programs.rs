@@ -33,6 +33,9 @@ pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
     if arguments.first().is_some_and(|first| first == "proxy") {
         return crate::proxy_clients::run(&arguments[1..]);
     }
+    if arguments == ["firefox"] {
+        return firefox();
+    }
     if arguments == ["sso"] {
         return sso_clients();
     }
@@ -128,6 +131,13 @@ fn web_clients(names: &[String]) -> Result<(), String> {
         .iter()
         .filter(|name| names.is_empty() || names.iter().any(|given| given == *name));
     run_e2e(&selected.copied().collect::<Vec<_>>(), &[])
+}
+
+/// Runs the review by two people in Firefox.
+fn firefox() -> Result<(), String> {
+    const PROGRAM: &str = "/usr/bin/firefox-esr";
+    setup::packages(&[("firefox-esr", PROGRAM)])?;
+    run_e2e(&["review"], &[("E2E_FIREFOX", PROGRAM.into())])
 }
 
 /// Signs in with Chromium against Keycloak and slapd.
