@@ -171,6 +171,7 @@ impl Context {
             server: Arc::clone(&self.server),
             remote: remote.clone(),
             reads: Mutex::default(),
+            permit: None,
         }
     }
 

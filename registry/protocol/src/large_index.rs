@@ -13,6 +13,7 @@ use http::{HeaderMap, HeaderValue, header};
 use runtime::Timestamp;
 
 use crate::limits::BLOCK_BYTES;
+use crate::parse_permit::ParsePermit;
 use crate::server::{Fingerprint, Weighed};
 use crate::upstream::Subject;
 use crate::{Blob, BlobId, Context, Document, Error, Fetch, Result, Upstream};
@@ -56,7 +57,10 @@ impl Upstream {
         &self,
         locations: &[String],
     ) -> Result<Option<Arc<ParsedIndex<T>>>> {
-        let Some(blob) = self.first_document(locations).await? else {
+        let Some(blob) = self
+            .without_permit(self.first_document(locations))
+            .await??
+        else {
             return Ok(None);
         };
         let key = Fingerprint::of(("large index", self.remote.id, locations));
@@ -69,6 +73,7 @@ impl Upstream {
             server: Arc::clone(&self.server),
             remote: self.remote.clone(),
             reads: Mutex::default(),
+            permit: None,
         };
         // The work continues if the client times out, so that its retry does not start over.
         let parse = upstream.parse_once::<T>(key, blob).boxed().shared();
@@ -172,8 +177,8 @@ impl Context {
                 server: Arc::clone(&self.server),
                 remote: remote.clone(),
                 reads: Mutex::default(),
+                permit: Some(ParsePermit::new(self.tenant())),
             };
-            let _permit = self.admit_expensive().await?;
             let index = Box::pin(upstream.large_index(locations)).await?;
             indexes.extend(index.map(|index| (remote.id.0, index)));
         }

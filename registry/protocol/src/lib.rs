@@ -30,6 +30,7 @@ mod merge;
 mod metrics;
 mod owner_keys;
 mod package;
+mod parse_permit;
 mod pieces;
 mod pointer;
 mod publish;

@@ -162,6 +162,7 @@ impl Context {
             server: Arc::clone(&self.server),
             remote: remote.clone(),
             reads: Mutex::default(),
+            permit: None,
         };
         Ok(match self.look_up(name).await? {
             Lookup::Local(package) => Location::Local(package),

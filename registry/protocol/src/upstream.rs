@@ -11,6 +11,7 @@ use runtime::Timestamp;
 
 use crate::limits::{MAX_UPSTREAM_DOCUMENTS, MAX_UPSTREAM_INDEX_BYTES, REMOVED_FILES_PERIOD};
 use crate::package::sort_releases;
+use crate::parse_permit::ParsePermit;
 use crate::refusal::yank_denied;
 use crate::removed::RemovedFiles;
 use crate::server::{Fingerprint, Weighed};
@@ -23,6 +24,8 @@ pub struct Upstream {
     pub(crate) remote: Remote,
     /// The documents that were read, with what was found.
     pub(crate) reads: Mutex<Vec<(Fetch, Option<Cached>)>>,
+    /// Only the reader of a whole catalog has one.
+    pub(crate) permit: Option<ParsePermit>,
 }
 
 impl Upstream {
@@ -56,7 +59,7 @@ impl Upstream {
         }
         let (upstreams, remote) = (&self.server.upstreams, &self.remote);
         let is_removed = |entry: Cached| entry.removed.is_some() && remote.keeps_removed();
-        let found = match upstreams.fetch(remote, &fetch).await {
+        let found = match self.without_permit(upstreams.fetch(remote, &fetch)).await? {
             // The cached versions of a removed package stay served while the upstream is down.
             Err(_)
                 if upstreams
@@ -229,15 +232,16 @@ impl Context {
         subject: Subject<'_>,
         (key, needs_times): (Fingerprint, bool),
     ) -> Result<Listing> {
-        let _permit = match subject {
+        let permit = match subject {
             Subject::Package(_) => None,
-            Subject::Catalog(_) => Some(self.admit_expensive().await?),
+            Subject::Catalog(_) => Some(ParsePermit::new(self.tenant())),
         };
         let (server, format) = (Arc::clone(&self.server), self.format);
         let upstream = Upstream {
             server,
             remote: remote.clone(),
             reads: Mutex::default(),
+            permit,
         };
         let mut packages = self.parse_listing(&upstream, subject).await?;
         let removed = Box::pin(self.restore_removed(remote, subject, &mut packages)).await?;

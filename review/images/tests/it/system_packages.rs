@@ -40,10 +40,10 @@ fn rpm(version: &str) -> Vec<u8> {
     file
 }
 
-/// A virtual registry needs a signed upstream, which is another forge.
+/// A virtual registry needs a signed upstream, which is this forge. It can respond only if the
+/// request that waits for it holds no permit.
 async fn check_virtual(t: &Test) {
-    let other = Box::pin(Test::start()).await;
-    let (forge, base) = (&other.h.forge, "/api/packages/alice/debian");
+    let (forge, base) = (&t.h.forge, "/api/packages/alice/debian");
     let content = deb("Version: 1\nSource: ssl\nArchitecture: amd64");
     let upload = Request::new("PUT", &format!("{base}/pool/stable/main/upload")).by("alice");
     assert_eq!(
