@@ -22,6 +22,8 @@ pub(super) fn measure(options: &Options) -> anyhow::Result<()> {
     let base = find_base(&git)?;
     for site in [&sites.ours, &sites.theirs] {
         git.run(&["push", &site.url, &format!("{base}:refs/heads/base")])?;
+        // Gitea records a pushed branch in the background.
+        std::thread::sleep(super::pulls::SETTLE);
         let pull = json!({ "title": "The latest commits", "base": "base", "head": "main" });
         let route = format!("/repos/{}/pulls", site.repository);
         client::post(&mut Connection::open(&site.owner)?, &route, &pull)?;

@@ -16,7 +16,7 @@ use crate::report::{Goal, Report, millis};
 const TARGET_RATIO: f64 = 0.2;
 const CHANGED_FILES: usize = 100;
 /// The pause before each timed request, in which a server's background work ends.
-const SETTLE: Duration = Duration::from_secs(4);
+pub(super) const SETTLE: Duration = Duration::from_secs(4);
 
 const FIGURES: [(&str, Goal); 5] = [
     ("open", Goal::None),
