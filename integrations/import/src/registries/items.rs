@@ -15,7 +15,7 @@ use crate::limits::{ITEM_TASK_BYTES, ITEM_TEXT_BYTES, ROWS_PER_STATEMENT};
 use crate::run::rows::{groups, size};
 
 text_enum! {
-    /// What became of an item. `listed` is a list that was read.
+    /// The status of an item. `listed` is a list that was read.
     #[derive(ToSchema)]
     #[schema(as = RegistryImportOutcome)]
     pub(super) enum Outcome {
@@ -36,7 +36,7 @@ pub(super) struct Pending {
     pub(super) kind: String,
     #[serde(deserialize_with = "from_json")]
     pub(super) task: Task,
-    /// What an earlier run copied: hashes separated by spaces, a digest or a version.
+    /// The content that an earlier run copied: hashes separated by spaces, a digest or a version.
     pub(super) fingerprint: String,
 }
 

@@ -12,7 +12,7 @@ pub struct Item {
     pub kind: String,
     /// Its name in reports. Only the pages of a list share one.
     pub name: String,
-    /// What an import does with it.
+    /// The action that an import takes.
     pub task: Task,
 }
 

@@ -149,7 +149,7 @@ impl<'a> Download<'a> {
         Ok(file)
     }
 
-    /// Returns the small file at a field's address, which an upstream may sign anew each time.
+    /// Returns the small file at a field's address, which an upstream may sign again each time.
     pub(super) async fn linked(&self, field: &str) -> Result<Vec<u8>> {
         let fetch = Fetch {
             key: format!("{} {field}", self.url),
