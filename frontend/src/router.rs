@@ -60,8 +60,9 @@ pub(crate) fn build(
         let routes = overlay.routes().with_state(Arc::clone(state));
         (overlay, routes)
     });
+    let help = modules.iter().find_map(|module| module.help());
     let site: Router =
-        frontend_ui::with_middleware(pages, state, navigation.collect(), assets.collect())
+        frontend_ui::with_middleware(pages, state, navigation.collect(), assets.collect(), help)
             .merge(protocols)
             .nest(
                 openapi::API_PREFIX,

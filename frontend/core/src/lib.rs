@@ -12,6 +12,7 @@ pub mod config;
 pub mod connections;
 mod endpoints;
 pub mod error;
+mod help;
 pub mod id_token;
 pub mod limits;
 pub mod metrics;
@@ -27,6 +28,7 @@ pub mod time;
 
 pub use commit_writer::Committer;
 pub use endpoints::Endpoints;
+pub use help::{HelpLink, HelpLookup};
 pub use module::{Asset, Module, Overlay};
 pub use navigation::{NavigationArea, NavigationContext, NavigationEntry};
 pub use state::{AppState, StaleReads};

@@ -13,7 +13,7 @@ use prometheus_client::registry::Registry;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::setup::RepositorySetup;
-use crate::{AppState, NavigationEntry};
+use crate::{AppState, HelpLookup, NavigationEntry};
 
 /// A feature that plugs into a frontend. Every method has a default that adds nothing.
 ///
@@ -103,6 +103,11 @@ pub trait Module: Debug + Send + Sync {
     /// Returns links to the module's pages.
     fn navigation(&self) -> Vec<NavigationEntry> {
         Vec::new()
+    }
+
+    /// Returns the lookup of the links from pages to the manual. At most one module has it.
+    fn help(&self) -> Option<HelpLookup> {
+        None
     }
 
     /// Returns the module's style sheets and scripts. Every page loads them.

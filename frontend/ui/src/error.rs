@@ -68,7 +68,7 @@ impl PageError {
                 }
             }
         };
-        let mut response = Page { title, content }.render(visitor);
+        let mut response = Page { title, content }.render_error(visitor);
         *response.status_mut() = self.status;
         set_retry_after(&mut response);
         response

@@ -12,7 +12,7 @@ use frontend_core::api::ApiError;
 use frontend_core::auth::{ENROLL_PATH, PASSWORD_PATH, Session, set_form_cookie};
 use frontend_core::error::public_message;
 use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
-use frontend_core::{AppState, Asset, NavigationEntry};
+use frontend_core::{AppState, Asset, HelpLookup, NavigationEntry};
 use http::{StatusCode, Uri, header};
 
 use crate::asset::Assets;
@@ -31,6 +31,7 @@ pub(crate) struct Site {
     /// Sorted by their order.
     pub(crate) navigation: Vec<NavigationEntry>,
     pub(crate) assets: Arc<Assets>,
+    pub(crate) help: Option<HelpLookup>,
 }
 
 /// Wraps the pages in sessions, admission control and metrics, and adds the assets and the page for
@@ -40,6 +41,7 @@ pub fn with_middleware(
     state: &Arc<AppState>,
     mut navigation: Vec<NavigationEntry>,
     assets: Vec<Asset>,
+    help: Option<HelpLookup>,
 ) -> Router<Arc<AppState>> {
     navigation.sort_by_key(|entry| entry.order);
     let assets = Arc::new(Assets::new(assets));
@@ -47,6 +49,7 @@ pub fn with_middleware(
         state: Arc::clone(state),
         navigation,
         assets: Arc::clone(&assets),
+        help,
     });
     pages
         .route(THEME_PATH, get(theme::show).post(theme::choose))

@@ -1,6 +1,7 @@
 //! The frames around pages.
 
 mod document;
+mod help;
 mod owner;
 mod repository;
 mod settings;
@@ -24,6 +25,13 @@ pub struct Page<'a> {
 impl Page<'_> {
     /// Renders the page below the top bar.
     pub fn render(self, visitor: &Visitor) -> Response {
+        let mut content = self.content;
+        content.0.push_str(&help::links(visitor).0);
+        document::render(visitor, self.title, None, &html! {}, &content)
+    }
+
+    /// Renders the page below the top bar, without the help links of its address.
+    pub(crate) fn render_error(&self, visitor: &Visitor) -> Response {
         document::render(visitor, self.title, None, &html! {}, &self.content)
     }
 

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use crate::components::{Avatar, Tone, badge, date, external_link, icon, tabs, two_factor_notice};
 use crate::error::PageError;
 use crate::icons;
-use crate::layout::{Page, document, social};
+use crate::layout::{Page, document, help, social};
 use crate::navigation::add_settings_tab;
 use crate::visitor::Visitor;
 
@@ -41,7 +41,7 @@ impl Page<'_> {
             @if namespace.grant.is_withheld() { (two_factor_notice(&owner.name)) }
             div.with-sidebar {
                 (profile(owner, email, &actions))
-                div { (tabs("Sections", sections)) (self.content) }
+                div { (tabs("Sections", sections)) (self.content) (help::links(visitor)) }
             }
         };
         let (title, scope) = (self.title, Some(owner.name.as_str()));

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use crate::components::{Alert, Link, repository_badges, repository_icon, tabs};
 use crate::error::PageError;
-use crate::layout::{Page, document, settings, social};
+use crate::layout::{Page, document, help, settings, social};
 use crate::navigation::add_settings_tab;
 use crate::visitor::Visitor;
 
@@ -28,6 +28,7 @@ impl Page<'_> {
             }
             @if repository.archived.is_some() { (Alert::warning("This repository is archived and read-only.")) }
             (self.content)
+            (help::links(visitor))
         };
         let name = repository.full_name();
         let (title, scope) = (self.title, Some(name.as_str()));
@@ -43,7 +44,7 @@ impl Page<'_> {
     ) -> Result<Response, PageError> {
         let banner = banner(visitor, repository, true).await?;
         let menu = settings_menu(visitor, repository);
-        let content = settings::beside_menu(&html! {}, menu, &self.content);
+        let content = settings::beside_menu(visitor, &html! {}, menu, &self.content);
         let name = repository.full_name();
         let (title, scope) = (self.title, Some(name.as_str()));
         Ok(document::render(visitor, title, scope, &banner, &content))

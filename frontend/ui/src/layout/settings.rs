@@ -5,7 +5,7 @@ use maud::{Markup, Render, html};
 
 use crate::components::{Avatar, Link, icon};
 use crate::icons;
-use crate::layout::{Page, document};
+use crate::layout::{Page, document, help};
 use crate::visitor::Visitor;
 
 impl Page<'_> {
@@ -39,7 +39,7 @@ impl Page<'_> {
     }
 
     fn in_settings(self, visitor: &Visitor, subject: &Markup, menu: Vec<Link>) -> Response {
-        let content = beside_menu(subject, menu, &self.content);
+        let content = beside_menu(visitor, subject, menu, &self.content);
         document::render(visitor, self.title, None, &html! {}, &content)
     }
 }
@@ -56,11 +56,16 @@ fn subject(symbol: impl Render, name: impl Render, caption: &str) -> Markup {
     html! { div.side-subject { (symbol) div { strong { (name) } div.faint.small { (caption) } } } }
 }
 
-pub(super) fn beside_menu(subject: &Markup, menu: Vec<Link>, content: &Markup) -> Markup {
+pub(super) fn beside_menu(
+    visitor: &Visitor,
+    subject: &Markup,
+    menu: Vec<Link>,
+    content: &Markup,
+) -> Markup {
     html! {
         div.with-sidebar {
             div { (subject) nav.side-menu aria-label="Settings" { @for link in menu { (link) } } }
-            div { (content) }
+            div { (content) (help::links(visitor)) }
         }
     }
 }
