@@ -1,4 +1,4 @@
-//! What a document defines for use anywhere in it: targets, substitutions, notes and sections.
+//! The definitions that apply throughout a document: targets, substitutions, notes and sections.
 
 use std::collections::{HashMap, HashSet};
 

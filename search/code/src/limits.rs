@@ -11,7 +11,7 @@ pub(crate) const SEARCH_TIME: Duration = Duration::from_secs(3);
 /// The most searches that run at once on a frontend.
 pub(crate) const CONCURRENT_SEARCHES: usize = 4;
 
-/// How long a search waits for its turn.
+/// The longest wait of a search for a permit.
 pub(crate) const QUEUE_TIME: Duration = Duration::from_secs(10);
 
 /// The most files or definitions on a page.

@@ -1,4 +1,4 @@
-//! What a search asks for.
+//! The parameters of a search.
 
 use domain::{AccountId, RepositoryKey, Slice};
 

@@ -1,4 +1,4 @@
-//! What a search returns.
+//! The results of a search.
 
 use std::sync::Arc;
 
@@ -35,7 +35,7 @@ impl<T> Results<T> {
     }
 }
 
-/// What a search left out. It counts only what the viewer may read, within the scope.
+/// The omissions of a search. It counts only what the viewer may read, within the scope.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Coverage {
     /// The repositories in the scope.
@@ -142,7 +142,7 @@ pub struct SymbolMatch {
     pub file: File,
     /// Its name.
     pub name: String,
-    /// What it names.
+    /// The kind of the definition.
     pub kind: SymbolKind,
     /// The type or module that it belongs to.
     pub container: Option<String>,

@@ -21,7 +21,7 @@ pub(crate) struct Search<'a> {
     pub(crate) scope: Scope,
 }
 
-/// What the results of a kind are needed for.
+/// The purpose for which results of a kind are loaded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// The requested page of that kind.
@@ -55,7 +55,7 @@ pub(crate) struct Found {
     pub(crate) is_lower_bound: bool,
     /// Why results may be missing for now, or unexpectedly.
     pub(crate) warnings: Vec<String>,
-    /// What such a search never covers.
+    /// A note on content that such a search never covers.
     pub(crate) notes: Vec<String>,
 }
 

@@ -1,6 +1,6 @@
 //! The kinds of definitions.
 
-/// What a definition names.
+/// The kind of a definition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SymbolKind {
     /// A function outside a type.

@@ -28,7 +28,7 @@ const MINIFIED_LINE_BYTES: usize = 500;
 pub struct Definition {
     /// The name, without PHP's `$` or JavaScript's `#`.
     pub name: String,
-    /// What it names.
+    /// The kind of the definition.
     pub kind: SymbolKind,
     /// The line of the name, from 1.
     pub line: u32,

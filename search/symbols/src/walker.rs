@@ -25,7 +25,7 @@ pub(crate) fn outline(root: Node<'_>, text: &str, language: Language) -> Vec<Def
 /// A language's handling of one node.
 pub(crate) type Visit = for<'a> fn(&mut Walker<'a>, Node<'_>, Scope<'a>);
 
-/// What surrounds a node.
+/// The context of a node.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Scope<'a> {
     pub(crate) container: Option<&'a str>,

@@ -1,4 +1,4 @@
-//! What all tables share, and the directives `table`, `list-table` and `csv-table`.
+//! The code that all tables share, and the directives `table`, `list-table` and `csv-table`.
 
 use super::Parser;
 use super::directives::Directive;

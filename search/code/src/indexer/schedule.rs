@@ -1,4 +1,4 @@
-//! Which repositories are current in the index, and which is next.
+//! The indexing state of each repository, and the order of indexing.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! What a viewer may not read is in no result and no count.
+//! Content that a viewer may not read is in no result and no count.
 
 use domain::permissions::AccessLevel;
 use platform_testkit::{Request, api};

@@ -1,4 +1,4 @@
-//! What a search finds, and how it responds.
+//! The matches and responses of searches.
 
 use std::fs;
 

@@ -11,7 +11,7 @@ pub(crate) use pattern::Pattern;
 
 use crate::{Source, Symbol};
 
-/// What the terms without a qualifier are compared with.
+/// The target of terms without a qualifier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
     /// The content and the path.

@@ -1,4 +1,4 @@
-//! What the index stores.
+//! The rows of the index.
 
 /// The bits of a file's or a content's flags.
 pub(crate) mod flags {
@@ -45,7 +45,7 @@ pub struct Content {
 pub struct Symbol {
     /// Its name.
     pub name: String,
-    /// What it names.
+    /// The kind of the definition.
     pub kind: String,
     /// The type or module that it belongs to.
     pub container: Option<String>,
@@ -69,7 +69,7 @@ pub struct NewFile {
     pub blob: BlobKey,
     /// Its language.
     pub language: Option<String>,
-    /// What determines its rank.
+    /// The inputs of its rank.
     pub kind: FileKind,
 }
 

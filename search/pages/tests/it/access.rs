@@ -1,4 +1,4 @@
-//! What a visitor may not read is in no result, count or suggestion.
+//! Content that a visitor may not read is in no result, count or suggestion.
 
 use platform_testkit::Browser;
 use serde_json::json;
