@@ -48,7 +48,7 @@ pub(crate) fn line(words: Arguments<'_>) {
 
 pub(crate) fn announcement(words: Arguments<'_>) {
     if let Err(error) = write(words) {
-        tracing::debug!(%error, "nobody reads the standard output");
+        tracing::debug!(%error, "standard output is closed");
     }
 }
 

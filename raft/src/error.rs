@@ -27,7 +27,7 @@ pub struct Leader {
 
 fn hint(leader: &Option<Leader>) -> String {
     match leader {
-        Some(leader) => format!("ask {} at {}", leader.node, leader.peer.address),
+        Some(leader) => format!("the leader is {} at {}", leader.node, leader.peer.address),
         None => "no leader is known: try again soon".to_owned(),
     }
 }
@@ -180,7 +180,10 @@ pub enum ProposeError {
         leader: Option<Leader>,
     },
     /// Leadership was lost before the entry was known to be committed. Effect unknown.
-    #[error("propose to {group}: leadership was lost on the way; {}", hint(leader))]
+    #[error(
+        "propose to {group}: leadership was lost before the commit was confirmed; {}",
+        hint(leader)
+    )]
     LeadershipLost {
         /// Which group.
         group: GroupId,
@@ -188,7 +191,7 @@ pub enum ProposeError {
         leader: Option<Leader>,
     },
     /// No answer in time. Effect unknown.
-    #[error("propose to {group}: no quorum answered within {after:?}")]
+    #[error("propose to {group}: no quorum responded within {after:?}")]
     Timeout {
         /// Which group.
         group: GroupId,
@@ -290,7 +293,7 @@ pub enum MembershipError {
         behind: Option<u64>,
     },
     /// The node is no member. No effect.
-    #[error("change the part of {node} in {group}: it is no member; add it first")]
+    #[error("change the role of {node} in {group}: it is not a member; add it first")]
     NoMember {
         /// Which group.
         group: GroupId,
@@ -314,7 +317,7 @@ pub enum MembershipError {
         node: NodeId,
     },
     /// No quorum in time. Effect unknown; the call can be repeated.
-    #[error("change the members of {group}: no quorum answered within {after:?}")]
+    #[error("change the members of {group}: no quorum responded within {after:?}")]
     Timeout {
         /// Which group.
         group: GroupId,
@@ -364,7 +367,7 @@ pub enum TransferError {
         leader: Option<Leader>,
     },
     /// Only a voter can lead. No effect.
-    #[error("transfer the leadership of {group} to {to}: it is no voter of it")]
+    #[error("transfer the leadership of {group} to {to}: it is not a voter")]
     NotAVoter {
         /// Which group.
         group: GroupId,
@@ -373,7 +376,7 @@ pub enum TransferError {
     },
     /// A node that would keep the group waiting. No effect.
     #[error(
-        "transfer the leadership of {group} to {to}: it is {} behind, or does not answer",
+        "transfer the leadership of {group} to {to}: it is {} behind, or does not respond",
         entries(behind)
     )]
     Behind {

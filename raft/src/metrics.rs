@@ -87,7 +87,7 @@ impl Metrics {
             ("messages", "Messages sent to peers", &self.messages),
             (
                 "messages_failed",
-                "Messages that got no answer",
+                "Messages that got no response",
                 &self.messages_failed,
             ),
             (
@@ -95,14 +95,18 @@ impl Metrics {
                 "Snapshots installed from another replica",
                 &self.snapshots_installed,
             ),
-            ("sleeps", "Times that a replica fell asleep", &self.sleeps),
+            (
+                "sleeps",
+                "Times that an idle replica entered hibernation",
+                &self.sleeps,
+            ),
         ];
         for (name, help, counter) in counters {
             registry.register(name, help, counter.clone());
         }
         registry.register(
             "log_sync_seconds",
-            "Time of one synced batch of the log",
+            "Time to write and sync one batch of the log",
             self.log_sync_seconds.clone(),
         );
         registry.register(
@@ -110,10 +114,14 @@ impl Metrics {
             "Operations that wait for the log writer",
             self.log_queue.clone(),
         );
-        registry.register("groups_asleep", "Replicas that sleep", self.asleep.clone());
+        registry.register(
+            "groups_asleep",
+            "Idle replicas in hibernation",
+            self.asleep.clone(),
+        );
         registry.register(
             "wakes",
-            "Times that a sleeping replica woke, by what woke it",
+            "Times that a replica left hibernation, by cause",
             self.wakes.clone(),
         );
     }

@@ -338,7 +338,7 @@ impl Raft {
                 .await
                 .map_err(|error| OpenError::Recover {
                     group,
-                    reason: format!("bring the log into line with the state: {error}"),
+                    reason: format!("align the log with the state machine: {error}"),
                 })?;
         }
         let sending = Sending::default();

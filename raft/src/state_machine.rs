@@ -41,7 +41,7 @@ pub(crate) enum MachineError {
     Stopped,
     #[error("use the state machine: its marker cannot be read")]
     Marker(#[from] FormatError),
-    #[error("use the state machine: it gave {found} answers to {expected} entries")]
+    #[error("use the state machine: it returned {found} results for {expected} entries")]
     Answers { found: usize, expected: usize },
 }
 

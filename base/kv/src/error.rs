@@ -37,7 +37,7 @@ pub enum KvError {
         source: Cause,
     },
     /// An earlier write failed; nothing was done. Reopen the store.
-    #[error("the store takes no more writes after one that failed: restart to recover")]
+    #[error("the store rejects writes because an earlier write failed: restart to recover")]
     Poisoned,
     /// The handle is from before a simulated crash; nothing was done.
     #[error("the store crashed")]

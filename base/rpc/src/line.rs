@@ -181,7 +181,7 @@ impl Line {
 impl Drop for Line {
     fn drop(&mut self) {
         let stream = self.shared.lock().stream;
-        self.shared.end(stream, over("the line was closed"));
+        self.shared.end(stream, over("the RPC stream was closed"));
     }
 }
 
@@ -229,7 +229,7 @@ async fn converse(
     loop {
         let frame = match answers.message().await {
             Ok(Some(frame)) => frame,
-            Ok(None) => return over("the peer takes no more calls"),
+            Ok(None) => return over("the peer closed the RPC stream"),
             Err(status) => return Ended::Failed(status),
         };
         match frame::read(frame) {
@@ -332,7 +332,7 @@ impl Answer {
     async fn receive(mut self) -> Result<Bytes, Ended> {
         let answer = (&mut self.receiver).await;
         self.received = true;
-        answer.unwrap_or_else(|_| Err(over("the line was closed")))
+        answer.unwrap_or_else(|_| Err(over("the RPC stream was closed")))
     }
 }
 

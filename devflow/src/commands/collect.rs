@@ -71,7 +71,7 @@ pub(super) async fn execute(
     let map = newest_map(links).await?;
     ensure!(
         map.machine_version >= COLLECTION_VERSION,
-        "the collector takes machine version {COLLECTION_VERSION}, the cluster is at {}: upgrade all nodes first",
+        "garbage collection needs machine version {COLLECTION_VERSION}, but the cluster is at {}: upgrade all nodes first",
         map.machine_version
     );
     match order {
@@ -144,7 +144,7 @@ async fn dry_run(
 ) -> anyhow::Result<()> {
     let mut before = Reports::new();
     for node in &map.nodes {
-        let counting = || format!("have node {} count", node.id);
+        let counting = || format!("count the garbage on node {}", node.id);
         let known = links.node(node).collect(CollectOrder::Count).await;
         before.insert(node.id, known.with_context(counting)?);
     }
@@ -164,12 +164,12 @@ async fn dry_run(
         all.bytes += report.droppable.bytes;
     }
     out.say(&format!(
-        "all nodes: {}; uploads under way are counted, and stay",
+        "all nodes: {}; this includes uploads in progress, which are not deleted",
         amount(all)
     ));
     ensure!(
         reports.len() == map.nodes.len(),
-        "not every node has counted"
+        "not every node finished counting"
     );
     Ok(())
 }
@@ -199,7 +199,7 @@ async fn cycle(
     for (node, report) in &reports {
         if report.swept < Some(generation) {
             out.say(&format!(
-                "node {node}: has started meanwhile, and sweeps in the next cycle"
+                "node {node}: restarted during this cycle, and will sweep in the next"
             ));
             continue;
         }
@@ -255,10 +255,10 @@ async fn advance(
                 let waited = runtime.clock.monotonic().saturating_sub(began);
                 ensure!(
                     waits && waited < BARRIER_PATIENCE,
-                    "no cycle began: {refusal}"
+                    "garbage collection did not start: {refusal}"
                 );
             }
-            other => bail!("the cluster answered something else: {other:?}"),
+            other => bail!("unexpected response from the cluster: {other:?}"),
         }
         runtime.clock.sleep(LOOK).await;
     }

@@ -106,7 +106,7 @@ async fn supervise(
     announce!("the cluster is running; its data and logs are in {root}; Ctrl-C stops it");
     announce!("inspect it:  devflow cluster status --data {root}/n1");
     announce!(
-        "kill any process to see the others go on; it is restarted after {} s",
+        "kill any process to see the others keep serving; it is restarted after {} s",
         RESTART_DELAY.as_secs()
     );
     let all = nodes.iter_mut().chain(frontends);

@@ -71,9 +71,10 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
         async move { known.map().await.ok() }
     };
     let follow = follow_nodes(data, clock, newest);
-    runtime
-        .tasks
-        .spawn("note the cluster's nodes", Box::pin(follow));
+    runtime.tasks.spawn(
+        "save the addresses of the cluster's nodes",
+        Box::pin(follow),
+    );
     let served = serve(
         config,
         shutdown,

@@ -12,7 +12,7 @@ pub(super) fn line(report: &HealthReport) -> String {
         None => "nothing to measure".to_owned(),
     };
     let figures = format!(
-        "log syncs {}, volume writes {}, a majority answers in {}",
+        "log syncs {}, volume writes {}, quorum round trip {}",
         figure(report.log),
         figure(report.volumes),
         figure(report.peers),

@@ -93,7 +93,7 @@ async fn make(
         && let Some(known) = map.node(node)
         && links.node(known).status().await.is_ok()
     {
-        bail!("node {node} answers, so it is not dead: drain it and remove it then");
+        bail!("node {node} is responding, so it is not dead: drain it, then remove it");
     }
     let command = |seen| Command::ChangeMembers {
         seen,
@@ -138,9 +138,11 @@ pub(super) async fn order_change(
     match propose(links, map, &request).await? {
         Reply::Done => {}
         Reply::Refused(refusal) => return Err(refusal).context("nothing was changed"),
-        other => bail!("the cluster answered something else: {other:?}"),
+        other => bail!("unexpected response from the cluster: {other:?}"),
     }
-    println!("changed; the cluster does the rest by itself: see `devflow cluster status --watch`");
+    println!(
+        "changed; the cluster applies the change in the background: see `devflow cluster status --watch`"
+    );
     Ok(())
 }
 
@@ -148,7 +150,7 @@ pub(super) async fn order_change(
 pub(super) fn check_version(map: &ClusterMap, needed: u32) -> anyhow::Result<()> {
     ensure!(
         map.machine_version >= needed,
-        "the cluster is at machine version {}, this takes {needed}: upgrade all nodes first",
+        "the cluster is at machine version {}, but this needs {needed}: upgrade all nodes first",
         map.machine_version
     );
     Ok(())

@@ -239,11 +239,14 @@ fn print(name: &str, policy: &Policy, map: &ClusterMap) {
     let durability = policy.durability(&map.nodes);
     if durability.is_degraded() {
         println!(
-            "  NOT KEPT: that takes copies in {} {survive}s, and there can be {}",
+            "  NOT KEPT: the policy needs copies in {} {survive}s, but only {} can be used",
             durability.wanted, durability.needed
         );
     } else {
-        println!("  a success takes {} {survive}s", durability.needed);
+        println!(
+            "  a write is acknowledged once it is stored in {} {survive}s",
+            durability.needed
+        );
     }
 }
 

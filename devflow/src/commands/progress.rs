@@ -109,7 +109,7 @@ impl Progress {
             });
             let waits: Vec<String> = waits.collect();
             if !waits.is_empty() {
-                line.push_str("; waits for what is copied to ");
+                line.push_str("; waiting for chunks to be copied to ");
                 line.push_str(&waits.join(", "));
             }
         }

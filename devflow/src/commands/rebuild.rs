@@ -46,7 +46,7 @@ pub(super) async fn run(arguments: &RebuildArguments) -> anyhow::Result<()> {
             let pending = report.pending.iter().find(|pending| pending.group == group);
             let Some(pending) = pending else { break };
             if let Some(failed) = &pending.failed {
-                bail!("group {group} is not rebuilt yet, and is tried again: {failed}");
+                bail!("group {group} is not rebuilt yet, retrying: {failed}");
             }
             runtime.clock.sleep(LOOK).await;
         }
@@ -62,7 +62,7 @@ pub(super) fn set_aside(directory: &DataDirectory) -> anyhow::Result<()> {
         ["raft", "raft.old"]
             .iter()
             .any(|log| has_files(&directory.path().join(log))),
-        "{} has no raft log, and with it went the votes that the node gave: it cannot be rebuilt under its number; replace it: `devflow cluster node remove ID --dead`, and join with an empty directory",
+        "{} has no raft log, so the node's votes are lost and it cannot be rebuilt under the same id; replace it: `devflow cluster node remove ID --dead`, and join with an empty directory",
         directory.path().display()
     );
     let files = RealFiles::open(directory.path())?;
@@ -80,7 +80,7 @@ fn has_files(path: &Path) -> bool {
 pub(super) fn lines(report: &RebuildReport) -> Vec<String> {
     let pending = report.pending.iter().map(|pending| {
         let failed = pending.failed.as_ref();
-        let failed = failed.map_or(String::new(), |why| format!("; last tried in vain: {why}"));
+        let failed = failed.map_or(String::new(), |why| format!("; last attempt failed: {why}"));
         format!(
             "group {} is not served and {}, because {}{failed}",
             pending.group, pending.stage, pending.reason

@@ -46,7 +46,7 @@ pub(super) async fn run(data: PathBuf, order: Order) -> anyhow::Result<()> {
     let mut before = BTreeMap::new();
     for node in &nodes {
         let link = links.node(node);
-        let asked = || format!("order a scrub of node {}", node.id);
+        let asked = || format!("start a scrub of node {}", node.id);
         let known = link.scrub(ScrubOrder::Look).await.with_context(asked)?;
         link.scrub(start).await.with_context(asked)?;
         before.insert(node.id, known);
@@ -175,7 +175,7 @@ fn words_of(kind: &str) -> &str {
         "entry" => "lost records",
         "first_block" => "damaged first blocks",
         "unreadable" => "unreadable volumes",
-        "read" => "corrupt records met by reads",
+        "read" => "corrupt records found by reads",
         "replica" => "bad replicas",
         other => other,
     }

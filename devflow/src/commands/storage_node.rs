@@ -100,9 +100,10 @@ async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> 
     let (clock, known) = (runtime.clock.clone(), node.clone());
     let newest = move || ready(known.current_map().map(|map| (*map).clone()));
     let follow = identity::follow_nodes(config.data.clone(), clock, newest);
-    runtime
-        .tasks
-        .spawn("note the cluster's nodes", Box::pin(follow));
+    runtime.tasks.spawn(
+        "save the addresses of the cluster's nodes",
+        Box::pin(follow),
+    );
     let ended = tokio::select! {
         () = shutdown.cancelled() => None,
         reason = node.ended() => Some(reason),

@@ -82,7 +82,7 @@ async fn page(
         .read(group, ReadPoint::Linearizable, query)
         .await?;
     let Answer::LiveChunks { chunks, next } = answer else {
-        anyhow::bail!("node {} answered another question", node.id);
+        anyhow::bail!("unexpected response from node {}", node.id);
     };
     Ok((chunks, next))
 }

@@ -55,6 +55,19 @@ fn metric_names(text: &str) -> BTreeSet<&str> {
     words.filter(is_metric).collect()
 }
 
+/// Fails if a metric's help text uses one of the older terms of `docs/glossary.md`.
+fn assert_help_uses_standard_terms(metrics: &str) {
+    let older = "anew answer answered asleep chore facts lately mend stranger told whoever";
+    let helps = Vec::from_iter(metrics.lines().filter(|line| line.starts_with("# HELP ")));
+    assert!(helps.len() > 50, "{metrics}");
+    for help in helps {
+        let text = help.splitn(4, ' ').nth(3).unwrap_or("").to_lowercase();
+        let mut words = text.split(|c: char| !c.is_ascii_alphabetic());
+        let found = words.find(|word| older.split(' ').any(|term| term == *word));
+        assert_eq!(found, None, "{help}");
+    }
+}
+
 /// A node and a frontend, with the packages `open` and `secret`.
 struct Site {
     node: Process,
@@ -168,6 +181,7 @@ async fn every_metric_in_dashboards_and_alerts_exists_and_none_names_a_private_p
     }
 
     let served = frontend + &get(http_address(&site.node), "/metrics").unwrap();
+    assert_help_uses_standard_terms(&served);
     let samples = Vec::from_iter(served.lines().filter(|line| !line.starts_with('#'))).join("\n");
     let pages = [
         read("deploy/monitoring/alerts.yml"),

@@ -108,7 +108,7 @@ pub enum EditAccountError {
     )]
     LastAdministrator(String),
     /// The account changed after it was read.
-    #[error("user \"{0}\" was changed meanwhile; look at it and try again")]
+    #[error("user \"{0}\" was changed at the same time; reload it and try again")]
     Changed(String),
     /// The database could not be written.
     #[error(transparent)]

@@ -33,7 +33,7 @@ pub enum PasswordError {
     #[error("a password has at least {PASSWORD_MIN} characters")]
     TooShort,
     /// Among the first that anyone tries.
-    #[error("this password is among the first that anyone tries: take another one")]
+    #[error("this password is among the most common ones: choose another")]
     TooCommon,
     /// Over [`PASSWORD_MAX`].
     #[error("a password has at most {PASSWORD_MAX} bytes")]

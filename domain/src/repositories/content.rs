@@ -16,7 +16,7 @@ pub enum ContentError {
     Read(#[from] ReadError),
     /// An answer of another kind than the query's: a storage node of another
     /// version.
-    #[error("read a repository's record: the answer is of another kind than the query")]
+    #[error("read a repository's record: unexpected response type from the storage")]
     UnexpectedAnswer,
 }
 

@@ -115,10 +115,10 @@ pub fn public_message(error: &dyn ToFailure) -> String {
     match error.failure() {
         Failure::Internal => {
             tracing::error!(error = %error_chain(error), "a request failed");
-            "the server failed to answer this request; its log says why".to_owned()
+            "the server failed to handle this request; its log has the cause".to_owned()
         }
         Failure::Unavailable | Failure::Uncertain | Failure::Full => {
-            tracing::warn!(error = %error_chain(error), "the storage did not answer a request");
+            tracing::warn!(error = %error_chain(error), "the storage did not respond to a request");
             error.to_string()
         }
         _ => error.to_string(),

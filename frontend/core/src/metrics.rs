@@ -114,27 +114,27 @@ impl Metrics {
     }
 
     fn register_all(&self, registry: &mut Registry) {
-        registry.register("requests", "Requests answered", self.requests.clone());
+        registry.register("requests", "HTTP requests completed", self.requests.clone());
         registry.register(
             "request_seconds",
-            "Seconds until the head of the answer",
+            "Time until the response headers are ready, in seconds",
             self.durations.clone(),
         );
         registry.register("connections", "Open connections", self.connections.clone());
         registry.register(
             "connections_cut",
-            "Connections cut, by reason",
+            "Connections closed by the server, by reason",
             self.cut.clone(),
         );
         registry.register(
             "certificate_expires_seconds",
-            "When the certificate of HTTPS expires, since the Unix epoch",
+            "Unix time at which the HTTPS certificate expires",
             self.certificate_expires.clone(),
         );
         self.admission.register(registry);
         registry.register(
             "git_services",
-            "Git services, by outcome",
+            "Git requests, by outcome",
             self.services.clone(),
         );
         let help = "Requests for a pack over HTTP and SSH, by kind";

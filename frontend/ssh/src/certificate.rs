@@ -32,7 +32,9 @@ pub struct Claim {
 
 /// A line that is no authority's key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{line:?} is no public key of an authority: use a line such as `ssh-ed25519 AAAA…`")]
+#[error(
+    "{line:?} is not the public key of a certificate authority: use a line such as `ssh-ed25519 AAAA…`"
+)]
 pub struct AuthorityError {
     line: String,
 }
@@ -40,17 +42,17 @@ pub struct AuthorityError {
 /// Why a certificate is not believed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum CertificateError {
-    #[error("it is not a user's but a host's")]
+    #[error("it is a host certificate, not a user certificate")]
     NotForUsers,
-    #[error("its authority is not one of the configured ones, or its time has not come or is over")]
+    #[error("it is not signed by a configured authority, has expired or is not valid yet")]
     NotValid,
-    #[error("a key in it is of a kind or size that is not taken")]
+    #[error("it contains a key of an unsupported type or size")]
     Key,
     #[error("it names no principal")]
     NoPrincipal,
-    #[error("its critical option {0:?} is not known here")]
+    #[error("its critical option {0:?} is not supported")]
     Option(String),
-    #[error("it is not for the client's address")]
+    #[error("it does not allow the client's source address")]
     Address,
 }
 

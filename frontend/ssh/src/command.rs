@@ -52,8 +52,7 @@ pub enum CommandError {
     Quoting,
     /// Not one of git's.
     #[error(
-        "{word:?} is no command of this server: it serves git-upload-pack, git-receive-pack \
-         and git-upload-archive"
+        "{word:?} is not a supported command: this server runs git-upload-pack, git-receive-pack and git-upload-archive"
     )]
     Unknown {
         /// The first word.
@@ -68,7 +67,7 @@ pub enum CommandError {
         takes: &'static str,
     },
     /// Not of the form that addresses have here.
-    #[error("{path:?} is no repository's path: use OWNER/NAME.git")]
+    #[error("{path:?} is not a repository path: use OWNER/NAME.git")]
     Path {
         /// As it was given.
         path: String,

@@ -183,7 +183,10 @@ impl<S: Shell> Server<S> {
             }
             Farewell::Idle => {
                 self.0.metrics.refused("idle");
-                (Disconnect::ByApplication, "nothing was done for too long")
+                (
+                    Disconnect::ByApplication,
+                    "the connection was idle for too long",
+                )
             }
             Farewell::Closing => (
                 Disconnect::ServiceNotAvailable,

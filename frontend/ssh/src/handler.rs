@@ -50,7 +50,7 @@ pub(crate) enum Ending {
     Protocol(#[from] russh::Error),
     #[error(transparent)]
     Unavailable(#[from] Unavailable),
-    #[error("more than {KEY_QUESTIONS} questions about keys")]
+    #[error("the client offered more than {KEY_QUESTIONS} keys")]
     Questions,
     #[error("more than {REQUESTS} requests before a command")]
     Requests,
@@ -210,7 +210,7 @@ impl<S: Shell> Protocol for Handler<S> {
             Ok(claim) => claim,
             Err(error) => {
                 let (peer, id) = (self.address, certificate.key_id());
-                tracing::info!(%peer, id, %error, "a certificate is not believed");
+                tracing::info!(%peer, id, %error, "SSH certificate rejected");
                 return Ok(self.reject());
             }
         };

@@ -52,22 +52,18 @@ impl Metrics {
             "Open connections",
             metrics.connections.clone(),
         );
-        registry.register("sessions", "Sessions under way", metrics.sessions.clone());
+        registry.register("sessions", "Active sessions", metrics.sessions.clone());
         registry.register(
             "authenticated",
-            "Connections let in, by what proved who they are",
+            "Authenticated connections, by authentication method",
             metrics.authenticated.clone(),
         );
         registry.register(
             "refused",
-            "Connections turned away or cut, by reason",
+            "Connections rejected or closed by the server, by reason",
             metrics.refused.clone(),
         );
-        registry.register(
-            "commands",
-            "Commands, by what became of them",
-            metrics.commands.clone(),
-        );
+        registry.register("commands", "Commands, by outcome", metrics.commands.clone());
         metrics.traffic.register(registry);
         metrics
     }

@@ -162,7 +162,7 @@ async fn complain<S: Shell, W: tokio::io::AsyncWrite + Unpin>(
     }
     .await;
     if let Err(error) = said {
-        tracing::debug!(%error, "a client did not wait for its answer");
+        tracing::debug!(%error, "cannot send the error to the client");
     }
     count(server, command, Status::Refused);
     Status::Refused

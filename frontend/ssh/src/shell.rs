@@ -40,7 +40,7 @@ pub trait Shell: fmt::Debug + Send + Sync + 'static {
 
 /// Whether someone may get in cannot be told now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("whose the key is cannot be told now")]
+#[error("cannot look up the key's owner; try again later")]
 pub struct Unavailable;
 
 /// A command that is run.

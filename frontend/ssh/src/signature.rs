@@ -10,10 +10,10 @@ pub enum SignatureError {
     #[error("the signature is damaged")]
     Malformed,
     /// Its key or algorithm is of a kind or size that is not taken.
-    #[error("the signature is by a key, or of a kind, that is not taken")]
+    #[error("the signature uses an unsupported key or algorithm")]
     Weak,
     /// It is not over this text, or not for this purpose.
-    #[error("the signature is not of this text")]
+    #[error("the signature does not match the signed text")]
     Wrong,
 }
 

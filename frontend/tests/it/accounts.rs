@@ -60,7 +60,7 @@ async fn a_person_changes_their_password_and_other_sessions_end() {
         (
             [PASSWORD, "12345678", "12345678", &token],
             422,
-            "anyone tries",
+            "most common",
         ),
     ] {
         let refused = change(&forge, &mine, sent).await;

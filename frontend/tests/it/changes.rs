@@ -162,7 +162,11 @@ async fn what_cannot_be_done_is_refused_with_the_reason() {
         ("POST contents/a/.git/config", new.clone(), "git keeps"),
         ("POST contents/a%2F..%2Fb", new.clone(), "\"..\""),
         ("POST contents/a", json!({"content": "?"}), "base64"),
-        ("POST contents/a", json!({"new_branch": "a..b"}), "no name"),
+        (
+            "POST contents/a",
+            json!({"new_branch": "a..b"}),
+            "not a valid branch",
+        ),
         (
             "POST contents/a",
             json!({"dates": {"author": "x"}}),
@@ -218,7 +222,7 @@ async fn patches_are_applied_to_the_branch_as_it_is() {
     let again = send(&forge, "POST", "diffpatch", &asked).await;
     assert_eq!(again.status, 409, "{}", again.text());
     assert!(
-        again.message().contains("does not fit"),
+        again.message().contains("does not apply"),
         "{}",
         again.message()
     );

@@ -115,7 +115,7 @@ async fn an_upload_in_parts_goes_on_with_those_that_are_missing() {
     let early = verify(&forge, &actions, &content).await;
     assert_eq!(early.status, 409);
     assert!(
-        early.message().contains("ask for the batch again"),
+        early.message().contains("repeat the batch request"),
         "{}",
         early.text()
     );
@@ -192,7 +192,7 @@ async fn parts_are_of_use_to_their_sender_alone() {
     assert_eq!(ranges(&by_root), ranges(&actions));
     let foreign = verify(&forge, &by_root, &content).await;
     assert_eq!(foreign.status, 409);
-    assert!(foreign.message().contains("have not come from you"));
+    assert!(foreign.message().contains("you have not uploaded"));
     for (method, action) in [
         ("PUT", &actions["parts"][0]),
         ("POST", &actions["verify"]),

@@ -57,7 +57,9 @@ impl Advertisement {
         let (id, name) = split(line, b' ');
         let id = ObjectId::from_hex(id).ok();
         let id = id.filter(|id| id.kind() == self.refs.hash);
-        let id = id.ok_or_else(|| ClientError::Protocol(format!("{:?} is no ref", shown(line))))?;
+        let id = id.ok_or_else(|| {
+            ClientError::Protocol(format!("{:?} is not a valid ref", shown(line)))
+        })?;
         if name == b"HEAD" {
             self.head_id = Some(id);
         } else if name.starts_with(b"refs/") && !name.ends_with(b"^{}") && !id.is_null() {

@@ -19,7 +19,7 @@ pub enum Defect {
     #[error("its delta instructions are invalid")]
     BadDelta,
     /// A delta that names no entry of the pack as its base.
-    #[error("its delta base is no entry of the pack")]
+    #[error("its delta base is not an entry of the pack")]
     BadBase,
     /// A delta against an object that is not there.
     #[error("its delta base {base} is missing")]

@@ -41,7 +41,7 @@ pub enum BlameError {
     #[error("there is no file at the path")]
     NoSuchFile,
     /// The file is no text, or over the limit.
-    #[error("only text of at most {limit} bytes is traced back")]
+    #[error("blame supports only text files of at most {limit} bytes")]
     NotText {
         /// The most bytes.
         limit: u64,

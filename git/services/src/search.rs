@@ -58,7 +58,7 @@ pub enum SearchError {
     #[error(transparent)]
     Read(#[from] ReadError),
     /// The pattern is none, or is too large once it is compiled.
-    #[error("the pattern is not one to search with: {0}")]
+    #[error("invalid search pattern: {0}")]
     Pattern(#[from] regex::Error),
 }
 

@@ -40,7 +40,7 @@ impl StorageRepository {
         let (viewer, row) = refresh
             .await
             .map_err(|error| RepositoryError::Unavailable {
-                action: "read what this is a fork of",
+                action: "read the parent of this fork",
                 source: error.into(),
             })?;
         let is_granted = authorize(&viewer, Action::Read, row.as_ref()) == Access::Granted;

@@ -110,7 +110,7 @@ pub enum CommitWriteError {
     TagNotFound { name: String },
     #[error("the tag {name} exists already")]
     TagExists { name: String },
-    #[error("{name:?} is no name for a branch or tag: {reason}")]
+    #[error("{name:?} is not a valid branch or tag name: {reason}")]
     InvalidName {
         name: String,
         reason: git_id::RefNameError,
@@ -119,7 +119,7 @@ pub enum CommitWriteError {
     NoChanges,
     #[error("it does not merge: {}; merge in a working copy, resolve this and push", format_conflicts(.conflicts))]
     Conflicts { conflicts: Vec<Conflict> },
-    #[error("others push to {name} all the time; try again")]
+    #[error("{name} keeps changing because of concurrent pushes; try again")]
     Busy { name: RefName },
     #[error("{0}")]
     Rejected(RefRejection),
@@ -127,7 +127,7 @@ pub enum CommitWriteError {
     TimedOut,
     #[error("the branch has commits of its own; merge instead, or without \"ff_only\"")]
     NotFastForward,
-    #[error("there is too much to bring over; fetch it to a working copy and push from there")]
+    #[error("there are too many objects to copy; fetch them to a working copy and push from there")]
     TooManyObjects,
     #[error("read another repository")]
     Open(#[from] OpenError),

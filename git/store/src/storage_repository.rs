@@ -121,7 +121,7 @@ impl StorageRepository {
             Ok(true) => Ok(()),
             Ok(false) => Err(RepositoryError::Denied),
             Err(error) => Err(RepositoryError::Unavailable {
-                action: "see who may read",
+                action: "check read permission",
                 source: error.into(),
             }),
         }
@@ -152,7 +152,7 @@ impl fmt::Debug for StorageRepository {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("the repository was opened to fetch from")]
+#[error("the repository was opened for fetching only")]
 struct NotForPush;
 
 #[async_trait]

@@ -33,7 +33,7 @@ pub enum ViewError {
     #[error("read objects")]
     Read(#[from] ReadError),
     /// The time limit was exceeded.
-    #[error("this takes too long: ask for less at a time")]
+    #[error("the request timed out: request less at a time")]
     TimedOut,
     /// The requested archive could not be created.
     #[error(transparent)]

@@ -19,10 +19,10 @@ const OF_GIT_LFS: &str = "lfs-standalone-file";
 #[derive(Debug, thiserror::Error)]
 pub enum RequestError {
     /// No JSON, or none of that form.
-    #[error("the body is no such JSON: {0}")]
+    #[error("invalid JSON body: {0}")]
     Json(#[from] serde_json::Error),
     /// More objects than the server takes at a time.
-    #[error("a batch has at most {most} objects: ask for fewer at a time")]
+    #[error("a batch has at most {most} objects: request fewer at a time")]
     LongBatch {
         /// The server's limit.
         most: usize,

@@ -26,7 +26,9 @@ fn a_namespace_has_its_repositories_in_groups_that_vote_and_lead_in_its_region()
     order("order set --domain 7 --groups 17 --region us=3 --home us").unwrap();
     let taken = order("order set --domain 8 --groups 17 --voters 3").unwrap_err();
     assert!(
-        taken.to_string().contains("group 17 is another domain's"),
+        taken
+            .to_string()
+            .contains("group 17 is dedicated to another"),
         "{taken}"
     );
     let shown = order("policy show").unwrap();

@@ -66,7 +66,7 @@ fn a_node_whose_stores_rot_is_rebuilt_under_its_number_and_one_whose_log_rots_is
     cluster.nodes[1].restart().unwrap();
     cluster.wait_until_settled(PATIENCE).unwrap();
     assert!(data.join("metadata.damaged").exists());
-    assert!(said(&cluster, 1).contains("the facts are damaged"));
+    assert!(said(&cluster, 1).contains("the metadata database is damaged"));
 
     // Blocks of the states: found when they are read, and set aside by the next start.
     cluster.nodes[1].kill().unwrap();

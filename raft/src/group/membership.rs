@@ -245,7 +245,7 @@ impl Replica {
                     let last = metrics.last_log_index.map_or(0, |last| last + 1);
                     matched > 0 && matched + CAUGHT_UP_ENTRIES >= last
                 },
-                "a new member catches up",
+                "a new member is catching up",
             )
             .await;
         match waited {

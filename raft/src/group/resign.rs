@@ -59,7 +59,7 @@ impl Group {
 
     /// If the heir is not there, or not fit, the other voters have their turn.
     pub(crate) async fn resign(&self, heir: NodeId) {
-        tracing::warn!(group.id = self.id().0, %heir, "no quorum answers in time: another is to lead");
+        tracing::warn!(group.id = self.id().0, %heir, "no quorum responds in time, transferring leadership");
         // A replica that has stopped leads nothing.
         let _ = self.hand_on(self.status().term, heir).await;
     }

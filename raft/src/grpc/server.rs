@@ -53,7 +53,7 @@ impl Answering for PeerService {
         let from = request.from();
         if !self.authorise.may_speak_for(&connection, from) {
             return Err(Status::permission_denied(format!(
-                "this connection may not speak for {from}"
+                "this connection is not authenticated as {from}"
             )));
         }
         let raft = self.raft.upgrade().filter(|raft| !raft.is_shut_down());

@@ -150,7 +150,7 @@ async fn strangers_and_the_dead_are_unreachable() {
     };
     assert!(ask(NodeId(2), &address).await.is_ok());
     for (from, address, word) in [
-        (STRANGER, address.as_str(), "may not speak"),
+        (STRANGER, address.as_str(), "not authenticated as"),
         (NodeId(2), "127.0.0.1:1", "Unavailable"),
         (NodeId(2), "no address", "connect"),
     ] {

@@ -300,7 +300,9 @@ fn read_disk(
 fn parse(key: &[u8], value: &[u8]) -> Result<Entry, FormatError> {
     let entry: v1::Entry = decode(value)?;
     if log_index(key) != Some(entry.id.index) {
-        return Err(crate::format::damaged("an entry is under another's key"));
+        return Err(crate::format::damaged(
+            "an entry's index does not match its key",
+        ));
     }
     entry.try_into()
 }

@@ -89,7 +89,7 @@ fn streaming_error(failed: SendFailed) -> StreamingError<Types> {
 
 /// Something was answered that is no answer to the question, or an unwillingness to answer.
 fn refused<E: From<Unreachable<Types>>>(answer: &Answer) -> E {
-    Unreachable::from_string(format!("the peer answered {answer:?}")).into()
+    Unreachable::from_string(format!("unexpected response from the peer: {answer:?}")).into()
 }
 
 impl Connection {
@@ -158,7 +158,11 @@ impl Connection {
                 Ok(other) => return Err(refused(&other)),
                 Err(SendFailed::Peer(PeerError::Timeout { .. })) => {
                     let (group, node) = (self.group.0, self.target.0);
-                    tracing::info!(group.id = group, node.id = node, "waits for an install");
+                    tracing::info!(
+                        group.id = group,
+                        node.id = node,
+                        "waiting for a peer to install a snapshot"
+                    );
                     unheard = 0;
                 }
                 // It may still be at it. If it has started again, it will say that it knows of nothing.
@@ -225,7 +229,7 @@ impl Connection {
                     group.id = self.group.0,
                     node.id = self.target.0,
                     error = &fault as &dyn std::error::Error,
-                    "cannot read out a snapshot"
+                    "cannot read a snapshot"
                 );
                 Unreachable::new(&fault).into()
             }

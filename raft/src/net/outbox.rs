@@ -300,7 +300,7 @@ impl Courier {
                 if found == asked {
                     return Ok(response.answers);
                 }
-                let reason = format!("{found} answers to {asked} messages");
+                let reason = format!("{found} responses to {asked} messages");
                 Err(PeerError::BadResponse { to, reason })
             });
             // Whoever does not wait any more has dropped its receiver.

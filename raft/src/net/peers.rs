@@ -53,7 +53,7 @@ pub enum PeerError {
         after: Duration,
     },
     /// The response was not one to our request.
-    #[error("reach {to}: its response makes no sense: {reason}")]
+    #[error("reach {to}: invalid response: {reason}")]
     BadResponse {
         /// Whom.
         to: NodeId,

@@ -175,7 +175,7 @@ pub fn batches(mut chunks: &[ChunkRef], most_bytes: usize) -> impl Iterator<Item
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum BeginError {
     /// No node answered with a map.
-    #[error("begin an upload: no storage node answered; try again")]
+    #[error("begin an upload: no storage node responded; try again")]
     Unavailable,
 }
 
@@ -183,7 +183,9 @@ pub enum BeginError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum PutError {
     /// Too few nodes of the placement answered.
-    #[error("put chunks: {held} of the {needed} failure domains needed hold them; try again")]
+    #[error(
+        "put chunks: stored in only {held} of the {needed} required failure domains; try again"
+    )]
     NoQuorum {
         /// How many distinct failure domains hold the chunk held least.
         held: usize,
@@ -197,7 +199,7 @@ pub enum PutError {
     #[error("put chunks: the upload session is too old; begin again")]
     SessionExpired,
     /// Bytes that are not what their id says.
-    #[error("put chunk {chunk}: its bytes have another hash")]
+    #[error("put chunk {chunk}: hash mismatch")]
     Mismatch {
         /// The id that was claimed.
         chunk: ChunkId,
@@ -234,7 +236,7 @@ pub enum GetError {
     #[error("read chunks: at most {CHUNK_BATCH} at a time")]
     TooMany,
     /// No storage node answered.
-    #[error("read chunks: no storage node answered; try again")]
+    #[error("read chunks: no storage node responded; try again")]
     Unavailable,
     /// Some are in the cold store of a node, which cannot use it at the moment,
     /// and on no other node that was reached.

@@ -50,7 +50,9 @@ pub enum TransferError {
         to: NodeId,
     },
     /// The group would have to wait for it.
-    #[error("node {to} is behind in group {group}, or does not answer; try again when it is not")]
+    #[error(
+        "node {to} is behind in group {group}, or does not respond; try again when it has caught up"
+    )]
     Behind {
         /// Which group.
         group: GroupId,
@@ -58,7 +60,9 @@ pub enum TransferError {
         to: NodeId,
     },
     /// It did not take over in time; another leader may have been elected.
-    #[error("node {to} did not take over group {group}; look who leads and try again")]
+    #[error(
+        "node {to} did not take over group {group}; check the leader with `devflow cluster status` and try again"
+    )]
     NotTaken {
         /// Which group.
         group: GroupId,

@@ -178,7 +178,7 @@ pub enum QueryError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum ExecuteError {
     /// A guard did not hold.
-    #[error("statement {statement} of the batch: {found} rows where its guard needs otherwise")]
+    #[error("statement {statement} of the batch: its guard failed on a count of {found} rows")]
     Guard {
         /// The index of the statement.
         statement: usize,

@@ -182,7 +182,7 @@ pub enum NodeError {
         node: NodeId,
     },
     /// It was sent, and no answer came.
-    #[error("node {node} did not answer")]
+    #[error("node {node} did not respond")]
     Silent {
         /// Which.
         node: NodeId,
@@ -206,7 +206,7 @@ pub enum NodeError {
         node: NodeId,
     },
     /// The bytes of a chunk are not what its id says.
-    #[error("chunk {chunk} has other bytes than its id says")]
+    #[error("chunk {chunk} does not match its hash")]
     Mismatch {
         /// The id that was claimed.
         chunk: ChunkId,

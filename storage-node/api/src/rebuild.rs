@@ -68,7 +68,7 @@ pub enum RebuildError {
     NoGroup(GroupId),
     /// Too few of the others vote and answer.
     #[error(
-        "without this replica group {group} would have {answering} of {voters} voters, which is no majority: bring the other nodes back first"
+        "without this replica, group {group} would have {answering} of {voters} voters and lose its quorum: bring the other nodes back first"
     )]
     Quorum {
         /// Which group.
@@ -123,7 +123,7 @@ pub enum ReplicaError {
     #[error("its replica cannot be read")]
     Failing,
     /// A release from before this question.
-    #[error("it does not give its replicas: upgrade it")]
+    #[error("its release cannot send replicas: upgrade it")]
     TooOld,
 }
 

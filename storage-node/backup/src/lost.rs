@@ -73,7 +73,7 @@ pub enum LostError {
     #[error(transparent)]
     Group(#[from] GroupError),
     /// The nodes could not be asked.
-    #[error("ask the nodes what they hold: {0}")]
+    #[error("list the chunks on the nodes: {0}")]
     Holders(String),
 }
 
@@ -96,7 +96,7 @@ pub async fn lost(
     };
     for (range, number) in map.groups.iter().zip(1..) {
         progress.say(&format!(
-            "looking at slots {} to {} ({number} of {}): {} repositories, {} MiB of blobs, {} blobs lack something so far",
+            "checking slots {} to {} ({number} of {}): {} repositories, {} MiB of blobs, {} incomplete blobs so far",
             range.first.0,
             range.last.0,
             map.groups.len(),

@@ -31,7 +31,7 @@ pub enum GroupError {
     #[error(transparent)]
     Read(#[from] ReadError),
     /// A storage node of another release.
-    #[error("the storage answered another question than was asked; upgrade all nodes first")]
+    #[error("unexpected response type from the storage; upgrade all nodes first")]
     Unexpected,
 }
 

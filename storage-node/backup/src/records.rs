@@ -100,7 +100,9 @@ impl Records {
         if let Some(FactsRecord::Rows(page)) = &record {
             let fits = page.rows.iter().all(|row| row.len() == page.columns.len());
             if !fits || page.rows.is_empty() {
-                return Err(self.wrong("a row has another number of values than its table columns"));
+                return Err(
+                    self.wrong("a row's number of values does not match its table's columns")
+                );
             }
             let rows = page.rows.len() as u64;
             match self.found.tables.last_mut() {
@@ -115,7 +117,7 @@ impl Records {
     pub(crate) fn confirm(&self) -> Result<(), ObjectError> {
         match self.found == self.manifest.totals {
             true => Ok(()),
-            false => Err(self.wrong("its records are not as many as it says")),
+            false => Err(self.wrong("its record count does not match its records")),
         }
     }
 
@@ -128,7 +130,7 @@ impl Records {
             } => {
                 self.close()?;
                 if manifest.validate().is_err() {
-                    return Err(self.wrong("the manifest of a blob does not add up"));
+                    return Err(self.wrong("the manifest of a blob is invalid"));
                 }
                 for chunk in &manifest.chunks {
                     self.packs.find(chunk)?;
@@ -162,14 +164,14 @@ impl Records {
                     open.refs = open.refs.checked_sub(count)?;
                     Some(())
                 });
-                left.ok_or_else(|| self.wrong("there are references of no repository"))?;
+                left.ok_or_else(|| self.wrong("it has references without a repository"))?;
             }
             GroupsRecord::Packs(packs) => self.check_packs(packs)?,
             GroupsRecord::Owner(owned) => {
                 self.close()?;
                 self.enter(owned.slot);
                 if !self.blobs.contains(&(owned.domain, owned.blob)) {
-                    return Err(self.wrong("an owner has a blob that is not there"));
+                    return Err(self.wrong("an owner refers to a missing blob"));
                 }
                 self.found.owners += 1;
             }
@@ -198,7 +200,7 @@ impl Records {
     fn check_packs(&mut self, packs: &[NumberedPack]) -> Result<(), ObjectError> {
         self.found.packs += packs.len() as u64;
         let Some(open) = &mut self.open else {
-            return Err(self.wrong("there are packs of no repository"));
+            return Err(self.wrong("it has packs without a repository"));
         };
         let count = u32::try_from(packs.len()).unwrap_or(u32::MAX);
         let left = open.packs.checked_sub(count);
@@ -210,7 +212,7 @@ impl Records {
             .all(|blob| self.slot == Some(slot) && self.blobs.contains(&(domain, blob)));
         match left.is_some() && known {
             true => Ok(()),
-            false => Err(self.wrong("a pack list names a blob that is not there")),
+            false => Err(self.wrong("a pack list refers to a missing blob")),
         }
     }
 
@@ -218,7 +220,7 @@ impl Records {
     fn close(&mut self) -> Result<(), ObjectError> {
         match self.open.take() {
             Some(open) if (open.refs, open.packs) != (0, 0) => {
-                Err(self.wrong("a repository lacks references or packs"))
+                Err(self.wrong("a repository is missing references or packs"))
             }
             _ => Ok(()),
         }

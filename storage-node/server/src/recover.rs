@@ -49,20 +49,22 @@ pub enum RecoverError {
     #[error(transparent)]
     Distrusted(#[from] DistrustedError),
     /// It never was in a cluster.
-    #[error("recover: this directory is of no node that has been in a cluster")]
+    #[error("recover: this directory does not belong to a node that has joined a cluster")]
     NoNode,
     /// It has no map that shows it.
-    #[error("recover: this node has no cluster map that shows it; try another survivor")]
+    #[error("recover: this node has no cluster map that lists it; try another survivor")]
     NoMap,
     /// A release from before recoveries.
-    #[error("recover: the cluster is at machine version {0}, a recovery takes {MEMBERS_VERSION}")]
+    #[error(
+        "recover: the cluster is at machine version {0}, but a recovery needs {MEMBERS_VERSION}"
+    )]
     TooEarly(u32),
     /// There is nothing to recover from.
     #[error("recover: node {0} is the only node of its cluster: start it")]
     Alone(NodeId),
     /// A replica that was found wrong is no base for the only copy.
     #[error(
-        "recover: the replica of group {group} was found wrong ({reason}); try another survivor"
+        "recover: the replica of group {group} is marked as damaged ({reason}); try another survivor"
     )]
     Wrong {
         /// Of which group.
@@ -80,7 +82,7 @@ pub enum RecoverError {
     #[error(transparent)]
     Log(#[from] raft::rescue::RescueError),
     /// The groups were recovered, and the node would not start yet.
-    #[error("recover: lift the cluster's refusal of this node; give the order again")]
+    #[error("recover: clear the record that the cluster rejected this node; run the command again")]
     Refusal(#[source] std::io::Error),
     /// The entry is too large, which an entry of one number is not.
     #[error("recover: the entry cannot be encoded")]

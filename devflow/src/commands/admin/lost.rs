@@ -101,13 +101,13 @@ impl Report {
         }
         let all = lost.lost.len() as u64 + lost.more;
         lines.push(format!(
-            "{} repositories and {} blobs of {} were looked at: {}",
+            "checked {} repositories and {} blobs of {}: {}",
             lost.repositories,
             lost.blobs,
             bytes(lost.blob_bytes),
             match all {
                 0 => "every chunk is on some node".to_owned(),
-                all => format!("{all} times a blob lacks something that no node has"),
+                all => format!("{all} blob references have data that is missing from every node"),
             }
         ));
         lines
@@ -119,7 +119,10 @@ impl Report {
             BlobOwner::Named(id) => format!("owner {id}"),
         };
         let Some(length) = blob.length else {
-            return format!("LOST {owner}: blob {}: even its manifest", blob.blob);
+            return format!(
+                "LOST {owner}: blob {}: its manifest is missing too",
+                blob.blob
+            );
         };
         let chunks: Vec<String> = blob.chunks.iter().map(|c| c.id.to_string()).collect();
         format!(
@@ -225,7 +228,7 @@ impl Holders for Nodes {
         let newest = newest_map(&*self.links).await;
         let newest = Arc::new(
             newest
-                .context("ask for the map")
+                .context("fetch the cluster map")
                 .map_err(|e| e.to_string())?,
         );
         *self.map.lock().unwrap_or_else(PoisonError::into_inner) = Arc::clone(&newest);

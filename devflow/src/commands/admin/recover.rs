@@ -42,15 +42,17 @@ pub(super) async fn recover(arguments: &RecoverArguments) -> anyhow::Result<()> 
     let found = looked.as_ref().and_then(|looked| looked.as_ref().ok());
     print(Some(&recovery), found, arguments.json);
     if let Some(Err(error)) = &looked {
-        eprintln!("what content is missing could not be found out now: {error:#}");
+        eprintln!("cannot check for missing content: {error:#}");
     }
     let data = config.data.display();
     eprintln!("start it:  devflow storage-node --data {data}");
     eprintln!(
-        "then start all frontends again: they remember what is lost, and end when they hear of this"
+        "then restart all frontends: they may have cached lost data, and exit when they learn of the recovery"
     );
-    eprintln!("what is missing, again:  devflow admin lost --data {data}");
-    eprintln!("new nodes join as always; a success survives nothing until there are enough");
+    eprintln!("list the missing content again:  devflow admin lost --data {data}");
+    eprintln!(
+        "add new nodes as usual; until there are enough, acknowledged writes do not survive the loss of a node"
+    );
     Ok(())
 }
 
@@ -67,7 +69,7 @@ async fn check_alone(config: &Config, stores: &Stores) -> anyhow::Result<()> {
     let answering: Vec<String> = join_all(asked).await.into_iter().flatten().collect();
     ensure!(
         answering.is_empty(),
-        "others still answer, and would never start again (node {}): if the cluster has its quorum, start this node instead (`devflow cluster status` tells); if it has not, stop what is left of it first, and recover from the node that has the most",
+        "other nodes are still running (node {}), and could never start again after a recovery: if the cluster has a quorum (see `devflow cluster status`), start this node instead; otherwise stop the remaining nodes, and recover from the one with the newest data",
         answering.join(", ")
     );
     Ok(())
@@ -84,7 +86,10 @@ async fn look(config: &Config, stores: Stores, quiet: bool) -> anyhow::Result<Re
         let began = runtime.clock.monotonic();
         while !running.node.is_ready() {
             let waited = runtime.clock.monotonic() - began;
-            ensure!(waited < READY, "the survivor does not lead its groups");
+            ensure!(
+                waited < READY,
+                "the surviving node did not become the leader of its groups in time"
+            );
             runtime.clock.sleep(LOOK).await;
         }
         report(config, &config.data, quiet).await

@@ -77,12 +77,12 @@ impl Recovery {
 
     pub(super) fn lines(&self) -> Vec<String> {
         let head = format!(
-            "cluster {}: node {} went on alone",
+            "cluster {}: recovered from node {} alone",
             self.cluster, self.survivor
         );
         let given_up = self.given_up.iter().map(|node| {
             format!(
-                "given up: node {} at {}; it can never rejoin",
+                "removed: node {} at {}; it can never rejoin",
                 node.node, node.address
             )
         });
@@ -93,7 +93,7 @@ impl Recovery {
                 group.committed.map_or("none".to_owned(), |at| format!("up to {at}")),
             ),
             None => format!(
-                "group {}: NOTHING is here of it; it begins empty",
+                "group {}: NO DATA on this node; the group starts empty",
                 group.group
             ),
         });

@@ -121,7 +121,7 @@ async fn bring_back(
         totals(&restored.totals)
     );
     if removed > 0 {
-        println!("{removed} repositories that were being made during the backup are not");
+        println!("left out {removed} repositories that were still being created during the backup");
     }
     if reconciled.finished + reconciled.undone + reconciled.failed > 0 {
         println!("unfinished repositories: {reconciled:?}");
@@ -138,7 +138,7 @@ async fn start_above(
     let map = newest_map(links).await?;
     ensure!(
         map.machine_version >= BACKUP_VERSION,
-        "a restore takes machine version {BACKUP_VERSION}, the cluster is at {}: it rises by itself when all nodes are there, or upgrade them",
+        "a restore needs machine version {BACKUP_VERSION}, but the cluster is at {}: start all nodes, and upgrade those that run an older release",
         map.machine_version
     );
     let least = Generation(generation.0 + 1);
@@ -152,8 +152,10 @@ async fn start_above(
     };
     match propose(links, &map, &request).await? {
         Reply::Done => {}
-        Reply::Refused(refusal) => bail!("the collector's clock stays as it is: {refusal}"),
-        other => bail!("the cluster answered something else: {other:?}"),
+        Reply::Refused(refusal) => {
+            bail!("cannot restore the garbage collection generation: {refusal}")
+        }
+        other => bail!("unexpected response from the cluster: {other:?}"),
     }
     Ok(())
 }
@@ -184,7 +186,7 @@ async fn keep_policies(
         Reply::Refused(refusal) => bail!(
             "nothing is restored, since the backup's policies do not fit this cluster: {refusal}; restore without --policies, and set them by hand"
         ),
-        other => bail!("the cluster answered something else: {other:?}"),
+        other => bail!("unexpected response from the cluster: {other:?}"),
     }
 }
 

@@ -157,7 +157,7 @@ pub(crate) async fn connect(data: &Path) -> anyhow::Result<Option<UnixStream>> {
         {
             Ok(None)
         }
-        Err(error) => Err(error).context("ask the process that serves"),
+        Err(error) => Err(error).context("send the request to the running server"),
     }
 }
 

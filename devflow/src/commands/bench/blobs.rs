@@ -87,7 +87,7 @@ async fn by_pushes(
     arguments: &BlobsArguments,
 ) -> anyhow::Result<()> {
     target.url.as_ref().context(
-        "which? give --url of a frontend, or --data of a process of the cluster for the storage nodes themselves",
+        "give --url of a frontend, or --data of a cluster member to benchmark the storage nodes directly",
     )?;
     let mut forge = Forge::enter(target, &runs.runtime).await?;
     let result = match forge.repository(&runs.runtime).await {
@@ -166,7 +166,7 @@ impl Operation for Reads {
         let read = self.place.read(worker, &self.names[index]).await;
         let read = read.map_err(|error| kind(&error))?;
         if read < self.size as u64 {
-            return Err("fewer bytes came than were written".to_owned());
+            return Err("fewer bytes were read than were written".to_owned());
         }
         Ok(self.size as u64)
     }

@@ -66,7 +66,7 @@ impl Forge {
                 (site.with_token(secret)?, Some((revoke, by_password)))
             }
             (None, None) => bail!(
-                "who is to do it? give --token-file, or --user and --password-file (`-` reads standard input)"
+                "credentials are required: give --token-file, or --user and --password-file (`-` reads standard input)"
             ),
         };
         let mut forge = Self {
@@ -191,7 +191,7 @@ pub(super) async fn call(
     };
     match status {
         _ if status.is_success() => Ok(json),
-        StatusCode::UNAUTHORIZED => bail!("not let in: {}", why()),
+        StatusCode::UNAUTHORIZED => bail!("authentication failed: {}", why()),
         StatusCode::FORBIDDEN => bail!("not allowed: {}", why()),
         _ => bail!("{status}: {}", why()),
     }

@@ -45,7 +45,7 @@ pub(super) async fn push(
         }
         taken |= line.strip_prefix("ok ") == Some(name);
     }
-    ensure!(taken, "the push was not answered for");
+    ensure!(taken, "the server did not report the result of the push");
     Ok(sent)
 }
 
@@ -108,12 +108,12 @@ pub(super) async fn fetch(
     }
     let mut reading = Reading::default();
     while let Some(frame) = body.frame().await {
-        let frame = frame.context("the answer broke off")?;
+        let frame = frame.context("the response was truncated")?;
         if let Ok(data) = frame.into_data() {
             reading.feed(&data)?;
         }
     }
-    ensure!(reading.ended, "the answer broke off");
+    ensure!(reading.ended, "the response was truncated");
     Ok(reading.bytes)
 }
 
@@ -155,7 +155,7 @@ impl Reading {
             match packet.first() {
                 Some(1) => {
                     let begins = self.bytes > 0 || packet[1..].starts_with(b"PACK");
-                    ensure!(begins || packet.len() == 1, "what came is no pack");
+                    ensure!(begins || packet.len() == 1, "the response is not a pack");
                     self.bytes += packet.len() as u64 - 1;
                 }
                 Some(3) => bail!("the server says: {}", String::from_utf8_lossy(&packet[1..])),

@@ -136,7 +136,7 @@ impl Connection {
         }
         let request = request.body(Full::new(body.bytes))?;
         let answer = sender.send_request(request).await;
-        let answer = answer.context("the connection broke before an answer")?;
+        let answer = answer.context("the connection closed before a response")?;
         self.sender = Some(sender);
         Ok(answer)
     }
@@ -155,7 +155,7 @@ impl Connection {
             Ok(whole) => Ok((status, whole.to_bytes())),
             Err(error) => {
                 self.sender = None;
-                bail!("the answer to {path} broke off: {error}")
+                bail!("the response to {path} was truncated: {error}")
             }
         }
     }

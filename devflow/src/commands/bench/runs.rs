@@ -127,7 +127,7 @@ impl Runs {
 /// Prints a line. Nobody may be reading any more: what was made is still to be
 /// removed then.
 fn print(text: &str) -> anyhow::Result<()> {
-    writeln!(std::io::stdout(), "{text}").context("print the figures")
+    writeln!(std::io::stdout(), "{text}").context("print the results")
 }
 
 fn of_run((name, measured): &(String, Measured)) -> Value {

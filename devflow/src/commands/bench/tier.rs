@@ -135,7 +135,7 @@ impl Place for Tier {
     }
 
     async fn read(&self, _: usize, name: &str) -> anyhow::Result<u64> {
-        let (slot, blob) = name.split_once(' ').context("no name of a blob")?;
+        let (slot, blob) = name.split_once(' ').context("invalid blob name")?;
         let (slot, blob) = (Slot(slot.parse()?), blob.parse::<BlobId>()?);
         let query = Query::Manifest {
             slot,
@@ -147,7 +147,7 @@ impl Place for Tier {
             .read(slot, ReadPoint::Linearizable, query)
             .await?;
         let Answer::Manifest(Some(manifest)) = read else {
-            bail!("an acknowledged blob is not there");
+            bail!("an acknowledged blob is missing");
         };
         let tier = Arc::clone(&self.storage) as Arc<dyn Content>;
         let (runtime, whole) = (self.runtime.clone(), 0..manifest.length);

@@ -7,7 +7,7 @@ use domain::Failure;
 pub enum AdmissionError {
     /// The tenant is using its whole share.
     #[error(
-        "too many requests of yours are being served; wait for some to end, or ask for fewer at a time"
+        "you have too many requests in progress; wait for some to finish, or send fewer at a time"
     )]
     Share,
     /// The repository is using its whole share.

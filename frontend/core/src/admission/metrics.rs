@@ -46,12 +46,12 @@ impl AdmissionMetrics {
         );
         registry.register(
             "waiting",
-            "Requests that wait for their turn, by kind",
+            "Requests waiting for admission, by kind",
             self.waiting.clone(),
         );
         registry.register(
             "refused",
-            "Requests told to come back, by kind and reason",
+            "Requests rejected by admission control, by kind and reason",
             self.refused.clone(),
         );
     }

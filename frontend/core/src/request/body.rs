@@ -26,7 +26,7 @@ pub enum BodyError {
     #[error("the request's body came too slowly; try again over a better connection")]
     TooSlow,
     /// The connection broke, or the compressed data is corrupt.
-    #[error("the request's body broke off or is corrupt")]
+    #[error("the request's body is truncated or corrupt")]
     Broken,
 }
 

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 
 /// The response ended early.
 #[derive(Debug, thiserror::Error)]
-#[error("the answer broke off")]
+#[error("the response was interrupted")]
 struct BrokeOff;
 
 /// Returns a body whose chunks arrive through a channel. If `whole` is false when the channel

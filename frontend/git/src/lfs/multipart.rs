@@ -32,7 +32,7 @@ use crate::limits::{LFS_PART_BYTES, LFS_PARTS};
 /// The algorithm of a part's optional `Digest` header (RFC 3230).
 const DIGEST: &str = "sha-256";
 
-const RETRY_HINT: &str = "ask for the batch again, and send the parts that it names";
+const RETRY_HINT: &str = "repeat the batch request, and send the parts that it lists";
 
 /// The action for uploading one part.
 #[derive(Debug, Serialize)]
@@ -168,7 +168,7 @@ async fn join(state: &GitState, upload: &UploadRequest) -> Result<(), LfsError> 
     if let Some(part) = missing_parts(key.object, &received).next() {
         let (first, last) = (part.start, part.end - 1);
         return Err(conflict(&format!(
-            "the bytes {first} to {last} have not come from you"
+            "you have not uploaded the bytes {first} to {last}"
         )));
     }
     let completed = upload.complete(state, &session).await;

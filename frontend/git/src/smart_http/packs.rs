@@ -165,7 +165,7 @@ async fn send(
 
 /// Returns the one error for a token that is expired or invalid, or whose viewer lost access.
 fn invalid_token() -> GitError {
-    let message = "this address is not valid, or not any more: clone or fetch again";
+    let message = "this pack URL is invalid or has expired: clone or fetch again";
     GitError::new(StatusCode::FORBIDDEN, message)
 }
 

@@ -87,14 +87,14 @@ fn error_response(error: ServeError, fault: Option<Fault>) -> GitError {
     match error {
         ServeError::Refused(refusal) => GitError::new(StatusCode::BAD_REQUEST, refusal.to_string()),
         ServeError::Input(_) | ServeError::ClientGone => {
-            GitError::new(StatusCode::BAD_REQUEST, "the request broke off")
+            GitError::new(StatusCode::BAD_REQUEST, "the request was interrupted")
         }
         ServeError::Repository(error @ RepositoryError::Unavailable { .. }) => {
             GitError::new(StatusCode::SERVICE_UNAVAILABLE, error.to_string())
         }
         _ => GitError::new(
             StatusCode::INTERNAL_SERVER_ERROR,
-            "the server failed to answer",
+            "the server failed to respond",
         ),
     }
 }

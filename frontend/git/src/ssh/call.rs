@@ -150,7 +150,7 @@ async fn authorize(
         }
         return Err(GitError::new(
             StatusCode::FORBIDDEN,
-            "what you signed in with is no longer valid",
+            "the key or certificate that you signed in with is no longer valid",
         ));
     }
     let target = resolve(state, &context.viewer, service, path, context.found.take()).await?;

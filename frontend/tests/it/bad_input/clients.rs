@@ -160,7 +160,7 @@ async fn client_that_asks_for_more_than_its_share() {
         answer.to_ascii_lowercase().contains("retry-after: 5"),
         "{answer}"
     );
-    assert!(answer.contains("too many requests of yours"), "{answer}");
+    assert!(answer.contains("too many requests in progress"), "{answer}");
     drop(streams);
 }
 

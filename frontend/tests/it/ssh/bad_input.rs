@@ -16,8 +16,8 @@ async fn nothing_but_gits_commands_is_run() {
     let forge = site::start().await;
     let (_, key) = KeyFile::of_alice(&forge).await;
     for (command, reason) in [
-        ("ls -la", "\"ls\" is no command of this server"),
-        ("git gc", "\"git-gc\" is no command"),
+        ("ls -la", "\"ls\" is not a supported command"),
+        ("git gc", "\"git-gc\" is not a supported command"),
         ("git-upload-pack 'a/b'; id", "plain, properly quoted words"),
         ("git-upload-pack $(id)", "plain, properly quoted words"),
         ("git-upload-pack a", "use OWNER/NAME.git"),

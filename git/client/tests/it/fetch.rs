@@ -121,7 +121,7 @@ async fn errors_name_their_cause() {
             "no such repository",
         ),
         (git_type, "nonsense", "response is invalid"),
-        (git_type, "0007abc0000", "is no ref"),
+        (git_type, "0007abc0000", "is not a valid ref"),
     ] {
         world.backend.set(Fault::Respond(start.to_owned(), body));
         let error = list(world.backend.remote("work")).await.unwrap_err();

@@ -36,7 +36,7 @@ pub enum ConnectivityError {
         referrer: Option<ObjectId>,
     },
     /// An object is not what something that refers to it says.
-    #[error("object {id} is a {actual}, not a {expected} as what refers to it says")]
+    #[error("object {id} is a {actual}, but is referenced as a {expected}")]
     WrongKind {
         /// The object.
         id: ObjectId,

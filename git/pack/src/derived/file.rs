@@ -19,7 +19,7 @@ pub(crate) enum Damage {
     TooLarge { bytes: u64 },
     #[error("it is cut off")]
     Truncated,
-    #[error("its checksum is not that of its bytes")]
+    #[error("its checksum does not match its content")]
     Checksum,
     #[error("it is of another format or hash function")]
     Signature,
@@ -52,12 +52,12 @@ pub(crate) fn load<T>(
         Ok(artefact) => Some(artefact),
         // So it is between two makings, where packs come and go.
         Err(Damage::Foreign) => {
-            tracing::debug!(path = %path.display(), "derived file is of other packs");
+            tracing::debug!(path = %path.display(), "ignoring a derived file that was built for other packs");
             None
         }
         Err(damage) => {
             let path = path.display();
-            tracing::warn!(%path, %damage, "derived file passed over; it can be deleted and made anew");
+            tracing::warn!(%path, %damage, "skipping an unusable derived file; it is safe to delete, and maintenance rebuilds it");
             None
         }
     }

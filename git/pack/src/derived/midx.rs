@@ -195,7 +195,7 @@ impl Midx {
         let offsets = chunks.expect(*b"OOFF", ids.count() as usize * 8)?;
         let large = chunks.get(*b"LOFF").unwrap_or(0..0);
         if chunks.get(*b"RIDX").is_none() {
-            return Err(Damage::Unsupported("no order for bitmaps"));
+            return Err(Damage::Unsupported("no reverse index for bitmaps"));
         }
         let bits = chunks.expect(*b"RIDX", ids.count() as usize * 4)?;
         Ok(Self {

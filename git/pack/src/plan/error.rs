@@ -14,7 +14,7 @@ pub enum PlanError {
         id: ObjectId,
     },
     /// The answer has more objects than a pack can have.
-    #[error("the answer has more than {limit} objects", limit = u32::MAX)]
+    #[error("the response has more than {limit} objects", limit = u32::MAX)]
     TooManyObjects,
     /// An object is missing or unreadable.
     #[error("cannot collect the objects to send")]

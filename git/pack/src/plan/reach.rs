@@ -165,7 +165,7 @@ impl<'g, 'a> Reach<'g, 'a> {
             roots[bit as usize / 64] |= 1 << (bit % 64);
         }
         if let Err(damage) = self.bitmaps.add_merges(&roots, &mut self.words) {
-            tracing::warn!(%damage, "bitmaps of groups of tips are passed over");
+            tracing::warn!(%damage, "skipping damaged pseudo-merge bitmaps");
         }
     }
 
@@ -205,7 +205,7 @@ impl<'g, 'a> Reach<'g, 'a> {
                         .for_each(|(word, other)| *word |= other);
                     return Ok(());
                 }
-                Some(Err(damage)) => tracing::warn!(%damage, "a bitmap is passed over"),
+                Some(Err(damage)) => tracing::warn!(%damage, "skipping a damaged bitmap"),
                 None => {}
             }
         }

@@ -19,7 +19,7 @@ pub enum MaintainDirectoryError {
     #[error("take objects/maintenance.lock")]
     Lock(#[source] io::Error),
     /// The refs are not readable.
-    #[error("cannot tell what the refs name")]
+    #[error("cannot resolve the refs")]
     Refs(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// The objects are not readable, or the disk fails.
     #[error(transparent)]

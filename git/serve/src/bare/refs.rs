@@ -155,7 +155,7 @@ impl RawRefs {
                 continue;
             };
             if !objects.contains(&id) {
-                tracing::warn!(%name, %id, "a ref names an object that is not there");
+                tracing::warn!(%name, %id, "a ref points to a missing object");
                 continue;
             }
             let symref_target = match value {

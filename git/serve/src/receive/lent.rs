@@ -97,7 +97,10 @@ impl Lent {
             &NoProgress,
             cancel,
         )?;
-        tracing::debug!(objects = made.objects, "a push brings what was lent");
+        tracing::debug!(
+            objects = made.objects,
+            "added borrowed objects to a pushed pack"
+        );
         // Its bytes are not those that were pushed.
         Ok(ReceivedPack {
             completed_bases: made.completed_bases.max(1),

@@ -33,11 +33,11 @@ pub(super) enum PackError {
     Open(#[from] git_pack::OpenError),
     #[error("check that the push is complete")]
     Connectivity(#[from] git_pack::ConnectivityError),
-    #[error("choose what is lent")]
+    #[error("select the borrowed objects")]
     Plan(#[from] git_pack::PlanError),
-    #[error("write what is lent")]
+    #[error("write the borrowed objects")]
     Write(#[from] git_pack::WriteError),
-    #[error("keep what is lent")]
+    #[error("store the borrowed objects")]
     Io(#[from] std::io::Error),
     #[error("a blocking call failed")]
     Worker(#[source] tokio::task::JoinError),

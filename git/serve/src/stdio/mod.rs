@@ -27,7 +27,7 @@ pub enum CommandError {
     #[error("serve the request")]
     Serve(#[from] ServeError),
     /// The answer could not be written.
-    #[error("write the answer")]
+    #[error("write the response")]
     Write(#[from] io::Error),
 }
 

@@ -113,7 +113,7 @@ pub enum ArchiveError {
         path: String,
     },
     /// More files and directories than an archive may have.
-    #[error("there are too many files for an archive; ask for some of the paths")]
+    #[error("there are too many files for an archive; request fewer paths")]
     TooManyEntries,
     /// Directories in directories, too many times.
     #[error("directories are nested more than {limit} deep")]

@@ -51,7 +51,7 @@ pub enum EditError {
     #[error(transparent)]
     Change(#[from] ChangeError),
     /// A path that no file can have.
-    #[error("{path} is no path of a file: {reason}")]
+    #[error("{path} is not a valid file path: {reason}")]
     Path {
         /// The path.
         path: PathText,
@@ -71,7 +71,7 @@ pub enum EditError {
         path: PathText,
     },
     /// A file that has another content than the caller knows.
-    #[error("{path} has changed: its sha is {actual} now; read it again and send your change anew")]
+    #[error("{path} has changed: its sha is {actual} now; read it again and resend your change")]
     Changed {
         /// The path.
         path: PathText,

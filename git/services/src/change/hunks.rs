@@ -126,7 +126,7 @@ fn extended<'a>(
         lines.next();
     }
     match (&file.before, &file.after) {
-        (None, None) => Err(malformed(number, "it does not say which file it is")),
+        (None, None) => Err(malformed(number, "the file name is missing")),
         _ => Ok(file),
     }
 }
@@ -163,14 +163,14 @@ fn named<'a>(
         file.hunks.push(hunk(header, number, lines)?);
     }
     match (&file.before, &file.after) {
-        (None, None) => Err(malformed(number, "it does not say which file it is")),
+        (None, None) => Err(malformed(number, "the file name is missing")),
         _ => Ok(()),
     }
 }
 
 /// A hunk, whose header goes on after `@@ -`.
 fn hunk<'a>(header: &[u8], number: usize, lines: &mut Lines<'a>) -> Result<Hunk<'a>, ApplyError> {
-    let bad_header = || malformed(number, "this is no header of a hunk");
+    let bad_header = || malformed(number, "invalid hunk header");
     let text = std::str::from_utf8(
         header
             .split(|byte| *byte == b'@')
@@ -206,7 +206,7 @@ fn hunk<'a>(header: &[u8], number: usize, lines: &mut Lines<'a>) -> Result<Hunk<
             b"\n" => (true, true, line),
             [b'-', text @ ..] => (true, false, text),
             [b'+', text @ ..] => (false, true, text),
-            _ => return Err(malformed(number, "this is no line of a hunk")),
+            _ => return Err(malformed(number, "invalid line in a hunk")),
         };
         let too_long = || malformed(number, "the hunk is longer than its header says");
         let no_end = lines.next_if(|(_, next)| next.starts_with(b"\\")).is_some();

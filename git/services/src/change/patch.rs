@@ -34,7 +34,7 @@ pub enum ApplyError {
     },
     /// The lines around a change are not those of the patch.
     #[error(
-        "the patch does not fit {path} near line {line}: make it anew from the branch as it is now"
+        "the patch does not apply to {path} near line {line}: create it again from the current branch"
     )]
     DoesNotFit {
         /// The file.

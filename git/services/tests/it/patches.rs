@@ -56,7 +56,10 @@ fn a_patch_follows_lines_that_moved_and_says_where_it_does_not_fit() {
     let expected = format!("above\nit\n{}", lines(&[(1, "other"), (10, "patched")]));
     assert_eq!(apply(&moved, &patch).unwrap(), expected.as_bytes());
     let error = apply(&lines(&[(11, "other")]), &patch).unwrap_err();
-    assert!(error.contains("does not fit \"a\" near line 8"), "{error}");
+    assert!(
+        error.contains("does not apply to \"a\" near line 8"),
+        "{error}"
+    );
     for (bad, reason) in [
         (
             &b"nothing here\n"[..],
@@ -64,7 +67,7 @@ fn a_patch_follows_lines_that_moved_and_says_where_it_does_not_fit() {
         ),
         (
             b"--- a/a\n+++ b/a\n@@ -x +1 @@\n",
-            "line 3 of the patch: this is no header",
+            "line 3 of the patch: invalid hunk header",
         ),
         (
             b"--- a/a\n+++ b/a\n@@ -1 +1 @@\n-x\n",
@@ -78,7 +81,7 @@ fn a_patch_follows_lines_that_moved_and_says_where_it_does_not_fit() {
         (b"diff --git a/a b/a\nnew mode 040000\n", "only files and links"),
         (
             b"--- a/../x\n+++ b/../x\n@@ -1 +1 @@\n-x\n+y\n",
-            "is no path of a file",
+            "is not a valid file path",
         ),
     ] {
         let error = apply("x\n", bad).unwrap_err();

@@ -17,16 +17,16 @@ pub enum CacheError {
     #[error("read the repository's refs or packs: the storage is unavailable; try again")]
     Read(#[from] ReadError),
     /// The response type does not match the query.
-    #[error("read a repository: the storage's answer is of another kind than the query")]
+    #[error("read a repository: unexpected response type from the storage")]
     UnexpectedResponse,
     /// The pack list references a blob that has no manifest.
-    #[error("fetch blob {0}: the storage does not know it")]
+    #[error("fetch blob {0}: not found in the storage")]
     NoManifest(BlobId),
     /// A pack could not be downloaded.
     #[error("fetch a pack: the storage is unavailable; try again")]
     Download(#[from] DownloadError),
     /// A downloaded file failed hash verification.
-    #[error("fetch blob {0}: its bytes have another hash")]
+    #[error("fetch blob {0}: hash mismatch")]
     HashMismatch(BlobId),
     /// The cache directory could not be read or written.
     #[error("use the cache at {path}")]
@@ -38,7 +38,7 @@ pub enum CacheError {
         source: io::Error,
     },
     /// Pack downloads were interrupted repeatedly.
-    #[error("fetch the packs of repository {0}: they did not arrive whole; try again")]
+    #[error("fetch the packs of repository {0}: the download was incomplete; try again")]
     DownloadInterrupted(RepositoryId),
     /// Another frontend uses the directory.
     #[error("the cache directory {0} is used by another process: give each frontend its own")]

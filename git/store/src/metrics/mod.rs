@@ -68,7 +68,7 @@ impl Metrics {
             "Repositories in the pack cache",
             cache.repositories.clone(),
         );
-        registry.register("cache_hits", "Packs that were cached", cache.hits.clone());
+        registry.register("cache_hits", "Pack cache hits", cache.hits.clone());
         registry.register("cache_fetched", "Packs fetched", cache.fetched.clone());
         registry.register(
             "cache_fetched_bytes",

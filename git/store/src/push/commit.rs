@@ -20,7 +20,7 @@ use crate::pack_store::{DurablePack, StoreError};
 pub(super) enum PeelError {
     #[error("open the quarantined pack")]
     Open(#[from] git_pack::OpenError),
-    #[error("read what a tag names")]
+    #[error("read the target of a tag")]
     Read(#[from] ReadError),
 }
 

@@ -65,7 +65,7 @@ pub enum PolicyError {
         region: String,
     },
     /// A home where no copies are.
-    #[error("policy {policy:?}: its home {home:?} has no copies by it")]
+    #[error("policy {policy:?}: it places no copies in its home region {home:?}")]
     Home {
         /// Which.
         policy: String,
@@ -88,7 +88,7 @@ pub enum PolicyError {
     },
     /// Whatever is lost might be all there is.
     #[error(
-        "policy {policy:?}: surviving the loss of a {survive} takes copies in {needed} of them; there can be {found}"
+        "policy {policy:?}: surviving the loss of a {survive} needs copies in {needed} of them, but only {found} can be used"
     )]
     NotSurvivable {
         /// Which.
@@ -318,21 +318,21 @@ mod tests {
                 Region,
                 None,
                 nine,
-                "loss of a region takes copies in 2 of them; there can be 1",
+                "loss of a region needs copies in 2 of them, but only 1 can be used",
             ),
             (
                 regions("a1"),
                 Node,
                 None,
                 nine,
-                "loss of a node takes copies in 2 of them; there can be 1",
+                "loss of a node needs copies in 2 of them, but only 1 can be used",
             ),
             (
                 anywhere(1),
                 Node,
                 None,
                 nine,
-                "takes copies in 2 of them; there can be 1",
+                "needs copies in 2 of them, but only 1 can be used",
             ),
             (
                 anywhere(3),

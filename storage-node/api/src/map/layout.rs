@@ -158,7 +158,7 @@ impl Serialize for ClusterMap {
         map.serialize_field("generation", &self.generation)?;
         map.serialize_field("machine_version", &self.machine_version)?;
         if self.machine_version < MEMBERS_VERSION && *self.members != Members::default() {
-            let unknown = "a map before machine version 3 knows nothing of who leaves";
+            let unknown = "a map before machine version 3 cannot record leaving nodes";
             return Err(S::Error::custom(unknown));
         }
         if self.machine_version < SLOTS_VERSION && *self.moves != Moves::default() {

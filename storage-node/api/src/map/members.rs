@@ -129,26 +129,26 @@ pub enum MembersError {
     #[error("node {0} is not being removed")]
     NotLeaving(NodeId),
     /// Somebody must keep the data.
-    #[error("node {0} is the last one that takes part; add another first")]
+    #[error("node {0} is the last active node; add another first")]
     LastNode(NodeId),
     /// After the change, the nodes could not satisfy a policy.
-    #[error("a policy could not be kept, add a node first or change the policy: {0}")]
+    #[error("a policy could no longer be satisfied; add a node first or change the policy: {0}")]
     Policy(PolicyError),
     /// A name or number that no node can have.
     #[error("a zone and a region have 1 to {MAX_NAME_BYTES} bytes, a capacity is at least 1")]
     BadValue,
     /// Only a group that is shared can be given to a domain.
     #[error(
-        "group {0} is another domain's, or has no slots: see `devflow cluster policy show` and `slots show`"
+        "group {0} is dedicated to another domain, or has no slots: see `devflow cluster policy show` and `slots show`"
     )]
     NotShared(GroupId),
     /// Every domain needs a place for what is new.
     #[error(
-        "a domain takes at least one group and leaves one to the others: `devflow cluster slots divide` makes more"
+        "a domain needs at least one group, and one must remain shared: add groups with `devflow cluster slots divide`"
     )]
     GroupCount,
     /// They would go from one order to another unasked.
-    #[error("slots are moving between groups: wait until they have arrived")]
+    #[error("slots are moving between groups: wait until the move has finished")]
     SlotsMoving,
 }
 

@@ -111,7 +111,7 @@ impl SlotsChange {
 pub enum SlotsError {
     /// Groups are never taken away, and no group is without slots.
     #[error(
-        "there are {now} groups: the number can grow to at most {}, not fall",
+        "there are {now} groups: the number can grow to at most {}, and cannot shrink",
         Slot::COUNT
     )]
     BadCount {
@@ -119,11 +119,11 @@ pub enum SlotsError {
         now: u16,
     },
     /// Slots that there are not.
-    #[error("slots are 0 to {}, the first not after the last", Slot::COUNT - 1)]
+    #[error("slots are 0 to {}, and a range must not end before it starts", Slot::COUNT - 1)]
     BadSlots,
     /// A group that there is not.
     #[error(
-        "group {0} has no slots and is not being made: slots go to a group that there is, or divide them over more groups"
+        "group {0} has no slots and is not being created: choose an existing group, or add groups with `devflow cluster slots divide`"
     )]
     NoGroup(GroupId),
     /// A group keeps at least one slot.
@@ -139,7 +139,7 @@ pub enum SlotsError {
     #[error("the move is not at this step")]
     Past,
     /// The slots of a domain's own groups are not divided.
-    #[error("too few slots are no domain's own to give each group one: ask for fewer groups")]
+    #[error("there are too few shared slots to give each group one: choose fewer groups")]
     TooFewShared,
 }
 

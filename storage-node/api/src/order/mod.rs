@@ -337,7 +337,7 @@ pub enum ProposeError {
     Full,
     /// Some node may run a release that does not know this kind of entry.
     #[error(
-        "commit: this takes machine version {needed}, the cluster is at {actual}; upgrade all nodes first"
+        "commit: this needs machine version {needed}, but the cluster is at {actual}; upgrade all nodes first"
     )]
     TooEarly {
         /// What it takes.
@@ -381,7 +381,7 @@ pub enum ReadError {
         group: GroupId,
     },
     /// An answer of another kind than the query's: a peer of another version.
-    #[error("read from group {group}: the answer is of another kind than the query")]
+    #[error("read from group {group}: unexpected response type")]
     UnexpectedAnswer {
         /// The group.
         group: GroupId,

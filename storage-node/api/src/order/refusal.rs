@@ -23,10 +23,10 @@ pub enum Refusal {
     #[error("repository {0} is not sealed")]
     NotSealed(RepositoryId),
     /// A fork and its original live in one slot.
-    #[error("repository {0} is of another slot")]
+    #[error("repository {0} belongs to another slot")]
     OtherSlot(RepositoryId),
     /// A pack or ref of another hash function than the repository's.
-    #[error("an object id is not of the repository's hash function")]
+    #[error("an object id does not use the repository's hash function")]
     OtherHash,
     /// The pack list is full: maintenance must consolidate it.
     #[error("the repository has {0} packs, which is the limit; wait for maintenance")]
@@ -62,7 +62,7 @@ pub enum Refusal {
     #[error("the upload session is too old; touch its chunks again")]
     SessionExpired,
     /// The group has no map yet, or the command belongs to another group.
-    #[error("the group does not take this command")]
+    #[error("the group does not accept this command")]
     WrongGroup,
     /// A map that is not newer than the one in force.
     #[error("the map is not newer than the one in force")]
@@ -81,7 +81,7 @@ pub enum Refusal {
     NoNode(NodeId),
     /// A node that claims an earlier start than it is known by: its disk was
     /// rolled back. It must join under a new id.
-    #[error("node {node} has started {known} times; its disk says {claimed}")]
+    #[error("node {node} has started {known} times, but its disk records {claimed}")]
     RolledBack {
         /// Which node.
         node: NodeId,
@@ -95,7 +95,7 @@ pub enum Refusal {
     TooManyNodes,
     /// The map is not the one that a change was made for: somebody else has
     /// changed it since. Look again.
-    #[error("the map has changed from epoch {seen} to {actual} in between; look at it again")]
+    #[error("the map has changed from epoch {seen} to {actual}; check it and try again")]
     MapChanged {
         /// The map that was seen.
         seen: MapEpoch,
@@ -104,7 +104,7 @@ pub enum Refusal {
     },
     /// Some node does not know this kind of entry yet.
     #[error(
-        "this takes machine version {needed}, the cluster is at {actual}; upgrade all nodes first"
+        "this needs machine version {needed}, but the cluster is at {actual}; upgrade all nodes first"
     )]
     TooEarly {
         /// What it takes.
@@ -117,11 +117,11 @@ pub enum Refusal {
     Policy(PolicyError),
     /// The map would be larger than an entry may be.
     #[error(
-        "the cluster map would have {0} bytes, which no entry carries; use fewer or shorter names"
+        "the cluster map would have {0} bytes, too many for a Raft entry; use fewer or shorter names"
     )]
     MapTooLarge(u32),
     /// The collector's clock is not where whoever asked has seen it.
-    #[error("the collector is at generation {actual}, not {seen}: look again")]
+    #[error("garbage collection is at generation {actual}, not {seen}: try again")]
     GenerationMoved {
         /// Where it was seen.
         seen: Generation,
@@ -130,7 +130,7 @@ pub enum Refusal {
     },
     /// The clock does not go on before every group has passed the last barrier.
     #[error(
-        "group {group} has not passed the barrier of generation {generation} yet: it follows by itself once it has a leader"
+        "group {group} has not passed the barrier of generation {generation} yet: it will once it has a leader"
     )]
     BarrierOutstanding {
         /// The first of those groups.
@@ -162,10 +162,10 @@ pub enum Refusal {
         packs: u32,
     },
     /// Events for a feed that has events of its own.
-    #[error("the feed of slot {} has begun", .0.0)]
+    #[error("the event feed of slot {} already has events", .0.0)]
     FeedBegun(Slot),
     /// A pack whose blobs are not there.
-    #[error("blob {0} is not there")]
+    #[error("blob {0} does not exist")]
     NoBlob(BlobId),
     /// The slot is on its way to another group; it will be there soon.
     #[error("the slot is being moved to another group; try again")]
@@ -174,14 +174,14 @@ pub enum Refusal {
     #[error(transparent)]
     Slots(SlotsError),
     /// A part of a move that is not the next one, or of another move.
-    #[error("the part does not belong to the move that the group takes part in")]
+    #[error("the part does not belong to the group's current slot move")]
     NotImporting,
     /// Somebody else has replaced packs since the list was read, or it never had those that are to go.
-    #[error("packs of repository {0} were replaced in between; look at them again")]
+    #[error("packs of repository {0} were replaced concurrently; read the pack list again")]
     PacksChanged(RepositoryId),
     /// Objects were to be dropped that nothing reached at a version, which is not the present one.
     #[error(
-        "the repository has changed from version {seen} to {actual} in between; look again at what can be dropped"
+        "the repository has changed from version {seen} to {actual}; compute the unreachable objects again"
     )]
     VersionChanged {
         /// The version that was seen.
@@ -201,6 +201,6 @@ pub enum Refusal {
         dropped: u64,
     },
     /// Too many derived files, or a name that none may have.
-    #[error("what is derived from repository {0} cannot be listed: too many files or a bad name")]
+    #[error("cannot record the derived files of repository {0}: too many files or an invalid name")]
     BadArtefacts(RepositoryId),
 }

@@ -48,10 +48,10 @@ pub enum Damage {
     #[error("it is longer than such an object can be")]
     TooLong,
     /// Bytes that its checksum does not cover.
-    #[error("its bytes have another hash than they were written with")]
+    #[error("its hash does not match its content")]
     Hash,
     /// No object of this kind.
-    #[error("it is no object of this kind")]
+    #[error("it is not an object of this type")]
     Kind,
     /// Written by a later release.
     #[error("it has version {0}, this release knows {VERSION}: use a newer one")]
@@ -63,7 +63,7 @@ pub enum Damage {
     #[error("chunk {0} is in none of its packs")]
     NoChunk(chunking::ChunkId),
     /// A chunk at whose place there is something else.
-    #[error("chunk {0} has other bytes")]
+    #[error("chunk {0} does not match its hash")]
     Chunk(chunking::ChunkId),
     /// Records that contradict each other.
     #[error("{0}")]

@@ -51,10 +51,10 @@ impl Catalogue {
                 }
                 Ok(index) => {
                     let pack = pack_name(index.pack);
-                    tracing::warn!(object = pack, "a pack is missing or cut off; not used");
+                    tracing::warn!(object = pack, "skipping a missing or truncated pack");
                 }
                 Err(error @ ObjectError::Damaged { .. }) => {
-                    tracing::warn!(object = name, %error, "a damaged index is not used");
+                    tracing::warn!(object = name, %error, "skipping a damaged index");
                 }
                 Err(error) => return Err(error),
             }

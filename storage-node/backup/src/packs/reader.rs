@@ -105,7 +105,7 @@ pub(crate) async fn read_pack(
         Err(error) => return Err(error),
     }
     if let Err(error) = destination.put(&damage_name(pack), Bytes::new()).await {
-        tracing::warn!(object = name, %error, "a damaged pack cannot be marked: the next backup relies on it");
+        tracing::warn!(object = name, %error, "cannot mark a pack as damaged: the next backup may reuse it");
     }
     Err(ObjectError::damaged(&name, Damage::Hash))
 }

@@ -51,22 +51,20 @@ pub struct Pruned {
 #[derive(Debug, thiserror::Error)]
 pub enum PruneError {
     /// Every backup would go.
-    #[error(
-        "prune: nothing says what to keep; give --keep, --keep-daily, --keep-weekly or --keep-monthly"
-    )]
+    #[error("prune: no retention rule; give --keep, --keep-daily, --keep-weekly or --keep-monthly")]
     KeepsNothing,
     /// A backup relies on packs that no manifest names yet.
     #[error(
-        "prune: backup {0} is being taken, or was killed; try again when it is done, or take another of its cluster, which clears up, or name it by --abandoned if it surely does not run"
+        "prune: backup {0} is running, or was killed; try again when it is done; if it was killed, take another backup of its cluster or pass its id to --abandoned"
     )]
     Taking(BackupId),
     /// Another run removes as well, or was killed.
     #[error(
-        "prune: another run, {0}, is under way or was killed; name it by --abandoned if it surely does not run"
+        "prune: another run, {0}, is in progress or was killed; if it is no longer running, pass its id to --abandoned"
     )]
     Pruning(BackupId),
     /// Somebody took this run for dead.
-    #[error("prune: somebody has named this run abandoned; run it again")]
+    #[error("prune: another run has marked this one as abandoned; run it again")]
     Abandoned,
     /// Nobody knows what a damaged backup needs.
     #[error("prune: {0}; --damaged removes backups that cannot be read as well")]
@@ -98,7 +96,7 @@ pub async fn prune(
     destination.mark(Work::Pruning, mark).await?;
     let pruned = alone(destination, id, pruning, progress).await;
     if let Err(error) = destination.unmark(Work::Pruning, id).await {
-        tracing::warn!(%id, %error, "the mark of this run stays: name it abandoned in the next");
+        tracing::warn!(%id, %error, "cannot remove the marker of this prune run: pass its id to --abandoned in the next");
     }
     pruned
 }

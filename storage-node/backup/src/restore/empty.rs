@@ -58,8 +58,7 @@ impl Restoring<'_> {
     /// last to go.
     pub(super) async fn claim(&self) -> Result<(), RestoreError> {
         if has_mark(&self.tier, self.owner).await? {
-            self.progress
-                .say("going on with a restore that was interrupted");
+            self.progress.say("resuming an interrupted restore");
         } else {
             self.check_empty().await?;
             self.mark(self.owner).await?;
@@ -107,7 +106,7 @@ impl Restoring<'_> {
                 return has("blobs, or another restore that was not finished");
             }
             if !self.tier.feeds(*slots).await?.is_empty() {
-                return has("events of repositories that are gone");
+                return has("events of deleted repositories");
             }
         }
         let mut dump = self.tier.storage.dump().await?;

@@ -54,7 +54,7 @@ impl Restoring<'_> {
         if done.is_multiple_of(100) {
             let all = records.manifest.totals.repositories;
             self.progress
-                .say(&format!("{done} of {all} repositories are back"));
+                .say(&format!("restored {done} of {all} repositories"));
         }
     }
 

@@ -44,17 +44,17 @@ pub enum RestoreError {
     Find(#[from] FindError),
     /// The cluster has something already.
     #[error(
-        "the cluster is not empty, it has {0}: restore into a new one, to which nobody has connected a frontend yet"
+        "the cluster is not empty, it has {0}: restore into a new cluster to which no frontend has connected yet"
     )]
     NotEmpty(String),
     /// Some node does not know what a restore asks yet.
     #[error(
-        "a restore takes machine version {BACKUP_VERSION}, the cluster is at {0}; upgrade all nodes first"
+        "a restore needs machine version {BACKUP_VERSION}, but the cluster is at {0}; upgrade all nodes first"
     )]
     TooEarly(u32),
     /// The backup may hold module migrations or large rows, which the cluster does not take yet.
     #[error(
-        "this backup takes machine version {MODULES_VERSION}, the cluster is at {0}; upgrade all nodes first"
+        "this backup needs machine version {MODULES_VERSION}, but the cluster is at {0}; upgrade all nodes first"
     )]
     UpgradePending(u32),
     /// A module's migration could not be applied.
@@ -206,7 +206,7 @@ pub async fn restore_content<'a>(
     let mut records = Records::open(source, rate, manifest).await?;
     restoring.blobs(&mut records.again()).await?;
     restoring.groups(&mut records).await?;
-    progress.say("writing the facts");
+    progress.say("writing the metadata");
     restoring.facts(id, &migrations, &mut records).await?;
     records.confirm()?;
     let restored = Restored { id, totals };

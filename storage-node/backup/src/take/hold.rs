@@ -94,7 +94,7 @@ impl Holding {
         for slot in self.fences.keys() {
             let release = Command::Release(self.holder);
             if let Err(error) = self.tier.commit(*slot, release).await {
-                tracing::warn!(%error, "a hold is left to end by itself");
+                tracing::warn!(%error, "cannot release the backup's hold on a group; it will expire");
             }
         }
     }

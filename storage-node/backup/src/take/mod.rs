@@ -52,7 +52,7 @@ pub enum TakeError {
     Facts(#[from] QueryError),
     /// Some node does not know what a backup asks yet.
     #[error(
-        "a backup takes machine version {BACKUP_VERSION}, the cluster is at {0}; upgrade all nodes first"
+        "a backup needs machine version {BACKUP_VERSION}, but the cluster is at {0}; upgrade all nodes first"
     )]
     TooEarly(u32),
     /// Another backup is being taken.
@@ -63,25 +63,23 @@ pub enum TakeError {
     },
     /// The hold on a group has ended, so that what was read may not belong together.
     #[error(
-        "the hold on the groups ended before everything was read; try again, what was uploaded is used"
+        "the hold on the groups expired before everything was read; try again, uploaded data is reused"
     )]
     HoldLost,
     /// Packs that this backup would rely on may go.
     #[error(
-        "old backups are being removed by run {0}, or it was killed; try again when it is done, or remove some again with `--abandoned {0}`"
+        "prune run {0} is removing old backups, or was killed; try again when it is done, or prune again with `--abandoned {0}`"
     )]
     Pruning(BackupId),
     /// Somebody took this backup for dead.
-    #[error("somebody has named this backup abandoned; try again")]
+    #[error("a prune run has marked this backup as abandoned; try again")]
     Abandoned,
     /// Slots went to other groups meanwhile.
-    #[error(
-        "slots moved to other groups while they were read; try again, what was uploaded is used"
-    )]
+    #[error("slots moved to other groups while they were read; try again, uploaded data is reused")]
     SlotsMoved,
     /// Events went from under the reader.
     #[error(
-        "the feed of slot {0} was truncated while it was read; try again, what was uploaded is used"
+        "the feed of slot {0} was truncated while it was read; try again, uploaded data is reused"
     )]
     FeedTruncated(u16),
     /// A blob that is listed has no manifest.
@@ -119,7 +117,7 @@ pub async fn take(
     destination.mark(Work::Taking, Mark { id, cluster }).await?;
     let taken = marked(id, &map, tier, &destination, rate, progress).await;
     if let Err(error) = destination.unmark(Work::Taking, id).await {
-        tracing::warn!(%id, %error, "the backup's mark stays until the next one");
+        tracing::warn!(%id, %error, "cannot remove the backup's in-progress marker; the next backup removes it");
     }
     taken
 }
@@ -136,7 +134,7 @@ async fn marked(
     if let Some(pruning) = destination.marks(Work::Pruning, id).await?.first() {
         return Err(TakeError::Pruning(*pruning));
     }
-    progress.say("reading what the destination has");
+    progress.say("listing the contents of the destination");
     let catalogue = Catalogue::of_all(destination).await?;
     let holding = Holding::begin(tier.clone(), map).await?;
     let mut taking = Taking {
@@ -204,7 +202,7 @@ impl Taking<'_> {
 
     /// Reads everything and uploads it, all but the manifest.
     async fn read(&mut self, map: &ClusterMap) -> Result<Manifest, TakeError> {
-        self.progress.say("reading the facts");
+        self.progress.say("reading the metadata");
         let (facts, migrations) = self.facts().await?;
         let groups = self.groups(map).await?;
         self.packs.flush().await?;

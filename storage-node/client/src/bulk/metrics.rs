@@ -28,7 +28,7 @@ impl Metrics {
     pub fn register(&self, registry: &mut Registry) {
         let gauges = [
             ("connections", "Open connections", &self.connections),
-            ("in_flight", "Requests under way", &self.in_flight),
+            ("in_flight", "Requests in flight", &self.in_flight),
         ];
         for (name, help, gauge) in gauges {
             registry.register(name, help, gauge.clone());
@@ -42,7 +42,7 @@ impl Metrics {
             ("requests", "Requests", &self.requests),
             (
                 "request_errors",
-                "Requests without an answer",
+                "Requests that got no response",
                 &self.request_errors,
             ),
         ];

@@ -259,7 +259,7 @@ impl Pool {
             }
             Err(error) => {
                 tracing::debug!(node.id = %self.node, address = self.address, %error,
-                    "a node cannot be reached for chunks");
+                    "cannot connect to a node's bulk port");
                 self.metrics.connection_errors.inc();
                 self.links().not_before = self.runtime.clock.monotonic() + REDIAL_PAUSE;
                 Err(self.unreachable())

@@ -184,7 +184,7 @@ fn endpoint(address: SocketAddr, server: Option<ServerConfig>) -> io::Result<End
         rustix::net::sockopt::set_socket_send_buffer_size,
     ] {
         if let Err(error) = set(&socket, SOCKET_BYTES) {
-            tracing::debug!(%error, "a socket keeps its small buffers");
+            tracing::debug!(%error, "cannot enlarge the buffers of a UDP socket");
         }
     }
     let runtime = Arc::new(quinn::TokioRuntime);
@@ -195,7 +195,7 @@ fn endpoint(address: SocketAddr, server: Option<ServerConfig>) -> io::Result<End
 impl Transport for QuicTransport {
     async fn connect(&self, address: &str) -> io::Result<Stream> {
         let to = tokio::net::lookup_host(address).await?.next();
-        let to = to.ok_or_else(|| io::Error::other("the name stands for no address"))?;
+        let to = to.ok_or_else(|| io::Error::other("the host name resolves to no address"))?;
         match self.open(to).await {
             // The other end may have started again since the connection was made.
             Err(_) if self.kept().connections.contains_key(&to) => self.open(to).await,
@@ -205,7 +205,7 @@ impl Transport for QuicTransport {
 
     async fn listen(&self, address: &str) -> io::Result<Box<dyn Listener>> {
         let at = tokio::net::lookup_host(address).await?.next();
-        let at = at.ok_or_else(|| io::Error::other("the name stands for no address"))?;
+        let at = at.ok_or_else(|| io::Error::other("the host name resolves to no address"))?;
         let endpoint = endpoint(at, Some(self.server.clone()))?;
         let (sender, accepted) = mpsc::channel(MAX_HANDSHAKES);
         let door = Door {

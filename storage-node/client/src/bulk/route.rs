@@ -111,7 +111,7 @@ impl Falling {
     pub fn register(&self, registry: &mut Registry) {
         registry.register(
             "quic_fallbacks",
-            "Times that a node was not reached by QUIC, and TCP took its place",
+            "Fallbacks from QUIC to TCP",
             self.fallbacks.clone(),
         );
     }
@@ -141,7 +141,7 @@ impl Falling {
         }
         if blocked.insert(address.to_owned(), until).is_none() {
             tracing::warn!(address, %error,
-                "a node is not reached by QUIC (UDP), though by TCP; check that UDP passes");
+                "a node is reachable by TCP but not by QUIC; check that the firewall allows UDP");
         }
     }
 }
@@ -176,7 +176,7 @@ impl Transport for Falling {
             tcp,
             quic: quic
                 .inspect_err(|error| {
-                    tracing::warn!(address, %error, "no QUIC (UDP) here: other regions use TCP");
+                    tracing::warn!(address, %error, "QUIC (UDP) is unavailable: traffic between regions uses TCP");
                 })
                 .ok(),
         }))

@@ -241,7 +241,7 @@ async fn write(
     while let Some((frame, turn)) = replies.recv().await {
         let written = within(&runtime, FRAME_DEADLINE, frame::write(&mut writer, &frame)).await;
         if !matches!(written, Some(Ok(()))) {
-            tracing::debug!("a bulk answer could not be written");
+            tracing::debug!("cannot write a bulk response");
             break;
         }
         drop(turn);

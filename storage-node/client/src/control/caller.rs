@@ -72,7 +72,7 @@ impl Caller {
         };
         let answer = answered.map_err(|status| self.failed(&status))?;
         wire::decode(&answer).map_err(|error| {
-            tracing::warn!(node.id = %node, %error, "an answer cannot be read");
+            tracing::warn!(node.id = %node, %error, "cannot decode a response");
             NodeError::Silent { node }
         })
     }

@@ -114,7 +114,7 @@ impl NamedService for NodeService {
 impl Answering for NodeService {
     async fn answer(self, connection: Arc<Extensions>, call: Bytes) -> Result<Bytes, Status> {
         if connection.get::<Peer>().is_none() {
-            return Err(Status::permission_denied("no certificate was shown"));
+            return Err(Status::permission_denied("no certificate was presented"));
         }
         let (call, parent) = wire::decode_call(&call).map_err(|error| match error {
             WireError::Version(_) => Status::unimplemented(error.to_string()),
@@ -124,7 +124,7 @@ impl Answering for NodeService {
         let outcome = self.call(call).instrument(span).await;
         let bytes = wire::encode(&outcome).map_err(|error| Status::internal(error.to_string()))?;
         if bytes.len() > MAX_OUTCOME_BYTES {
-            return Err(Status::out_of_range("the answer is too long"));
+            return Err(Status::out_of_range("the response is too long"));
         }
         Ok(bytes)
     }

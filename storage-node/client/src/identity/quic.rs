@@ -44,7 +44,7 @@ impl QuicTls {
     pub fn peer(&self, shown: Option<&[CertificateDer<'_>]>) -> io::Result<Peer> {
         let certificate = shown.and_then(<[_]>::first);
         let certificate =
-            certificate.ok_or_else(|| io::Error::other("no certificate was shown"))?;
+            certificate.ok_or_else(|| io::Error::other("no certificate was presented"))?;
         peer_of(certificate, self.cluster).map_err(io::Error::other)
     }
 }

@@ -210,7 +210,8 @@ fn peer(
         return Err(io::Error::other("the other end speaks another protocol"));
     }
     let certificate = certificates.and_then(<[_]>::first);
-    let certificate = certificate.ok_or_else(|| io::Error::other("no certificate was shown"))?;
+    let certificate =
+        certificate.ok_or_else(|| io::Error::other("no certificate was presented"))?;
     peer_of(certificate, cluster).map_err(io::Error::other)
 }
 

@@ -70,7 +70,7 @@ impl Dump for NodeDump {
                 Err(QueryError::Unavailable)
             }
             Err(error) => {
-                tracing::debug!(%error, "a dump broke off");
+                tracing::debug!(%error, "a metadata dump was interrupted");
                 Err(QueryError::Unavailable)
             }
         }

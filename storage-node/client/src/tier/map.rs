@@ -188,7 +188,9 @@ impl Maps {
                         return true;
                     }
                 }
-                Some(Some(Err(error))) => tracing::debug!(%error, "no cluster map from a node"),
+                Some(Some(Err(error))) => {
+                    tracing::debug!(%error, "cannot fetch the cluster map from a node")
+                }
                 Some(None) | None => return answered,
             }
         }

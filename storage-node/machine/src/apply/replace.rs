@@ -103,7 +103,7 @@ fn find(
             number,
         };
         let pack = load(txn, &key)?.ok_or(Fault::Missing {
-            what: "a pack that a number is of",
+            what: "a pack listed by its number",
         })?;
         found.push((key, pack));
     }

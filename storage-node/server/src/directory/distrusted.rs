@@ -21,11 +21,11 @@ pub struct Distrusted(pub Vec<ReplicaFault>);
 #[derive(Debug, thiserror::Error)]
 pub enum DistrustedError {
     /// The file system refused.
-    #[error("access the list of replicas that cannot be trusted")]
+    #[error("access the list of untrusted replicas")]
     Io(#[from] io::Error),
     /// The file is damaged.
     #[error(
-        "the list of replicas that cannot be trusted is damaged: join the cluster anew with an empty directory"
+        "the list of untrusted replicas is damaged: join the cluster again with an empty directory"
     )]
     Damaged,
 }

@@ -36,7 +36,7 @@ pub enum RecordError {
     Io(#[from] io::Error),
     /// The file is damaged. The node must not guess who it is.
     #[error(
-        "the node record is damaged: restore it, or join the cluster anew with an empty directory"
+        "the node record is damaged: restore it, or join the cluster again with an empty directory"
     )]
     Damaged,
 }

@@ -26,8 +26,9 @@ impl RefusedForever {
 
     /// The node claims an earlier start than the cluster knows of.
     pub(crate) fn lost_starts(node: NodeId, known: Incarnation, claimed: Incarnation) -> Self {
-        let what =
-            format!("has started {known} times and its disk says {claimed}: it was rolled back");
+        let what = format!(
+            "has started {known} times, but its disk records {claimed}: it was rolled back"
+        );
         Self::forgetful(node, &what)
     }
 
@@ -35,19 +36,19 @@ impl RefusedForever {
     pub(crate) fn lost_syncs(node: NodeId, proof: RolledBack) -> Self {
         let (witness, told, found) = (proof.witness.0, proof.told, proof.found);
         let what = format!(
-            "has told node {witness} of {told} syncs of its log and its disk has {found}: it was rolled back, or does not keep what it syncs"
+            "reported {told} syncs of its log to node {witness}, but its disk records {found}: it was rolled back, or the disk loses synced writes"
         );
         Self::forgetful(node, &what)
     }
 
     /// Its log is gone.
     pub(crate) fn lost_log(node: NodeId) -> Self {
-        Self::forgetful(node, "has lost its raft log, and with it the votes it gave")
+        Self::forgetful(node, "has lost its raft log, including its votes")
     }
 
     fn forgetful(node: NodeId, what: &str) -> Self {
         Self(format!(
-            "node {node} {what}; remove node {node} as dead and join anew with an empty directory"
+            "node {node} {what}; remove node {node} as dead and join again with an empty directory"
         ))
     }
 

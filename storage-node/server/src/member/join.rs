@@ -25,7 +25,7 @@ pub enum JoinError {
     #[error(transparent)]
     Record(#[from] RecordError),
     /// The data is of another cluster.
-    #[error("the data directory belongs to cluster {found}, the invitation is of {expected}")]
+    #[error("the data directory belongs to cluster {found}, but the invitation is for {expected}")]
     OtherCluster {
         /// Of the data.
         found: ClusterId,
@@ -34,7 +34,7 @@ pub enum JoinError {
     },
     /// Nobody answered.
     #[error(
-        "join the cluster: no node of it answered within {DEADLINE:?}; check that it runs and that the invitation names its address"
+        "join the cluster: no node responded within {DEADLINE:?}; check that the cluster is running and that the invitation has its address"
     )]
     NobodyAnswered,
     /// The cluster refused.

@@ -57,7 +57,7 @@ impl Service {
                 .serve_with_incoming_shutdown(both, incoming, stopped)
                 .await;
             if let Err(error) = served {
-                tracing::error!(%error, "control is no longer served");
+                tracing::error!(%error, "the control listener has stopped");
             }
         };
         let serve_bulk = bulk::serve(

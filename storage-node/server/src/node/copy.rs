@@ -100,7 +100,7 @@ impl<'a> Copier<'a> {
             match self.node.store_on(tasks, &session, chunks.clone()).await {
                 Ok(_) => break,
                 Err(NodeError::Mismatch { chunk: wrong }) => {
-                    tracing::warn!(node.id = peer.id.0, chunk.id = %wrong, "a node sent other bytes than the chunk's");
+                    tracing::warn!(node.id = peer.id.0, chunk.id = %wrong, "a node sent a chunk that does not match its hash");
                     chunks.retain(|chunk| chunk.id != wrong);
                 }
                 Err(error) => {

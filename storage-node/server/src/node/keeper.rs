@@ -41,10 +41,10 @@ const ELECTION_POLL: Duration = Duration::from_millis(20);
 #[derive(Debug, thiserror::Error)]
 pub enum FoundError {
     /// A group could not be initialised.
-    #[error("found the cluster")]
+    #[error("create the cluster")]
     Initialize(#[from] raft::InitializeError),
     /// The first map could not be committed.
-    #[error("found the cluster: its first map was not committed")]
+    #[error("create the cluster: its first map was not committed")]
     Commit,
 }
 

@@ -44,32 +44,28 @@ struct StepLabel {
 impl Metrics {
     /// Names the metrics in a registry, whose prefix says whose they are.
     pub(crate) fn register(&self, registry: &mut Registry) {
-        let steps = "Changes of the replicas of groups that were led here, by kind";
+        let steps = "Membership changes of the groups that this node leads, by kind";
         registry.register("steps", steps, self.steps.clone());
         let gauges = [
             (
                 "missing_chunks",
-                "Chunks that placement names and are not here; 0 means none once whole_at is map_epoch",
+                "Chunks assigned to this node that it does not have; 0 is reliable only once whole_at equals map_epoch",
                 &self.missing_chunks,
             ),
             (
                 "missing_bytes",
-                "Bytes of these chunks",
+                "Size of the missing chunks",
                 &self.missing_bytes,
             ),
-            (
-                "map_epoch",
-                "Epoch of the cluster map that is known",
-                &self.epoch,
-            ),
+            ("map_epoch", "Epoch of this node's cluster map", &self.epoch),
             (
                 "whole_at",
-                "Last epoch at which nothing was missing",
+                "Last map epoch at which no chunk was missing",
                 &self.whole_at,
             ),
             (
                 "slots_to_move",
-                "Slots that are not yet with the group that is to have them",
+                "Slots that have yet to move to their target group",
                 &self.slots_to_move,
             ),
         ];
@@ -127,9 +123,13 @@ impl StorageNode {
             let seen = map.epoch;
             let change = Command::ChangeMembers { seen, change };
             match self.commit(CLUSTER_GROUP, change.clone()).await {
-                Some(Reply::Done) => tracing::info!(?change, "changed the members"),
+                Some(Reply::Done) => tracing::info!(?change, "changed the cluster membership"),
                 // It is judged again at the next look.
-                other => tracing::debug!(?change, ?other, "the members are not changed"),
+                other => tracing::debug!(
+                    ?change,
+                    ?other,
+                    "cannot change the cluster membership, retrying later"
+                ),
             }
             return;
         }

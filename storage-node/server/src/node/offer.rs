@@ -148,16 +148,18 @@ impl Node for StorageNode {
         // A client retries a slow query. Its earlier attempts must not keep the few readers busy.
         let waiting = Arc::new(());
         let caller = Arc::downgrade(&waiting);
-        run_blocking(&*self.parts.runtime.tasks, "query the facts", move || {
-            facts.query_for(&statement, Some(caller))
-        })
+        run_blocking(
+            &*self.parts.runtime.tasks,
+            "query the metadata",
+            move || facts.query_for(&statement, Some(caller)),
+        )
         .await
         .map_err(|_| NodeFailure::Failed(QueryError::Unavailable))?
         .map_err(|failure| {
             NodeFailure::Failed(match failure {
                 ReadFailure::Query(error) => error,
                 ReadFailure::Fault(fault) => {
-                    tracing::error!(error = %fault, "a replica cannot read its facts");
+                    tracing::error!(error = %fault, "a replica cannot read its metadata database");
                     QueryError::Unavailable
                 }
             })
@@ -246,7 +248,7 @@ impl Node for StorageNode {
             let (hashes, facts) = (Arc::clone(&self.facts_hash), self.parts.facts.clone());
             let (clock, applied) = (Arc::clone(&self.parts.runtime.clock), group.applied);
             let hash = move || hashes.of(&facts, Some(applied), &*clock);
-            let hashed = run_blocking(&*self.parts.runtime.tasks, "hash the facts", hash).await;
+            let hashed = run_blocking(&*self.parts.runtime.tasks, "hash the metadata", hash).await;
             let failing = || NodeError::Failing { node: self.id() };
             (group.applied, group.state_hash) =
                 hashed.map_err(|_| failing())?.map_err(|_| failing())?;
@@ -264,12 +266,12 @@ impl Node for StorageNode {
         let (facts, dumps) = (self.parts.facts.clone(), Arc::clone(&self.parts.dumps));
         let now = self.parts.runtime.clock.monotonic();
         let work = move || dumps.order(&facts, order, now);
-        let done = run_blocking(&*self.parts.runtime.tasks, "dump the facts", work).await;
+        let done = run_blocking(&*self.parts.runtime.tasks, "dump the metadata", work).await;
         done.map_err(|_| unavailable())?
             .map_err(|failure| match failure {
                 DumpFailure::Query(error) => NodeFailure::Failed(error),
                 DumpFailure::Fault(fault) => {
-                    tracing::error!(error = %fault, "a replica cannot read its facts");
+                    tracing::error!(error = %fault, "a replica cannot read its metadata database");
                     unavailable()
                 }
             })

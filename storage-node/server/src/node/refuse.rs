@@ -30,12 +30,12 @@ impl StorageNode {
             return;
         }
         let reason = &refusal.0;
-        tracing::error!(node.id = self.id().0, %reason, "the cluster does not take this node any more");
+        tracing::error!(node.id = self.id().0, %reason, "the cluster has permanently rejected this node");
         if let Err(error) = refusal.save(&*self.parts.files) {
-            tracing::error!(%error, "cannot remember that the cluster refuses this node");
+            tracing::error!(%error, "cannot record that the cluster has rejected this node");
         }
         self.end(format!(
-            "the cluster does not take this node any more: {reason}"
+            "the cluster has permanently rejected this node: {reason}"
         ))
         .await;
     }
@@ -45,8 +45,8 @@ impl StorageNode {
         if self.has_ended() {
             return;
         }
-        tracing::error!(node.id = self.id().0, "the store of states is damaged");
-        self.end("the files of the store of states are damaged: start the node again, and it sets them aside and rebuilds its replicas from the other nodes'".to_owned())
+        tracing::error!(node.id = self.id().0, "the state store is damaged");
+        self.end("the state store is damaged: start the node again, and it moves the files aside and rebuilds its replicas from the other nodes".to_owned())
             .await;
     }
 
@@ -57,8 +57,11 @@ impl StorageNode {
         if !is_failing || self.has_ended() || self.parts.raft.is_shut_down() {
             return;
         }
-        tracing::error!(node.id = self.id().0, "a write has failed: the node ends");
-        self.end("a write to the disk has failed: see that it is well and has space, and start the node again".to_owned())
+        tracing::error!(
+            node.id = self.id().0,
+            "a disk write failed, stopping the node"
+        );
+        self.end("a write to the disk has failed: check the disk's health and free space, then start the node again".to_owned())
             .await;
     }
 

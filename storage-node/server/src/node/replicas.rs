@@ -61,7 +61,7 @@ impl StorageNode {
             }
             Err(error) => {
                 // It is taken up again at the next look, if it is still the next step.
-                tracing::info!(group.id = id.0, ?step, %error, "the replicas are not changed yet");
+                tracing::info!(group.id = id.0, ?step, %error, "cannot change the replicas yet, retrying later");
                 false
             }
         }

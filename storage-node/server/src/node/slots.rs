@@ -41,7 +41,7 @@ impl StorageNode {
                 let voters = made.voters.iter().map(voter).collect();
                 // Whoever has heard of the group already has begun.
                 if let Err(error) = group.initialize(voters).await {
-                    tracing::warn!(group.id = made.group.0, %error, "a new group cannot begin");
+                    tracing::warn!(group.id = made.group.0, %error, "cannot initialise a new group");
                 }
             }
         }
@@ -120,7 +120,7 @@ impl StorageNode {
         if let Some(Reply::Done) = self.commit(CLUSTER_GROUP, change).await {
             let (first, last) = (next.first.0, next.last.0);
             let (from, to) = (next.from.0, next.to.0);
-            tracing::info!(first, last, from, to, "slots begin to move");
+            tracing::info!(first, last, from, to, "starting to move slots");
         }
     }
 

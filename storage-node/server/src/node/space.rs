@@ -59,10 +59,13 @@ impl Space {
                 tracing::warn!(
                     available,
                     reserve = self.reserve_bytes,
-                    "nearly full: only reads are served"
+                    "the disk is nearly full: only reads are served"
                 );
             } else {
-                tracing::info!(available, "there is room again: writes are served");
+                tracing::info!(
+                    available,
+                    "the disk has free space again: writes are served"
+                );
             }
         }
         full

@@ -13,7 +13,7 @@ impl StorageNode {
     /// what they do not know. Only then does it write compressed chunks.
     pub(super) fn keep_format(&self, map: &ClusterMap) {
         match raise_format(&*self.parts.files, map.machine_version) {
-            Err(error) => tracing::warn!(%error, "the format of the data directory stays"),
+            Err(error) => tracing::warn!(%error, "cannot upgrade the format of the data directory"),
             Ok(()) if map.machine_version >= COMPRESSION_VERSION => {
                 self.parts.chunks.allow_compression();
             }
@@ -32,7 +32,7 @@ impl StorageNode {
             match self.parts.peers.node(node).machine_version().await {
                 Ok(version) => all = all.min(version),
                 Err(error) => {
-                    tracing::debug!(node.id = node.id.0, %error, "the machine version stays");
+                    tracing::debug!(node.id = node.id.0, %error, "cannot read a node's machine version, postponing the upgrade");
                     return;
                 }
             }
@@ -40,7 +40,7 @@ impl StorageNode {
         if all > map.machine_version {
             tracing::info!(
                 version = all,
-                "every node understands a later machine version"
+                "every node supports a newer machine version, upgrading the cluster"
             );
             // A failure is taken up again at the next look.
             let _ = self

@@ -22,7 +22,7 @@ impl Machine for MetadataMachine {
     fn applied(&mut self) -> Result<Option<Bytes>, Fault> {
         self.0
             .applied()
-            .map_err(|error| Fault::new("read how far the facts have come", error))
+            .map_err(|error| Fault::new("read the applied index of the metadata", error))
     }
 
     fn apply(&mut self, entries: Vec<Committed>, marker: Bytes) -> Result<Vec<Bytes>, Fault> {
@@ -32,21 +32,21 @@ impl Machine for MetadataMachine {
             .collect();
         self.0
             .apply(&entries, &marker)
-            .map_err(|error| Fault::new("apply an entry to the facts", error))
+            .map_err(|error| Fault::new("apply an entry to the metadata", error))
     }
 
     fn sync(&mut self) -> Result<(), Fault> {
         self.0
             .sync()
             .map(drop)
-            .map_err(|error| Fault::new("sync the facts", error))
+            .map_err(|error| Fault::new("sync the metadata", error))
     }
 
     fn snapshot(&mut self) -> Result<Box<dyn SnapshotRead>, Fault> {
         let reader = self
             .0
             .snapshot()
-            .map_err(|error| reading("begin a snapshot of the facts", error))?;
+            .map_err(|error| reading("begin a snapshot of the metadata", error))?;
         Ok(Box::new(Reading(reader)))
     }
 
@@ -54,7 +54,7 @@ impl Machine for MetadataMachine {
         let writer = self
             .0
             .begin_install()
-            .map_err(|error| Fault::new("begin to receive facts", error))?;
+            .map_err(|error| Fault::new("begin to receive a snapshot of the metadata", error))?;
         Ok(Box::new(Writing(writer)))
     }
 }
@@ -64,7 +64,7 @@ struct Reading(SnapshotReader);
 impl SnapshotRead for Reading {
     fn next(&mut self, max_bytes: usize) -> Result<Option<Bytes>, Fault> {
         let next = self.0.next(max_bytes);
-        next.map_err(|error| reading("read a snapshot of the facts", error))
+        next.map_err(|error| reading("read a snapshot of the metadata", error))
     }
 }
 
@@ -83,12 +83,12 @@ impl SnapshotWrite for Writing {
     fn part(&mut self, bytes: Bytes) -> Result<(), Fault> {
         self.0
             .part(&bytes)
-            .map_err(|error| Fault::new("receive facts", error))
+            .map_err(|error| Fault::new("receive a snapshot of the metadata", error))
     }
 
     fn finish(self: Box<Self>, marker: Bytes) -> Result<(), Fault> {
         self.0
             .finish(&marker)
-            .map_err(|error| Fault::new("switch to received facts", error))
+            .map_err(|error| Fault::new("switch to the received metadata", error))
     }
 }

@@ -60,7 +60,7 @@ impl Recent {
             Newest::Unwritten(copy, marker, _) => Ok((*copy, Some(marker.clone()))),
             Newest::Written(_) => {
                 let record = self.readable_record()?;
-                record.ok_or_else(|| Fault::new(READ_RECORD, "too short a record"))
+                record.ok_or_else(|| Fault::new(READ_RECORD, "the record is too short"))
             }
             Newest::Lost => Err(lost()),
         }
@@ -126,7 +126,7 @@ impl Recent {
                 return Ok(());
             }
         };
-        let doing = "write what entries changed";
+        let doing = "write the applied changes";
         let writes = changes.finish(&self.live(copy));
         let writes = writes.map_err(|fault| Fault::new(doing, fault))?;
         self.warm.wrote(&writes);
@@ -169,7 +169,7 @@ impl Recent {
     }
 }
 
-const READ_RECORD: &str = "read how far a replica has come";
+const READ_RECORD: &str = "read the applied index of a replica";
 
 fn lost() -> Fault {
     Fault::new("use the state", "an earlier use of it failed")

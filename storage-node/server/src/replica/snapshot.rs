@@ -143,7 +143,10 @@ impl SnapshotWrite for Writing {
 
     fn finish(mut self: Box<Self>, marker: Bytes) -> Result<(), Fault> {
         if !self.buffer.is_empty() {
-            return Err(Fault::new("receive a state", "it ends within a pair"));
+            return Err(Fault::new(
+                "receive a state",
+                "it ends in the middle of a key-value pair",
+            ));
         }
         // Earlier writes are never lost while a later one is kept, so the switch proves the copy.
         self.flush()?;
@@ -201,7 +204,7 @@ fn take_item(buffer: &mut BytesMut) -> Result<Option<(Bytes, Bytes)>, Fault> {
     if key > MAX_ITEM_BYTES || value > MAX_ITEM_BYTES {
         return Err(Fault::new(
             "receive a state",
-            "a pair is longer than any can be",
+            "a key-value pair is over the size limit",
         ));
     }
     if buffer.len() < 8 + key + value {

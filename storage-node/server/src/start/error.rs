@@ -50,12 +50,12 @@ pub enum StartError {
     Log(#[from] raft::rescue::RescueError),
     /// Files of its state are damaged.
     #[error(
-        "the files of the store of states are damaged: start the node again, and it sets them aside and rebuilds its replicas from the other nodes'"
+        "the state store is damaged: start the node again, and it moves the files aside and rebuilds its replicas from the other nodes"
     )]
     Damaged(#[source] Box<StartError>),
     /// The founder has lost its state, and does not know whom to ask.
     #[error(
-        "node {0} has a raft log and no cluster map: its state was lost or set aside; name a node that runs by --seed, so that it is rebuilt from there"
+        "node {0} has a raft log and no cluster map: its state was lost or moved aside; give the address of a running node with --seed to rebuild it from there"
     )]
     StateLost(NodeId),
     /// It has no id yet.

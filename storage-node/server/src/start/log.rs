@@ -28,7 +28,7 @@ pub enum LogError {
     #[error(transparent)]
     Open(#[from] OpenError),
     /// It could not be moved to the present form. It is still there in the earlier one.
-    #[error("move the raft log to the form of this release")]
+    #[error("migrate the raft log to this release's format")]
     Move(#[from] KvError),
     /// The file system refused.
     #[error("look for the raft log")]
@@ -55,7 +55,7 @@ pub(super) fn open(root: &Path, files: &dyn Files) -> Result<Arc<dyn KeyValue>, 
             Err(error) => {
                 tracing::warn!(
                     error = &error as &dyn std::error::Error,
-                    "the raft log stays in its earlier form until the next start"
+                    "cannot migrate the raft log, keeping its old format until the next start"
                 );
                 remove(&new)?;
                 return Ok(Arc::new(earlier));
@@ -64,7 +64,7 @@ pub(super) fn open(root: &Path, files: &dyn Files) -> Result<Arc<dyn KeyValue>, 
         drop(earlier);
         fs::rename(root.join(LOG), root.join(OLD))?;
         finish_move(root, files)?;
-        tracing::info!("the raft log is moved to the form of this release");
+        tracing::info!("migrated the raft log to this release's format");
     }
     raise_format(files, JOURNAL_VERSION)?;
     Ok(Arc::new(journal(&root.join(LOG))?))

@@ -214,7 +214,7 @@ async fn open_replicas(
         tracing::warn!(
             group.id = fault.group.0,
             reason = fault.reason,
-            "a replica is to be rebuilt"
+            "a replica needs to be rebuilt"
         );
         rebuilds.add(fault.group, fault.reason);
     }

@@ -25,7 +25,7 @@ pub(super) fn facts_anew(place: &MetadataPlace, damage: &Fault) -> Result<Reader
     let error = damage as &dyn std::error::Error;
     tracing::error!(
         error,
-        "the facts are damaged: they are set aside and rebuilt"
+        "the metadata database is damaged: moving it aside and rebuilding it"
     );
     if let MetadataPlace::Directory(path) = place {
         set_aside(path)?;
@@ -44,7 +44,7 @@ fn set_aside(path: &Path) -> Result<(), Fault> {
     };
     if aside.exists() {
         fs::remove_dir_all(&aside)
-            .map_err(|error| failed("remove what was set aside of", error))?;
+            .map_err(|error| failed("remove the previous damaged copy of", error))?;
     }
     fs::rename(path, &aside).map_err(|error| failed("set aside", error))
 }

@@ -45,12 +45,12 @@ pub enum StoresError {
     Directory(#[from] DirectoryError),
     /// The log of the groups did not open.
     #[error(
-        "open the raft log: if it is damaged, no other node can give back the votes in it, so replace this node: `devflow cluster node remove ID --dead` on another, and join with an empty directory"
+        "open the raft log: if it is damaged, its votes cannot be recovered, so replace this node: `devflow cluster node remove ID --dead` on another, and join with an empty directory"
     )]
     Log(#[from] LogError),
     /// The store of states did not open.
     #[error(
-        "open the store of states: if it is damaged and there are other nodes, start with `devflow storage-node --rebuild`, which sets it aside and rebuilds it from theirs; else restore from a backup"
+        "open the state store: if it is damaged and there are other nodes, start with `devflow storage-node --rebuild`, which moves it aside and rebuilds it from them; otherwise restore from a backup"
     )]
     State(#[source] kv::OpenError),
     /// A root directory could not be used.
@@ -70,7 +70,7 @@ impl Stores {
         for store in SetAside::carry_out(directory.path(), &files)? {
             tracing::warn!(
                 store = store.name(),
-                "the store is set aside; its replicas are rebuilt from the other nodes'"
+                "moved the store aside; its replicas will be rebuilt from the other nodes"
             );
         }
         let log = log::open(directory.path(), &files)?;

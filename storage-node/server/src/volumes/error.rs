@@ -15,16 +15,16 @@ pub enum StoreError {
     Full,
     /// An earlier write failed. No more are taken until the store is opened
     /// anew, because only that tells what reached the disk. Reads are served.
-    #[error("store chunks: the disk failed, no more writes are taken; check it and restart")]
+    #[error("store chunks: the disk failed, and writes are rejected; check it and restart")]
     Failing,
     /// The bytes of a chunk are not what its id says.
-    #[error("store chunk {chunk}: its bytes have another hash")]
+    #[error("store chunk {chunk}: hash mismatch")]
     Mismatch {
         /// The id that was claimed.
         chunk: ChunkId,
     },
     /// A chunk without bytes, or with more than a chunk may have.
-    #[error("store chunk {chunk}: {bytes} bytes are not the size of a chunk")]
+    #[error("store chunk {chunk}: {bytes} bytes is not a valid chunk size")]
     Size {
         /// The id that was claimed.
         chunk: ChunkId,

@@ -81,17 +81,25 @@ impl Metrics {
     pub fn register(&self, registry: &mut Registry) {
         let counters = [
             ("appended", "Chunks appended", &self.appended),
-            ("present", "Chunks put that were there", &self.present),
-            ("touched", "Chunks whose touch was raised", &self.touched),
-            ("syncs", "Groups of writes synced", &self.syncs),
+            (
+                "present",
+                "Chunk writes skipped because the chunk was already stored",
+                &self.present,
+            ),
+            (
+                "touched",
+                "Existing chunks whose garbage collection generation was refreshed",
+                &self.touched,
+            ),
+            ("syncs", "Write batches synced", &self.syncs),
             ("read", "Chunks read", &self.read),
-            ("read_errors", "Reads the disk refused", &self.read_errors),
+            ("read_errors", "Disk read errors", &self.read_errors),
             ("corrupt", "Chunks found corrupt", &self.corrupt),
             ("dropped", "Chunks dropped as garbage", &self.dropped),
             ("removed_volumes", "Volumes removed", &self.removed_volumes),
             (
                 "refused_full",
-                "Puts refused for want of space",
+                "Writes rejected because the disk is nearly full",
                 &self.refused_full,
             ),
         ];
@@ -118,7 +126,7 @@ impl Metrics {
         }
         registry.register_with_unit(
             "commit",
-            "Time to write and sync a group",
+            "Time to write and sync one batch",
             Unit::Seconds,
             self.commit_seconds.clone(),
         );

@@ -63,7 +63,7 @@ impl ChunkStore {
         let chunk = chunk.id;
         let work = Work::Whole { chunk, place };
         self.submit(key.domain, work, None).await?;
-        tracing::info!(chunk.id = %chunk, "a chunk that could not be read is whole after all");
+        tracing::info!(chunk.id = %chunk, "a chunk that failed to read is intact on a second read");
         Ok(true)
     }
 }

@@ -108,7 +108,7 @@ fn usable_checkpoint(
         return Ok(None);
     };
     if checkpoint.identity != identity || !volumes.contains(&checkpoint.volume) {
-        tracing::warn!("the chunk index is of other volumes: it is made anew");
+        tracing::warn!("the chunk index does not match the volumes: rebuilding it");
         return Ok(None);
     }
     let (file, header) = match open(files, identity, checkpoint.volume) {
@@ -119,7 +119,7 @@ fn usable_checkpoint(
     let length = file.len().map_err(io("look at", checkpoint.volume))?;
     let other = header.is_some_and(|header| header.salt != checkpoint.salt);
     if other || length < checkpoint.offset {
-        tracing::warn!(volume = %checkpoint.volume, "the chunk index is not of this volume: it is made anew");
+        tracing::warn!(volume = %checkpoint.volume, "the chunk index does not match this volume: rebuilding it");
         return Ok(None);
     }
     Ok(Some(checkpoint))
@@ -294,7 +294,7 @@ impl<'a> Scan<'a> {
 /// the disk, where a sync alone would not bring them after one that failed.
 fn secure(file: &dyn File, id: VolumeId, end: &End) -> Result<(), OpenError> {
     if end.torn {
-        tracing::info!(volume = %id, offset = end.offset, "cut a torn tail that was never acknowledged");
+        tracing::info!(volume = %id, offset = end.offset, "truncated an incomplete write that was never acknowledged");
         file.set_len(end.offset).map_err(io("cut", id))?;
     }
     let mut at = end.synced;
@@ -307,7 +307,7 @@ fn secure(file: &dyn File, id: VolumeId, end: &End) -> Result<(), OpenError> {
             break;
         }
         file.write_at(&part[..read], at)
-            .map_err(io("write again the end of", id))?;
+            .map_err(io("rewrite the end of", id))?;
         at += read as u64;
     }
     file.sync_data().map_err(io("sync", id))

@@ -67,10 +67,7 @@ async fn a_node_that_lacks_what_it_has_acknowledged_does_not_start() {
     record.save(&early.files).unwrap();
     world.disks.insert(old, early);
     let reason = refused(&mut world, old).await;
-    assert!(
-        reason.contains("syncs of its log and its disk has"),
-        "{reason}"
-    );
+    assert!(reason.contains("syncs of its log to node"), "{reason}");
     // Its own disk is welcome.
     world.disks.insert(old, latest);
     world.launch(old).await;

@@ -182,7 +182,7 @@ async fn a_damaged_state_is_kept_until_another_node_has_all_of_it() {
     world.fill_log(&stored).await;
     world.heal();
     let ended = timeout(PATIENCE, node.ended()).await.unwrap();
-    assert!(ended.contains("store of states are damaged"), "{ended}");
+    assert!(ended.contains("state store is damaged"), "{ended}");
     // The next start sets the store aside, which here is done by hand.
     world.crash(damaged, Survives::Nothing).await;
     world.disks.get_mut(&damaged).unwrap().state = Memory::new(&Stores::state_families());

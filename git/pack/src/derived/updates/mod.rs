@@ -62,7 +62,8 @@ impl Updates {
             load(&file, hash, |_| Ok(()))?;
         }
         let pack = Pack::open(&path, hash);
-        let pack = pack.inspect_err(|error| tracing::debug!(%error, "no pack of updates"));
+        let pack =
+            pack.inspect_err(|error| tracing::debug!(%error, "cannot open the pack of updates"));
         let pack = pack.ok()?;
         let mut places = vec![0; pack.count() as usize];
         for (place, position) in pack.by_offset().iter().enumerate() {

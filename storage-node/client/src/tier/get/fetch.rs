@@ -103,7 +103,7 @@ fn of_right_length(
 fn is_intact(node: NodeId, chunk: &ChunkRef, bytes: &[u8]) -> bool {
     let is_intact = ChunkId::of(bytes) == chunk.id;
     if !is_intact {
-        tracing::warn!(node.id = node.0, chunk.id = %chunk.id, "a node sent other bytes than the chunk's");
+        tracing::warn!(node.id = node.0, chunk.id = %chunk.id, "a node sent a chunk that does not match its hash");
     }
     is_intact
 }

@@ -71,7 +71,7 @@ impl Client {
                         found.extend(chunks);
                     }
                     Err(error) => {
-                        tracing::debug!(node.id = node.0, %error, "no chunks from a node");
+                        tracing::debug!(node.id = node.0, %error, "cannot read chunks from a node");
                         // A failing disk says as much as "not here".
                         let is_answer = matches!(error, NodeError::Failing { .. });
                         heard.from_all &= is_answer;

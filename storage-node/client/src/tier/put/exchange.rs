@@ -162,7 +162,7 @@ impl Exchange {
             tracing::warn!(
                 node.id = self.id.0,
                 ?receipt,
-                "a node gave a receipt that does not count"
+                "a node returned an invalid write receipt"
             );
             Err(NodeError::Malformed { node: self.id })
         }

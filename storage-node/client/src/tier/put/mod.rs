@@ -135,7 +135,7 @@ impl Client {
             Event::Held { receipt, chunks } => quorum.held(receipt, &chunks),
             Event::Late => quorum.late(node),
             Event::Failed(error) => {
-                tracing::debug!(node.id = node.0, %error, "a node did not take chunks");
+                tracing::debug!(node.id = node.0, %error, "cannot write chunks to a node");
                 quorum.failed(node, self.refusal(batch, error)?);
             }
         }

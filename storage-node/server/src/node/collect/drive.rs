@@ -37,7 +37,7 @@ impl StorageNode {
         if is_due && map.owners().into_iter().all(passed) && !self.is_any_node_sweeping(map).await {
             tracing::info!(
                 generation = map.generation.0 + 1,
-                "a cycle of the collector begins"
+                "starting a garbage collection cycle"
             );
             let seen = map.generation;
             // A failure is taken up again at the next look.

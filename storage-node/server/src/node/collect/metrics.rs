@@ -25,12 +25,12 @@ impl Metrics {
     pub(crate) fn register(&self, registry: &mut Registry) {
         registry.register(
             "listed",
-            "Chunks of listings that were gone over",
+            "Chunk references scanned by garbage collection",
             self.listed.clone(),
         );
         registry.register_with_unit(
             "given_back",
-            "Bytes of removed volumes, less what was written again",
+            "Bytes reclaimed by compaction: removed volumes minus rewritten data",
             Unit::Bytes,
             self.given_back.clone(),
         );
@@ -48,7 +48,7 @@ impl Metrics {
             ),
             (
                 "unconfirmed_chunks",
-                "Chunks that belong elsewhere and are not confirmed there yet",
+                "Chunks that belong on other nodes and are not confirmed there yet",
                 &self.unconfirmed,
             ),
         ];

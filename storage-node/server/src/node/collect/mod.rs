@@ -136,7 +136,7 @@ impl StorageNode {
                 tracing::debug!(
                     ?stopped,
                     generation = map.generation.0,
-                    "a sweep is not complete"
+                    "a garbage collection sweep did not finish"
                 );
                 return Looked::NotYet;
             }

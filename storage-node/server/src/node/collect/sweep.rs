@@ -31,7 +31,7 @@ pub(super) enum Kind {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Stopped {
     /// A group or the node itself is at another generation or map.
-    #[error("a group or this node has another generation or map")]
+    #[error("the generation or the cluster map differs between this node and a group")]
     Moved,
     /// No replica of a group could be read.
     #[error("no replica of group {group} could be read")]

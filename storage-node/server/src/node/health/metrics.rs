@@ -20,22 +20,22 @@ pub(crate) struct Metrics {
 impl Metrics {
     /// Names the metrics in a registry, whose prefix says whose they are.
     pub(crate) fn register(&self, registry: &mut Registry) {
-        let slow = "1 for a node that is too slow to lead while another can";
+        let slow = "1 if the node is slow and avoids leadership";
         registry.register("slow", slow, self.slow.clone());
-        let slow_peers = "Other nodes that say so of themselves";
+        let slow_peers = "Other nodes that report themselves as slow";
         registry.register("slow_peers", slow_peers, self.slow_peers.clone());
-        let changes = "How often the node was found slow";
+        let changes = "Times that the node was marked as slow";
         registry.register("found_slow", changes, self.changes.clone());
         let figures = [
-            ("log_sync", "What a sync of the log takes lately", &self.log),
+            ("log_sync", "Recent latency of a Raft log sync", &self.log),
             (
                 "volume_write",
-                "What a synced write of the volumes takes lately",
+                "Recent latency of a synced volume write",
                 &self.volumes,
             ),
             (
                 "majority_answer",
-                "When enough peers for a majority have answered, lately",
+                "Recent time until a majority of nodes has responded",
                 &self.peers,
             ),
         ];

@@ -166,10 +166,12 @@ impl StorageNode {
                 let took = own.figure(of).unwrap_or_default();
                 tracing::warn!(
                     ?took,
-                    "this node is slow: {of} take much longer than on its peers; others are to lead"
+                    "this node is slow: {of} take much longer than on its peers; it will avoid leadership"
                 );
             }
-            Change::Sound => tracing::info!("this node is not slow any more: it may lead"),
+            Change::Sound => {
+                tracing::info!("this node is no longer slow, and may lead groups again")
+            }
         }
     }
 }

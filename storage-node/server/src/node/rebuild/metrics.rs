@@ -18,9 +18,9 @@ impl Metrics {
         registry.register("pending", pending, self.pending.clone());
         let rebuilt = "Replicas that were rebuilt";
         registry.register("rebuilt", rebuilt, self.rebuilt.clone());
-        let failed = "Attempts that came to nothing";
+        let failed = "Failed attempts to rebuild a replica";
         registry.register("failed", failed, self.failed.clone());
-        let bytes = "State that came from other nodes";
+        let bytes = "Bytes of replica state copied from other nodes";
         registry.register_with_unit("copied", bytes, Unit::Bytes, self.bytes.clone());
     }
 

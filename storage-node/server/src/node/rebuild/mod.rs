@@ -57,11 +57,11 @@ enum RebuildFailure {
         error: NodeFailure<ReplicaError>,
     },
     /// It answered something else.
-    #[error("copy from node {from}: it answered out of order")]
+    #[error("copy from node {from}: unexpected response")]
     Order { from: NodeId },
     /// It has less than what this node's log goes on from.
     #[error(
-        "node {from} has an older state than this node, which keeps its own: bring back a node with a newer one, or start this one again"
+        "node {from} has an older state than this node, so nothing was replaced: start a node with a newer state, or restart this one"
     )]
     Older {
         from: NodeId,
@@ -150,7 +150,7 @@ impl StorageNode {
             return;
         }
         if let Err(error) = SetAside::State.order(&*self.parts.files) {
-            tracing::error!(%error, "cannot remember that the store of states is damaged");
+            tracing::error!(%error, "cannot record that the state store is damaged");
             return;
         }
         self.end_damaged().await;
@@ -299,7 +299,10 @@ impl StorageNode {
         let kept = run_blocking(&*self.parts.runtime.tasks, "trust a replica", keep).await;
         if let Ok(Err(error)) = kept {
             let error = &error as &dyn std::error::Error;
-            tracing::error!(error, "the next start will rebuild the replica once more");
+            tracing::error!(
+                error,
+                "cannot record a finished rebuild: the next start will rebuild the replica again"
+            );
         }
         self.parts.scrubbing.trust(group);
     }

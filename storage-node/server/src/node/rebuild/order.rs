@@ -22,7 +22,7 @@ impl StorageNode {
                 self.check_quorum_without(group, &map).await?;
                 self.step_down(group).await;
             }
-            tracing::info!(group.id = group.0, "a replica is rebuilt by order");
+            tracing::info!(group.id = group.0, "rebuilding a replica on request");
             self.take_out(group, "it was ordered".to_owned()).await;
         }
         Ok(self.parts.rebuilds.report())

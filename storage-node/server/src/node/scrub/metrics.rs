@@ -42,7 +42,11 @@ impl Metrics {
             self.read_bytes.clone(),
         );
         registry.register("faults", "Faults found, by kind", self.faults.clone());
-        registry.register("repaired", "Chunks fetched again", self.repaired.clone());
+        registry.register(
+            "repaired",
+            "Corrupt chunks replaced from a peer",
+            self.repaired.clone(),
+        );
         let gauges = [
             (
                 "quarantined",
@@ -61,7 +65,7 @@ impl Metrics {
         }
         registry.register_with_unit(
             "last_full_pass_timestamp",
-            "When the last full pass ended",
+            "Unix time at which the last full scrub ended",
             Unit::Seconds,
             self.last_full_pass.clone(),
         );

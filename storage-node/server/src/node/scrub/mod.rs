@@ -95,10 +95,7 @@ pub(super) async fn run(node: Weak<StorageNode>) {
                 let Some(strong) = node.upgrade() else { return };
                 strong.check_replicas().await;
                 scrubbing.stopped();
-                tracing::info!(
-                    bytes = scrub.read_bytes(),
-                    "a pass of the scrub is complete"
-                );
+                tracing::info!(bytes = scrub.read_bytes(), "scrub pass completed");
             }
             Ended::Ordered => {}
             Ended::Gone => return,
@@ -164,7 +161,7 @@ impl StorageNode {
     pub(super) fn order_scrub(&self, order: ScrubOrder) -> ScrubReport {
         let scrubbing = &self.parts.scrubbing;
         if let ScrubOrder::Start { fast } = order {
-            tracing::info!(fast, "a pass of the scrub is ordered");
+            tracing::info!(fast, "scrub pass requested");
             scrubbing.order(fast);
             if fast && let Some(map) = self.current_map() {
                 self.note_lack(|lack| lack.hurry(&map));
@@ -215,6 +212,6 @@ fn due(began: Option<Timestamp>, now: Timestamp) -> Result<(), Duration> {
 fn tell(error: &StoreError) {
     tracing::error!(
         error = error as &dyn std::error::Error,
-        "the scrub cannot go on"
+        "the scrub cannot continue"
     );
 }

@@ -86,7 +86,7 @@ impl StorageNode {
             Ok(Some(wrong)) => Err(wrong),
             Err(fault @ Fault::Read(_)) if !state.is_damaged() => {
                 let why = chain(&fault);
-                tracing::warn!(group.id = id.0, %why, "a state cannot be verified now");
+                tracing::warn!(group.id = id.0, %why, "cannot verify a replica's state now");
                 Ok(())
             }
             Err(fault) => Err(chain(&fault)),
@@ -104,11 +104,14 @@ impl StorageNode {
             Ok(Some(damage)) => Err(format!("its database is damaged: {damage}")),
             Err(fault) if fault.is_damage() => Err(chain(&fault)),
             Err(fault) => {
-                tracing::warn!(why = chain(&fault), "the facts cannot be verified now");
+                tracing::warn!(
+                    why = chain(&fault),
+                    "cannot verify the metadata database now"
+                );
                 Ok(())
             }
         };
-        run_blocking(&*self.parts.runtime.tasks, "verify the facts", check)
+        run_blocking(&*self.parts.runtime.tasks, "verify the metadata", check)
             .await
             .unwrap_or(Ok(()))
     }
@@ -132,7 +135,7 @@ impl StorageNode {
         if let Ok(Err(error)) = kept {
             tracing::error!(
                 error = &error as &dyn std::error::Error,
-                "a restart will serve the replica again: do not restart this node"
+                "cannot record that a replica is damaged, so a restart would serve it again: do not restart this node"
             );
         }
         self.take_out(group, fault.reason).await;
@@ -181,7 +184,7 @@ impl StorageNode {
                 tracing::error!(
                     group.id = group.0,
                     ?others,
-                    "replicas differ from most others at the same index: order a scrub of those nodes"
+                    "replicas differ from the majority at the same index: run `devflow cluster scrub` for those nodes"
                 );
             }
             Verdict::Undecided(others) => {

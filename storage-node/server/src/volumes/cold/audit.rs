@@ -49,13 +49,13 @@ impl ChunkStore {
         let volume = ticket.volume;
         cold.metrics.lost.inc();
         if !cold.is_away(volume) {
-            tracing::error!(%volume, "the object of a volume is gone: it is uploaded again");
+            tracing::error!(%volume, "a volume is missing from the cold store: uploading it again");
             let cold = Arc::clone(cold);
             self.work("give an object up", move || Ok(cold.give_up(volume)?))
                 .await?;
             return Ok(None);
         }
-        tracing::error!(%volume, "the object of a volume is gone: its chunks are fetched from peers");
+        tracing::error!(%volume, "a volume is missing from the cold store: fetching its chunks from peers");
         Ok(Some(Damage {
             volume,
             from: 0,
@@ -135,10 +135,13 @@ impl Cold {
             .into_values()
             .filter(|meta| meta.modified < self.began)
         {
-            tracing::warn!(object = meta.name, "an object has no ticket: it is deleted");
+            tracing::warn!(
+                object = meta.name,
+                "deleting an orphaned object from the cold store"
+            );
             let deleted = self.reach.attempt(|objects| objects.delete(&meta.name));
             if let Err(error) = deleted {
-                tracing::warn!(%error, "an object without a ticket cannot be deleted");
+                tracing::warn!(%error, "cannot delete an orphaned object from the cold store");
                 break;
             }
             self.metrics.deleted.inc();

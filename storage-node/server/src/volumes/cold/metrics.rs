@@ -46,30 +46,58 @@ impl Metrics {
     pub fn register(&self, registry: &mut Registry) {
         let counters = [
             ("uploads", "Volumes uploaded and read back", &self.uploads),
-            ("left", "Volumes whose local file went", &self.left),
-            ("returned", "Volumes fetched back whole", &self.returned),
-            ("range_reads", "Ranges of objects read", &self.range_reads),
+            (
+                "left",
+                "Volumes whose local file was removed after the upload",
+                &self.left,
+            ),
+            (
+                "returned",
+                "Volumes downloaded back to the local disk",
+                &self.returned,
+            ),
+            (
+                "range_reads",
+                "Range reads from the cold store",
+                &self.range_reads,
+            ),
             (
                 "cache_hits",
-                "Blocks of objects found in memory",
+                "Cold store blocks served from the memory cache",
                 &self.cache_hits,
             ),
             ("deleted", "Objects deleted", &self.deleted),
-            ("lost", "Volumes whose object was gone", &self.lost),
+            (
+                "lost",
+                "Volumes found missing from the cold store",
+                &self.lost,
+            ),
         ];
         for (name, help, counter) in counters {
             registry.register(name, help, counter.clone());
         }
         let bytes = [
-            ("uploaded", "Bytes written to objects", &self.uploaded_bytes),
-            ("range", "Bytes of ranges read", &self.range_bytes),
+            (
+                "uploaded",
+                "Bytes uploaded to the cold store",
+                &self.uploaded_bytes,
+            ),
+            (
+                "range",
+                "Bytes read from the cold store by range reads",
+                &self.range_bytes,
+            ),
         ];
         for (name, help, counter) in bytes {
             registry.register_with_unit(name, help, Unit::Bytes, counter.clone());
         }
         let gauges = [
-            ("volumes", "Volumes that have an object", &self.volumes),
-            ("object_bytes", "Bytes of these objects", &self.object_bytes),
+            ("volumes", "Volumes in the cold store", &self.volumes),
+            (
+                "object_bytes",
+                "Size of the volumes in the cold store",
+                &self.object_bytes,
+            ),
             (
                 "local_bytes",
                 "Bytes of sealed volumes on the disk",
@@ -77,7 +105,7 @@ impl Metrics {
             ),
             (
                 "reachable",
-                "Whether the store can be used",
+                "1 if the cold store is usable",
                 &self.reachable,
             ),
         ];
@@ -86,7 +114,7 @@ impl Metrics {
         }
         registry.register(
             "errors",
-            "Calls that the store failed, by kind",
+            "Failed cold store requests, by kind",
             self.errors.clone(),
         );
     }

@@ -53,11 +53,11 @@ pub(super) enum Stopped {
     Files(#[from] io::Error),
     /// Nothing of the node is in the store, although there should be.
     #[error(
-        "the cold store has nothing of this node any more: put back its bucket, or drain and replace the node"
+        "the cold store no longer has any data of this node: restore its bucket, or drain and replace the node"
     )]
     Emptied,
     /// The bytes that came back are others than those that were sent.
-    #[error("{0} came back from the cold store as something else")]
+    #[error("{0} in the cold store differs from what was uploaded")]
     Differs(VolumeId),
 }
 
@@ -89,7 +89,7 @@ impl ChunkStore {
         {
             tracing::error!(
                 error = &stopped as &dyn std::error::Error,
-                "the cold tier cannot go on"
+                "the cold tier cannot continue"
             );
         }
         cooled.pause = cold.reach.pause();
@@ -158,7 +158,7 @@ impl ChunkStore {
             let delete = self.work("delete an object", move || cold.delete(&ticket));
             if let Err(error) = delete.await {
                 let error = &error as &dyn std::error::Error;
-                tracing::warn!(error, "an object that nothing needs cannot be deleted");
+                tracing::warn!(error, "cannot delete an unused object from the cold store");
                 break;
             }
             deleted += 1;

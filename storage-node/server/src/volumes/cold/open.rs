@@ -20,7 +20,7 @@ const MARK: &[u8] = b"Objects beside this one are volumes of a DevFlow storage n
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// The tickets could not be read.
-    #[error("look for tickets of cold volumes")]
+    #[error("read the local records of cold volumes")]
     Files(#[from] io::Error),
     /// There are volumes in a store, and none is configured.
     #[error("{0} volumes are in a cold store: set node.cold.url to it again")]
@@ -32,8 +32,7 @@ pub enum OpenError {
     Refused(ObjectError),
     /// It is another store than that which has the node's volumes.
     #[error(
-        "{0} volumes are in a cold store, and that of node.cold.url has nothing of this node: is it \
-         the right bucket and prefix?"
+        "{0} volumes are in a cold store, but node.cold.url has no data of this node: is it the right bucket and prefix?"
     )]
     Other(usize),
 }

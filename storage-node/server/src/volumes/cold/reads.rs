@@ -103,7 +103,7 @@ impl Cold {
                     Fault::Lost { volume }
                 }
                 Ok(false) => Fault::Away(
-                    "it has nothing of this node: is it the right bucket and prefix?".to_owned(),
+                    "it has no data of this node: is it the right bucket and prefix?".to_owned(),
                 ),
                 Err(error) => Fault::Away(error.to_string()),
             },

@@ -97,7 +97,7 @@ impl Scrub {
     /// The passes over a store, going on where an earlier process was.
     pub async fn load(store: ChunkStore) -> Result<Self, StoreError> {
         let index = store.index().clone();
-        let read = store.blocking("read where the scrub was", move || index.position());
+        let read = store.blocking("read the scrub's position", move || index.position());
         let position = read.await??.unwrap_or_default();
         Ok(Self {
             store,
@@ -252,7 +252,7 @@ impl Scrub {
         let write = move || index.set_position(&position);
         let written = self
             .store
-            .blocking("keep where the scrub is", write)
+            .blocking("save the scrub's position", write)
             .await?;
         Ok(written?)
     }

@@ -72,7 +72,7 @@ pub(super) fn walk(
         // What is lost is found out by the cold tier itself.
         Err(Stop::Read(error)) if fault_of(&error).is_some() => {
             tracing::warn!(volume = %id, error = &error as &dyn std::error::Error,
-                "the scrub leaves out a volume");
+                "the scrub skipped a volume that the cold store cannot serve");
             true
         }
         Err(Stop::Read(error)) => {
@@ -208,7 +208,7 @@ impl Walk<'_> {
         };
         if mend {
             let volume = self.walked.volume;
-            tracing::error!(%volume, "the first block of a volume is corrupt: it is written again");
+            tracing::error!(%volume, "the first block of a volume is corrupt: rewriting it");
             let header = VolumeHeader {
                 volume,
                 identity: self.store.identity,
