@@ -304,7 +304,7 @@ mod tests {
                 Node,
                 Some("c"),
                 nine,
-                "home \"c\" has no copies",
+                "no copies in its home region \"c\"",
             ),
             (
                 regions("a4"),

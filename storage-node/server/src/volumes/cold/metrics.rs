@@ -67,11 +67,7 @@ impl Metrics {
                 &self.cache_hits,
             ),
             ("deleted", "Objects deleted", &self.deleted),
-            (
-                "lost",
-                "Volumes found missing from the cold store",
-                &self.lost,
-            ),
+            ("lost", "Volumes missing from the store", &self.lost),
         ];
         for (name, help, counter) in counters {
             registry.register(name, help, counter.clone());
@@ -82,11 +78,7 @@ impl Metrics {
                 "Bytes uploaded to the cold store",
                 &self.uploaded_bytes,
             ),
-            (
-                "range",
-                "Bytes read from the cold store by range reads",
-                &self.range_bytes,
-            ),
+            ("range", "Bytes read by range reads", &self.range_bytes),
         ];
         for (name, help, counter) in bytes {
             registry.register_with_unit(name, help, Unit::Bytes, counter.clone());
