@@ -20,6 +20,7 @@ use frontend_core::cluster::ClusterSource;
 use frontend_documents::{ChildProcess, Documents};
 use frontend_git_data::GitData;
 use frontend_home::{ActivityModule, HomeModule};
+use frontend_manual::ManualModule;
 use frontend_oauth::OauthModule;
 use frontend_orgs::OrgsModule;
 use frontend_passkeys::PasskeysModule;
@@ -152,6 +153,7 @@ pub(crate) fn features(
         Box::new(NavigationModule::new(&search)),
         Box::new(SearchPagesModule::new(&tracker, &search)),
         Box::new(search),
+        Box::new(ManualModule),
     ]);
     modules.extend([ci_modules, integrations, scanning].into_iter().flatten());
     Ok((modules, dispatch))

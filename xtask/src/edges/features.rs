@@ -119,6 +119,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ("frontend-documents", &["frontend-notebook", "frontend-rst"]),
     ("frontend-git-data", &[]),
     ("frontend-home", &[]),
+    ("frontend-manual", &[]),
     ("frontend-oauth", &[]),
     ("frontend-orgs", &[]),
     ("frontend-passkeys", &["frontend-accounts"]),

@@ -6,6 +6,7 @@ const PAGE_CRATES: &[&str] = &[
     "frontend-admin",
     "frontend-code",
     "frontend-home",
+    "frontend-manual",
     "frontend-rendered-diff",
     "registry-management",
     "review-dashboard",

@@ -1,0 +1,1 @@
+../../../../../../deploy/helm/devflow/values.yaml

@@ -1,0 +1,1 @@
+../../../../../deploy/kubernetes/runner-autoscaler.yaml
