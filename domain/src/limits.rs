@@ -190,6 +190,15 @@ pub const AUDIT_SCAN_ROWS: usize = 20_000;
 /// How long an estimate of an account's storage may admit writes before it is measured again.
 pub const QUOTA_ESTIMATE_LIFE: Duration = Duration::from_secs(60);
 
+/// The most blobs of an account whose storage is measured within a request. A job measures larger ones.
+pub const LARGE_ACCOUNT_ROWS: u64 = 8000;
+
+/// The age of a large account's estimate from which an admitted write requests a new measurement.
+pub const LARGE_ESTIMATE_REFRESH: Duration = Duration::from_secs(10 * 60);
+
+/// The age from which a large account's estimate admits no write, because its job has not run.
+pub const LARGE_ESTIMATE_LIFE: Duration = Duration::from_secs(6 * 3600);
+
 /// The age at which the recorded size of a repository is measured again even without a push.
 pub const SIZE_LIFE: Duration = Duration::from_secs(24 * 3600);
 

@@ -1,10 +1,12 @@
 //! Admitting and refusing writes.
 
-use platform_db::{Batch, DbError, ReadPoint, sql};
+use std::time::Duration;
+
+use platform_db::{Batch, DbError, ReadPoint, Statement, sql};
 use runtime::Timestamp;
 
 use crate::accounts::Owner;
-use crate::limits::QUOTA_ESTIMATE_LIFE;
+use crate::limits::{LARGE_ESTIMATE_LIFE, LARGE_ESTIMATE_REFRESH, QUOTA_ESTIMATE_LIFE};
 use crate::quotas::{Limit, QuotaKind, Quotas, format_size};
 use crate::{Failure, Repository, RepositoryKey};
 
@@ -17,8 +19,9 @@ const FITS: &str =
 pub enum QuotaError {
     /// The write does not fit.
     #[error(
-        "{} quota exceeded: {owner} uses {} of {}, and this needs {} more; {}, or ask an administrator to raise the quota",
-        .kind.noun(), format_size(*.used), format_size(*.limit), format_size(*.needed), .kind.remedy()
+        "{} quota exceeded: {owner} uses {} of {}, and this needs {} more; {}, or ask an administrator to raise the quota{}",
+        .kind.noun(), format_size(*.used), format_size(*.limit), format_size(*.needed), .kind.remedy(),
+        describe_age(*.age)
     )]
     Exceeded {
         /// The name of the user or organisation.
@@ -31,10 +34,22 @@ pub enum QuotaError {
         limit: u64,
         /// The size of the write.
         needed: u64,
+        /// The age of the measurement that `used` is estimated from, for a large account.
+        age: Option<Duration>,
     },
     /// The database failed.
     #[error(transparent)]
     Db(#[from] DbError),
+}
+
+fn describe_age(age: Option<Duration>) -> String {
+    age.map_or_else(String::new, |age| {
+        format!(
+            "; the usage is estimated from a measurement {} min ago, and deletions count after \
+             the next one, in about a minute",
+            age.as_secs() / 60
+        )
+    })
 }
 
 impl QuotaError {
@@ -81,7 +96,7 @@ impl Quotas {
         let select = sql!(select, owner.id, kind, bytes, limit, self.oldest_estimate());
         match self.db.fetch_optional::<u64>(select).await? {
             Some(_) => Ok(()),
-            None => self.measure_and_admit(owner, kind, bytes, limit, 0).await,
+            None => self.admit(owner, kind, bytes, limit, 0).await,
         }
     }
 
@@ -138,15 +153,13 @@ impl Quotas {
         let Some(limit) = self.limit_for_write(owner, kind, bytes).await? else {
             return Ok(());
         };
-        let add = format!("UPDATE quota_usage SET bytes = bytes + $3 WHERE {FITS}");
-        let add = sql!(add, owner.id, kind, bytes, limit, self.oldest_estimate());
+        let add = add_if_fits(owner, kind, bytes, limit, self.oldest_estimate());
         let outdate = "UPDATE repository_sizes SET measured = 0 WHERE repository_id = $1";
         let outdate = pushed.map(|key| sql!(outdate, key));
         let mut batch = Batch::from(add);
         batch.extend(outdate.clone());
         if self.db.execute(batch).await?.changed(0) == 0 {
-            self.measure_and_admit(owner, kind, bytes, limit, bytes)
-                .await?;
+            self.admit(owner, kind, bytes, limit, bytes).await?;
             // The measurement has just renewed the size that this push is about to change.
             if let Some(outdate) = outdate {
                 self.db.execute(outdate).await?;
@@ -175,6 +188,49 @@ impl Quotas {
             .resolve(default))
     }
 
+    /// Decides on `needed` bytes that no recent estimate admits, and counts `charged` of them.
+    async fn admit(
+        &self,
+        owner: &Owner,
+        kind: QuotaKind,
+        needed: u64,
+        limit: u64,
+        charged: u64,
+    ) -> Result<(), QuotaError> {
+        let oldest = self.ago(LARGE_ESTIMATE_LIFE);
+        let mut estimate = None;
+        if self.is_large(owner.id, kind).await? {
+            estimate = self.estimate(owner.id, kind).await?;
+            if estimate.is_none_or(|it| it.measured <= oldest) {
+                self.measure_and_store(owner.id, kind).await?;
+                estimate = self.estimate(owner.id, kind).await?;
+            }
+        }
+        let Some(estimate) = estimate else {
+            return (self.measure_and_admit(owner, kind, needed, limit, charged)).await;
+        };
+        let mut fits = estimate.bytes.saturating_add(needed) <= limit;
+        if fits && charged > 0 {
+            let add = add_if_fits(owner, kind, charged, limit, oldest);
+            fits = self.db.execute(add).await?.changed(0) > 0;
+        }
+        let age = self.db.now().since(estimate.measured);
+        if !fits || age >= LARGE_ESTIMATE_REFRESH {
+            self.request_measurement(owner.id, Some(estimate)).await?;
+        }
+        match fits {
+            true => Ok(()),
+            false => Err(QuotaError::Exceeded {
+                owner: owner.name.clone(),
+                kind,
+                used: estimate.bytes,
+                limit,
+                needed,
+                age: Some(age),
+            }),
+        }
+    }
+
     /// Measures the usage and, if `needed` bytes fit, stores it plus `charged` as the new estimate.
     async fn measure_and_admit(
         &self,
@@ -192,6 +248,7 @@ impl Quotas {
                 used,
                 limit,
                 needed,
+                age: None,
             });
         }
         let store = sql!(
@@ -208,7 +265,22 @@ impl Quotas {
     }
 
     pub(super) fn oldest_estimate(&self) -> Timestamp {
-        let life = QUOTA_ESTIMATE_LIFE.as_secs() * 1000;
-        Timestamp(self.db.now().millis().saturating_sub(life))
+        self.ago(QUOTA_ESTIMATE_LIFE)
     }
+
+    fn ago(&self, age: Duration) -> Timestamp {
+        Timestamp(self.db.now().millis().saturating_sub(age.as_secs() * 1000))
+    }
+}
+
+/// Returns the statement that counts a write, if it fits by an estimate made after `oldest`.
+fn add_if_fits(
+    owner: &Owner,
+    kind: QuotaKind,
+    bytes: u64,
+    limit: u64,
+    oldest: Timestamp,
+) -> Statement {
+    let add = format!("UPDATE quota_usage SET bytes = bytes + $3 WHERE {FITS}");
+    sql!(add, owner.id, kind, bytes, limit, oldest)
 }

@@ -3,12 +3,13 @@
 use std::fmt;
 
 use platform_db::{Batch, Db, DbError, sql};
+use platform_jobs::Job;
 use serde::Deserialize;
 
 use crate::AccountId;
 use crate::accounts::Owner;
 use crate::audit::Event;
-use crate::quotas::{QuotaKind, Quotas};
+use crate::quotas::{MeasureUsage, QuotaKind, Quotas};
 
 /// The `[frontend.quotas]` settings: the limits of accounts without an override.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -82,6 +83,7 @@ impl Quotas {
         limits: &[(QuotaKind, Limit)],
     ) -> Result<(), DbError> {
         let mut batch = Batch::new();
+        let mut needs_measurement = false;
         let mut event = Event::new("quota.update", &owner.name).owner(owner.id);
         for &(kind, limit) in limits {
             if Limit::read(&self.db, owner.id, kind).await? == limit {
@@ -105,6 +107,11 @@ impl Quotas {
             // Writes are not counted while there is no limit, so the estimate may be too low.
             let forget = "DELETE FROM quota_usage WHERE owner_id = $1 AND kind = $2";
             batch.push(sql!(forget, owner.id, kind));
+            needs_measurement |= limit.resolve(self.defaults.of(kind)).is_some()
+                && self.is_large(owner.id, kind).await?;
+        }
+        if needs_measurement {
+            MeasureUsage { owner: owner.id }.enqueue(&self.db, &mut batch)?;
         }
         if !batch.is_empty() {
             batch.push(event.statement(&self.db));

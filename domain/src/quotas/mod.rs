@@ -5,9 +5,13 @@
 //! follows a new measurement, so a deletion takes effect at once. Without a limit, a check is one
 //! read from the nearest replica.
 //!
+//! A large account is measured by a job instead, and its estimate also refuses. `usage_measurements`
+//! holds the job's last result, which is shown with its age.
+//!
 //! `quota_limits` holds overrides of the defaults; `NULL` means unlimited. `repository_sizes` mirrors
 //! sizes that only the storage tier knows.
 
+mod background;
 mod check;
 mod limit;
 mod listing;
@@ -18,6 +22,7 @@ use std::sync::{Arc, RwLock};
 
 use platform_db::{Db, text_enum};
 
+pub use background::{MeasureUsage, Measurement};
 pub use check::QuotaError;
 pub use limit::{Limit, QuotaDefaults};
 pub use listing::SizedRepository;
@@ -50,6 +55,7 @@ pub const QUOTA_ROWS: OwnedData = OwnedData {
     delete: &[
         "DELETE FROM quota_limits WHERE owner_id = $1",
         "DELETE FROM quota_usage WHERE owner_id = $1",
+        "DELETE FROM usage_measurements WHERE owner_id = $1",
     ],
 };
 

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::PoisonError;
 
 use platform_db::{DbError, SqlBuilder, sql};
+use runtime::Timestamp;
 
 use crate::AccountId;
 use crate::limits::{DIGEST_RANGE_ROWS, SURVEY_ACCOUNTS};
@@ -44,8 +45,10 @@ pub(super) const BUILT_IN: [UsageSource; 2] = [
 pub struct Quota {
     /// The kind of storage.
     pub kind: QuotaKind,
-    /// The bytes in use.
-    pub used: u64,
+    /// The bytes in use; `None` until a large account has been measured for the first time.
+    pub used: Option<u64>,
+    /// The time at which a large account was measured; `None` for a figure of this moment.
+    pub measured: Option<Timestamp>,
     /// The limit that applies; `None` is unlimited.
     pub limit: Option<u64>,
     /// The account's own setting.
@@ -61,8 +64,8 @@ impl Quotas {
         }
     }
 
-    /// Measures an account's usage and returns it with the limits, in the order of
-    /// [`QuotaKind::ALL`].
+    /// Returns an account's usage with the limits, in the order of [`QuotaKind::ALL`]. For a large
+    /// account, that is the last measurement of a job.
     #[boxed::future]
     pub async fn of(&self, owner: AccountId) -> Result<[Quota; 3], DbError> {
         let [git, lfs, packages] = QuotaKind::ALL.map(|kind| self.quota(owner, kind));
@@ -71,16 +74,24 @@ impl Quotas {
 
     async fn quota(&self, owner: AccountId, kind: QuotaKind) -> Result<Quota, DbError> {
         let setting = Limit::read(&self.db, owner, kind).await?;
+        let (used, measured) = match self.is_large(owner, kind).await? {
+            true => {
+                let last = self.stored_usage(owner, kind).await?;
+                (last.map(|it| it.bytes), last.map(|it| it.measured))
+            }
+            false => (Some(self.measure(owner, kind).await?), None),
+        };
         Ok(Quota {
             kind,
-            used: self.measure(owner, kind).await?,
+            used,
+            measured,
             limit: setting.resolve(self.defaults.of(kind)),
             setting,
         })
     }
 
     /// Returns the bytes that each account stores, in the order of [`QuotaKind::ALL`]. It reads all
-    /// usage rows, a range of accounts at a time.
+    /// usage rows, a range of accounts at a time, and stores the measurements of large accounts.
     #[boxed::future]
     pub async fn survey(&self) -> Result<HashMap<AccountId, [u64; 3]>, DbError> {
         let mut usage: HashMap<AccountId, [u64; 3]> = HashMap::new();
@@ -95,7 +106,13 @@ impl Quotas {
                 return Ok(usage);
             };
             for (index, kind) in QuotaKind::ALL.into_iter().enumerate() {
-                for (owner, bytes) in self.sum(kind, &ids).await? {
+                let large = self.large_among(&ids, kind).await?;
+                let small = Vec::from_iter(ids.iter().copied().filter(|id| !large.contains(id)));
+                let mut sums = self.sum(kind, &small).await?;
+                for owner in large {
+                    sums.push((owner, self.measure_and_store(owner, kind).await?.bytes));
+                }
+                for (owner, bytes) in sums {
                     usage.entry(owner).or_default()[index] += bytes;
                 }
             }
@@ -111,19 +128,22 @@ impl Quotas {
         Ok(sums.into_iter().map(|(_, bytes)| bytes).sum())
     }
 
+    pub(super) fn sources_of(&self, kind: QuotaKind) -> Vec<UsageSource> {
+        let sources = self.sources.read().unwrap_or_else(PoisonError::into_inner);
+        Vec::from_iter(sources.iter().copied().filter(|it| it.kind == kind))
+    }
+
     /// Returns sums by owner, of which an owner may have several.
     async fn sum(
         &self,
         kind: QuotaKind,
         owners: &[AccountId],
     ) -> Result<Vec<(AccountId, u64)>, DbError> {
-        let sources = self
-            .sources
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
         let mut sums = Vec::new();
-        for source in sources.iter().filter(|source| source.kind == kind) {
+        if owners.is_empty() {
+            return Ok(sums);
+        }
+        for source in &self.sources_of(kind) {
             let rows = source.rows;
             let select = format!(
                 "SELECT owner_id, CAST(sum(size) AS BIGINT) AS bytes FROM ({rows}) AS stored_rows"

@@ -48,6 +48,7 @@ const STEPS: &[(&str, &str)] = &[
         "commit_email",
         "ALTER TABLE users ADD COLUMN has_email_in_commits BIGINT NOT NULL DEFAULT 0",
     ),
+    ("usage_measurements", include_str!("usage_measurements.sql")),
 ];
 
 /// All migrations, in order.

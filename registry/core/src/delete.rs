@@ -69,6 +69,7 @@ impl Registry {
             let deleted = (target.package()?.id, Some(name));
             self.record_change(&mut batch, &target.viewer, deleted, Change::Deleted)?;
             if self.try_execute(batch).await? {
+                self.note_usage_change(target.owner.id).await;
                 return Ok(());
             }
             target = self.reopen(&target).await?;
@@ -160,6 +161,7 @@ impl Registry {
             let restored = (root.package_id, Some(name));
             self.record_change(&mut batch, &target.viewer, restored, Change::Restored)?;
             if self.try_execute(batch).await? {
+                self.note_usage_change(target.owner.id).await;
                 return Ok(());
             }
         }

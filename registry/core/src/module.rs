@@ -5,6 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use axum::{Extension, Router};
 use domain::accounts::{OwnedData, Published};
+use domain::quotas::MeasureUsage;
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
@@ -41,6 +42,7 @@ impl Module for RegistryModule {
             Arc::clone(&self.0),
             Purge::run,
         );
+        jobs.register(self.0.state.forge.quotas.clone(), MeasureUsage::run);
     }
 
     fn owned_data(&self) -> Vec<OwnedData> {

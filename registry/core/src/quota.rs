@@ -1,5 +1,6 @@
 //! The registry's part in the package quota.
 
+use domain::AccountId;
 use domain::quotas::{QuotaKind, UsageSource};
 use frontend_core::permission::Write;
 
@@ -18,6 +19,12 @@ pub(crate) const USAGE: UsageSource = UsageSource {
 };
 
 impl Registry {
+    /// Reports a deletion or a restore, which no quota check sees.
+    pub(crate) async fn note_usage_change(&self, owner: AccountId) {
+        let quotas = &self.state.forge.quotas;
+        quotas.note_change(owner, QuotaKind::Packages).await;
+    }
+
     /// Fails if `bytes` more would exceed the owner's quota. Call it before receiving an upload.
     #[boxed::future]
     pub async fn check_quota(

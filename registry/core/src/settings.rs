@@ -172,7 +172,9 @@ impl Registry {
             (package.id, None),
             Change::Deleted,
         )?;
-        self.execute_on_package(batch).await
+        self.execute_on_package(batch).await?;
+        self.note_usage_change(target.owner.id).await;
+        Ok(())
     }
 
     /// Restores a deleted package under its old name.
@@ -187,7 +189,10 @@ impl Registry {
         let mut batch = Batch::from(vec![self.update_deleted(set, owner, id), event]);
         self.record_change(&mut batch, &owner.viewer, (id, None), Change::Restored)?;
         match self.db.execute(batch).await {
-            Ok(_) => Ok(()),
+            Ok(_) => {
+                self.note_usage_change(owner.owner.id).await;
+                Ok(())
+            }
             Err(error) if error.failed_constraint().is_some() => Err(RegistryError::NameTaken),
             Err(error) if error.failed_guard().is_some() => Err(RegistryError::PackageNotFound),
             Err(error) => Err(error.into()),

@@ -251,7 +251,7 @@ async fn page(
             .description("Give them to another owner when the user leaves. The account can stay disabled.")
             .action(Button::link("Transfer repositories", action_path(user, "transfer")).small()))
         (Heading::section("Storage").action(Button::link("Change quotas", limits_path(&user.name)).small()))
-        (tiles(&quotas))
+        (tiles(visitor, &quotas))
         (Heading::section("Password").description("A reset ends the user's sessions. Tokens and keys stay valid."))
         (password)
         (danger_zone(visitor, user, has_two_factor))

@@ -10,6 +10,7 @@ use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::{ApiError, SiteAdmin, lookup};
 use frontend_core::permission::{Billing, Org};
+use frontend_core::time::rfc3339;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -31,6 +32,10 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
 struct QuotaUsage {
     /// The bytes in use.
     used: u64,
+    /// The time at which `used` was measured, for an account with very many packages; null if it was
+    /// measured for this request.
+    #[schema(format = DateTime)]
+    measured_at: Option<String>,
     /// The limit in bytes; null if there is none.
     limit: Option<u64>,
     /// Whether the limit is the instance's default.
@@ -47,13 +52,29 @@ struct QuotaInfo {
 }
 
 async fn respond(state: &AppState, owner: AccountId) -> Result<Json<QuotaInfo>, ApiError> {
-    let usage = |quota: Quota| QuotaUsage {
-        used: quota.used,
+    let [git, lfs, packages] = state.forge.quotas.of(owner).await?;
+    Ok(Json(QuotaInfo {
+        git: usage(state, owner, git).await?,
+        lfs: usage(state, owner, lfs).await?,
+        packages: usage(state, owner, packages).await?,
+    }))
+}
+
+/// Converts a quota. `used` is always a number, so a large account's first measurement is waited for.
+async fn usage(state: &AppState, owner: AccountId, quota: Quota) -> Result<QuotaUsage, ApiError> {
+    let used = match quota.used {
+        Some(used) => used,
+        None => {
+            let quotas = &state.forge.quotas;
+            quotas.measure_and_store(owner, quota.kind).await?.bytes
+        }
+    };
+    Ok(QuotaUsage {
+        used,
+        measured_at: quota.measured.map(rfc3339),
         limit: quota.limit,
         is_default: quota.setting == Limit::Default,
-    };
-    let [git, lfs, packages] = state.forge.quotas.of(owner).await?.map(usage);
-    Ok(Json(QuotaInfo { git, lfs, packages }))
+    })
 }
 
 /// Gets the authenticated user's storage usage and limits.

@@ -12,7 +12,7 @@ use domain::permissions::Audience;
 use domain::quotas::{Limit, Quota, QuotaKind};
 use frontend_core::AppState;
 use frontend_core::permission::{Billing, Org};
-use frontend_ui::components::{Alert, Button, Heading, Stat, meter};
+use frontend_ui::components::{Alert, Button, Heading, Stat, meter, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
 use frontend_ui::format::byte_size;
@@ -55,8 +55,8 @@ fn describe(kind: QuotaKind) -> (&'static str, Icon) {
 }
 
 /// Renders one tile per quota, and a warning if one is used up.
-pub(crate) fn tiles(quotas: &[Quota]) -> Markup {
-    let is_full = |quota: &Quota| quota.limit.is_some_and(|limit| quota.used >= limit);
+pub(crate) fn tiles(visitor: &Visitor, quotas: &[Quota]) -> Markup {
+    let is_full = |quota: &Quota| quota.limit.is_some_and(|limit| quota.used >= Some(limit));
     html! {
         @if quotas.iter().any(is_full) {
             (Alert::warning("A quota is used up, so uploads of that kind are refused. Delete something, or ask an administrator to raise the quota."))
@@ -64,9 +64,15 @@ pub(crate) fn tiles(quotas: &[Quota]) -> Markup {
         div.grid {
             @for quota in quotas {
                 @let (label, icon) = describe(quota.kind);
-                (Stat::new(label, byte_size(quota.used)).icon(icon).note(html! {
-                    @if let Some(limit) = quota.limit { (meter(label, quota.used, limit)) "of " (byte_size(limit)) }
-                    @else { "No limit" }
+                @let used = quota.used.map_or_else(|| "Being measured".to_owned(), byte_size);
+                (Stat::new(label, used).icon(icon).note(html! {
+                    @match (quota.used, quota.limit) {
+                        (Some(used), Some(limit)) => { (meter(label, used, limit)) "of " (byte_size(limit)) }
+                        (None, Some(limit)) => { "The limit is " (byte_size(limit)) }
+                        (_, None) => { "No limit" }
+                    }
+                    @if let Some(time) = quota.measured { " · measured " (relative_time(visitor, time)) }
+                    @if quota.used.is_none() { " · reload in a minute" }
                 }))
             }
         }
@@ -90,9 +96,17 @@ async fn usage(
         }
         false => Vec::new(),
     };
+    let is_current = |quota: &Quota| quota.used.is_some() && quota.measured.is_none();
+    let description = match usage.iter().all(is_current) {
+        true => "Deleted repositories and packages stop counting at once.",
+        false => {
+            "Deleted repositories stop counting at once. This account has so many packages that \
+             they are measured in the background."
+        }
+    };
     let content = html! {
-        (Heading::page("Storage").description("Deleted repositories and packages stop counting at once."))
-        (tiles(&usage))
+        (Heading::page("Storage").description(description))
+        (tiles(visitor, &usage))
         @if !largest.is_empty() {
             (Heading::section("Largest repositories"))
             (repositories::table(visitor, &largest))
@@ -227,7 +241,7 @@ async fn limits_page(
     let repositories = format!("/-/admin/repos?sort=size&owner={}", owner.name);
     let content = html! {
         (Heading::page(&title).action(Button::link("Repositories", repositories)))
-        (tiles(&quotas))
+        (tiles(visitor, &quotas))
         (Heading::section("Quotas").description("Write a size such as 500 MB or 20 GiB, or “unlimited”. An empty field uses the default. Data above a new quota stays."))
         (form.submit("Save quotas"))
     };
