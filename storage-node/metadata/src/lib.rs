@@ -27,6 +27,7 @@
 mod command;
 mod dump;
 mod fault;
+mod integrity;
 pub mod limits;
 mod machine;
 mod memory;

@@ -45,7 +45,7 @@ fn check_replica(subject: &Subject, report: &mut Report) -> Option<Arc<dyn Metad
     let checked = opened.and_then(|reader| {
         // A running server's scrub does this, at a limited rate.
         if !subject.is_running
-            && let Some(damage) = reader.check()?
+            && let Some(damage) = reader.check_by_lookups()?
         {
             bail!("the SQLite file is damaged: {damage}");
         }

@@ -12,7 +12,7 @@ use crate::machine::set_marker;
 use crate::store::{
     Active, Store, check_format, open_image, open_plain, remove_database, sync_directory,
 };
-use crate::{Fault, SnapshotError};
+use crate::{Fault, SnapshotError, integrity};
 
 /// A snapshot being taken from another replica. Dropped before
 /// [`finish`](Self::finish), it leaves nothing.
@@ -151,10 +151,8 @@ fn switch(store: &Store, path: &Path, watch: &mut dyn FnMut(Step)) -> Result<(),
 
 /// Checks that an image is consistent and of this program, and sets its marker.
 fn verify(connection: &Connection, marker: &[u8]) -> Result<(), Fault> {
-    let verdict: String = connection
-        .query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))
-        .map_err(inconsistent)?;
-    if verdict != "ok" {
+    let verdict = integrity::check(connection).map_err(inconsistent)?;
+    if verdict != integrity::SOUND {
         return Err(SnapshotError::Inconsistent(verdict).into());
     }
     check_format(connection)?;
