@@ -8,85 +8,19 @@ use domain::tokens::{Category, Level};
 use domain::{Action, Page, Repository, Slice, Viewer};
 use platform_db::{Statement, ToValue, sql};
 
+use super::selection::Selection;
 use crate::access::{
     authorize, authorize_any, has_scope, readable_unit, require, select_repositories,
 };
 use crate::error::Result;
 use crate::input::name_key;
-use crate::limits::{FILTER_VALUES, LISTED_MATCHES, SCANNED_ROWS, SORTED_ROWS};
+use crate::limits::{FILTER_VALUES, LISTED_MATCHES, SCANNED_ROWS};
 use crate::query::{concat, is_in};
 use crate::review_requests::requests_of_account;
 use crate::{
-    Issue, IssueDetails, IssueFilter, IssueId, Kind, LabelId, Match, MilestoneId, Sort, State,
+    Issue, IssueDetails, IssueFilter, IssueId, Kind, LabelId, Match, MilestoneId, State,
     StateCounts, Tracker, TrackerError,
 };
-
-/// The issues of a list, in any state.
-struct Selection<'a> {
-    filter: &'a IssueFilter,
-    /// `FROM` and `WHERE`.
-    clauses: Statement,
-    /// The sorted matches of a search that has too many for SQL.
-    matches: Option<Vec<i64>>,
-    is_one_repository: bool,
-}
-
-impl Selection<'_> {
-    fn select(&self, columns: &str, state: Option<State>) -> Statement {
-        let states = match state {
-            Some(State::Open) => "AND i.is_closed = 0",
-            Some(State::Closed) => "AND i.is_closed = 1",
-            None => "AND i.is_closed IN (0, 1)",
-        };
-        concat([
-            sql!(format!("SELECT {columns}")),
-            self.clauses.clone(),
-            sql!(states),
-        ])
-    }
-
-    /// Returns a query for a slice of the ids. With `is_sparse`, the rows are found by the index
-    /// of the author or the milestone, and then sorted.
-    fn select_ids(&self, state: Option<State>, slice: Slice, is_sparse: bool) -> Statement {
-        let expression;
-        let (column, direction) = match self.filter.sort {
-            Sort::Newest if self.is_one_repository => ("i.number", "DESC"),
-            Sort::Oldest if self.is_one_repository => ("i.number", "ASC"),
-            Sort::Newest => ("i.created", "DESC"),
-            Sort::Oldest => ("i.created", "ASC"),
-            Sort::RecentlyUpdated => ("i.updated", "DESC"),
-            Sort::LeastRecentlyUpdated => ("i.updated", "ASC"),
-            Sort::RecentlyClosed => ("i.closed", "DESC"),
-            Sort::MostComments => ("i.comment_count", "DESC"),
-            Sort::LeastComments => ("i.comment_count", "ASC"),
-            Sort::MostVotes => ("i.votes", "DESC"),
-            Sort::NearestDue => ("coalesce(i.due, 9007199254740991)", "ASC"),
-            Sort::FarthestDue => ("i.due", "DESC"),
-            Sort::Priority => ("i.pin_order", "DESC"),
-            Sort::By {
-                measure,
-                is_descending,
-            } => {
-                expression = measure.expression();
-                (
-                    expression.as_str(),
-                    if is_descending { "DESC" } else { "ASC" },
-                )
-            }
-        };
-        let hint = if is_sparse { " + 0" } else { "" };
-        let ties = match (column, self.is_one_repository) {
-            ("i.number", _) => String::new(),
-            (_, true) => format!(", i.number {direction}"),
-            (_, false) => format!(", i.number {direction}, i.id {direction}"),
-        };
-        let order = format!("ORDER BY {column}{hint} {direction}{ties} LIMIT $1 OFFSET $2");
-        concat([
-            self.select("i.id", state),
-            sql!(order, slice.limit, slice.offset),
-        ])
-    }
-}
 
 impl Tracker {
     /// Lists the issues of a repository, or of all that the viewer may read. For a search with very many
@@ -101,14 +35,49 @@ impl Tracker {
     ) -> Result<Page<IssueDetails>> {
         let selection = self.selection(viewer, repository, filter).await?;
         let (ids, total) = Box::pin(self.page_of_ids(&selection, slice)).await?;
-        let items = match repository {
+        let items = self.listed_issues(viewer, repository, &ids).await?;
+        Ok(Page { items, total })
+    }
+
+    /// Returns the results of [`Self::list`] and [`Self::counts`], counting each issue once.
+    #[boxed::future]
+    pub async fn list_with_counts(
+        &self,
+        viewer: &Viewer,
+        repository: Option<&Repository>,
+        filter: &IssueFilter,
+        slice: Slice,
+    ) -> Result<(Page<IssueDetails>, StateCounts)> {
+        let selection = self.selection(viewer, repository, filter).await?;
+        let counts = Box::pin(self.count_states(&selection)).await?;
+        let (ids, total) = if selection.matches.is_some() {
+            Box::pin(self.page_of_ids(&selection, slice)).await?
+        } else {
+            let total = match filter.state {
+                Some(State::Open) => counts.open,
+                Some(State::Closed) => counts.closed,
+                None => counts.open + counts.closed,
+            };
+            let ids = selection.select_ids(filter.state, slice, Some(total));
+            (self.db.fetch_all::<IssueId>(ids).await?, total)
+        };
+        let items = self.listed_issues(viewer, repository, &ids).await?;
+        Ok((Page { items, total }, counts))
+    }
+
+    async fn listed_issues(
+        &self,
+        viewer: &Viewer,
+        repository: Option<&Repository>,
+        ids: &[IssueId],
+    ) -> Result<Vec<IssueDetails>> {
+        Ok(match repository {
             Some(repository) => {
-                self.details(repository, self.issues_by_ids(&ids).await?)
+                self.details(repository, self.issues_by_ids(ids).await?)
                     .await?
             }
-            None => self.readable_issues(viewer, &ids).await?,
-        };
-        Ok(Page { items, total })
+            None => self.readable_issues(viewer, ids).await?,
+        })
     }
 
     /// Like [`Self::list`], for the bare rows of one repository.
@@ -143,15 +112,15 @@ impl Tracker {
         let total = self
             .db
             .fetch_one::<u64>(selection.select("count(*)", filter.state));
-        let ids = |is_sparse| {
+        let ids = |total: Option<u64>| {
             self.db
-                .fetch_all::<IssueId>(selection.select_ids(filter.state, slice, is_sparse))
+                .fetch_all::<IssueId>(selection.select_ids(filter.state, slice, total))
         };
-        if filter.author.is_none() && filter.milestone == Match::All {
-            return Ok(tokio::try_join!(ids(false), total)?);
+        if !selection.needs_total() {
+            return Ok(tokio::try_join!(ids(None), total)?);
         }
         let total = total.await?;
-        Ok((ids(total <= SORTED_ROWS).await?, total))
+        Ok((ids(Some(total)).await?, total))
     }
 
     /// Counts the open and the closed issues that match the rest of a filter.
@@ -163,13 +132,24 @@ impl Tracker {
         filter: &IssueFilter,
     ) -> Result<StateCounts> {
         let selection = self.selection(viewer, repository, filter).await?;
-        let (open, closed) = Box::pin(async {
-            tokio::try_join!(
-                self.count(&selection, State::Open),
-                self.count(&selection, State::Closed)
-            )
-        })
-        .await?;
+        Box::pin(self.count_states(&selection)).await
+    }
+
+    async fn count_states(&self, selection: &Selection<'_>) -> Result<StateCounts> {
+        if selection.is_by_id && selection.matches.is_none() {
+            let columns = "count(*) AS total, count(nullif(i.is_closed, 0)) AS closed";
+            let (total, closed): (u64, u64) =
+                self.db.fetch_one(selection.select(columns, None)).await?;
+            return Ok(StateCounts {
+                open: total - closed,
+                closed,
+                is_lower_bound: false,
+            });
+        }
+        let (open, closed) = tokio::try_join!(
+            self.count(selection, State::Open),
+            self.count(selection, State::Closed)
+        )?;
         Ok(StateCounts {
             open: open.0,
             closed: closed.0,
@@ -210,7 +190,7 @@ impl Tracker {
         loop {
             let ids: Vec<IssueId> = self
                 .db
-                .fetch_all(selection.select_ids(state, slice, false))
+                .fetch_all(selection.select_ids(state, slice, None))
                 .await?;
             let is_complete = ids.len() < SCANNED_ROWS as usize;
             found.extend(
@@ -258,35 +238,20 @@ impl Tracker {
                 ids => matches = Some(ids),
             }
         }
-        let column = if by_id.is_empty() {
-            "i.repository_id"
-        } else {
-            "i.repository_id + 0"
-        };
-        let mut clauses = vec![is_in(
-            sql!("FROM issues i WHERE i.is_pull"),
-            kinds.iter().map(|it| *it == Kind::Pull),
-        )];
-        if let Some(repository) = repository {
-            clauses.push(sql!(format!("AND {column} = $1"), repository.key));
-        } else {
-            clauses.extend([
-                sql!(format!("AND {column} IN")),
-                repositories(viewer, &kinds, filter),
-            ]);
-            // A repository may be readable for one kind only.
-            for kind in kinds.iter().filter(|_| kinds.len() > 1) {
-                let start = sql!(
-                    "AND (i.is_pull <> $1 OR i.repository_id + 0 IN",
-                    *kind == Kind::Pull
-                );
-                clauses.extend([start, repositories(viewer, &[*kind], filter), sql!(")")]);
-            }
-        }
-        let clauses = concat(clauses.into_iter().chain(by_id).chain(conditions));
+        let is_by_id = !by_id.is_empty();
+        let is_by_labels = is_by_id && by_id.len() == filter.labels.len();
+        let start = |is_by_id| from_readable(viewer, repository, &kinds, filter, is_by_id);
+        let ordered_clauses = (is_by_labels && repository.is_some()).then(|| {
+            let labels = filter.labels.iter().map(|group| has_label(group));
+            let clauses = start(false).into_iter().chain(labels);
+            concat(clauses.chain(conditions.iter().cloned()))
+        });
+        let clauses = concat(start(is_by_id).into_iter().chain(by_id).chain(conditions));
         Ok(Selection {
             filter,
             clauses,
+            ordered_clauses,
+            is_by_id,
             matches,
             is_one_repository: repository.is_some(),
         })
@@ -349,6 +314,47 @@ impl Tracker {
         let ids = unknown.filter_map(|key| key.parse().ok().map(MilestoneId));
         Ok(rows.iter().map(|row| row.1).chain(ids).collect())
     }
+}
+
+/// Returns `FROM`, and the conditions on the kinds and the repositories.
+fn from_readable(
+    viewer: &Viewer,
+    repository: Option<&Repository>,
+    kinds: &[Kind],
+    filter: &IssueFilter,
+    is_by_id: bool,
+) -> Vec<Statement> {
+    let column = match is_by_id {
+        true => "i.repository_id + 0",
+        false => "i.repository_id",
+    };
+    let mut clauses = vec![is_in(
+        sql!("FROM issues i WHERE i.is_pull"),
+        kinds.iter().map(|it| *it == Kind::Pull),
+    )];
+    if let Some(repository) = repository {
+        clauses.push(sql!(format!("AND {column} = $1"), repository.key));
+        return clauses;
+    }
+    clauses.extend([
+        sql!(format!("AND {column} IN")),
+        repositories(viewer, kinds, filter),
+    ]);
+    // A repository may be readable for one kind only.
+    for kind in kinds.iter().filter(|_| kinds.len() > 1) {
+        let start = sql!(
+            "AND (i.is_pull <> $1 OR i.repository_id + 0 IN",
+            *kind == Kind::Pull
+        );
+        clauses.extend([start, repositories(viewer, &[*kind], filter), sql!(")")]);
+    }
+    clauses
+}
+
+/// Returns the condition that an issue has one of these labels, for testing one issue at a time.
+fn has_label(labels: &[LabelId]) -> Statement {
+    let start = "AND EXISTS (SELECT 1 FROM issue_labels x WHERE x.issue_id = i.id AND x.label_id";
+    concat([is_in(sql!(start), labels), sql!(")")])
 }
 
 fn filter_keys(field: &'static str, names: &[String]) -> Result<Vec<String>> {

@@ -197,12 +197,8 @@ impl<'a> List<'a> {
         let visitor = self.visitor;
         let search = Search::resolve(visitor, tracker, repo, self.kind, &self.query).await?;
         let slice = Pager::new(visitor).slice();
-        let (fetched, counts) = tokio::join!(
-            self.fetch_rows(tracker, &search, slice),
-            tracker.counts(&visitor.viewer, search.repo.as_ref(), &search.filter)
-        );
-        (self.state, self.counts) = (search.filter.state, counts?);
-        fetched
+        self.state = search.filter.state;
+        self.fetch_rows(tracker, &search, slice).await
     }
 
     async fn fetch_rows(
@@ -212,9 +208,10 @@ impl<'a> List<'a> {
         slice: Slice,
     ) -> Result<()> {
         let viewer = &self.visitor.viewer;
-        let page = tracker
-            .list(viewer, search.repo.as_ref(), &search.filter, slice)
+        let (page, counts) = tracker
+            .list_with_counts(viewer, search.repo.as_ref(), &search.filter, slice)
             .await?;
+        self.counts = counts;
         let issues = Vec::from_iter(page.items.iter().map(|it| &it.issue));
         self.tasks = tracker.task_counts(&issues).await?;
         let parents = Vec::from_iter(issues.iter().filter(|it| !it.is_pull).map(|it| it.id));
