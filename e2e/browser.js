@@ -62,8 +62,9 @@ async function open(browser, baseURL, errors) {
   return {
     page,
     field,
-    // The top bar has links of the same names as a repository's tabs.
-    follow: (name) => visible(page.getByRole('link', { name }).and(page.locator(':not(.site-links *)'))).click(),
+    // The top bar and the links to the manual have the same names as a repository's tabs.
+    follow: (name) =>
+      visible(page.getByRole('link', { name }).and(page.locator(':not(.site-links *, .page-help *)'))).click(),
     press: (name) => visible(page.getByRole('button', { name })).click(),
     sees: (text) => visible(page.getByText(text)).waitFor(),
     async menu(label, name) {

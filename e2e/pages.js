@@ -19,6 +19,7 @@ function kindOf(url) {
   const selectors = url.pathname.endsWith('/audit') ? [] : ['tab', 'action', 'style'];
   const tab = selectors.flatMap((name) => url.searchParams.get(name) ?? []);
   const route = url.pathname
+    .replace(/^\/-\/help\/.+/, '/-/help/page')
     .replace(/[0-9a-f]{40}|\d{10,}/g, 'id')
     .replace(/(\/registries\/-\/new\/\w+)\/\w+$/, '$1')
     .replace(/\/(src|blame|commits|edit|_edit|_new|_delete|find|search|symbols)\/(branch|tag|commit)\/.*?(\.\w+)?$/, (...match) =>

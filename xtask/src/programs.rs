@@ -129,6 +129,7 @@ fn web_clients(names: &[String]) -> Result<(), String> {
         "lists",
         "search",
         "navigation",
+        "manual",
         "security",
         "sdk",
         "schema",
