@@ -43,6 +43,9 @@ impl Group {
     /// more to the leader. Reads have no effect, so this tries again until it is out of time.
     pub async fn read_index(&self) -> Result<u64, ReadError> {
         let replica = &*self.replica;
+        if let Some(index) = replica.read_as_sole_voter() {
+            return Ok(index);
+        }
         let (group, after) = (replica.id, replica.config.read_timeout);
         let reading = pin!(replica.read_index());
         match select(reading, replica.runtime.clock.sleep(after)).await {
@@ -65,6 +68,31 @@ impl Group {
 }
 
 impl Replica {
+    /// Returns the applied index if this replica is the only voter and has applied its whole log.
+    ///
+    /// Nothing commits without the only voter, and a change of the voters starts as an entry in its
+    /// log. The metrics may lag, but the log does not: if it ends at the entry that the metrics show
+    /// as applied, their voters are current and no write is missing.
+    fn read_as_sole_voter(&self) -> Option<u64> {
+        if self.sleep.rests() {
+            return None;
+        }
+        let applied = {
+            let metrics = self.core.metrics();
+            let metrics = metrics.borrow_watched();
+            let voters = metrics.membership_config.membership().get_joint_config();
+            let mut voters = voters.iter().flatten();
+            let is_alone = voters.next() == Some(&self.node) && voters.next().is_none();
+            let leads = metrics.running_state.is_ok() && metrics.current_leader == Some(self.node);
+            metrics.last_applied.filter(|_| is_alone && leads)?
+        };
+        if self.log.last() != Some(applied) {
+            return None;
+        }
+        self.sleep.called();
+        Some(applied.index())
+    }
+
     /// By the word of a quorum if that can be had, which is quicker where the leader is far.
     async fn read_index(&self) -> Result<u64, ReadError> {
         if !self.outboxes.may_ask_for_ends() {

@@ -116,6 +116,11 @@ impl GroupLog {
         self.state.recent().purged
     }
 
+    /// The last entry, even if it is not on disk yet.
+    pub(crate) fn last(&self) -> Option<LogId> {
+        self.state.recent().last()
+    }
+
     /// Whether this replica has neither voted nor stored anything.
     pub(crate) fn is_new(&self) -> bool {
         let recent = self.state.recent();

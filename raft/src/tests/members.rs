@@ -44,6 +44,26 @@ async fn a_group_grows_from_one_voter_to_three_while_it_is_used() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sole_voter_reads_alone_only_until_there_is_a_second() {
+    let mut cluster = Cluster::of(1).await;
+    let group = cluster.group(NodeId(1), GROUP);
+    cluster.propose("first").await;
+    let mut last = group.read_index().await.unwrap();
+    for _ in 0..20 {
+        cluster.propose("next").await;
+        let index = group.read_index().await.unwrap();
+        assert!(index > last, "{index} after {last}");
+        last = index;
+    }
+    cluster.add_node(2, &[GROUP]).await;
+    group.add_voter(NodeId(2), peer(NodeId(2))).await.unwrap();
+    cluster.converged().await;
+    cluster.stop(NodeId(2)).await;
+    let read = tokio::time::timeout(Duration::from_millis(300), group.read_index()).await;
+    assert!(!matches!(read, Ok(Ok(_))), "{read:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_not_there_does_not_become_a_voter() {
     let mut config = Config::for_testing();
     config.catch_up_timeout = Duration::from_millis(2500);
