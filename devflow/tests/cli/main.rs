@@ -14,6 +14,7 @@ mod formation;
 mod import;
 mod manuals;
 mod monitoring;
+mod revocation;
 mod routes;
 mod scan;
 mod secrets;

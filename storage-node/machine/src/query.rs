@@ -64,6 +64,18 @@ pub fn query(state: &dyn Reader, query: &Query) -> Result<Answer, Fault> {
     })
 }
 
+/// Returns whether [`query`] would return [`Answer::Unchanged`]. Reads at most two keys.
+pub fn is_unchanged(state: &dyn Reader, query: &Query) -> Result<bool, Fault> {
+    let (Query::Refs { repository, known } | Query::Packs { repository, known }) = query else {
+        return Ok(false);
+    };
+    if known.is_none() || slots::is_elsewhere(state, query)? {
+        return Ok(false);
+    }
+    let record = load(state, &RepositoryKey(*repository))?;
+    Ok(record.is_some_and(|record| *known == Some(record.version)))
+}
+
 fn live(state: &dyn Reader, after: &[u8]) -> Result<Answer, Fault> {
     let mut chunks = Vec::new();
     let next = live_chunks(state, after, &mut |domain, part| {

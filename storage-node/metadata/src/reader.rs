@@ -104,6 +104,25 @@ impl Reader {
         })
     }
 
+    /// Returns what [`query`](Self::query) would return now, if
+    /// [`query_and_cache`](Self::query_and_cache) has run the statement since the last change of the
+    /// state. Does not block.
+    pub fn cached(&self, statement: &Statement) -> Option<Rows> {
+        self.store.results.get(statement)
+    }
+
+    /// Like [`query_for`](Self::query_for), and keeps a small result for [`cached`](Self::cached).
+    pub fn query_and_cache(
+        &self,
+        statement: Statement,
+        caller: Option<Weak<()>>,
+    ) -> Result<Rows, ReadFailure> {
+        let began = self.store.results.generation();
+        let rows = self.query_for(&statement, caller)?;
+        self.store.results.insert(began, statement, &rows);
+        Ok(rows)
+    }
+
     /// Waits until this replica has applied a batch after the cursor that names the topic, and
     /// returns that batch's position, or `after` on a timeout. Holds no connection or thread.
     pub async fn watch(
@@ -135,7 +154,13 @@ impl Reader {
     /// SQLite cannot know, a changed value in a row, only the
     /// [`state_hash`](Self::state_hash) shows.
     pub fn check(&self) -> Result<Option<String>, Fault> {
-        self.store.check()
+        self.store.check(crate::integrity::check)
+    }
+
+    /// Like [`check`](Self::check), by SQLite's `integrity_check` alone, which is slower on a large
+    /// database.
+    pub fn check_by_lookups(&self) -> Result<Option<String>, Fault> {
+        self.store.check(crate::integrity::check_by_lookups)
     }
 
     /// Returns the size of the database in bytes.

@@ -82,7 +82,9 @@ impl SqliteMachine {
         entries: &[(u64, Option<Bytes>)],
         marker: &[u8],
     ) -> Result<Vec<Bytes>, Fault> {
-        apply::apply(&mut self.store.lock(), &self.store.topics, entries, marker)
+        let mut active = self.store.lock();
+        let _change = self.store.results.begin_change();
+        apply::apply(&mut active, &self.store.topics, entries, marker)
     }
 
     /// Waits until everything applied before the call is on the disk, and answers

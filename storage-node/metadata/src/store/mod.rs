@@ -16,6 +16,7 @@ mod connection;
 mod directory;
 mod image;
 mod readers;
+mod results;
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -28,8 +29,10 @@ pub(crate) use connection::{check_format, open_image, open_plain, open_reading};
 pub(crate) use directory::{remove_database, sync_directory, sync_wal};
 pub use image::MemoryDirectory;
 use readers::Readers;
+use results::ResultCache;
 
 use crate::Fault;
+use crate::limits::READER_CACHE_KIB;
 use crate::sql::gate::Gate;
 use crate::topics::Topics;
 
@@ -43,6 +46,8 @@ pub(crate) struct Store {
     readers: Readers,
     temporary: AtomicU64,
     pub(crate) topics: Topics,
+    /// Every change of the state must run inside [`ResultCache::begin_change`].
+    pub(crate) results: ResultCache,
 }
 
 #[derive(Debug)]
@@ -113,6 +118,7 @@ impl Store {
             readers: Readers::default(),
             temporary: AtomicU64::new(1),
             topics: Topics::default(),
+            results: ResultCache::default(),
         })
     }
 
@@ -149,6 +155,7 @@ impl Store {
 
     /// Begins again with what a restart would find, after a fault: it may have passed.
     pub(crate) fn open_again(&self, active: &mut Active) -> Result<(), Fault> {
+        let _change = self.results.begin_change();
         let mut number = self.number.load(Ordering::Acquire);
         *active = match &self.place {
             Place::Memory(directory) => Active::new(directory.open()?)?,
@@ -181,7 +188,13 @@ impl Store {
         let slot = self.readers.wait();
         let reading = match slot.take_idle(self.number.load(Ordering::Acquire)) {
             Some(reading) => reading,
-            None => self.open_reading()?,
+            None => {
+                let reading = self.open_reading()?;
+                (reading.connection)
+                    .pragma_update(None, "cache_size", -READER_CACHE_KIB)
+                    .map_err(Fault::sqlite("configure"))?;
+                reading
+            }
         };
         let answer = read(&reading.connection, &reading.gate);
         slot.put_back(reading);
@@ -190,7 +203,10 @@ impl Store {
 
     /// What SQLite finds damaged, if anything. Reads the files, not what other
     /// connections remember of them.
-    pub(crate) fn check(&self) -> Result<Option<String>, Fault> {
+    pub(crate) fn check(
+        &self,
+        integrity: fn(&Connection) -> Result<String, rusqlite::Error>,
+    ) -> Result<Option<String>, Fault> {
         let checked = if self.directory().is_none() {
             integrity(&self.lock().connection)
         } else {
@@ -202,7 +218,7 @@ impl Store {
             }
         };
         match checked {
-            Ok(verdict) if verdict == "ok" => Ok(None),
+            Ok(verdict) if verdict == crate::integrity::SOUND => Ok(None),
             Ok(verdict) => Ok(Some(verdict)),
             Err(error) if is_damage(&error) => Ok(Some(error.to_string())),
             Err(error) => Err(Fault::sqlite("check")(error)),
@@ -233,14 +249,11 @@ impl Store {
 
     /// Makes `new`, the state of the next number, the active one.
     pub(crate) fn replace(&self, active: &mut Active, new: Active) {
+        let _change = self.results.begin_change();
         *active = new;
         self.number.fetch_add(1, Ordering::AcqRel);
         self.readers.forget();
     }
-}
-
-fn integrity(connection: &Connection) -> Result<String, rusqlite::Error> {
-    connection.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))
 }
 
 pub(crate) fn is_damage(error: &rusqlite::Error) -> bool {

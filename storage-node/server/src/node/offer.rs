@@ -27,8 +27,9 @@ use storage_node_api::rebuild::{
 };
 use storage_node_api::scrub::{ScrubOrder, ScrubReport};
 use storage_node_api::{DedupDomain, GroupId, NodeId, ReadPoint, Timestamp, Token};
-use storage_node_machine::{decode_reply, encode_request, query};
+use storage_node_machine::{decode_reply, encode_request, is_unchanged, query};
 use storage_node_metadata::{Command as FactsCommand, ReadFailure, Reply as FactsReply};
+use tokio::task::coop::consume_budget;
 
 use super::StorageNode;
 use super::dumps::DumpFailure;
@@ -125,6 +126,11 @@ impl Node for StorageNode {
             .map_err(|_| NodeFailure::Failed(ReadError::Unavailable { group }))?;
         let failed = || NodeFailure::Failed(ReadError::ReplicaFailed { group });
         let view = self.view(group).map_err(|_| failed())?;
+        // Two point reads cost less than a change of threads. The full query reports a fault.
+        if is_unchanged(&view, &asked).unwrap_or(false) {
+            consume_budget().await;
+            return Ok(Answer::Unchanged);
+        }
         run_blocking(&*self.parts.runtime.tasks, "query a group", move || {
             query(&view, &asked)
         })
@@ -144,6 +150,11 @@ impl Node for StorageNode {
         self.reach(METADATA_GROUP, point)
             .await
             .map_err(|_| NodeFailure::Failed(QueryError::Unavailable))?;
+        if let Some(rows) = self.parts.facts.cached(&statement) {
+            // A caller that only ever hits the cache must not starve other tasks.
+            consume_budget().await;
+            return Ok(rows);
+        }
         let facts = self.parts.facts.clone();
         // A client retries a slow query. Its earlier attempts must not keep the few readers busy.
         let waiting = Arc::new(());
@@ -151,7 +162,7 @@ impl Node for StorageNode {
         run_blocking(
             &*self.parts.runtime.tasks,
             "query the metadata",
-            move || facts.query_for(&statement, Some(caller)),
+            move || facts.query_and_cache(statement, Some(caller)),
         )
         .await
         .map_err(|_| NodeFailure::Failed(QueryError::Unavailable))?
