@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::task::{Context, Waker};
 
 use storage_node_api::{ReadPoint, RepositoryId};
 use tokio::sync::oneshot;
@@ -27,8 +28,12 @@ impl RefsPrefetch {
             // The receiver is gone if the refs turned out not to be needed.
             drop(sender.send(task_cache.refs_at(&entry, point).await));
         };
-        let tasks = &cache.runtime.tasks;
-        tasks.spawn("prefetch refs", Box::pin(read.in_current_span()));
+        // A local replica often responds at once, which saves a task and waking a thread for it.
+        let mut read = Box::pin(read.in_current_span());
+        let mut context = Context::from_waker(Waker::noop());
+        if read.as_mut().poll(&mut context).is_pending() {
+            cache.runtime.tasks.spawn("prefetch refs", read);
+        }
         Self {
             id: repository.id,
             point,

@@ -21,16 +21,18 @@ const SELECT_LIST_END: &[&str] = &[
 /// the tokens gives the text back.
 fn tokens(mut sql: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
-        let first = sql.chars().next()?;
+        let bytes = sql.as_bytes();
+        let first = *bytes.first()?;
         let through =
             |start: usize, end: &str| sql[start..].find(end).map(|at| start + at + end.len());
         let length = match first {
-            '\'' => through(1, "'"),
-            '"' => through(1, "\""),
-            '-' if sql.starts_with("--") => through(2, "\n"),
-            '/' if sql.starts_with("/*") => through(2, "*/"),
-            _ if is_word_char(first) => sql.find(|c| !is_word_char(c)),
-            _ => Some(first.len_utf8()),
+            b'\'' => through(1, "'"),
+            b'"' => through(1, "\""),
+            b'-' if sql.starts_with("--") => through(2, "\n"),
+            b'/' if sql.starts_with("/*") => through(2, "*/"),
+            _ if is_word_byte(first) => bytes.iter().position(|byte| !is_word_byte(*byte)),
+            0..0x80 => Some(1),
+            _ => sql.chars().next().map(char::len_utf8),
         };
         let (token, rest) = sql.split_at(length.unwrap_or(sql.len()));
         sql = rest;
@@ -38,12 +40,16 @@ fn tokens(mut sql: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-fn is_word_char(c: char) -> bool {
-    c.is_ascii_alphanumeric() || c == '_' || c == '$'
+fn is_word_byte(byte: u8) -> bool {
+    matches!(byte, b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'$')
 }
 
 /// Appends `sql` to `out` with `offset` added to the number of each placeholder.
 pub(crate) fn append_renumbered(out: &mut String, sql: &str, offset: usize) {
+    if offset == 0 || !sql.contains('$') {
+        out.push_str(sql);
+        return;
+    }
     for token in tokens(sql) {
         match token.strip_prefix('$').map(str::parse::<usize>) {
             Some(Ok(number)) => out.push_str(&format!("${}", number + offset)),
@@ -54,25 +60,40 @@ pub(crate) fn append_renumbered(out: &mut String, sql: &str, offset: usize) {
 
 /// Returns the tokens outside parentheses, without whitespace and comments. A parenthesised part
 /// appears as `)`.
-fn top_level_tokens(sql: &str) -> Vec<&str> {
+fn top_level_tokens(sql: &str) -> impl Iterator<Item = &str> {
     let mut depth = 0_usize;
-    let keep = |token: &&str| {
-        match *token {
-            "(" => depth += 1,
-            ")" => depth = depth.saturating_sub(1),
+    tokens(sql).filter(move |token| {
+        match token.as_bytes() {
+            b"(" => depth += 1,
+            b")" => depth = depth.saturating_sub(1),
+            b" " | [b'-', b'-', ..] | [b'/', b'*', ..] => return false,
             _ => {}
         }
-        let is_blank =
-            token.trim().is_empty() || token.starts_with("--") || token.starts_with("/*");
-        depth == 0 && !is_blank
-    };
-    tokens(sql).filter(keep).collect()
+        depth == 0 && !token.starts_with(char::is_whitespace)
+    })
+}
+
+/// Returns the top-level tokens that can hold column names. A plain `SELECT` has no `RETURNING`, so it
+/// is read only up to its `FROM`.
+fn head_tokens(sql: &str) -> Vec<&str> {
+    let mut head: Vec<&str> = Vec::with_capacity(64);
+    for token in top_level_tokens(sql) {
+        if token.eq_ignore_ascii_case("from")
+            && let [first, .., last] = head[..]
+            && first.eq_ignore_ascii_case("select")
+            && !last.eq_ignore_ascii_case("distinct")
+        {
+            break;
+        }
+        head.push(token);
+    }
+    head
 }
 
 /// Returns the name of each column in the statement's `RETURNING` list, or else its select list. The
 /// name is the alias after `AS` or the plain column name; any other expression has none.
 pub(crate) fn column_names(sql: &str) -> Result<Vec<Option<&str>>, DbError> {
-    let tokens = top_level_tokens(sql);
+    let tokens = head_tokens(sql);
     let is = |token: &str, keyword: &str| token.eq_ignore_ascii_case(keyword);
     let find = |keyword| tokens.iter().position(|token| is(token, keyword));
     let Some(keyword) = find("returning").or_else(|| find("select")) else {
