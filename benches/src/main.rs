@@ -17,6 +17,7 @@ mod packages;
 mod processes;
 mod registry;
 mod report;
+mod requests;
 mod results;
 mod review;
 mod scale;
@@ -43,6 +44,8 @@ enum Command {
     Registry(registry::Options),
     /// The npm registry beside Gitea and Verdaccio.
     Packages(packages::Options),
+    /// Server CPU time per small request, beside nginx.
+    Requests(requests::Options),
     /// The disk space of packages beside restic and Gitea, and the memory for a large model.
     Space(space::Options),
     /// CI beside Gitea with its runner, and act.
@@ -74,6 +77,7 @@ fn main() -> ExitCode {
         Command::Git(options) => git::run(&options),
         Command::Registry(options) => registry::run(&options),
         Command::Packages(options) => packages::run(&options),
+        Command::Requests(options) => requests::run(&options),
         Command::Space(options) => space::run(&options),
         Command::Ci(options) => ci::run(&options),
         Command::CiStart(options) => ci::start::run(&options),

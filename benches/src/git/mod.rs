@@ -13,9 +13,9 @@ mod forge;
 mod ground;
 pub(crate) mod http;
 mod installed;
-mod nginx;
+pub(crate) mod nginx;
 mod protocol;
-mod server;
+pub(crate) mod server;
 mod ssh;
 
 use std::path::{Path, PathBuf};

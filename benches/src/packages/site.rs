@@ -97,7 +97,7 @@ impl Site {
     }
 
     /// Starts DevFlow with its default settings, except that an upstream may be on this machine.
-    pub(super) fn devflow(name: &str, directory: &Path) -> Result<(Process, Self)> {
+    pub(crate) fn devflow(name: &str, directory: &Path) -> Result<(Process, Self)> {
         let data = format!("--data={}", directory.join(name).display());
         let address = free_address()?.to_string();
         let arguments = ["serve", &data, "--http", &address, "--ssh=127.0.0.1:0"];
@@ -161,7 +161,7 @@ impl Site {
     }
 
     /// Downloads a tarball and compares it with the published one.
-    pub(super) fn download(&self, connection: &mut Connection, package: &Package) -> Result<()> {
+    pub(crate) fn download(&self, connection: &mut Connection, package: &Package) -> Result<()> {
         let path = format!("{}/{}", self.path, package.path);
         connection.send(Request::get(&path), |body| {
             let mut bytes = Vec::with_capacity(package.tarball.len());

@@ -40,7 +40,7 @@ impl Content {
 
 /// One image repository on one server.
 pub(crate) struct Image {
-    target: Target,
+    pub(crate) target: Target,
     /// `/v2/{name}`.
     path: String,
 }
@@ -59,7 +59,7 @@ impl Image {
     }
 
     /// Returns the same image with a bearer token, as clients get it.
-    pub(super) fn log_in(address: &str, user: &str, password: &str) -> anyhow::Result<Self> {
+    pub(crate) fn log_in(address: &str, user: &str, password: &str) -> anyhow::Result<Self> {
         let mut image = Self::anonymous(address, user);
         let basic = STANDARD.encode(format!("{user}:{password}"));
         image.target.authorization = Some(format!("Basic {basic}"));
@@ -130,11 +130,11 @@ impl Image {
         Ok(manifest)
     }
 
-    pub(super) fn manifest_path(&self, tag: &str) -> String {
+    pub(crate) fn manifest_path(&self, tag: &str) -> String {
         format!("{}/manifests/{tag}", self.path)
     }
 
-    pub(super) fn blob_path(&self, blob: &Content) -> String {
+    pub(crate) fn blob_path(&self, blob: &Content) -> String {
         format!("{}/blobs/{}", self.path, blob.digest)
     }
 
@@ -145,7 +145,7 @@ impl Image {
 }
 
 /// Pulls `path` and compares it with the expected content.
-pub(super) fn pull(
+pub(crate) fn pull(
     connection: &mut Connection,
     path: &str,
     expected: &Content,

@@ -33,7 +33,7 @@ pub(super) fn measure(ground: &Ground, report: &mut Report) -> anyhow::Result<()
         Ok(file.write_all(piece)?)
     })?;
     file.flush()?;
-    let nginx = Nginx::start(ground.place(), &files, &certificate)?;
+    let nginx = Nginx::start(ground.place(), &files, Some(&certificate))?;
     let download = || {
         let mut connection = Connection::open(&nginx.server.target)?;
         let request = Request::get("/whole.pack");
