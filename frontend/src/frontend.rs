@@ -108,6 +108,7 @@ impl Frontend {
         let config = platform_jobs::Config { concurrency };
         let worker = Worker::new(state.forge.db.clone(), jobs, config);
         let worker = worker.with_role(state.config.job_role);
+        let worker = worker.with_backlog(state.backlog.clone());
         worker.register_metrics(&mut metrics);
         let checks = modules.iter().flat_map(|module| module.push_checks());
         state.git.set_push_checks(checks.collect());

@@ -37,6 +37,7 @@ pub enum AccountMail {
 
 impl Job for AccountMail {
     const NAME: &'static str = "account.mail";
+    const IS_OUTBOUND: bool = true;
 }
 
 impl Accounts {

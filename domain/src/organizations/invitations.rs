@@ -118,6 +118,7 @@ pub struct InvitationMail {
 
 impl Job for InvitationMail {
     const NAME: &'static str = "organization.invitation_mail";
+    const IS_OUTBOUND: bool = true;
 }
 
 impl Organizations {

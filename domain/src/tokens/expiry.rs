@@ -24,6 +24,7 @@ pub struct ExpiryWarning {
 
 impl Job for ExpiryWarning {
     const NAME: &'static str = "service_account.expiry_mail";
+    const IS_OUTBOUND: bool = true;
 }
 
 /// The content of an [`ExpiryWarning`].

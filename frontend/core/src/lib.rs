@@ -6,6 +6,7 @@
 pub mod admission;
 pub mod api;
 pub mod auth;
+pub mod backpressure;
 pub mod cluster;
 mod commit_writer;
 pub mod config;

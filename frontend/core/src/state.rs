@@ -4,6 +4,7 @@ use std::time::Duration;
 use domain::Forge;
 use git_store::{CacheError, GitStore};
 use platform_blobs::Blobs;
+use platform_jobs::Backlog;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
@@ -43,6 +44,8 @@ pub struct AppState {
     pub pushes: Admission,
     /// Admission control for all other requests.
     pub requests: Admission,
+    /// The backlog of the job queue, which holds back changes when it is full.
+    pub backlog: Backlog,
     /// The addresses that the frontend listens on, once it serves.
     pub endpoints: OnceLock<Endpoints>,
     /// Checks the passwords that no account has stored, if a module provides it.
@@ -99,6 +102,7 @@ impl AppState {
             fetches: admission("fetch", config.concurrent_fetches).with_timeout(GIT_QUEUE_TIMEOUT),
             pushes: admission("push", config.concurrent_pushes).with_timeout(GIT_QUEUE_TIMEOUT),
             requests: admission("request", config.concurrent_requests),
+            backlog: Backlog::new(config.job_backlog_limit),
             config,
             stale_forge: forge.at(ReadPoint::Stale),
             stale_fetches,

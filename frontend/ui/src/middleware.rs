@@ -10,6 +10,7 @@ use domain::audit::Actor;
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::ApiError;
 use frontend_core::auth::{ENROLL_PATH, PASSWORD_PATH, Session, set_form_cookie};
+use frontend_core::backpressure::is_held_form;
 use frontend_core::error::public_message;
 use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
 use frontend_core::{AppState, Asset, HelpLookup, NavigationEntry};
@@ -118,6 +119,11 @@ fn required_page(user: &domain::User) -> Option<&'static str> {
 }
 
 async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Response {
+    if is_held_form(&visitor.viewer, &request)
+        && let Err(refused) = visitor.state().wait_for_backlog().await
+    {
+        return PageError::from(refused).page(visitor);
+    }
     let peer = Peer::of(request.extensions());
     let actor = Actor::new(&visitor.viewer, Some(peer.0));
     let tenant = Tenant::of(&visitor.viewer, peer);

@@ -8,6 +8,7 @@ use futures_util::future::{Either, select};
 use git_pack::{Objects, ReadError};
 use git_serve::RefSnapshot;
 use git_services::{ArchiveError, CachedServices};
+use runtime::{Runtime, run_blocking};
 
 use crate::cache::{CacheError, Entry};
 use crate::limits::READ_TIMEOUT;
@@ -21,6 +22,8 @@ pub struct View {
     entry: Arc<Entry>,
     cache: Arc<PackCache>,
     results: git_services::Cache,
+    /// The threads that read objects, if not the usual ones.
+    threads: Option<Runtime>,
 }
 
 /// An error while reading a repository.
@@ -70,6 +73,7 @@ impl View {
             entry,
             cache: Arc::clone(&store.cache),
             results: store.results.clone(),
+            threads: None,
         })
     }
 
@@ -105,6 +109,12 @@ impl View {
         self.run_with_timeout(READ_TIMEOUT, work).await
     }
 
+    /// Makes the view read objects on other threads, such as those of [`Runtime::in_background`].
+    pub fn on_threads(mut self, threads: Runtime) -> Self {
+        self.threads = Some(threads);
+        self
+    }
+
     /// Like [`View::run`], with a custom time limit.
     pub async fn run_with_timeout<T: Send + 'static>(
         &self,
@@ -122,7 +132,11 @@ impl View {
                 cancel: &cancel,
             })
         };
-        let mut reading = pin!(self.cache.blocking("read objects", task));
+        let threads = self.threads.as_ref().unwrap_or(&self.cache.runtime);
+        let mut reading = pin!(async {
+            let read = run_blocking(&*threads.tasks, "read objects", task).await;
+            read.map_err(|_| CacheError::ShuttingDown)
+        });
         let timer = self.cache.runtime.clock.sleep(timeout);
         let read = match select(reading.as_mut(), timer).await {
             Either::Left((read, _)) => read?,

@@ -6,6 +6,7 @@ use axum::Extension;
 use axum::response::IntoResponse;
 use ci_checks::Checks;
 use frontend_core::Committer;
+use frontend_core::backpressure::BacklogFull;
 use frontend_core::limits::JSON_BYTES;
 use frontend_core::request::read_body;
 use github_core::{Error, Result, Routes};
@@ -49,7 +50,13 @@ async fn respond(
         committer,
     };
     let json = match Plan::new(request) {
-        Ok(plan) if plan.is_mutation => execute(&cx, &plan, Arc::new(Mutation)).await,
+        Ok(plan) if plan.is_mutation => {
+            // It holds a permit already, so it must not wait.
+            if cx.github.state.backlog.is_full() {
+                return Err(BacklogFull.into());
+            }
+            execute(&cx, &plan, Arc::new(Mutation)).await
+        }
         Ok(plan) => execute(&cx, &plan, Arc::new(Query { nodes: plan.nodes })).await,
         Err(error) => refusal(&error),
     };

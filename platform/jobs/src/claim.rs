@@ -8,6 +8,7 @@ use runtime::Timestamp;
 use serde::Deserialize;
 
 use crate::limits::{LEASE, MAX_BACKOFF, MAX_ERROR_CHARS, MAX_FOLLOWER_CHARS, MIN_BACKOFF};
+use crate::worker::Writer;
 use crate::{JobId, TOPIC};
 
 #[derive(Debug, Deserialize)]
@@ -26,6 +27,7 @@ impl Claim {
     /// claims up to `followers` of the next due jobs named `name`, if they are small and untried.
     pub(crate) async fn acquire(
         db: &Db,
+        writer: &Writer,
         id: JobId,
         name: &str,
         followers: usize,
@@ -44,7 +46,7 @@ impl Claim {
             );
             batch.push(sql!(next, now, lease, name, followers, MAX_FOLLOWER_CHARS));
         }
-        let executed = db.execute(batch).await?;
+        let executed = writer.execute(db, batch).await?;
         let mut claims: Vec<Self> = executed.all(0)?;
         if followers > 0 {
             claims.extend(executed.all(1)?);

@@ -1,9 +1,12 @@
-use platform_db::{Batch, Db, DbError, Statement, sql};
+use platform_db::{Batch, Db, DbError, SqlBuilder, Statement, sql};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::TOPIC;
 use crate::job::encode;
+
+/// The end of the job name of bulk deliveries.
+pub(crate) const BULK_SUFFIX: &str = ".bulk";
 
 /// Something that happened, delivered as one job to each subscriber.
 ///
@@ -13,24 +16,65 @@ pub trait Event: Serialize + DeserializeOwned + Send + 'static {
     /// The stored name, such as `refs.pushed`. It must be unique and never change.
     const NAME: &'static str;
 
+    /// Whether some of these events are [bulk](Self::is_bulk).
+    const HAS_BULK: bool = false;
+
+    /// Returns the subscribers that would ignore this occurrence, and therefore get no job for it.
+    /// They must still accept it, because an older frontend delivers it to all.
+    fn skipped_subscribers(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+
+    /// Returns whether the event is one of many from one request. Its deliveries have a queue of
+    /// their own, `{event}/{subscriber}.bulk`, which takes turns with the others and is never urgent.
+    fn is_bulk(&self) -> bool {
+        false
+    }
+
     /// Adds a statement to `batch` that enqueues a delivery for each subscriber.
     fn publish(&self, db: &Db, batch: &mut Batch) -> Result<(), DbError> {
-        batch.push(deliveries(db, Self::NAME, encode(Self::NAME, self)?));
+        batch.push(Encoded::new(self)?.deliveries(db));
         batch.notify(TOPIC);
         Ok(())
     }
 }
 
-/// Returns the statement that enqueues an event's deliveries. Each job's id is the sum of a random
-/// number and the subscription's random id, modulo 2^53.
-pub(crate) fn deliveries(db: &Db, event: &str, payload: String) -> Statement {
-    sql!(
-        "INSERT INTO jobs (id, name, run_at, created, payload) \
-         SELECT ($1 + id) % 9007199254740992, job, $2, $2, $3 \
-         FROM event_subscriptions WHERE event = $4",
-        db.new_id(),
-        db.now(),
-        payload,
-        event
-    )
+/// An event with its type erased.
+pub(crate) struct Encoded {
+    pub(crate) name: &'static str,
+    pub(crate) payload: String,
+    skipped: Vec<&'static str>,
+    is_bulk: bool,
+}
+
+impl Encoded {
+    pub(crate) fn new<E: Event>(event: &E) -> Result<Self, DbError> {
+        Ok(Self {
+            name: E::NAME,
+            payload: encode(E::NAME, event)?,
+            skipped: event.skipped_subscribers(),
+            is_bulk: E::HAS_BULK && event.is_bulk(),
+        })
+    }
+
+    /// Returns the statement that enqueues the deliveries. Each job's id is the sum of a random
+    /// number and the subscription's random id, modulo 2^53.
+    pub(crate) fn deliveries(self, db: &Db) -> Statement {
+        let job = match self.is_bulk {
+            true => format!("job || '{BULK_SUFFIX}'"),
+            false => "job".to_owned(),
+        };
+        let insert = format!(
+            "INSERT INTO jobs (id, name, run_at, created, payload) \
+             SELECT ($1 + id) % 9007199254740992, {job}, $2, $2, $3 \
+             FROM event_subscriptions WHERE event = $4"
+        );
+        let name = self.name;
+        let mut insert = SqlBuilder::new(sql!(insert, db.new_id(), db.now(), self.payload, name));
+        if !self.skipped.is_empty() {
+            let skipped = self.skipped.iter().map(|it| format!("{name}/{it}"));
+            insert.push_in("AND job NOT", skipped);
+        }
+        insert.build()
+    }
 }

@@ -4,10 +4,11 @@ use platform_db::DbError;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use storage_node_api::event::{self as feed, Kind};
+use storage_node_api::limits::EVENT_CHANGES;
 use storage_node_api::{RepositoryId, RequestId};
 
 use crate::Event;
-use crate::job::encode;
+use crate::event::Encoded;
 
 /// Refs of a repository were updated. A push of many refs is several events with one `request`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +41,11 @@ impl RefsPushed {
 
 impl Event for RefsPushed {
     const NAME: &'static str = "refs.pushed";
+    const HAS_BULK: bool = true;
+
+    fn is_bulk(&self) -> bool {
+        self.updates.len() >= EVENT_CHANGES
+    }
 }
 
 /// The update of one ref.
@@ -89,8 +95,8 @@ pub enum RepositoryChange {
 /// The names of all events in this file.
 pub(crate) const FEED_EVENTS: [&str; 2] = [RefsPushed::NAME, RepositoryChanged::NAME];
 
-/// Converts an entry of the feed to an event's name and payload, unless it is not published.
-pub(crate) fn convert(entry: feed::Event) -> Result<Option<(&'static str, String)>, DbError> {
+/// Converts an entry of the feed to an event, unless it is not published.
+pub(crate) fn convert(entry: feed::Event) -> Result<Option<Encoded>, DbError> {
     let change = match entry.kind {
         Kind::Pushed { actor, .. } if actor.0 == RefsPushed::IMPORTER => return Ok(None),
         Kind::Pushed {
@@ -127,6 +133,6 @@ pub(crate) fn convert(entry: feed::Event) -> Result<Option<(&'static str, String
     })
 }
 
-fn named<E: Event>(event: &E) -> Result<Option<(&'static str, String)>, DbError> {
-    Ok(Some((E::NAME, encode(E::NAME, event)?)))
+fn named<E: Event>(event: &E) -> Result<Option<Encoded>, DbError> {
+    Encoded::new(event).map(Some)
 }

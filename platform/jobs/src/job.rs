@@ -47,6 +47,10 @@ pub trait Job: Serialize + DeserializeOwned + Send + 'static {
     /// Whether it scans or analyses content. The worker's [`Role`](crate::Role) can select by this.
     const IS_SCAN: bool = false;
 
+    /// Whether it waits for another server, such as for mail. It then does not count towards the
+    /// [`Backlog`](crate::Backlog), so that an outage elsewhere does not stop changes here.
+    const IS_OUTBOUND: bool = false;
+
     /// Returns the deduplication key. There is at most one job per name and key: enqueueing it again
     /// replaces the payload, makes a running job run once more, and revives a dead one.
     fn dedup_key(&self) -> Option<String> {

@@ -5,6 +5,7 @@
 //! the jobs that its [`Registry`] has handlers for and relays the storage tier's push feed as events.
 //! Delivery is at least once and unordered: handlers must be idempotent.
 
+mod backlog;
 mod claim;
 mod dead;
 mod event;
@@ -19,6 +20,7 @@ mod schema;
 mod status;
 mod worker;
 
+pub use backlog::Backlog;
 pub use dead::{DeadJob, DeadJobs};
 pub use event::Event;
 pub use feed_events::{RefUpdate, RefsPushed, RepositoryChange, RepositoryChanged};

@@ -21,7 +21,7 @@ pub const LEASE: Duration = Duration::from_secs(60);
 pub const LEASE_RENEWAL: Duration = Duration::from_secs(20);
 
 /// How late an event's delivery must be for its subscriber to have a backlog.
-pub const BACKLOG_DELAY: Duration = Duration::from_secs(2);
+pub const BACKLOG_DELAY: Duration = Duration::from_millis(250);
 
 /// How many more deliveries of a backlog are claimed with the first, to save SQL writes.
 pub const BACKLOG_FOLLOWERS: usize = 15;
@@ -31,6 +31,9 @@ pub const MAX_FOLLOWER_CHARS: usize = 16 << 10;
 
 /// How long deliveries that were claimed together may run before the remaining ones are released.
 pub const BACKLOG_TURN: Duration = Duration::from_secs(2);
+
+/// The least time between two counts of the [`Backlog`](crate::Backlog).
+pub const COUNT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The delay after the first failure. It doubles with each further failure.
 pub const MIN_BACKOFF: Duration = Duration::from_secs(5);

@@ -14,6 +14,8 @@ pub(crate) struct Metrics {
     runs: Family<Labels<2>, Counter>,
     durations: Family<Labels<1>, Histogram, fn() -> Histogram>,
     depth: Family<Labels<2>, Gauge>,
+    backlog: Gauge,
+    backlog_limit: Gauge,
     pub(crate) relayed: Counter,
     pub(crate) missed: Counter,
 }
@@ -26,6 +28,8 @@ impl Metrics {
                 Histogram::new(exponential_buckets(0.005, 4.0, 10))
             }),
             depth: Family::default(),
+            backlog: Gauge::default(),
+            backlog_limit: Gauge::default(),
             relayed: Counter::default(),
             missed: Counter::default(),
         }
@@ -37,12 +41,30 @@ impl Metrics {
         registry.register("runs", "Job attempts by outcome", all.runs);
         registry.register("run_seconds", "Duration of job attempts", all.durations);
         registry.register("depth", "Jobs in the whole cluster by state", all.depth);
+        registry.register(
+            "backlog",
+            "Due jobs that count towards the limit, up to the limit",
+            all.backlog,
+        );
+        registry.register(
+            "backlog_limit",
+            "The backlog at which changes are held back; 0 for no limit",
+            all.backlog_limit,
+        );
         registry.register("feed_relayed", "Push feed entries relayed", all.relayed);
         registry.register(
             "feed_missed",
             "Push feed entries dropped before they were relayed",
             all.missed,
         );
+    }
+
+    pub(crate) fn set_backlog(&self, count: u64) {
+        self.backlog.set(count.try_into().unwrap_or(i64::MAX));
+    }
+
+    pub(crate) fn set_backlog_limit(&self, limit: u64) {
+        self.backlog_limit.set(limit.try_into().unwrap_or(i64::MAX));
     }
 
     pub(crate) fn record_run(&self, job: &str, outcome: &str, duration: Duration) {

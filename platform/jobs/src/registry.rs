@@ -8,6 +8,7 @@ use platform_db::{Batch, Db, DbError, sql};
 use runtime::BoxFuture;
 use serde::de::DeserializeOwned;
 
+use crate::event::BULK_SUFFIX;
 use crate::limits::{DEFAULT_MAX_ATTEMPTS, DEFAULT_TIMEOUT};
 use crate::{Event, Job, JobError, Progress, RelayHint, Schedule, TOPIC};
 
@@ -22,6 +23,7 @@ pub(crate) struct Handler {
     pub(crate) max_attempts: u32,
     pub(crate) timeout: Duration,
     pub(crate) is_scan: bool,
+    pub(crate) is_outbound: bool,
     pub(crate) cron: Option<CronJob>,
     pub(crate) lane: Lane,
     /// The event that the handler subscribes to.
@@ -83,6 +85,7 @@ impl Registry {
         handler.max_attempts = J::MAX_ATTEMPTS;
         handler.timeout = J::TIMEOUT;
         handler.is_scan = J::IS_SCAN;
+        handler.is_outbound = J::IS_OUTBOUND;
     }
 
     /// Registers the handler of `J` and runs `J::default()` once per tick, on one of all workers.
@@ -108,6 +111,10 @@ impl Registry {
         F: Future<Output = Result<Progress, JobError>> + Send + 'static,
     {
         let name = format!("{}/{subscriber}", E::NAME);
+        if E::HAS_BULK {
+            let bulk = self.insert(format!("{name}{BULK_SUFFIX}"), context.clone(), run);
+            (bulk.event, bulk.lane) = (Some(E::NAME), Lane::Ordinary);
+        }
         self.insert(name, context, run).event = Some(E::NAME);
     }
 
@@ -130,6 +137,7 @@ impl Registry {
             max_attempts: DEFAULT_MAX_ATTEMPTS,
             timeout: DEFAULT_TIMEOUT,
             is_scan: false,
+            is_outbound: false,
             cron: None,
             lane: self.lane,
             event: None,
@@ -140,7 +148,7 @@ impl Registry {
     pub(crate) async fn install(&self, db: &Db) -> Result<(), DbError> {
         let mut batch = Batch::new();
         for (name, handler) in &self.handlers {
-            if let Some(event) = handler.event {
+            if let Some(event) = handler.event.filter(|_| !name.ends_with(BULK_SUFFIX)) {
                 batch.push(sql!(
                     "INSERT INTO event_subscriptions (event, job, id) VALUES ($1, $2, $3) \
                      ON CONFLICT DO NOTHING",

@@ -16,7 +16,6 @@ use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::order::{Answer, Command, Query, ReadError};
 use tokio::sync::Notify;
 
-use crate::event::deliveries;
 use crate::feed_events::{FEED_EVENTS, convert};
 use crate::limits::{
     ERROR_PAUSE, HINTED_INTERVAL, HINTED_POLLS, MAX_PAYLOAD_BYTES, RELAY_INTERVAL, RELAY_LEASE,
@@ -196,14 +195,14 @@ impl Relay {
             to = to.max(page.first_kept.saturating_sub(1));
             step.missed += to - from;
             for (sequence, converted) in entries {
-                if let Some((event, payload)) = converted
-                    && subscribed.iter().any(|name| name == event)
+                if let Some(event) = converted
+                    && subscribed.iter().any(|name| name == event.name)
                 {
-                    if !step.has_room(payload.len()) {
+                    if !step.has_room(event.payload.len()) {
                         break;
                     }
-                    step.payload_bytes += payload.len();
-                    step.batch.push(deliveries(&self.db, event, payload));
+                    step.payload_bytes += event.payload.len();
+                    step.batch.push(event.deliveries(&self.db));
                     step.batch.notify(TOPIC);
                 }
                 step.relayed += 1;

@@ -4,6 +4,7 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use frontend_core::admission::AdmissionError;
 use frontend_core::auth::AuthError;
+use frontend_core::backpressure::BacklogFull;
 use frontend_core::error::{ToFailure, public_message, set_retry_after};
 use frontend_core::request::BodyError;
 use http::StatusCode;
@@ -176,7 +177,14 @@ macro_rules! from_failure {
     };
 }
 
-from_failure!(AdmissionError, AuthError, BodyError, DbError, UpstreamError);
+from_failure!(
+    AdmissionError,
+    AuthError,
+    BacklogFull,
+    BodyError,
+    DbError,
+    UpstreamError
+);
 
 impl IntoResponse for OciError {
     fn into_response(self) -> Response {

@@ -126,6 +126,10 @@ async fn write(
         mirror::check_new_image(context, image).await?;
     }
     let method = context.parts.method.as_str();
+    // Layers cause no jobs, and an import is itself a job.
+    if matches!(endpoint, Endpoint::Manifest(_)) && registry_core::Migration::current().is_none() {
+        context.state.wait_for_backlog().await?;
+    }
     let permit = uploads::admit(context, &caller).await?;
     let actor = Actor::new(&caller.viewer, Some(context.peer().0));
     let push = push::Push {

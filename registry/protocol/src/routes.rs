@@ -374,6 +374,9 @@ async fn run(context: &Context) -> Result<Response> {
 async fn write(context: &Context) -> Result<Response> {
     let state = &context.server.registry.state;
     let length = context.content_length();
+    if adds_jobs(context, length) {
+        state.wait_for_backlog().await?;
+    }
     let permit = match context.is_anonymous() || length.is_some_and(|length| length <= 4096) {
         true => context.admit().await?,
         false => {
@@ -393,6 +396,16 @@ async fn write(context: &Context) -> Result<Response> {
     permit
         .during(actor.scope(context.format.handle(context)), is_waiting)
         .await
+}
+
+/// Returns whether a write is subject to back-pressure. Signing in is anonymous, a short POST other
+/// than a form is a query, and an import is itself a job.
+fn adds_jobs(context: &Context, length: Option<u64>) -> bool {
+    let content_type = context.parts.headers.get(header::CONTENT_TYPE);
+    let is_query = context.parts.method == http::Method::POST
+        && length.is_some_and(|length| length <= 4096)
+        && !content_type.is_some_and(|it| it.as_bytes().starts_with(b"multipart/"));
+    !context.is_anonymous() && !is_query && registry_core::Migration::current().is_none()
 }
 
 fn error_response(format: Option<&dyn Format>, error: &Error) -> Response {

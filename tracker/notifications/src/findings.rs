@@ -43,6 +43,7 @@ struct SendDigest {
 
 impl Job for SendDigest {
     const NAME: &'static str = "notifications.findings_mail";
+    const IS_OUTBOUND: bool = true;
 
     fn dedup_key(&self) -> Option<String> {
         Some(self.account.to_string())

@@ -62,6 +62,7 @@ pub(crate) struct SendMail {
 
 impl Job for SendMail {
     const NAME: &'static str = "notifications.mail";
+    const IS_OUTBOUND: bool = true;
 
     fn dedup_key(&self) -> Option<String> {
         Some(format!("{}/{}", self.notice.entry, self.account))

@@ -32,6 +32,7 @@ struct SendRunMail {
 
 impl Job for SendRunMail {
     const NAME: &'static str = "notifications.run_mail";
+    const IS_OUTBOUND: bool = true;
 
     fn dedup_key(&self) -> Option<String> {
         Some(format!("{}/{}", self.run, self.attempt))

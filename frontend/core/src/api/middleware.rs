@@ -14,6 +14,7 @@ use tokio::sync::Mutex;
 use crate::AppState;
 use crate::admission::{Cost, Tenant};
 use crate::api::{ApiError, caller};
+use crate::backpressure::is_held_api_request;
 use crate::limits::{FILES_JSON_BYTES, JSON_BYTES};
 use crate::request::{Area, BodyStream, Peer, drain_body, observe, security_headers};
 
@@ -54,6 +55,13 @@ async fn identify(
             ApiError::require(Access::SignIn).into_response()
         }
         Ok(viewer) => {
+            if is_held_api_request(&request)
+                && let Err(error) = state.wait_for_backlog().await
+            {
+                let (parts, body) = request.into_parts();
+                drain_body(&parts.headers, body, &state.runtime).await;
+                return ApiError::from(error).into_response();
+            }
             let cost = Cost::of_request(request.uri().path(), request.body().size_hint().upper());
             let tenant = Tenant::of(&viewer, peer).named(request.headers());
             match state.requests.enter(tenant, cost).await {

@@ -91,6 +91,10 @@ pub struct Config {
     pub job_role: platform_jobs::Role,
     /// The most background jobs that it runs at once.
     pub job_concurrency: usize,
+    /// The number of due jobs from which changes are held back; 0 for no limit.
+    pub job_backlog_limit: u64,
+    /// How long a change waits for a smaller backlog before it is refused, in seconds.
+    pub job_backlog_wait_seconds: u64,
     /// The staleness allowed for refs and permissions of fetches over HTTP, in seconds; 0 for
     /// linearizable reads.
     pub fetch_staleness_seconds: u64,
@@ -152,6 +156,8 @@ impl Default for Config {
             undelete_hours: 7 * 24,
             job_role: platform_jobs::Role::All,
             job_concurrency: platform_jobs::Config::default().concurrency,
+            job_backlog_limit: 50_000,
+            job_backlog_wait_seconds: 10,
             fetch_staleness_seconds: 0,
             domains: BTreeMap::new(),
             blobs: platform_blobs::Config::default(),

@@ -32,7 +32,7 @@ impl Worker {
         followers: usize,
         shutdown: &CancellationToken,
     ) -> Result<bool, DbError> {
-        let claims = Claim::acquire(&self.db, job.id, &job.name, followers).await?;
+        let claims = Claim::acquire(&self.db, &self.writer, job.id, &job.name, followers).await?;
         let (mut waiting, mut outcomes) = (VecDeque::from(claims), Batch::new());
         let has_claimed = !waiting.is_empty();
         let mut end_of_turn = pin!(self.sleep(BACKLOG_TURN));
@@ -64,7 +64,7 @@ impl Worker {
             batch.append(claim.release(claim.created));
         }
         if !batch.is_empty() {
-            self.db.execute(batch).await?;
+            self.writer.execute(&self.db, batch).await?;
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! The loop that claims and runs jobs.
 
 mod attempt;
+mod writer;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,13 +14,14 @@ use serde::Deserialize;
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::writer::Writer;
 use crate::limits::{
-    BACKLOG_DELAY, BACKLOG_FOLLOWERS, ERROR_PAUSE, POLL_INTERVAL, SHUTDOWN_TIMEOUT,
+    BACKLOG_DELAY, BACKLOG_FOLLOWERS, COUNT_INTERVAL, ERROR_PAUSE, POLL_INTERVAL, SHUTDOWN_TIMEOUT,
 };
 use crate::metrics::Metrics;
 use crate::registry::Lane;
 use crate::relay::Relay;
-use crate::{JobId, Registry, SCHEMA, TOPIC, error_chain};
+use crate::{Backlog, JobId, Registry, SCHEMA, TOPIC, error_chain};
 
 /// The settings of a [`Worker`].
 #[derive(Clone, Debug)]
@@ -66,6 +68,8 @@ pub struct Worker {
     concurrency: usize,
     role: Role,
     relay: Relay,
+    writer: Writer,
+    backlog: Backlog,
     metrics: Metrics,
     installed: OnceCell<()>,
 }
@@ -78,6 +82,13 @@ struct Candidate {
     run_at: Timestamp,
 }
 
+/// The result of reading a lane's queue.
+struct Due {
+    jobs: Vec<Candidate>,
+    /// When to read again at the latest, if `jobs` are all that are due.
+    next_poll: Option<Timestamp>,
+}
+
 impl Worker {
     /// Creates a worker. It does nothing until it is run.
     pub fn new(db: Db, registry: Registry, config: Config) -> Self {
@@ -88,6 +99,8 @@ impl Worker {
             registry,
             concurrency: config.concurrency.max(1),
             role: Role::All,
+            writer: Writer::default(),
+            backlog: Backlog::default(),
             metrics,
             installed: OnceCell::new(),
         }
@@ -97,6 +110,25 @@ impl Worker {
     pub fn with_role(mut self, role: Role) -> Self {
         self.role = role;
         self
+    }
+
+    /// Makes it keep the count of `backlog` up to date while it runs.
+    pub fn with_backlog(mut self, backlog: Backlog) -> Self {
+        self.metrics.set_backlog_limit(backlog.limit());
+        self.backlog = backlog;
+        self
+    }
+
+    /// Counts the backlog now, up to its limit. Returns the count.
+    #[boxed::future]
+    pub async fn count_backlog(&self) -> Result<u64, DbError> {
+        let handlers = self.registry.handlers.iter();
+        let counted =
+            handlers.filter(|(_, it)| !it.is_scan && !it.is_outbound && it.cron.is_none());
+        let names: Vec<&String> = counted.map(|(name, _)| name).collect();
+        let count = self.backlog.count(&self.db, names).await?;
+        self.metrics.set_backlog(count);
+        Ok(count)
     }
 
     /// Returns the names of the jobs that it claims in a lane, or in all lanes.
@@ -142,6 +174,7 @@ impl Worker {
                 self.dispatch(Lane::Urgent, &shutdown),
                 shutdown.run_until_cancelled(self.relay.run()),
                 shutdown.run_until_cancelled(self.report_depth()),
+                shutdown.run_until_cancelled(self.follow_backlog()),
             );
         }
     }
@@ -184,6 +217,7 @@ impl Worker {
         let mut watch = self.db.watch(TOPIC);
         let mut running = FuturesUnordered::new();
         let (mut active, mut served) = (BTreeSet::new(), BTreeSet::new());
+        let mut next_poll = None;
         loop {
             let free = self.concurrency - active.len();
             tokio::select! {
@@ -191,11 +225,18 @@ impl Worker {
                 () = shutdown.cancelled() => break,
                 Some(id) = running.next() => {
                     active.remove(&id);
+                    // The outcome may have queued the job again.
+                    next_poll = None;
                 }
-                due = self.wait_for_due(lane, &mut watch, &active, &mut served), if free > 0 => {
-                    for job in due.into_iter().take(free) {
+                due = self.wait_for_due(lane, &mut watch, &active, &mut served, next_poll),
+                    if free > 0 =>
+                {
+                    next_poll = due.next_poll.filter(|_| due.jobs.len() <= free);
+                    for job in due.jobs.into_iter().take(free) {
                         active.insert(job.id);
-                        served.insert(job.name.clone());
+                        if next_poll.is_none() {
+                            served.insert(job.name.clone());
+                        }
                         running.push(self.attempt_or_pause(job, shutdown));
                     }
                 }
@@ -210,18 +251,28 @@ impl Worker {
     /// Waits until some jobs of a lane other than the `active` ones are due.
     ///
     /// Names take turns, so that a backlog of one does not delay the others. `served` holds the
-    /// names that have had their turn, until no other name has a due job.
+    /// names that have had their turn, until no other name has a due job. With `next_poll`, nothing is
+    /// due before then unless the topic is notified.
     async fn wait_for_due(
         &self,
         lane: Lane,
         watch: &mut Watch,
         active: &BTreeSet<JobId>,
         served: &mut BTreeSet<String>,
-    ) -> Vec<Candidate> {
+        mut next_poll: Option<Timestamp>,
+    ) -> Due {
         loop {
-            let mut names = self.job_names(Some(lane));
+            if let Some(time) = next_poll.take() {
+                watch
+                    .wait(time.since(self.db.now()).min(POLL_INTERVAL))
+                    .await;
+            }
+            let (mut names, limit) = (
+                self.job_names(Some(lane)),
+                self.concurrency.saturating_mul(2),
+            );
             names.retain(|name| !served.contains(*name));
-            let mut jobs = match self.candidates(names, self.concurrency).await {
+            let mut jobs = match self.candidates(names, limit).await {
                 Ok(jobs) => jobs,
                 Err(error) => {
                     tracing::warn!(%error, "cannot read the job queue, retrying");
@@ -229,19 +280,17 @@ impl Worker {
                     continue;
                 }
             };
-            jobs.retain(|job| !active.contains(&job.id));
             let now = self.db.now();
-            let next = jobs.first().map(|job| job.run_at.since(now));
+            let is_cut_off = jobs.len() == limit;
+            jobs.retain(|job| !active.contains(&job.id));
+            let later = jobs.iter().map(|job| job.run_at).find(|at| *at > now);
             jobs.retain(|job| job.run_at <= now);
+            let has_seen_all = served.is_empty() && (later.is_some() || !is_cut_off);
+            next_poll = has_seen_all.then(|| later.unwrap_or(now.plus(POLL_INTERVAL)));
             if !jobs.is_empty() {
-                return jobs;
+                return Due { jobs, next_poll };
             }
-            if !served.is_empty() {
-                served.clear();
-                continue;
-            }
-            let timeout = next.map_or(POLL_INTERVAL, |next| next.min(POLL_INTERVAL));
-            watch.wait(timeout).await;
+            served.clear();
         }
     }
 
@@ -279,6 +328,23 @@ impl Worker {
                 tracing::debug!(%error, "cannot count the job queue");
             }
             self.sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn follow_backlog(&self) {
+        if self.backlog.limit() == 0 {
+            return;
+        }
+        let mut watch = self.db.watch(TOPIC);
+        loop {
+            let count = self.count_backlog().await;
+            if let Err(error) = &count {
+                tracing::debug!(%error, "cannot count the job backlog");
+            }
+            self.sleep(COUNT_INTERVAL).await;
+            if matches!(count, Ok(0)) {
+                watch.wait(POLL_INTERVAL).await;
+            }
         }
     }
 
