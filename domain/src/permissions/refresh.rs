@@ -1,4 +1,4 @@
-use platform_db::{DbError, time};
+use platform_db::DbError;
 use storage_node_api::{ReadPoint, Timestamp};
 
 use crate::accounts::{USER_COLUMNS, read_user};
@@ -131,27 +131,32 @@ impl Forge {
         point: ReadPoint,
     ) -> Result<Option<(User, Scopes)>, DbError> {
         let db = &self.accounts.db;
+        // The time is no parameter, so that the result can be cached.
         let sql = format!(
-            "SELECT {USER_COLUMNS}, t.scopes FROM tokens t JOIN users u ON u.id = t.user_id \
-             WHERE t.id = $1 AND (t.expires IS NULL OR t.expires > $2) \
-             AND (u.is_active = 1 OR t.kind = 'job')"
+            "SELECT {USER_COLUMNS}, t.scopes, t.expires \
+             FROM tokens t JOIN users u ON u.id = t.user_id \
+             WHERE t.id = $1 AND (u.is_active = 1 OR t.kind = 'job')"
         );
-        let params = [id.into(), time(db.now())];
-        let rows = db.query_at(point, &sql, params).await?;
+        let rows = db.query_at(point, &sql, [id.into()]).await?;
         let Some(mut row) = rows.into_iter().next() else {
             return Ok(None);
         };
         let (user, scopes) = (read_user(&mut row)?, row.parsed(Scopes::from_text)?);
+        if row.optional_time()?.is_some_and(|at| at <= db.now()) {
+            return Ok(None);
+        }
         Ok(Some((scopes.holder(user), scopes)))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use storage_node_api::ReadPoint;
 
     use crate::accounts::AccountEdit;
-    use crate::testing::{forge, user};
+    use crate::testing::{forge, forge_and_clock, user};
     use crate::tokens::{NewToken, Scopes};
     use crate::{RepositoryKey, Viewer};
 
@@ -179,6 +184,24 @@ mod tests {
         assert_eq!(forge.present(&acting, point).await.unwrap(), acting);
         set_admin(boss, false).await;
         assert_eq!(forge.present(&acting, point).await, Ok(Viewer::Anonymous));
+    }
+
+    #[tokio::test]
+    async fn the_holder_of_a_token_is_anonymous_from_the_instant_of_its_expiry() {
+        let (forge, clock) = forge_and_clock().await;
+        let alice = user(&forge, "alice").await;
+        let new = NewToken {
+            name: "ci",
+            scopes: Scopes::all(),
+            expires: Some(forge.db.now().plus(Duration::from_secs(60))),
+        };
+        let (_, secret) = forge.tokens.create(alice.id, new).await.unwrap();
+        let viewer = Viewer::with_token(forge.tokens.authenticate(&secret).await.unwrap());
+        let point = ReadPoint::Linearizable;
+        clock.advance(Duration::from_secs(59));
+        assert_eq!(forge.present(&viewer, point).await.unwrap(), viewer);
+        clock.advance(Duration::from_secs(1));
+        assert_eq!(forge.present(&viewer, point).await, Ok(Viewer::Anonymous));
     }
 
     #[tokio::test]
