@@ -74,6 +74,11 @@ impl Postgres {
         format!("postgres://devflow:{password}@{address}/postgres")
     }
 
+    /// Returns the id of its main process, while it runs.
+    pub fn id(&self) -> Option<u32> {
+        self.child.as_ref().map(Child::id)
+    }
+
     /// Ends all its processes at once, without a checkpoint. The next start replays the log.
     pub fn crash(&mut self) -> anyhow::Result<()> {
         if let Some(mut child) = self.child.take() {
