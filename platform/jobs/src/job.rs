@@ -51,6 +51,10 @@ pub trait Job: Serialize + DeserializeOwned + Send + 'static {
     /// [`Backlog`](crate::Backlog), so that an outage elsewhere does not stop changes here.
     const IS_OUTBOUND: bool = false;
 
+    /// Whether a worker runs only one of these at a time. It suits long jobs of low priority, which
+    /// then leave the other workers free.
+    const IS_SERIAL: bool = false;
+
     /// Returns the deduplication key. There is at most one job per name and key: enqueueing it again
     /// replaces the payload, makes a running job run once more, and revives a dead one.
     fn dedup_key(&self) -> Option<String> {

@@ -24,6 +24,7 @@ pub(crate) struct Handler {
     pub(crate) timeout: Duration,
     pub(crate) is_scan: bool,
     pub(crate) is_outbound: bool,
+    pub(crate) is_serial: bool,
     pub(crate) cron: Option<CronJob>,
     pub(crate) lane: Lane,
     /// The event that the handler subscribes to.
@@ -86,6 +87,7 @@ impl Registry {
         handler.timeout = J::TIMEOUT;
         handler.is_scan = J::IS_SCAN;
         handler.is_outbound = J::IS_OUTBOUND;
+        handler.is_serial = J::IS_SERIAL;
     }
 
     /// Registers the handler of `J` and runs `J::default()` once per tick, on one of all workers.
@@ -138,6 +140,7 @@ impl Registry {
             timeout: DEFAULT_TIMEOUT,
             is_scan: false,
             is_outbound: false,
+            is_serial: false,
             cron: None,
             lane: self.lane,
             event: None,

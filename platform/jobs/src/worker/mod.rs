@@ -3,7 +3,7 @@
 mod attempt;
 mod writer;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -216,7 +216,7 @@ impl Worker {
         }
         let mut watch = self.db.watch(TOPIC);
         let mut running = FuturesUnordered::new();
-        let (mut active, mut served) = (BTreeSet::new(), BTreeSet::new());
+        let (mut active, mut served) = (BTreeMap::new(), BTreeSet::new());
         let mut next_poll = None;
         loop {
             let free = self.concurrency - active.len();
@@ -233,7 +233,11 @@ impl Worker {
                 {
                     next_poll = due.next_poll.filter(|_| due.jobs.len() <= free);
                     for job in due.jobs.into_iter().take(free) {
-                        active.insert(job.id);
+                        if self.is_excluded(&job.name, &active) {
+                            next_poll = None;
+                            continue;
+                        }
+                        active.insert(job.id, job.name.clone());
                         if next_poll.is_none() {
                             served.insert(job.name.clone());
                         }
@@ -257,7 +261,7 @@ impl Worker {
         &self,
         lane: Lane,
         watch: &mut Watch,
-        active: &BTreeSet<JobId>,
+        active: &BTreeMap<JobId, String>,
         served: &mut BTreeSet<String>,
         mut next_poll: Option<Timestamp>,
     ) -> Due {
@@ -267,11 +271,9 @@ impl Worker {
                     .wait(time.since(self.db.now()).min(POLL_INTERVAL))
                     .await;
             }
-            let (mut names, limit) = (
-                self.job_names(Some(lane)),
-                self.concurrency.saturating_mul(2),
-            );
-            names.retain(|name| !served.contains(*name));
+            let limit = self.concurrency.saturating_mul(2);
+            let mut names = self.job_names(Some(lane));
+            names.retain(|name| !served.contains(*name) && !self.is_excluded(name, active));
             let mut jobs = match self.candidates(names, limit).await {
                 Ok(jobs) => jobs,
                 Err(error) => {
@@ -282,7 +284,7 @@ impl Worker {
             };
             let now = self.db.now();
             let is_cut_off = jobs.len() == limit;
-            jobs.retain(|job| !active.contains(&job.id));
+            jobs.retain(|job| !active.contains_key(&job.id));
             let later = jobs.iter().map(|job| job.run_at).find(|at| *at > now);
             jobs.retain(|job| job.run_at <= now);
             let has_seen_all = served.is_empty() && (later.is_some() || !is_cut_off);
@@ -292,6 +294,11 @@ impl Worker {
             }
             served.clear();
         }
+    }
+
+    /// Returns whether a name is that of serial jobs, one of which is running.
+    fn is_excluded(&self, name: &str, active: &BTreeMap<JobId, String>) -> bool {
+        self.registry.handlers[name].is_serial && active.values().any(|it| it == name)
     }
 
     /// Reads the earliest jobs with one of these names, due or not.
