@@ -1,8 +1,8 @@
 //! The query language of code search, and its index.
 //!
 //! An [`Index`] is one SQLite file. It stores each distinct blob once, as compressed blocks of whole
-//! lines, with its definitions. FTS5 maps trigrams to blocks and to paths. A [`Query`] becomes a
-//! trigram filter, and a regular expression verifies the blocks that pass it.
+//! lines, with its definitions. FTS5 maps n-grams to blocks and to paths. A [`Query`] becomes a
+//! filter of n-grams, and a regular expression verifies the blocks that pass it.
 //!
 //! The caller names the repositories of each search. Other repositories influence no result, order,
 //! count or cursor. The crate knows nothing of git or permissions, and all calls block.
@@ -10,6 +10,7 @@
 pub mod limits;
 
 mod error;
+mod grams;
 mod line;
 mod query;
 mod search;

@@ -1,10 +1,10 @@
 //! The query language, which `docs/search.md` describes.
 
 mod error;
+mod filter;
 mod parse;
 mod pattern;
 mod token;
-mod trigrams;
 
 pub use error::QueryError;
 pub(crate) use pattern::Pattern;

@@ -254,7 +254,7 @@ impl Parser {
 }
 
 /// Translates a glob as GitHub reads it: only a leading slash ties it to the root. A library for
-/// globs would not give the syntax tree from which trigrams are chosen.
+/// globs would not give the syntax tree from which n-grams are chosen.
 fn glob_to_regex(glob: &str) -> String {
     let (mut regex, mut rest) = match glob.strip_prefix('/') {
         Some(rest) => ("^".to_owned(), rest),

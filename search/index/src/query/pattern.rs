@@ -1,4 +1,4 @@
-//! A regular expression that matches within one line, with its trigram filter.
+//! A regular expression that matches within one line, with its filter of n-grams.
 
 use memchr::{memchr, memrchr};
 use regex::bytes::{Regex, RegexBuilder};
@@ -8,7 +8,7 @@ use regex_syntax::hir::{
     Look,
 };
 
-use super::{QueryError, trigrams};
+use super::{QueryError, filter};
 use crate::limits::{MAX_NESTING, MAX_REGEX_BYTES};
 
 #[derive(Debug)]
@@ -17,7 +17,7 @@ pub(crate) struct Pattern {
     /// The same without its word boundaries, if it has any. They are slow in text that is not ASCII.
     relaxed: Option<Regex>,
     /// An FTS5 query that all matching text passes; `None` if any text may match.
-    pub(crate) trigrams: Option<String>,
+    pub(crate) filter: Option<String>,
     /// The most steps that matching takes for each byte; 0 for plain text.
     pub(crate) positions: usize,
 }
@@ -54,7 +54,7 @@ impl Pattern {
         Ok(Self {
             regex: build(tree)?,
             relaxed,
-            trigrams: trigrams::filter(tree),
+            filter: filter::filter(tree),
             positions,
         })
     }

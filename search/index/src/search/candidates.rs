@@ -1,4 +1,4 @@
-//! The blocks and paths that pass a term's trigram filter.
+//! The blocks and paths that pass a term's filter of n-grams.
 
 use rusqlite::Connection;
 
@@ -23,14 +23,14 @@ pub(super) enum IdSet<'a> {
     },
 }
 
-const BLOCKS: &str = "SELECT rowid FROM block_trigrams WHERE block_trigrams MATCH ?1 \
+const BLOCKS: &str = "SELECT rowid FROM block_grams WHERE block_grams MATCH ?1 \
                       AND rowid BETWEEN ?2 AND ?3 ORDER BY rowid LIMIT ?4";
-const PATHS: &str = "SELECT rowid FROM path_trigrams WHERE path_trigrams MATCH ?1 \
+const PATHS: &str = "SELECT rowid FROM path_grams WHERE path_grams MATCH ?1 \
                      AND rowid BETWEEN ?2 AND ?3 ORDER BY rowid LIMIT ?4";
 
 impl<'a> IdSet<'a> {
     fn load(db: &Connection, select: &'static str, term: &'a Term, bits: u32) -> Result<Self> {
-        let Some(filter) = term.pattern.trigrams.as_deref() else {
+        let Some(filter) = term.pattern.filter.as_deref() else {
             return Ok(Self::All);
         };
         let first = ids(db, select, (filter, 0, i64::MAX, SORTED_CANDIDATES + 1))?;

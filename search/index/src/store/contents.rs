@@ -7,6 +7,7 @@ use zstd::zstd_safe::CParameter;
 
 use super::{BLOCK_BITS, BlobKey, Content, Index, SYMBOL_BITS, Writer, flags, id_range, ids};
 use crate::error::Result;
+use crate::grams;
 use crate::limits::BLOCK_BYTES;
 
 const COMPRESSION_LEVEL: i32 = 1;
@@ -66,8 +67,8 @@ impl Writer<'_> {
                 "INSERT INTO content_blocks (id, first_line, size, data) VALUES (?1, ?2, ?3, ?4)",
                 (block_id, first_line, block.len(), data),
             )?;
-            let insert = "INSERT INTO block_trigrams (rowid, text) VALUES (?1, ?2)";
-            self.execute(insert, (block_id, block))?;
+            let insert = "INSERT INTO block_grams (rowid, text) VALUES (?1, ?2)";
+            self.execute(insert, (block_id, grams::document(block)))?;
             first_line += memchr_iter(b'\n', block.as_bytes()).count();
         }
         let [first, last] = id_range(id, SYMBOL_BITS);
@@ -103,17 +104,17 @@ impl Writer<'_> {
             self.execute("DELETE FROM contents WHERE id = ?1", [id])?;
         }
         for id in removed_blocks {
-            self.execute("DELETE FROM block_trigrams WHERE rowid = ?1", [id])?;
+            self.execute("DELETE FROM block_grams WHERE rowid = ?1", [id])?;
         }
         Ok(!checked.is_empty())
     }
 
-    /// Merges some segments of the trigram tables, which drops deleted rows. Returns whether it did.
-    pub(super) fn merge_trigrams(&self) -> Result<bool> {
+    /// Merges some segments of the n-gram tables, which drops deleted rows. Returns whether it did.
+    pub(super) fn merge_grams(&self) -> Result<bool> {
         let before = self.db.total_changes();
         self.db.execute_batch(
-            "INSERT INTO block_trigrams (block_trigrams, rank) VALUES ('merge', 500); \
-             INSERT INTO path_trigrams (path_trigrams, rank) VALUES ('merge', 500)",
+            "INSERT INTO block_grams (block_grams, rank) VALUES ('merge', 500); \
+             INSERT INTO path_grams (path_grams, rank) VALUES ('merge', 500)",
         )?;
         // Each command counts as one change.
         Ok(self.db.total_changes() - before > 2)

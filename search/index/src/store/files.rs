@@ -6,6 +6,7 @@ use super::rows::tier;
 use super::{FileChange, Index, NewFile, RepositoryState, Totals, Writer, contents, flags, ids};
 use crate::IndexError;
 use crate::error::Result;
+use crate::grams;
 
 impl Index {
     /// Returns the ids of all repositories.
@@ -122,7 +123,7 @@ impl Writer<'_> {
             self.execute("DELETE FROM files WHERE id = ?1", [id])?;
         }
         for id in files {
-            self.execute("DELETE FROM path_trigrams WHERE rowid = ?1", [id])?;
+            self.execute("DELETE FROM path_grams WHERE rowid = ?1", [id])?;
         }
         Ok(())
     }
@@ -142,10 +143,14 @@ impl Writer<'_> {
 
     /// Stores a repository's row, and indexes the paths of the files after `last`.
     fn finish(&self, state: &RepositoryState, last: i64) -> Result<Totals> {
-        self.execute(
-            "INSERT INTO path_trigrams (rowid, text) SELECT id, path FROM files WHERE id > ?1 ORDER BY id",
-            [last],
-        )?;
+        let select = "SELECT id, path FROM files WHERE id > ?1 ORDER BY id";
+        let mut select = self.db.prepare_cached(select)?;
+        let mut added = select.query([last])?;
+        while let Some(row) = added.next()? {
+            let (id, path): (i64, String) = row.try_into()?;
+            let insert = "INSERT INTO path_grams (rowid, text) VALUES (?1, ?2)";
+            self.execute(insert, (id, grams::document(&path)))?;
+        }
         let count = "SELECT count(*) FROM files WHERE repository = ?1 AND (flags & ?2) <> 0";
         let parameters = [state.id, flags::UNSEARCHED];
         let unsearched: u64 = self.db.query_row(count, parameters, |row| row.get(0))?;

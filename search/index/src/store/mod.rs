@@ -16,7 +16,7 @@ use crate::error::Result;
 use crate::limits::IDLE_READERS;
 
 /// The version of the file's format. It also changes when files are classified or parsed differently.
-pub const FORMAT: u32 = 1;
+pub const FORMAT: u32 = 2;
 
 /// The low bits of a block's id, which number the blocks of one content.
 pub(crate) const BLOCK_BITS: u32 = 8;
@@ -126,7 +126,7 @@ impl Index {
     /// It removes the contents that no file has, so no other thread may be between adding a
     /// content and adding its file.
     pub fn compact(&self) -> Result<bool> {
-        if self.write(|writer| Ok(writer.remove_unreferenced()? || writer.merge_trigrams()?))? {
+        if self.write(|writer| Ok(writer.remove_unreferenced()? || writer.merge_grams()?))? {
             return Ok(true);
         }
         let writer = lock(&self.writer);
@@ -156,8 +156,8 @@ impl Index {
         })?;
         while copy.write(|writer| writer.remove_unreferenced())? {}
         lock(&copy.writer).execute_batch(
-            "INSERT INTO block_trigrams (block_trigrams) VALUES ('optimize'); \
-             INSERT INTO path_trigrams (path_trigrams) VALUES ('optimize')",
+            "INSERT INTO block_grams (block_grams) VALUES ('optimize'); \
+             INSERT INTO path_grams (path_grams) VALUES ('optimize')",
         )?;
         while copy.compact()? {}
         // Unlike closing, this reports a failure to move the log into the file.

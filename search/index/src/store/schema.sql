@@ -31,10 +31,10 @@ CREATE TABLE content_blocks (
     size INTEGER NOT NULL,
     data BLOB NOT NULL
 );
-CREATE VIRTUAL TABLE block_trigrams USING fts5 (
-    text, content = '', contentless_delete = 1, detail = none, tokenize = 'trigram'
+CREATE VIRTUAL TABLE block_grams USING fts5 (
+    text, content = '', contentless_delete = 1, detail = none, tokenize = 'ascii'
 );
-INSERT INTO block_trigrams (block_trigrams, rank) VALUES ('hashsize', 16777216);
+INSERT INTO block_grams (block_grams, rank) VALUES ('hashsize', 16777216);
 
 -- The id is the content's id, followed by SYMBOL_BITS bits of position.
 CREATE TABLE symbols (
@@ -60,6 +60,6 @@ CREATE TABLE files (
 CREATE INDEX files_ranked ON files (repository, tier, path, content, language, flags);
 CREATE INDEX files_content ON files (content);
 CREATE INDEX files_name ON files (name);
-CREATE VIRTUAL TABLE path_trigrams USING fts5 (
-    text, content = '', contentless_delete = 1, detail = none, tokenize = 'trigram'
+CREATE VIRTUAL TABLE path_grams USING fts5 (
+    text, content = '', contentless_delete = 1, detail = none, tokenize = 'ascii'
 );

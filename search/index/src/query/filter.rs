@@ -1,4 +1,4 @@
-//! Derives from a regular expression the trigrams that every match contains.
+//! Derives from a regular expression the n-grams that every match contains.
 //!
 //! The result is an FTS5 query. It may pass text that does not match, but never rejects a match.
 
@@ -6,14 +6,13 @@ use std::collections::BTreeSet;
 
 use regex_syntax::hir::{Class, Hir, HirKind};
 
+use crate::grams::{fold_case, required_tokens};
+
 /// The most strings that are tracked as the possible matches of a part.
 const MAX_STRINGS: usize = 16;
 
 /// The most characters of a class that are tracked.
 const MAX_CLASS_CHARACTERS: usize = 8;
-
-/// The most trigrams of one string. More would slow the lookup and reject little else.
-const MAX_STRING_TRIGRAMS: usize = 14;
 
 /// The deepest part that is examined, which keeps the query within FTS5's parser.
 const MAX_DEPTH: u32 = 10;
@@ -43,22 +42,10 @@ impl Matches {
     fn of(strings: impl Iterator<Item = String>) -> Self {
         let fold = |text: String| text.chars().map(fold_case).collect::<String>();
         let strings: BTreeSet<String> = strings.map(fold).collect();
-        // The tokenizer skips NUL.
-        match strings.is_empty() || strings.iter().any(|text| text.contains('\0')) {
+        match strings.is_empty() {
             true => Self::Passing(None),
             false => Self::Exactly(strings),
         }
-    }
-}
-
-/// Folds the common letters that the tokenizer folds too. Others stay alternatives of each other.
-fn fold_case(character: char) -> char {
-    match character {
-        'ſ' => 's',
-        'A'..='Z' | '\u{212a}' | 'À'..='Þ' | 'Α'..='Ω' | 'Ѐ'..='Я' => {
-            character.to_lowercase().next().unwrap_or(character)
-        }
-        _ => character,
     }
 }
 
@@ -152,18 +139,9 @@ fn any(filters: impl Iterator<Item = Filter>) -> Filter {
 }
 
 fn any_string(strings: &BTreeSet<String>) -> Filter {
-    any(strings.iter().map(|text| all_trigrams(text)))
-}
-
-/// Returns the filter for text that contains a string. Of a long one it takes evenly spaced trigrams.
-fn all_trigrams(text: &str) -> Filter {
-    let characters: Vec<char> = text.chars().collect();
-    let step = characters.len().saturating_sub(2);
-    let step = step.div_ceil(MAX_STRING_TRIGRAMS).max(1);
-    let quote =
-        |trigram: &[char]| format!("\"{}\"", String::from_iter(trigram).replace('"', "\"\""));
-    let trigrams = characters.windows(3).step_by(step).map(quote);
-    join(trigrams.collect(), " AND ")
+    any(strings
+        .iter()
+        .map(|text| join(required_tokens(text), " AND ")))
 }
 
 fn join(mut parts: BTreeSet<String>, operator: &str) -> Filter {
