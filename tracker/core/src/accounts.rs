@@ -1,6 +1,7 @@
 //! The accounts that issues name.
 
 use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use domain::accounts::{OWNER_COLUMNS, Owner, USER_IS_AUTHOR, Visibility, read_owner};
 use domain::permissions::{Reason, may_see_account};
@@ -37,6 +38,9 @@ impl Accounts {
     }
 }
 
+/// The accounts that one request has loaded so far.
+pub(crate) type KnownAccounts = Mutex<HashMap<AccountId, Owner>>;
+
 /// Returns a query for the ids of the users `u` who can be assigned.
 pub(crate) fn select_assignable(repository: &Repository, kind: Kind) -> Statement {
     concat([
@@ -46,12 +50,43 @@ pub(crate) fn select_assignable(repository: &Repository, kind: Kind) -> Statemen
 }
 
 impl Tracker {
+    /// Returns a tracker that loads each account only once. It must not outlive the request.
+    #[must_use]
+    pub fn remembering_accounts(&self) -> Self {
+        Self {
+            known_accounts: Some(Arc::default()),
+            ..self.clone()
+        }
+    }
+
+    fn known_accounts(&self) -> Option<MutexGuard<'_, HashMap<AccountId, Owner>>> {
+        let known = self.known_accounts.as_ref()?.lock();
+        Some(known.unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Returns those of some accounts that this request has loaded.
+    fn recall(&self, ids: &[AccountId]) -> HashMap<AccountId, Owner> {
+        let Some(known) = self.known_accounts() else {
+            return HashMap::new();
+        };
+        let found = ids.iter().filter_map(|id| known.get(id));
+        found.map(|owner| (owner.id, owner.clone())).collect()
+    }
+
+    fn remember(&self, owner: &Owner) {
+        if let Some(mut known) = self.known_accounts() {
+            known.insert(owner.id, owner.clone());
+        }
+    }
+
     /// Loads accounts. Of one that is not public, readers learn the name but not the profile.
     pub async fn accounts(
         &self,
         ids: impl IntoIterator<Item = AccountId>,
     ) -> Result<Accounts, DbError> {
-        let (ids, mut accounts) = (distinct(ids), HashMap::new());
+        let mut ids = distinct(ids);
+        let mut accounts = self.recall(&ids);
+        ids.retain(|id| !accounts.contains_key(id));
         for ids in ids.chunks(IDS_PER_QUERY) {
             let select =
                 format!("SELECT {OWNER_COLUMNS} FROM users u WHERE {USER_IS_AUTHOR} AND u.id");
@@ -72,6 +107,7 @@ impl Tracker {
                         .for_each(String::clear);
                     *social = Default::default();
                 }
+                self.remember(&owner);
                 accounts.insert(owner.id, owner);
             }
         }

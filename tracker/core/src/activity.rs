@@ -27,6 +27,16 @@ fn kind_of(event: &IssueChanged) -> Option<ActivityKind> {
     })
 }
 
+/// Returns whether [`record`] has anything to do for a change.
+pub(crate) fn is_affected_by(event: &IssueChanged) -> bool {
+    use Change::{Deleted, TitleChanged, Transferred};
+    kind_of(event).is_some()
+        || matches!(
+            event.change,
+            Deleted { .. } | TitleChanged { .. } | Transferred { .. }
+        )
+}
+
 /// Records a change in the feeds, and keeps the titles there current.
 pub(crate) async fn record(tracker: Tracker, event: IssueChanged) -> Result<Progress, JobError> {
     let (social, kind) = (tracker.state.forge.social(), kind_of(&event));

@@ -6,7 +6,7 @@ use platform_jobs::Event;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::{CloseReason, Comment, EntryId, IssueId, Label, MilestoneId, Relation};
+use crate::{CloseReason, Comment, EntryId, IssueId, Label, MilestoneId, Relation, activity};
 
 /// An issue or a pull request changed. Deliveries come in any order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,8 +29,28 @@ pub struct IssueChanged {
     pub mentioned: Vec<AccountId>,
 }
 
+/// The subscribers of the `review` crates, which act on pull requests only.
+const PULL_SUBSCRIBERS: [&str; 6] = [
+    "analysis", "merge", "pulls", "reviews", "security", "updates",
+];
+
 impl Event for IssueChanged {
     const NAME: &'static str = "issue.changed";
+
+    fn skipped_subscribers(&self) -> Vec<&'static str> {
+        let mut skipped = Vec::new();
+        if !self.is_pull {
+            skipped.extend(PULL_SUBSCRIBERS);
+        }
+        // Tracked time goes when its issue does.
+        if !matches!(self.change, Change::Deleted { .. }) {
+            skipped.push("time");
+        }
+        if !activity::is_affected_by(self) {
+            skipped.push("activity");
+        }
+        skipped
+    }
 }
 
 /// An account or a team whose review is requested.

@@ -89,7 +89,7 @@ pub use input::{
     line as validate_line, name_key, required as validate_required, text as validate_text,
 };
 pub use issues::transfer::TransferStep;
-pub use issues::{PreparedPull, has_draft_prefix, set_pull_key, update_pull_key};
+pub use issues::{IssueParts, PreparedPull, has_draft_prefix, set_pull_key, update_pull_key};
 pub use labels::{LABEL_SETS, LabelSet, label_set};
 pub use minimize::MinimizedReason;
 pub use reactions::ReactionTotal;
@@ -133,6 +133,8 @@ pub struct Tracker {
     pub db: Db,
     base: Option<BaseUrl>,
     has_plain_titles: bool,
+    known_accounts: Option<Arc<accounts::KnownAccounts>>,
+    texts: Arc<links::TextCache>,
     search: Arc<search::SearchIndex>,
     downloads: Arc<download::DownloadCounts>,
     extensions: Arc<RwLock<http::Extensions>>,
@@ -153,6 +155,8 @@ impl Tracker {
             db: state.forge.db.clone(),
             base: None,
             has_plain_titles: false,
+            known_accounts: None,
+            texts: Arc::new(links::TextCache::new()),
             search: Arc::new(search::SearchIndex::new(&state.config.cache_directory)),
             downloads: Arc::default(),
             extensions: Arc::default(),

@@ -69,6 +69,8 @@ pub(crate) const ROWS_PER_QUERY: usize = 50;
 pub(crate) const IDS_PER_QUERY: usize = 1000;
 /// The most references, mentions and commit ids of each kind that one page links.
 pub(crate) const LINKS_PER_PAGE: usize = 500;
+/// The bytes of rendered descriptions and comments that a frontend keeps.
+pub(crate) const RENDERED_TEXT_BYTES: u64 = 16 << 20;
 /// The most other repositories that the references in one text or page are looked up in.
 pub(crate) const REFERENCED_REPOSITORIES: usize = 20;
 /// The most issues that one round of a purge covers.

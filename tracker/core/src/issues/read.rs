@@ -10,7 +10,7 @@ use crate::access::authorize_any;
 use crate::error::Result;
 use crate::limits::{IDS_PER_QUERY, ROWS_PER_QUERY};
 use crate::query::{distinct, fetch_in};
-use crate::{Issue, IssueDetails, IssueId, Tracker, TrackerError};
+use crate::{Issue, IssueDetails, IssueId, IssueParts, Tracker, TrackerError};
 
 /// The columns of an [`Issue`] `i`, except those of its body.
 pub(crate) const COLUMNS: &str = "i.id, i.repository_id, i.number, i.is_pull, i.title, i.author_id, \
@@ -82,7 +82,7 @@ impl Tracker {
             Some((Arc::clone(repository), issue))
         });
         let readable = readable.collect();
-        self.load_details(readable).await
+        self.load_details(readable, IssueParts::ALL).await
     }
 
     /// Loads those of some repositories that the viewer may see.
@@ -112,7 +112,7 @@ impl Tracker {
             .into_iter()
             .map(|issue| (Arc::clone(&repository), issue));
         let issues = issues.collect();
-        self.load_details(issues).await
+        self.load_details(issues, IssueParts::ALL).await
     }
 
     /// Like [`Self::details`], for one issue.
@@ -122,21 +122,39 @@ impl Tracker {
         repository: &Repository,
         issue: Issue,
     ) -> Result<IssueDetails, DbError> {
-        let details = self.details(repository, vec![issue]).await?.pop();
+        self.detail_with(repository, issue, IssueParts::ALL).await
+    }
+
+    /// Like [`Self::detail`], and looks only for the parts that the issue has.
+    #[boxed::future]
+    pub async fn detail_with(
+        &self,
+        repository: &Repository,
+        issue: Issue,
+        parts: IssueParts,
+    ) -> Result<IssueDetails, DbError> {
+        let issues = vec![(Arc::new(repository.clone()), issue)];
+        let details = self.load_details(issues, parts).await?.pop();
         details.ok_or_else(|| DbError::Decode("an issue has no details".to_owned()))
     }
 
     async fn load_details(
         &self,
         issues: Vec<(Arc<Repository>, Issue)>,
+        parts: IssueParts,
     ) -> Result<Vec<IssueDetails>, DbError> {
-        let ids: Vec<IssueId> = issues.iter().map(|(_, issue)| issue.id).collect();
-        let posts: Vec<i64> = ids.iter().map(|id| id.0).collect();
+        let ids_if = |has_part: bool| match has_part {
+            true => Vec::from_iter(issues.iter().map(|(_, issue)| issue.id)),
+            false => Vec::new(),
+        };
+        let [labeled, assigned, attached] =
+            [parts.has_labels, parts.has_assignees, parts.has_attachments].map(ids_if);
+        let posts: Vec<i64> = attached.iter().map(|id| id.0).collect();
         let milestones = distinct(issues.iter().filter_map(|(_, issue)| issue.milestone_id));
         let (mut labels, assignees, milestones, mut attachments) = Box::pin(async {
             tokio::try_join!(
-                self.labels_of(&ids),
-                self.assignees_of(&ids),
+                self.labels_of(&labeled),
+                self.assignees_of(&assigned),
                 self.milestones_by_ids(&milestones),
                 self.attachments_of(&posts),
             )

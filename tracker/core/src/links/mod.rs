@@ -3,6 +3,7 @@
 //! Saving a text records its mentions and references as far as its author may see their targets.
 //! Rendering links them as far as the reader may.
 
+mod cache;
 mod closing;
 mod foreign;
 mod parse;
@@ -13,5 +14,6 @@ mod resolve;
 mod snippet;
 mod urls;
 
+pub(crate) use cache::TextCache;
 pub(crate) use closing::read_pushed_commits;
 pub(crate) use qualify::qualify_comments;

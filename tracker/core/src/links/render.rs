@@ -1,25 +1,24 @@
 //! Renders bodies and comments.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use domain::accounts::USER_IS_LISTED;
 use domain::permissions::visible_accounts;
 use domain::{Action, DbError, Repository, Unit, Viewer};
-use frontend_markup::markdown::{
-    self, Link, Linkable, Options, RepositoryLinks, Resolver, WordLink,
-};
+use frontend_markup::markdown::{self, BareUrl, WordLink};
 use git_store::View;
 use maud::{Markup, html};
 use platform_db::sql;
 use runtime::run_blocking;
 
+use super::cache::{Source, Text, WordLinks};
 use super::parse::{Word, find_words};
 use super::record::mentioned_names;
 use super::resolve::{Targets, addresses};
 use super::snippet::SNIPPETS_PER_PAGE;
 use super::urls::{LocalUrl, Target};
 use crate::Tracker;
-use crate::attachments::is_uuid;
 use crate::error::Result;
 use crate::limits::LINKS_PER_PAGE;
 use crate::query::{concat, distinct, is_in};
@@ -40,13 +39,11 @@ struct References {
 }
 
 impl References {
-    fn find(texts: &[Markup], bases: &[String]) -> Self {
+    fn find(texts: &[Arc<Text>], bases: &[String]) -> Self {
         let mut found = Self::default();
         for text in texts {
-            let Linkable { runs, urls } = Linkable::find(&text.0);
-            let words = runs.iter().flat_map(|run| find_words(run));
-            found.words.extend(words.map(|(_, word)| word));
-            for bare in urls {
+            found.words.extend_from_slice(&text.words);
+            for bare in &text.urls {
                 let Some(local) = LocalUrl::parse(&bare.url, bases) else {
                     continue;
                 };
@@ -54,9 +51,10 @@ impl References {
                     address,
                     closes: false,
                 }));
+                let url = bare.url.clone();
                 match local.target {
-                    Target::Lines(_) if bare.is_alone => found.permalinks.push((bare.url, local)),
-                    _ => _ = found.urls.insert(bare.url, local),
+                    Target::Lines(_) if bare.is_alone => found.permalinks.push((url, local)),
+                    _ => _ = found.urls.insert(url, local),
                 }
             }
         }
@@ -143,7 +141,24 @@ impl Links {
         }
     }
 
-    fn apply(&self, texts: &[Markup]) -> Vec<Markup> {
+    /// Returns the links of a text's words, unless it also has an address of this server.
+    fn word_links(&self, text: &Text) -> Option<WordLinks> {
+        let is_local =
+            |it: &BareUrl| self.urls.contains_key(&it.url) || self.snippets.contains_key(&it.url);
+        let links = text.words.iter().map(|word| self.link(word));
+        (!text.urls.iter().any(is_local)).then(|| links.collect())
+    }
+
+    /// Returns a text with its links, if that needs no pass over its HTML.
+    fn reuse(&self, text: &Text) -> Option<Markup> {
+        let links = self.word_links(text)?;
+        match links.iter().any(Option::is_some) {
+            true => text.linked(&links),
+            false => Some(text.html.clone()),
+        }
+    }
+
+    fn apply(&self, texts: &[Arc<Text>]) -> Vec<Markup> {
         let linker = |run: &str| -> Vec<WordLink> {
             let words = find_words(run).into_iter();
             words
@@ -156,30 +171,24 @@ impl Links {
                 .collect()
         };
         let mut expanded = 0;
-        let mut replace = |bare: &markdown::BareUrl| match self.snippets.get(&bare.url) {
+        let mut replace = |bare: &BareUrl| match self.snippets.get(&bare.url) {
             Some(code) if bare.is_alone && expanded < SNIPPETS_PER_PAGE => {
                 expanded += 1;
                 Some(code.clone())
             }
             _ => self.shorten(&bare.url),
         };
-        texts
-            .iter()
-            .map(|text| markdown::add_links(text, &linker, &mut replace))
-            .collect()
+        let link = |text: &Arc<Text>| {
+            self.reuse(text).unwrap_or_else(|| {
+                let html = markdown::add_links(&text.html, &linker, &mut replace);
+                if let Some(links) = self.word_links(text) {
+                    text.keep_linked(links, &html);
+                }
+                html
+            })
+        };
+        texts.iter().map(link).collect()
     }
-}
-
-fn render_markdown(files: &RepositoryLinks, text: &str) -> Markup {
-    let resolver = |link: &Link| match link.path.strip_prefix("attachments/") {
-        Some(uuid) if is_uuid(uuid) => format!("/{}", link.path),
-        _ => files.resolve(link),
-    };
-    let options = Options {
-        hard_breaks: true,
-        ..Options::new(&resolver)
-    };
-    markdown::render(text, &options).unwrap_or_else(|_| html! { div.prose { pre { (text) } } })
 }
 
 impl Tracker {
@@ -192,15 +201,20 @@ impl Tracker {
         repository: &Repository,
         texts: &[&str],
     ) -> Result<Vec<Markup>> {
-        let tasks = &*self.state.runtime.tasks;
-        let texts: Vec<String> = texts.iter().map(|text| (*text).to_owned()).collect();
-        let files = RepositoryLinks {
-            repository: format!("/{}", repository.full_name()),
-            revision: "HEAD".to_owned(),
+        let sources = Vec::from_iter(texts.iter().map(|text| Source {
+            repository: repository.full_name(),
+            markdown: (*text).to_owned(),
+        }));
+        let cached: Option<Vec<_>> = sources.iter().map(|it| self.texts.get(it)).collect();
+        let texts = match cached {
+            Some(texts) => texts,
+            None => {
+                let cache = Arc::clone(&self.texts);
+                let render = move || Vec::from_iter(sources.into_iter().map(|it| cache.render(it)));
+                run_blocking(&*self.state.runtime.tasks, "render comments", render).await?
+            }
         };
-        let render = move || Vec::from_iter(texts.iter().map(|text| render_markdown(&files, text)));
-        let texts = run_blocking(tasks, "render comments", render).await?;
-        self.link_references(viewer, repository, texts).await
+        self.link_texts(viewer, repository, texts).await
     }
 
     /// Renders a title, with links for the references that the viewer may see.
@@ -227,20 +241,29 @@ impl Tracker {
         repository: &Repository,
         texts: Vec<Markup>,
     ) -> Result<Vec<Markup>> {
-        let (tasks, bases) = (&*self.state.runtime.tasks, self.bases());
         let is_short = texts.iter().map(|text| text.0.len()).sum::<usize>() <= INLINE_BYTES;
-        let find = move || (References::find(&texts, &bases), texts);
-        let (found, texts) = match is_short {
+        let find = move || Vec::from_iter(texts.into_iter().map(Text::new).map(Arc::new));
+        let texts = match is_short {
             true => find(),
-            false => run_blocking(tasks, "find references", find).await?,
+            false => run_blocking(&*self.state.runtime.tasks, "find references", find).await?,
         };
+        self.link_texts(viewer, repository, texts).await
+    }
+
+    #[boxed::future]
+    async fn link_texts(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        texts: Vec<Arc<Text>>,
+    ) -> Result<Vec<Markup>> {
         let References {
             words,
             urls,
             permalinks,
-        } = found;
+        } = References::find(&texts, &self.bases());
         if words.is_empty() && urls.is_empty() && permalinks.is_empty() {
-            return Ok(texts);
+            return Ok(texts.iter().map(|text| text.html.clone()).collect());
         }
         let links = Links {
             issues: Box::pin(self.targets(viewer, repository, &addresses(&words, LINKS_PER_PAGE)))
@@ -253,6 +276,13 @@ impl Tracker {
             urls,
             repository: repository.clone(),
         };
+        if words.len() <= LINKS_PER_PAGE
+            && let Some(linked) =
+                Option::<Vec<_>>::from_iter(texts.iter().map(|it| links.reuse(it)))
+        {
+            return Ok(linked);
+        }
+        let tasks = &*self.state.runtime.tasks;
         Ok(run_blocking(tasks, "link references", move || links.apply(&texts)).await?)
     }
 

@@ -4,6 +4,7 @@
 
 mod access;
 mod concurrency;
+mod cost;
 mod links;
 mod lists;
 mod removal;

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
 mod conversation;
+mod cost;
 mod editor;
 mod lists;
 mod planning;
@@ -11,6 +12,7 @@ mod templates;
 mod transfer;
 
 use platform_testkit::api::send;
+use platform_testkit::forge::Builder;
 use platform_testkit::{Browser, Response, TestForge};
 use serde_json::json;
 use tracker_core::Tracker;
@@ -29,7 +31,11 @@ struct Site {
 }
 
 async fn start() -> Site {
-    let builder = TestForge::builder().modules(|state| {
+    start_on(TestForge::builder()).await
+}
+
+async fn start_on(builder: Builder) -> Site {
+    let builder = builder.modules(|state| {
         let tracker = Tracker::new(state);
         vec![Box::new(IssuePagesModule::new(&tracker)), Box::new(tracker)]
     });

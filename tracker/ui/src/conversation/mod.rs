@@ -22,7 +22,7 @@ use http::StatusCode;
 use http::request::Parts;
 use maud::{Markup, Render, html};
 use serde::Deserialize;
-use tracker_core::{Issue, IssueDetails, IssuePermissions, Tracker, TrackerError};
+use tracker_core::{Issue, IssueDetails, IssueParts, IssuePermissions, Tracker, TrackerError};
 
 use crate::context::{Context, Result, extract, page_error};
 use crate::editor::{Editor, Uploads, files_field};
@@ -43,6 +43,8 @@ pub struct Conversation {
     pub permissions: IssuePermissions,
     /// The title, with its references linked.
     linked_title: Markup,
+    /// The optional parts that the issue had when it was loaded.
+    present: IssueParts,
 }
 
 #[derive(Deserialize)]
@@ -96,15 +98,21 @@ impl FromRequestParts<Arc<AppState>> for Conversation {
 impl Conversation {
     /// Loads what is shown beside an issue that the visitor may read.
     #[boxed::future]
-    pub async fn load(context: Context, issue: Issue) -> Result<Self> {
+    pub async fn load(mut context: Context, issue: Issue) -> Result<Self> {
+        context.tracker = context.tracker.remembering_accounts();
+        let present = context.tracker.parts_of(&issue).await?;
         Ok(Self {
+            present,
             permissions: issue.permissions(context.viewer(), &context.repo),
             linked_title: context
                 .tracker
                 .render_title(context.viewer(), &context.repo, &issue.title)
                 .await?,
             context: context.clone().under_tab(issue.kind()),
-            details: context.tracker.detail(&context.repo, issue).await?,
+            details: context
+                .tracker
+                .detail_with(&context.repo, issue, present)
+                .await?,
         })
     }
 

@@ -29,8 +29,10 @@ impl Conversation {
     pub async fn side_bar(&self, before: impl Render) -> Result<Markup> {
         let (tracker, viewer, repo, issue) = self.parts();
         let before = before.render();
-        let related =
-            RELATIONS.map(|(relation, _)| tracker.related(viewer, repo, issue, relation, RELATED));
+        let mut related = Vec::new();
+        if self.present.has_relations {
+            related.extend(RELATIONS.map(|it| tracker.related(viewer, repo, issue, it.0, RELATED)));
+        }
         let (triage, related, participants, subscription, planning, time) = tokio::join!(
             Box::pin(self.context.triage(issue.kind())),
             try_join_all(related),

@@ -47,7 +47,10 @@ impl Conversation {
         if issue.is_pull {
             return Ok(html! {});
         }
-        let children = tracker.sub_issues(viewer, issue).await?;
+        let children = match self.present.has_sub_issues {
+            true => tracker.sub_issues(viewer, issue).await?,
+            false => Vec::new(),
+        };
         let ids = Vec::from_iter(children.iter().map(|it| it.issue.id));
         let nested = tracker.sub_issue_progress(viewer, &ids).await?;
         let (done, total) = (
@@ -85,7 +88,7 @@ impl Conversation {
 
     pub(super) async fn parent_section(&self) -> Result<Markup> {
         let (tracker, viewer, _, issue) = self.parts();
-        if !issue.is_pull
+        if self.present.has_parent
             && let Some(parent) = tracker.parent_issue(viewer, issue).await?
         {
             let row = self.relative_row(&parent, "remove-parent", &html! {});

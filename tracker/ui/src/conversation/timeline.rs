@@ -63,10 +63,13 @@ impl Conversation {
             .filter_map(|entry| Some((entry.id, entry.comment.as_ref()?.comment.body.as_str())));
         let (ids, mut sources): (Vec<EntryId>, Vec<&str>) = comments.unzip();
         sources.push(&issue.body);
-        let (texts, reactions) = tokio::join!(
-            tracker.render(viewer, repo, &sources),
-            tracker.reaction_counts(viewer, issue, &ids)
-        );
+        let reactions = async {
+            match self.present.has_reactions {
+                true => tracker.reaction_counts(viewer, issue, &ids).await,
+                false => Ok(Vec::new()),
+            }
+        };
+        let (texts, reactions) = tokio::join!(tracker.render(viewer, repo, &sources), reactions);
         let texts = ids
             .into_iter()
             .map(Some)
