@@ -84,11 +84,13 @@ pub(crate) async fn render(
     refused: Option<&MergeForm>,
     errors: &Errors,
 ) -> Result<Response, PageError> {
-    let frame = page.frame().await?;
+    let summary = page.reviews().summary(page.repo(), &page.pull);
+    let (frame, summary) = tokio::join!(Box::pin(page.frame()), summary);
+    let (frame, summary) = (frame?, summary?);
     let (timeline, merge_box, reviewers, branches) = tokio::try_join!(
         Box::pin(timeline(page, &frame)),
-        Box::pin(MergeBox::render(page, &frame, refused, errors)),
-        Box::pin(reviewers::section(page, &frame)),
+        Box::pin(MergeBox::render(page, &frame, &summary, refused, errors)),
+        Box::pin(reviewers::section(page, &frame, &summary)),
         Box::pin(branches_section(page, &frame)),
     )?;
     let side_bar = Box::pin(

@@ -11,6 +11,7 @@ use frontend_ui::format::plural;
 use frontend_ui::{Icon, icons};
 use maud::{Markup, Render, html};
 use review_merge::{PendingMerge, Requirement, RequirementKind, Requirements};
+use review_reviews::ReviewSummary;
 use tracker_core::Verdict;
 use tracker_ui::user_link;
 
@@ -40,16 +41,22 @@ fn row(
 pub(crate) struct MergeBox<'a> {
     page: &'a PullPage,
     frame: &'a Frame,
+    reviews: &'a ReviewSummary,
 }
 
 impl<'a> MergeBox<'a> {
     pub(crate) async fn render(
         page: &'a PullPage,
         frame: &'a Frame,
+        reviews: &'a ReviewSummary,
         refused: Option<&MergeForm>,
         errors: &Errors,
     ) -> Result<Markup, PageError> {
-        let merge_box = Self { page, frame };
+        let merge_box = Self {
+            page,
+            frame,
+            reviews,
+        };
         let (is_ready, content) = match page.pull.is_open() {
             true => merge_box.open(refused, errors).await?,
             false => (false, merge_box.closed()),
@@ -153,18 +160,14 @@ impl<'a> MergeBox<'a> {
 
     /// Names the reviewers who request changes, whether or not a rule enforces that.
     async fn requested_changes(&self) -> Result<Markup, PageError> {
-        let page = self.page;
-        let mut verdicts = page
-            .reviews()
-            .summary(page.repo(), &page.pull)
-            .await?
-            .verdicts;
-        verdicts.retain(|it| it.verdict == Verdict::ChangesRequested);
-        let reviewers = Vec::from_iter(verdicts.iter().map(|it| it.reviewer));
+        let verdicts = self.reviews.verdicts.iter();
+        let objections = verdicts.filter(|it| it.verdict == Verdict::ChangesRequested);
+        let reviewers = Vec::from_iter(objections.map(|it| it.reviewer));
         if reviewers.is_empty() {
             return Ok(html! {});
         }
-        let accounts = page.context.tracker.accounts(reviewers.clone()).await?;
+        let tracker = &self.frame.conversation.context.tracker;
+        let accounts = tracker.accounts(reviewers.clone()).await?;
         let text = html! {
             @for (index, id) in reviewers.iter().enumerate() { @if index > 0 { ", " } (user_link(&accounts.get(*id))) }
             " asked for changes before this is merged."

@@ -14,7 +14,7 @@ use frontend_ui::{Icon, icons};
 use maud::{Markup, Render, html};
 use platform_db::{SqlBuilder, sql};
 use review_pulls::Pulls;
-use review_reviews::{Permissions, StandingVerdict};
+use review_reviews::{Permissions, ReviewSummary, StandingVerdict};
 use tracker_core::{Reviewer, Verdict};
 use tracker_ui::{Context, picker, side_section, user_link};
 
@@ -22,14 +22,17 @@ use crate::frame::{Frame, PullPage};
 use crate::limits::{OFFERED_REVIEWERS, SHOWN_OWNER_ERRORS, SUGGESTED_REVIEWERS};
 
 /// Renders those who reviewed or were asked to, and the errors of CODEOWNERS.
-pub(crate) async fn section(page: &PullPage, frame: &Frame) -> Result<Markup, PageError> {
+pub(crate) async fn section(
+    page: &PullPage,
+    frame: &Frame,
+    summary: &ReviewSummary,
+) -> Result<Markup, PageError> {
     let may_edit = frame.conversation.permissions.edit && page.pull.is_open();
-    let (requested, summary, errors) = tokio::join!(
+    let (requested, errors) = tokio::join!(
         page.pulls().requested(&page.pull),
-        Box::pin(page.reviews().summary(page.repo(), &page.pull)),
         Box::pin(owner_errors(page))
     );
-    let (requested, summary) = (requested?, summary?);
+    let requested = requested?;
     let mut users: Vec<AccountId> = summary.verdicts.iter().map(|it| it.reviewer).collect();
     users.extend(&summary.commenters);
     let mut teams = Vec::new();
@@ -46,7 +49,8 @@ pub(crate) async fn section(page: &PullPage, frame: &Frame) -> Result<Markup, Pa
     };
     suggested.retain(|id| !users.contains(id));
     let accounts = [&users[..], &suggested].concat();
-    let accounts = page.context.tracker.accounts(accounts).await?;
+    let tracker = &frame.conversation.context.tracker;
+    let accounts = tracker.accounts(accounts).await?;
     let suggested = suggested.iter().map(|id| accounts.get(*id));
     let suggested = suggested.filter(|it| it.is_active && may_see_account(page.viewer(), it));
     let team_names = team_names(page, &teams).await?;

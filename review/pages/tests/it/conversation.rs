@@ -1,9 +1,9 @@
 //! The tabs, the side bar and the downloads.
 
-use platform_testkit::{Browser, Request};
+use platform_testkit::{Browser, QueryLog, Request, TestForge};
 use serde_json::json;
 
-use crate::{PULL, act, assert_has, start, with_topic};
+use crate::{PULL, act, assert_has, start, start_on, with_topic};
 
 #[tokio::test]
 async fn tabs_and_downloads_follow_the_permissions() {
@@ -160,4 +160,26 @@ async fn the_author_changes_the_draft_state_and_the_base() {
         &act(&bob, "update", &[]).await,
         &["2 commits", "!is behind its base"],
     );
+}
+
+#[tokio::test]
+async fn the_conversation_reads_the_verdicts_once() {
+    let (log, storage) = QueryLog::with_storage();
+    let builder = TestForge::builder().storage(storage);
+    let project = Box::pin(start_on(builder, |_, pages| vec![Box::new(pages)])).await;
+    let (_, alice, _) = with_topic(&project).await;
+    let review = json!({ "event": "REQUEST_CHANGES", "body": "Not yet" });
+    project
+        .send("alice", "POST /pulls/1/reviews", review, 200)
+        .await;
+    project.forge.run_jobs().await;
+    log.take();
+    assert_has(
+        &alice.page(PULL).await,
+        &["Changes were requested", "Requested changes"],
+    );
+    let queries = log.take();
+    let count = |text| queries.iter().filter(|sql| sql.contains(text)).count();
+    assert_eq!(count("SELECT author_id FROM reviews"), 1, "{queries:#?}");
+    assert!(queries.len() <= 45, "{queries:#?}");
 }

@@ -12,6 +12,7 @@ mod reviewing;
 mod stopped;
 
 use frontend_core::Module;
+use platform_testkit::forge::Builder;
 use platform_testkit::pulls::Project;
 use platform_testkit::{Browser, TestForge};
 use review_merge::Merger;
@@ -28,8 +29,15 @@ async fn start() -> Project {
     Box::pin(start_with(|_, pages| vec![Box::new(pages)])).await
 }
 
-async fn start_with(finish: fn(&Reviews, PullPagesModule) -> Vec<Box<dyn Module>>) -> Project {
-    let builder = TestForge::builder().modules(move |state| {
+/// Returns the module of the pages with those that a test adds.
+type Finish = fn(&Reviews, PullPagesModule) -> Vec<Box<dyn Module>>;
+
+async fn start_with(finish: Finish) -> Project {
+    Box::pin(start_on(TestForge::builder(), finish)).await
+}
+
+async fn start_on(builder: Builder, finish: Finish) -> Project {
+    let builder = builder.modules(move |state| {
         let (tracker, protection) = (Tracker::new(state), Protection::new(state));
         let pulls = Pulls::new(&tracker);
         let reviews = Reviews::new(&pulls);
