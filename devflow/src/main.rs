@@ -45,7 +45,10 @@ fn main() -> ExitCode {
     }
     raise_open_files();
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
-    memory::release_when_idle();
+    {
+        memory::limit_retention();
+        memory::release_when_idle();
+    }
     let outcome = match cli.command {
         Command::Serve(arguments) => commands::serve::run(&arguments),
         Command::StorageNode(arguments) => commands::storage_node::run(&arguments),

@@ -1,32 +1,66 @@
-//! Gives memory that was freed back to the system.
+//! Keeps glibc's allocator from holding on to freed memory.
 //!
-//! glibc keeps it for the process unless it lies at the end of a heap, so that a server would stay as large as it
-//! was in its busiest minute. Giving it back holds up allocations, so it waits until a busy time is over.
+//! By default it spreads threads over eight arenas per core, none of which reuses what another has freed, and it
+//! returns only the end of a heap to the system. A server would then stay as large as the sum of each arena's
+//! busiest moment.
 
 use std::ffi::{c_int, c_long};
 use std::thread;
 use std::time::Duration;
 
-/// How often it is looked whether the process rests.
-const LOOK: Duration = Duration::from_secs(10);
-/// Microseconds of processor time between two looks from which it does not: a tenth of a core.
-const BUSY: c_long = 1_000_000;
+/// The time between two checks of whether the process is idle.
+const CHECK_INTERVAL: Duration = Duration::from_secs(3);
+/// The microseconds of CPU time between two checks from which it is busy: a tenth of a core.
+const BUSY: c_long = 300_000;
 
-#[expect(unsafe_code, reason = "two functions of libc that take no pointers")]
+/// The arenas beyond one for each worker of the runtime.
+const EXTRA_ARENAS: usize = 2;
+/// The size from which an allocation is a mapping of its own, and from which the free end of a heap is returned.
+/// It is above the buffers of transfers, which are reused, and below the 19 MiB of a password check.
+const LARGE_BYTES: c_int = 16 << 20;
+
+// The parameters of mallopt(3), from `malloc.h`.
+const M_TRIM_THRESHOLD: c_int = -1;
+const M_MMAP_THRESHOLD: c_int = -3;
+const M_ARENA_MAX: c_int = -8;
+
+#[expect(unsafe_code, reason = "functions of libc that take no pointers")]
 unsafe extern "C" {
+    /// mallopt(3).
+    safe fn mallopt(parameter: c_int, value: c_int) -> c_int;
     /// malloc_trim(3).
     safe fn malloc_trim(pad: usize) -> c_int;
-    /// clock(3): the processor time of the process, in microseconds.
+    /// clock(3): the CPU time of the process, in microseconds.
     safe fn clock() -> c_long;
 }
 
-/// Starts the thread that does it.
+/// Sets the allocator's limits, unless the environment does. Call it before any thread starts.
+pub(crate) fn limit_retention() {
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    let arenas = c_int::try_from(cores + EXTRA_ARENAS).unwrap_or(c_int::MAX);
+    let tunables = std::env::var_os("GLIBC_TUNABLES").unwrap_or_default();
+    if tunables.to_string_lossy().contains("glibc.malloc.") {
+        return;
+    }
+    for (variable, parameter, value) in [
+        ("MALLOC_ARENA_MAX", M_ARENA_MAX, arenas),
+        ("MALLOC_MMAP_THRESHOLD_", M_MMAP_THRESHOLD, LARGE_BYTES),
+        ("MALLOC_TRIM_THRESHOLD_", M_TRIM_THRESHOLD, LARGE_BYTES),
+    ] {
+        if std::env::var_os(variable).is_none() {
+            mallopt(parameter, value);
+        }
+    }
+}
+
+/// Starts a thread that returns free pages to the system after each busy time. It waits until then because that
+/// holds up allocations.
 pub(crate) fn release_when_idle() {
     thread::spawn(|| {
         let mut was_busy = true;
         loop {
             let before = clock();
-            thread::sleep(LOOK);
+            thread::sleep(CHECK_INTERVAL);
             let is_busy = clock().wrapping_sub(before) >= BUSY;
             if was_busy && !is_busy {
                 malloc_trim(0);

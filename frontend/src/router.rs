@@ -75,7 +75,11 @@ pub(crate) fn build(
             .with_state(Arc::clone(state));
     let gateways = modules.iter();
     let gateways = gateways.filter_map(|module| module.gateway_routes(&site));
-    gateways.fold(site.clone(), |all, routes| all.merge(routes))
+    // Merging them into the site would copy all of its routes, which the gateways share.
+    match gateways.reduce(Router::merge) {
+        Some(gateways) => gateways.fallback_service(site),
+        None => site,
+    }
 }
 
 /// Each overlay with its routes.
