@@ -1,8 +1,10 @@
 //! The views of a board with many cards.
 
+use anyhow::Context;
 use jepsen::harness::{ADMINISTRATOR, PASSWORD};
 use serde_json::json;
 
+use super::cpu::wait_until_idle;
 use super::latency::{self, WORDS};
 use super::{Options, client};
 use crate::git::http::Connection;
@@ -59,9 +61,13 @@ pub(super) fn measure(options: &Options) -> anyhow::Result<()> {
         client::post(connection, "/orgs/team/projects/1/cards", &card).map(drop)
     })?;
     let member = client::with_token(address, "member", PASSWORD)?;
+    let title = format!("a board of {} cards", options.cards);
     latency::report(
-        &format!("a board of {} cards", options.cards),
+        &format!("{title}, right after filling it"),
         &member,
-        &PATHS,
-    )
+        &PATHS[..1],
+    )?;
+    let waited = wait_until_idle(devflow.id().context("the server has ended")?)?;
+    println!("\nThe background jobs of filling it ended within another {waited:.0?}.");
+    latency::report(&title, &member, &PATHS)
 }

@@ -12,6 +12,7 @@ use anyhow::{Context, ensure};
 use jepsen::harness::{ADMINISTRATOR, Git, PASSWORD};
 use serde_json::json;
 
+use super::cpu::wait_until_idle;
 use super::{Options, client, latency};
 use crate::git::http::{Connection, Target};
 use crate::processes::processor_time;
@@ -20,8 +21,6 @@ use crate::report::{Goal, Report, millis};
 const TARGET_MS: f64 = 20.0;
 const CALLS: u32 = 50;
 const COMMANDS: [&str; 3] = ["pr list", "pr view 1", "pr view change-1"];
-/// The CPU time per second below which the server's background work has ended.
-const IDLE: Duration = Duration::from_millis(50);
 
 pub(super) fn measure(options: &Options) -> anyhow::Result<()> {
     let program = options.gh.as_ref().context("pass --gh")?;
@@ -30,11 +29,7 @@ pub(super) fn measure(options: &Options) -> anyhow::Result<()> {
     let server = devflow.id().context("the server has ended")?;
     let owner = client::with_token(devflow.listener("http")?, ADMINISTRATOR, PASSWORD)?;
     open_pulls(&owner, directory.path(), options.pulls)?;
-    while cpu_time(server, || {
-        thread::sleep(Duration::from_secs(1));
-        Ok(())
-    })? > IDLE
-    {}
+    wait_until_idle(server)?;
     relay(directory.path(), owner.address.clone())?;
     let token = owner
         .authorization

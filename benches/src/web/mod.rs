@@ -3,6 +3,7 @@
 mod boards;
 mod browser;
 pub(crate) mod client;
+mod cpu;
 mod gh;
 mod issues;
 pub(crate) mod latency;
@@ -10,6 +11,7 @@ mod live;
 mod pulls;
 mod rates;
 mod scale;
+mod session;
 mod site;
 
 use std::path::PathBuf;
@@ -31,7 +33,7 @@ pub(crate) struct Options {
     /// A source file in it.
     #[arg(long, default_value = "raft/src/raft.rs")]
     file: String,
-    /// The Gitea binary, which `rates`, `pulls` and `browser` need.
+    /// The Gitea binary, which `rates`, `cpu`, `pulls` and `browser` need.
     #[arg(long, value_name = "PATH")]
     gitea: Option<PathBuf>,
     /// The `gh` binary, which `gh` needs.
@@ -58,6 +60,8 @@ pub(crate) struct Options {
 enum Figure {
     /// Requests per second beside Gitea.
     Rates,
+    /// Server CPU per page and per new issue, and memory, beside Gitea.
+    Cpu,
     /// Lists and search with many users and repositories.
     Scale,
     /// Opening, viewing and merging a pull request beside Gitea.
@@ -79,6 +83,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let mut figures = Figure::value_variants().iter().filter(is_chosen);
     figures.try_for_each(|figure| match figure {
         Figure::Rates => rates::measure(options),
+        Figure::Cpu => cpu::measure(options),
         Figure::Scale => scale::measure(options),
         Figure::Pulls => pulls::measure(options),
         Figure::Issues => issues::measure(options),
