@@ -180,6 +180,7 @@ impl WebhooksModule {
             icon_url: String::new(),
             color: String::new(),
             is_fork_swapped: false,
+            has_push_quota: true,
             is_active: false,
             pause: None,
             has_secret: false,
@@ -345,8 +346,8 @@ fn insert(hook: &Hook, updated: Timestamp) -> Statement {
     sql!(
         "INSERT INTO webhooks (id, scope, holder_id, format, name, url, content_type, events, \
          branch_filter, channel, username, icon_url, color, is_active, has_secret, \
-         has_authorization, base_url, busy_until, created, updated, service) \
-         VALUES ($1, $2, $3, $4, '', '', '', '', '', '', '', '', '', 0, 0, 0, '', 0, $5, $6, $7)",
+         has_authorization, base_url, busy_until, created, updated, service, has_push_quota) \
+         VALUES ($1, $2, $3, $4, '', '', '', '', '', '', '', '', '', 0, 0, 0, '', 0, $5, $6, $7, $8)",
         hook.id,
         hook.scope,
         hook.holder_id,
@@ -354,6 +355,7 @@ fn insert(hook: &Hook, updated: Timestamp) -> Statement {
         hook.created,
         updated,
         service,
+        hook.has_push_quota,
     )
 }
 

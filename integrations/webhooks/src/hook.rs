@@ -21,7 +21,7 @@ pub(crate) const SECRET: &str = "webhook.secret";
 pub(crate) const AUTHORIZATION: &str = "webhook.authorization";
 
 const COLUMNS: &str = "h.id, h.scope, h.holder_id, coalesce(h.service, h.format) AS format, \
-    h.name, h.url, h.content_type, h.is_fork_swapped, \
+    h.name, h.url, h.content_type, h.is_fork_swapped, h.has_push_quota, \
     h.events, h.branch_filter, h.channel, h.username, h.icon_url, h.color, h.is_active, \
     h.has_secret, h.has_authorization, h.base_url, h.last_state, h.busy_until, h.created, h.updated";
 
@@ -171,6 +171,8 @@ pub(crate) struct Hook {
     pub(crate) color: String,
     /// Whether `forkee` is the original and `repository` the fork, as in Gitea.
     pub(crate) is_fork_swapped: bool,
+    /// Whether it gets events for only some refs of a large push.
+    pub(crate) has_push_quota: bool,
     pub(crate) is_active: bool,
     pub(crate) pause: Option<Pause>,
     pub(crate) has_secret: bool,

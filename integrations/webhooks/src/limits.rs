@@ -20,6 +20,9 @@ pub(crate) const TAGS_PER_PUSH: u32 = 100;
 /// The same for branches. The default branch is never left out.
 pub(crate) const BRANCHES_PER_PUSH: u32 = 500;
 
+/// The most deliveries of a push that are stored in one commit.
+pub(crate) const BATCHED_DELIVERIES: usize = 64;
+
 /// The most commits that a push's payload lists.
 pub(crate) const LISTED_COMMITS: usize = 20;
 
@@ -55,6 +58,12 @@ pub(crate) const CONCURRENT_HOOKS: usize = 128;
 
 /// The most requests to one hook's target at once, in the whole cluster.
 pub(crate) const CONCURRENT_DELIVERIES: u32 = 8;
+
+/// The most rounds of that many requests under one lease.
+pub(crate) const ROUNDS_PER_LEASE: u32 = 32;
+
+/// The time after which a lease starts no further round. It must be less than [`LEASE_MARGIN`].
+pub(crate) const ROUNDS_TIME: Duration = Duration::from_secs(1);
 
 /// How long a hook's job waits while [`CONCURRENT_HOOKS`] others are being served.
 pub(crate) const BUSY_PAUSE: Duration = Duration::from_secs(1);

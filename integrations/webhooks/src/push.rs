@@ -1,8 +1,10 @@
-//! The events of pushed refs, within a quota for each push and hook.
+//! The events of pushed refs, within a quota for each push and hook. Hooks of earlier releases have none.
 //!
 //! A large push arrives as several parts, in any order and on any frontend. Each part stores its
 //! share of the quota, so a repeated part selects the same refs. No payload is built for the others:
 //! an entry in the hook's log names them.
+
+use std::collections::HashSet;
 
 use domain::Repository;
 use git_store::View;
@@ -10,7 +12,7 @@ use platform_db::{Batch, DbError, sql};
 use platform_jobs::{RefUpdate, RefsPushed};
 
 use crate::WebhooksModule;
-use crate::delivery::{Cause, derive_ids};
+use crate::delivery::{Pending, derive_ids};
 use crate::error::HookError;
 use crate::hook::Hook;
 use crate::limits::{BRANCHES_PER_PUSH, DELETED_DELIVERIES, RETENTION, TAGS_PER_PUSH};
@@ -48,15 +50,17 @@ impl PushPart<'_> {
         let mut selections = Vec::new();
         for hook in hooks {
             for kind in [&BRANCHES, &TAGS] {
-                selections.push((hook, self.select(hook, kind).await?));
+                let names: HashSet<&str> = self.select(hook, kind).await?.into_iter().collect();
+                selections.push((hook, names));
             }
         }
+        let mut pending = Pending::default();
         for update in &self.push.updates {
             let name = update.name.as_str();
             for &event in context.dialect.ref_events(update) {
                 let recipients: Vec<&Hook> = selections
                     .iter()
-                    .filter(|(hook, names)| hook.wants(event) && names.contains(&name))
+                    .filter(|(hook, names)| hook.wants(event) && names.contains(name))
                     .map(|(hook, _)| *hook)
                     .collect();
                 if recipients.is_empty() {
@@ -65,13 +69,13 @@ impl PushPart<'_> {
                 let payload = context.ref_update(event, update).await?;
                 let occurrence = self.occurrence(name);
                 for hook in recipients {
-                    self.webhooks
-                        .enqueue(hook, &payload, &occurrence, Cause::Event)
+                    pending
+                        .add(self.webhooks, hook, &payload, &occurrence)
                         .await?;
                 }
             }
         }
-        Ok(())
+        Ok(pending.store(self.webhooks).await?)
     }
 
     fn occurrence(&self, name: &str) -> String {
@@ -93,7 +97,7 @@ impl PushPart<'_> {
         let mut names: Vec<&str> = wanted.map(|update| update.name.as_str()).collect();
         let is_branch = kind.prefix == BRANCHES.prefix;
         // The usual push of one branch needs no bookkeeping.
-        if names.is_empty() || (is_branch && self.push.updates.len() == 1) {
+        if names.is_empty() || !hook.has_push_quota || (is_branch && self.push.updates.len() == 1) {
             return Ok(names);
         }
         let share = self.take_share(hook, kind, names.len()).await?;

@@ -8,8 +8,12 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("hooks and deliveries", TABLES),
         ("quotas of pushes", PUSH_SHARES),
         ("chat services and the order of forks", CHAT_SERVICES),
+        ("quotas only for new hooks", PUSH_QUOTA),
     ],
 };
+
+/// The hooks of earlier releases got the events of every ref, and keep getting them.
+const PUSH_QUOTA: &str = "ALTER TABLE webhooks ADD COLUMN has_push_quota BIGINT NOT NULL DEFAULT 0";
 
 /// `service` takes the place of `format` for the types that earlier releases cannot decode. They
 /// read such a hook as one of Gitea's type, whose payloads can still be converted when they are sent.

@@ -129,6 +129,18 @@ impl WebhooksModule {
         occurrence: &str,
         cause: Cause,
     ) -> Result<(), DbError> {
+        let (insert, _) = self.insert_delivery(hook, payload, occurrence, cause);
+        self.store(hook, insert).await.map(drop)
+    }
+
+    /// Returns the statement that stores a delivery, and the size of its payload.
+    pub(super) fn insert_delivery(
+        &self,
+        hook: &Hook,
+        payload: &Payload,
+        occurrence: &str,
+        cause: Cause,
+    ) -> (Statement, usize) {
         let event = payload.event;
         let (id, guid) = derive_ids(&format!("{} {} {occurrence}", hook.id, event.as_str()));
         let text = match chat::message(hook, event, &payload.body) {
@@ -151,7 +163,7 @@ impl WebhooksModule {
             payload.body["repository"]["id"].as_i64(),
             text,
         );
-        self.store(hook, insert).await.map(drop)
+        (insert, text.len())
     }
 
     /// Records in a hook's log that it gets no events for some refs, once for each `occurrence`.

@@ -20,7 +20,10 @@ use crate::WebhooksModule;
 use crate::cleanup::delete_deliveries;
 use crate::error::HookError;
 use crate::hook::{Hook, HookId};
-use crate::limits::{BUSY_PAUSE, LEASE_MARGIN, MAX_ATTEMPTS, MAX_BACKOFF, MIN_BACKOFF};
+use crate::limits::{
+    BUSY_PAUSE, CONCURRENT_DELIVERIES, LEASE_MARGIN, MAX_ATTEMPTS, MAX_BACKOFF, MIN_BACKOFF,
+    ROUNDS_PER_LEASE, ROUNDS_TIME,
+};
 
 /// Sends a hook's due deliveries, or deletes all of them if the hook is gone.
 #[derive(Serialize, Deserialize)]
@@ -74,7 +77,7 @@ pub(crate) async fn deliver(webhooks: WebhooksModule, job: Deliver) -> Result<Pr
     hook.busy_until = until;
     let tasks = Arc::clone(&db.runtime().tasks);
     let task = async move {
-        if let Err(error) = webhooks.send_all(&hook, &secrets, &deliveries).await {
+        if let Err(error) = webhooks.send_all(&hook, &secrets, deliveries).await {
             tracing::warn!(hook.id = hook.id.0, %error, "cannot store webhook results, sending again");
         }
         drop(permit);
@@ -90,21 +93,38 @@ fn backoff(attempts: u32) -> Duration {
 }
 
 impl WebhooksModule {
+    /// Sends deliveries, and those that follow them while the target is quick and accepts all.
     async fn send_all(
         &self,
         hook: &Hook,
         secrets: &Result<Secrets, HookError>,
-        deliveries: &[Delivery],
+        mut deliveries: Vec<Delivery>,
     ) -> Result<(), DbError> {
-        let attempts = deliveries.iter().map(|it| self.attempt(hook, secrets, it));
-        let results = join_all(Vec::from_iter(attempts)).await;
-        let mut batch = Batch::from(sql!(
+        let (mut last_state, mut batch) = (hook.last_state, Batch::new());
+        let lease = self.client.timeout() + LEASE_MARGIN;
+        let has_time = || hook.busy_until.since(self.db.now()) + ROUNDS_TIME > lease;
+        for round in 1..=ROUNDS_PER_LEASE {
+            let attempts = deliveries.iter().map(|it| self.attempt(hook, secrets, it));
+            let results = join_all(Vec::from_iter(attempts)).await;
+            last_state = results.last().map(|(state, _)| *state).or(last_state);
+            let is_full = results.len() == CONCURRENT_DELIVERIES as usize;
+            let has_failed = results.iter().any(|(state, _)| *state != State::Succeeded);
+            batch.extend(results.into_iter().map(|(_, update)| update));
+            if !is_full || has_failed || round == ROUNDS_PER_LEASE || !has_time() {
+                break;
+            }
+            self.db.execute(std::mem::take(&mut batch)).await?;
+            deliveries = self.due(hook).await?;
+            if !has_time() {
+                break;
+            }
+        }
+        batch.push(sql!(
             "UPDATE webhooks SET busy_until = 0, last_state = $3 WHERE id = $1 AND busy_until = $2",
             hook.id,
             hook.busy_until,
-            results.last().map(|(state, _)| *state).or(hook.last_state),
+            last_state,
         ));
-        batch.extend(results.into_iter().map(|(_, update)| update));
         Deliver { hook: hook.id }.enqueue(&self.db, &mut batch)?;
         self.db.execute(batch).await.map(drop)
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use platform_db::sql;
 use platform_testkit::Browser;
 use serde_json::json;
 
@@ -68,6 +69,25 @@ async fn a_push_of_many_tags_sends_a_bounded_number_and_logs_the_rest() {
     // The next push has a quota of its own.
     push_refs(&world, "refs/tags/w", 2).await;
     assert_eq!(world.take().await.len(), 2 * 2 + 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hook_of_an_earlier_release_gets_every_tag_in_few_jobs() {
+    let world = World::start().await;
+    let hook = world.hook(HOOKS, "/", json!({ "events": ["push"] })).await;
+    let as_migrated = sql!("UPDATE webhooks SET has_push_quota = 0");
+    world.forge.forge.db.execute(as_migrated).await.unwrap();
+    let edit = json!({ "name": "edited" });
+    world.api(&format!("PATCH {hook}"), edit, 200).await;
+    push_refs(&world, "refs/tags/v", 300).await;
+    assert_eq!(world.take().await.len(), 300 + 1);
+    assert_eq!(world.count("webhook_push_shares").await, 0);
+    let metrics = world.forge.get("/metrics").await.text();
+    let prefix = r#"jobs_runs_total{job="webhook.deliver",outcome="done"} "#;
+    let runs = metrics.lines().find_map(|line| line.split_once(prefix));
+    let runs: u64 = runs.unwrap().1.parse().unwrap();
+    // One job for each round of eight requests would be more.
+    assert!(runs < 300 / 8, "{runs}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
