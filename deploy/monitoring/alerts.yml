@@ -169,6 +169,14 @@ groups:
           summary: "{{ $value }} background jobs have used up their attempts."
           runbook: docs/runbook.md#devflowdeadjobs
 
+      - alert: DevFlowJobBacklog
+        expr: max(jobs_backlog / (jobs_backlog_limit > 0)) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The job backlog is at {{ $value | humanizePercentage }} of the limit at which changes are held back."
+          runbook: docs/runbook.md#devflowjobbacklog
+
       - alert: DevFlowChunksMissing
         expr: |
           devflow_members_missing_chunks > 0

@@ -251,6 +251,21 @@ tests:
         exp_samples:
           - {labels: '{severity="warning"}', value: 1}
 
+  - name: DevFlowJobBacklog
+    interval: 1m
+    input_series:
+      - {series: 'jobs_backlog{instance="f1"}', values: 40x9 60x10}
+      - {series: 'jobs_backlog_limit{instance="f1"}', values: 100x20}
+      - {series: 'jobs_backlog{instance="f2"}', values: 0x20}
+      - {series: 'jobs_backlog_limit{instance="f2"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: DevFlowJobBacklog, eval_time: 9m, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="DevFlowJobBacklog", alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{severity="warning"}', value: 1}
+
   - name: DevFlowChunksMissing
     interval: 1m
     input_series:

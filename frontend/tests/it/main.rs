@@ -7,6 +7,7 @@ mod accounts;
 mod archived;
 mod at_hand;
 mod audit;
+mod backpressure;
 mod bad_input;
 mod browsing;
 mod cache;

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "test support code")]
 
 mod backlog;
+mod costs;
 mod cron;
 mod queue;
 mod relay;
