@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
 mod equivalence;
+mod filtering;
 mod queries;
 mod ranking;
 mod storage;
