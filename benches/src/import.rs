@@ -79,7 +79,8 @@ fn import(base: &str, (user, password): (&str, &str), request: &Value, issues: u
     Ok(seconds)
 }
 
-fn start_devflow(directory: &Path) -> Result<Process> {
+/// Starts a server that may call servers on this machine.
+pub(crate) fn start_devflow(directory: &Path) -> Result<Process> {
     let config = directory.join("devflow.toml");
     fs::write(
         &config,
