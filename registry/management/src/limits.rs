@@ -1,5 +1,7 @@
 //! Limits of the package API and pages.
 
+use std::time::Duration;
+
 use platform_db::Slice;
 
 /// The files or dependencies that are shown with one version.
@@ -13,3 +15,15 @@ pub(crate) const MAX_SPELLINGS: u32 = 100;
 
 /// The most packages that are considered as targets for the links of a version's dependencies.
 pub(crate) const MAX_DEPENDENCY_TARGETS: u32 = 2048;
+
+/// The most files of a site whose storage is measured within a request. A job measures larger ones.
+pub(crate) const LARGE_SITE_ROWS: u64 = 8000;
+
+/// The age of a large site's statistics from which a request has them measured again.
+pub(crate) const STATISTICS_REFRESH: Duration = Duration::from_secs(10 * 60);
+
+/// The age from which they are measured again without a request.
+pub(crate) const STATISTICS_LIFE: Duration = Duration::from_secs(6 * 3600);
+
+/// The interval at which the job checks that age.
+pub(crate) const STATISTICS_INTERVAL: Duration = Duration::from_secs(3600);

@@ -8,9 +8,12 @@ use frontend_core::cluster::ClusterSource;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
+use platform_jobs::Schedule;
 use registry_protocol::PackageServer;
 use utoipa_axum::router::OpenApiRouter;
 
+use crate::limits::STATISTICS_INTERVAL;
+use crate::statistics::{MeasureStorage, SCHEMA};
 use crate::storage::Storage;
 use crate::{api, pages};
 
@@ -37,21 +40,29 @@ impl ManagementModule {
         self.cluster = Some(source);
         self
     }
+
+    fn storage(&self) -> Storage {
+        Storage {
+            state: Arc::clone(&self.server.registry.state),
+            cluster: self.cluster.clone(),
+        }
+    }
 }
 
 impl Module for ManagementModule {
     fn schema(&self) -> Option<Schema> {
-        Some(registry_core::SCHEMA)
+        Some(SCHEMA)
+    }
+
+    fn register_jobs(&self, jobs: &mut platform_jobs::Registry) {
+        let schedule = Schedule::every(STATISTICS_INTERVAL);
+        jobs.schedule(schedule, self.storage(), MeasureStorage::run);
     }
 
     fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        let storage = Storage {
-            state: Arc::clone(&self.server.registry.state),
-            cluster: self.cluster.clone(),
-        };
         api::routes()
             .layer(Extension(Arc::clone(&self.server)))
-            .layer(Extension(storage))
+            .layer(Extension(self.storage()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {

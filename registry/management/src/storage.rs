@@ -43,7 +43,7 @@ pub(crate) struct Storage {
 }
 
 /// The storage that packages use.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = RegistryStorageStats)]
 pub(crate) struct StorageStats {
     /// The sizes of all files of all versions, including deleted ones that are not yet purged.
@@ -58,10 +58,13 @@ pub(crate) struct StorageStats {
     types: BTreeMap<String, TypeStats>,
     /// The storage nodes' own figures; `null` if this frontend cannot read them.
     site: Option<SiteStats>,
+    /// The time at which a job measured a large site; `null` if it was measured for this request.
+    #[schema(format = DateTime)]
+    pub(crate) measured_at: Option<String>,
 }
 
 /// The storage that one package type uses.
-#[derive(Debug, Default, Serialize, ToSchema)]
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 #[schema(as = RegistryTypeStats)]
 struct TypeStats {
     packages: u64,
@@ -75,7 +78,7 @@ struct TypeStats {
 }
 
 /// The storage of the whole site. Nodes do not know which chunks belong to packages.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = RegistrySiteStats)]
 struct SiteStats {
     /// Repositories, LFS, packages and assets, as quotas count them.
@@ -114,7 +117,7 @@ fn ratio(logical: u64, stored: u64) -> Option<f64> {
 
 impl Storage {
     /// Measures the storage. It reads every file's row.
-    pub(crate) async fn stats(&self) -> Result<StorageStats, DbError> {
+    pub(crate) async fn measure(&self) -> Result<StorageStats, DbError> {
         let db = &self.state.forge.db;
         let mut types = self.files_by_type().await?;
         let by_type = format!(
@@ -157,6 +160,7 @@ impl Storage {
             remote_cache_bytes,
             types,
             site: self.site().await?,
+            measured_at: None,
         })
     }
 

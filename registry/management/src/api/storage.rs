@@ -26,6 +26,8 @@ pub(super) struct RegistryCollection {
 }
 
 /// Measure the storage that packages use
+///
+/// A large site is measured by a job, and `measured_at` says when.
 #[utoipa::path(
     get,
     path = "/registry/storage/stats",

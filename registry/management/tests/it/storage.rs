@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use domain::Viewer;
+use platform_db::sql;
 use registry_core::Visibility;
 use registry_upstream::{Definition, Fetch, RemoteSettings, Settings};
 use serde_json::json;
@@ -35,12 +36,51 @@ async fn identical_files_are_stored_once() {
         "logical_bytes": 40, "stored_bytes": 10, "deduplication_ratio": 4.0, "remote_cache_bytes": 0,
         "types": {"container": of_type(1, 1, 0), "demo": of_type(2, 3, 10)},
         "site": {"logical_bytes": 20, "disk_bytes": 10, "copies": 2, "deduplication_ratio": 4.0},
+        "measured_at": null,
     });
     assert_eq!(h.get("admin", STATS).await, expected);
     for (user, status) in [("", 401), ("alice", 403)] {
         h.call(user, &format!("GET {STATS}"), status).await;
         h.call(user, COLLECT, status).await;
     }
+}
+
+#[tokio::test]
+async fn a_large_site_is_measured_by_a_job_and_says_when() {
+    let h = Harness::start().await;
+    h.publish("alice lib 1", json!({})).await;
+    let copy = "INSERT INTO registry_files (id, version_id, name, blob_id) \
+         SELECT i, version_id, 'copy' || i, blob_id FROM registry_files CROSS JOIN \
+         (WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 8000) \
+         SELECT i FROM n) AS numbers";
+    h.forge.forge.db.execute(sql!(copy)).await.unwrap();
+    let mut first = h.get("admin", STATS).await;
+    assert_eq!(
+        first["logical_bytes"], 80_010,
+        "missing figures are waited for"
+    );
+    assert!(first["measured_at"].is_null());
+
+    h.publish("alice lib 2", json!({})).await;
+    let stored = h.get("admin", STATS).await;
+    assert!(stored["measured_at"].is_string());
+    first["measured_at"] = stored["measured_at"].clone();
+    assert_eq!(stored, first);
+
+    let minute = Duration::from_secs(60);
+    for (version, total) in [("alice lib 3", 80_020), ("alice lib 4", 80_030)] {
+        h.clock.advance(10 * minute);
+        let old = h.get("admin", STATS).await;
+        assert_eq!(old["logical_bytes"], total - 10);
+        h.forge.run_jobs().await;
+        let new = h.get("admin", STATS).await;
+        assert_eq!(new["logical_bytes"], total);
+        assert!(new["measured_at"].as_str() > old["measured_at"].as_str());
+        h.publish(version, json!({})).await;
+    }
+    h.clock.advance(7 * 60 * minute);
+    h.forge.run_jobs().await;
+    assert_eq!(h.get("admin", STATS).await["logical_bytes"], 80_040);
 }
 
 #[tokio::test]
