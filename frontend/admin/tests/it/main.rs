@@ -6,6 +6,7 @@ mod audit;
 mod events;
 mod git_events;
 mod harness;
+mod large_accounts;
 mod membership;
 mod pages;
 mod policies;

@@ -312,11 +312,11 @@ async fn limits_are_set_and_read_by_rest() {
     .await;
     assert_eq!(
         changed["git"],
-        json!({ "used": 0, "limit": 1_500_000_000, "is_default": false })
+        json!({ "used": 0, "measured_at": null, "limit": 1_500_000_000, "is_default": false })
     );
     assert_eq!(
         changed["lfs"],
-        json!({ "used": 0, "limit": null, "is_default": false })
+        json!({ "used": 0, "measured_at": null, "limit": null, "is_default": false })
     );
     assert_eq!(get(&forge, "carol", "/orgs/acme/quota").await, changed);
     assert_eq!(

@@ -236,3 +236,42 @@ async fn a_search_with_many_matches_is_paged_in_order_and_not_crowded_out() {
         (5000, 0, true)
     );
 }
+
+#[tokio::test]
+async fn a_frequent_label_is_listed_and_counted_like_a_rare_one() {
+    let world = World::start().await;
+    let (_, bug, _) = fill(&world).await;
+    let (bob, tracker) = (world.client("bob", "public").await, &world.tracker);
+    let numbers = "(WITH RECURSIVE n (i) AS (SELECT 10 UNION ALL SELECT i + 1 FROM n \
+         WHERE i < 20100) SELECT i FROM n) AS numbers";
+    let issues = format!(
+        "INSERT INTO issues (id, repository_id, number, is_pull, is_closed, author_id, created, \
+         updated, is_draft, title, git_ref) SELECT i, repository_id, i, 0, \
+         CASE WHEN i > 12 THEN 1 ELSE 0 END, author_id, i, i, 0, '', '' \
+         FROM issues CROSS JOIN {numbers} WHERE title = '1'"
+    );
+    let labels = "INSERT INTO issue_labels (issue_id, label_id) \
+         SELECT id, CAST($1 AS BIGINT) FROM issues WHERE id <= 20100 AND id <> 20098";
+    let batch = vec![sql!(issues), sql!(labels, bug[0])];
+    tracker.db.execute(batch).await.unwrap();
+    let (viewer, repository) = (&bob.viewer, Some(&bob.repository));
+    let slice = Slice {
+        limit: 3,
+        offset: 1,
+    };
+    for (state, total, expected) in [
+        (Some(State::Closed), 20_087, [20_099, 20_097, 20_096]),
+        (Some(State::Open), 4, [11, 10, 1]),
+        (None, 20_091, [20_099, 20_097, 20_096]),
+    ] {
+        let filter = filter(|it| (it.state, it.labels) = (state, vec![bug.clone()]));
+        let listed = tracker.list_with_counts(viewer, repository, &filter, slice);
+        let (page, counts) = listed.await.unwrap();
+        assert_eq!((counts.open, counts.closed), (4, 20_087));
+        let alone = tracker.list(viewer, repository, &filter, slice).await;
+        for page in [page, alone.unwrap()] {
+            let numbers = Vec::from_iter(page.items.iter().map(|it| it.issue.number));
+            assert_eq!((page.total, numbers), (total, expected.to_vec()));
+        }
+    }
+}
