@@ -23,6 +23,7 @@ mod review;
 mod scale;
 mod space;
 mod stores;
+mod tags;
 mod web;
 
 use std::process::ExitCode;
@@ -58,10 +59,14 @@ enum Command {
     Web(web::Options),
     /// An import of issues beside Gitea.
     Import(import::Options),
+    /// The background work after a push of many tags, with a webhook.
+    Tags(tags::Options),
     /// The costs of pages, jobs and operations at two sizes.
     Scale(scale::Options),
     /// Git, the registry and CI under load at the same time.
     Mixed(scale::mixed::Options),
+    /// Thousands of users who browse, clone, push and install through several frontends.
+    Users(scale::users::Options),
     /// The storage tier beside other stores and the bare disk.
     Figures(figures::Options),
     /// What a figure starts beside itself.
@@ -84,8 +89,10 @@ fn main() -> ExitCode {
         Command::Review(options) => review::run(&options),
         Command::Web(options) => web::run(&options),
         Command::Import(options) => import::run(&options),
+        Command::Tags(options) => tags::run(&options),
         Command::Scale(options) => scale::run(&options),
         Command::Mixed(options) => scale::mixed::run(&options),
+        Command::Users(options) => scale::users::run(&options),
         Command::Figures(options) => figures::run(&options),
         Command::Synchronise(arguments) => figures::synchronise(&arguments),
         Command::Send(arguments) => figures::send(&arguments),

@@ -90,6 +90,24 @@ pub(crate) fn peak_resident_mib(process: u32) -> anyhow::Result<u64> {
     status_mib(process, "VmHWM:")
 }
 
+/// The memory of a process and its children, in MiB. Pages that they share count once.
+pub(crate) fn proportional_mib(process: u32) -> anyhow::Result<u64> {
+    let kib = |id: u32| -> Option<u64> {
+        let rollup = fs::read_to_string(format!("/proc/{id}/smaps_rollup")).ok()?;
+        let line = rollup.lines().find_map(|line| line.strip_prefix("Pss:"))?;
+        line.split_whitespace().next()?.parse().ok()
+    };
+    let child = |entry: fs::DirEntry| -> Option<u32> {
+        let stat = fs::read_to_string(entry.path().join("stat")).ok()?;
+        let (parent, _) = parent_and_ticks(&stat)?;
+        let id = entry.file_name().to_str()?.parse().ok()?;
+        (parent == process).then_some(id)
+    };
+    let children = fs::read_dir("/proc")?.flatten().filter_map(child);
+    let own = kib(process).context("its memory cannot be read")?;
+    Ok((own + children.filter_map(kib).sum::<u64>()) / 1024)
+}
+
 fn status_mib(process: u32, key: &str) -> anyhow::Result<u64> {
     let status = fs::read_to_string(format!("/proc/{process}/status"))?;
     let line = status.lines().find_map(|line| line.strip_prefix(key));

@@ -225,7 +225,10 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
             benches("ci", &[&crate::ci_clients::peers()?, rest].concat())
         }
         Some((first, rest))
-            if ["ci-start", "requests", "review", "scale", "mixed"].contains(&first.as_str()) =>
+            if [
+                "ci-start", "requests", "review", "scale", "mixed", "tags", "users",
+            ]
+            .contains(&first.as_str()) =>
         {
             benches(first, rest)
         }

@@ -7,14 +7,14 @@
 mod apache;
 mod certificate;
 pub(crate) mod child;
-mod commits;
+pub(crate) mod commits;
 mod figures;
 mod forge;
 mod ground;
 pub(crate) mod http;
 mod installed;
 pub(crate) mod nginx;
-mod protocol;
+pub(crate) mod protocol;
 pub(crate) mod server;
 mod ssh;
 

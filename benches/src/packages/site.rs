@@ -25,7 +25,7 @@ const SERIAL_PUBLISHES: usize = 20;
 pub(super) const MAX_AGE_SECONDS: u32 = 3600;
 
 /// The headers with which npm asks for an abbreviated index.
-pub(super) const ABBREVIATED: &[(&str, &str)] = &[
+pub(crate) const ABBREVIATED: &[(&str, &str)] = &[
     ("Accept", "application/vnd.npm.install-v1+json"),
     ("Accept-Encoding", "gzip"),
 ];

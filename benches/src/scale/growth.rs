@@ -11,8 +11,8 @@ use serde_json::json;
 use storage_node_api::map::METADATA_GROUP;
 
 use super::site::{MEMBER, Site, wait};
-use crate::git::http::Connection;
-use crate::packages::site::get;
+use crate::git::http::{Connection, Request};
+use crate::packages::site::{Package, Site as Registry, get};
 use crate::processes::processor_time;
 use crate::report::millis;
 use crate::web::client;
@@ -23,6 +23,12 @@ const SAMPLING: Duration = Duration::from_secs(2);
 const IDLE: Duration = Duration::from_secs(60);
 /// The writers and the entries of each that make a Raft log so long that its start is dropped.
 const LOG_PADDING: (usize, usize) = (64, 100);
+
+/// The paths that add up or count many rows.
+const REPORTS: &str = "/org/team/settings/usage
+/api/v1/registry/storage/stats
+/team/r0/issues?q=is:closed+label:bug
+/api/v1/repos/team/r0/issues?state=closed&labels=bug";
 
 /// The milliseconds that one step took.
 #[derive(Clone, Copy, Debug)]
@@ -58,14 +64,15 @@ fn once(name: &str, step: impl FnMut() -> Result<()>) -> (String, Result<Cost>) 
 pub(super) fn measure(site: &mut Site) -> Result<Costs> {
     let search = || wait(|| site.get("/api/v1/repos/issues/search?q=case1"));
     let mut costs = vec![once("building the search index", search)];
-    costs.push(once("every periodic job once", || run_cron_jobs(site)));
+    costs.push(once("every periodic job once", || run_cron_jobs(site, "")));
     for path in [
         "/api/v1/repos/team/r0/insights",
         "/api/v1/orgs/team/insights",
     ] {
         costs.push(once(&format!("{path}, first request"), || site.get(path)));
     }
-    costs.extend(requests(site)?);
+    costs.extend(requests(site, include_str!("paths.txt"))?);
+    costs.push(publish_under_quota(site));
     costs.push(once("an idle minute", || {
         sleep(IDLE);
         Ok(())
@@ -74,8 +81,48 @@ pub(super) fn measure(site: &mut Site) -> Result<Costs> {
     Ok(costs)
 }
 
-/// Requests pages with a session, and REST routes with a token.
-fn requests(site: &Site) -> Result<Costs> {
+pub(super) fn reports(site: &Site) -> Result<Costs> {
+    let job = |name: &str| {
+        let condition = format!("AND name = '{name}'");
+        once(&format!("the job {name}"), || {
+            run_cron_jobs(site, &condition)
+        })
+    };
+    let mut costs = vec![job("storage.sample"), job("registry.measure")];
+    costs.extend(requests(site, REPORTS)?);
+    costs.push(publish_under_quota(site));
+    Ok(costs)
+}
+
+/// Publishes when the estimate of the owner's usage is over a minute old.
+fn publish_under_quota(site: &Site) -> (String, Result<Cost>) {
+    let measure = || {
+        let limit = Request {
+            method: "PATCH",
+            path: "/api/v1/admin/quotas/team",
+            headers: &[("Content-Type", "application/json")],
+            body: br#"{"packages": "100 TB"}"#,
+        };
+        Connection::open(&site.administrator)?.send(limit, |_| Ok(()))?;
+        site.wait_for_jobs()?;
+        let age = sql!("UPDATE quota_usage SET measured = measured - 60000");
+        site.runtime.block_on(site.db.execute(age))?;
+        let registry = Registry {
+            anonymous: client::anonymous(&site.member.address),
+            owner: site.member.clone(),
+            path: "/api/packages/team/npm".to_owned(),
+        };
+        let (mut connection, mut minor) = (Connection::open(&site.member)?, 0);
+        mean(SAMPLES, || {
+            minor += 1;
+            registry.publish(&mut connection, &Package::new(0, minor, 1..2)?)
+        })
+    };
+    ("publishing under a quota".to_owned(), measure())
+}
+
+/// Requests each line: pages with a session, and REST routes with a token.
+fn requests(site: &Site, paths: &str) -> Result<Costs> {
     let member = (site.sign_in(MEMBER)?, &site.member);
     let administrator = (site.sign_in(ADMINISTRATOR)?, &site.administrator);
     let browser = client::anonymous(&site.member.address);
@@ -96,18 +143,21 @@ fn requests(site: &Site) -> Result<Costs> {
         get(&mut connection, path, headers)?;
         mean(SAMPLES, || get(&mut connection, path, headers))
     };
-    let paths = include_str!("paths.txt").lines();
-    Ok(paths.map(|it| (it.to_owned(), measure(it))).collect())
+    Ok(paths
+        .lines()
+        .map(|it| (it.to_owned(), measure(it)))
+        .collect())
 }
 
-fn run_cron_jobs(site: &Site) -> Result<()> {
+/// Runs the cron jobs that match an SQL condition.
+fn run_cron_jobs(site: &Site, selected: &str) -> Result<()> {
     let names = |condition: &str| {
         let query = format!("SELECT name FROM jobs WHERE schedule IS NOT NULL {condition}");
         site.runtime
             .block_on(site.db.fetch_all::<String>(sql!(query)))
     };
     let mut connection = Connection::open(&site.administrator)?;
-    for name in names("")? {
+    for name in names(selected)? {
         client::post(&mut connection, &format!("/admin/cron/{name}"), &json!({}))?;
     }
     site.wait_for_jobs()?;
@@ -126,7 +176,7 @@ fn operations(site: &mut Site) -> Costs {
     let mut costs = vec![
         once("cluster status", || operator.cluster(&["status"]).map(drop)),
         once("cluster status --json, with the SQL hash", || wait(hash)),
-        once("cluster scrub --fast", || operator.scrub().map(drop)),
+        scrub(site),
         once("first backup", || back_up(site)),
         once("second backup", || back_up(site)),
     ];
@@ -137,12 +187,20 @@ fn operations(site: &mut Site) -> Costs {
         site.cluster.frontends[0].restart()?;
         site.wait_until_serving()
     }));
+    costs.push(snapshot(site));
+    costs
+}
+
+pub(super) fn scrub(site: &Site) -> (String, Result<Cost>) {
+    once("cluster scrub --fast", || site.cluster.scrub().map(drop))
+}
+
+pub(super) fn snapshot(site: &mut Site) -> (String, Result<Cost>) {
     let padded = pad_log(site);
-    costs.push(once("SQL snapshot for a new node", || {
+    once("SQL snapshot for a new node", || {
         ensure!(padded.is_ok(), "lengthen the log: {padded:?}");
         add_node(site)
-    }));
-    costs
+    })
 }
 
 fn back_up(site: &Site) -> Result<()> {

@@ -42,7 +42,7 @@ const LOADS: [(&str, f64, &[Goal]); 5] = [
 
 pub(crate) fn run(options: &Options) -> Result<()> {
     let directory = tempfile::tempdir()?;
-    let site = Site::start(directory.path(), options.nodes.into(), options.size)?;
+    let site = Site::start(directory.path(), options.nodes.into(), options.size, true)?;
     wait(|| site.get("/api/v1/repos/issues/search?q=case1"))?;
     let _runner = site.start_runner("runner")?;
     let (password, url) = (directory.path().join("password"), site.cluster.base(0)?);

@@ -4,9 +4,10 @@ mod growth;
 pub(crate) mod mixed;
 mod seed;
 mod site;
+pub(crate) mod users;
 
 use anyhow::Result;
-use clap::Args;
+use clap::{Args, ValueEnum};
 
 use self::growth::{Cost, Costs};
 use self::site::Site;
@@ -21,16 +22,44 @@ pub(crate) struct Options {
     /// The large size. A million needs about 15 GB in the temporary directory.
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(100..))]
     large: u64,
+    /// Measure only these parts, and build no search index.
+    #[arg(long, value_enum, value_delimiter = ',')]
+    only: Vec<Part>,
 }
 
-fn measure(size: u64) -> Result<Costs> {
+/// A part of the benchmark that can run alone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Part {
+    /// Usage, registry statistics and their jobs, publishing under a quota, and lists by label.
+    Reports,
+    /// A scrub.
+    Scrub,
+    /// The SQL snapshot for a new node.
+    Snapshot,
+}
+
+fn measure(size: u64, only: &[Part]) -> Result<Costs> {
     let directory = tempfile::tempdir()?;
-    let mut site = Site::start(directory.path(), 1, size)?;
-    growth::measure(&mut site)
+    let mut site = Site::start(directory.path(), 1, size, only.is_empty())?;
+    if only.is_empty() {
+        return growth::measure(&mut site);
+    }
+    let mut costs = Vec::new();
+    if only.contains(&Part::Reports) {
+        costs.extend(growth::reports(&site)?);
+    }
+    if only.contains(&Part::Scrub) {
+        costs.push(growth::scrub(&site));
+    }
+    if only.contains(&Part::Snapshot) {
+        costs.push(growth::snapshot(&mut site));
+    }
+    Ok(costs)
 }
 
 pub(crate) fn run(options: &Options) -> Result<()> {
-    let (small, large) = (measure(options.small)?, measure(options.large)?);
+    let small = measure(options.small, &options.only)?;
+    let large = measure(options.large, &options.only)?;
     let print = |title: &str, figure: fn(&Cost) -> f64| {
         let mut report = Report::new(
             title,

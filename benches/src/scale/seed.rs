@@ -2,12 +2,12 @@
 //!
 //! Copy number `i` has the id `i`. Real ids are random numbers of 53 bits, so they lie above all copies.
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use platform_db::{Db, Statement, sql};
 
 const BATCH_ROWS: u64 = 5000;
 const USERS: u64 = 1000;
-const VERSIONS_PER_PACKAGE: u64 = 100;
+pub(super) const VERSIONS_PER_PACKAGE: u64 = 100;
 const ISSUES_PER_RUN: u64 = 10;
 /// The time over which the copies are spread: 80 days.
 const SPAN_MILLIS: u64 = 80 * 86_400_000;
@@ -16,37 +16,84 @@ const KEY: &str = "(substr('0123456789abcdef', i % 16 + 1, 1) \
      || substr('0123456789abcdef', i / 16 % 16 + 1, 1) \
      || substr('0123456789abcdef', i / 256 % 16 + 1, 1) || (10000000000 + i))";
 
-/// Adds `size` issues with an activity each, `size` package versions, and a tenth as many runs.
-pub(super) async fn fill(db: &Db, size: u64) -> Result<()> {
-    let ids: Vec<i64> = db
-        .fetch_all(sql!("SELECT id FROM repositories ORDER BY name"))
-        .await?;
-    // The first repository gets every second issue, and the others share the rest.
-    let others = (1..ids.len()).map(|at| format!("WHEN {} THEN {} ", 2 * at - 1, ids[at]));
-    let (modulus, others) = (2 * (ids.len() - 1), String::from_iter(others));
-    let repository = format!("CASE i % {modulus} {others}ELSE {} END", ids[0]);
-    let (packages, start) = (size / VERSIONS_PER_PACKAGE, db.now().millis() - SPAN_MILLIS);
+/// The copies of a site.
+pub(super) struct Plan {
+    /// The issues, each with an activity, and the package versions. There are a tenth as many runs.
+    pub(super) size: u64,
+    /// The copied users. They take turns as authors.
+    pub(super) users: u64,
+    /// Issue `i` is in the repository at `i` modulo the length, and has the number `i + 1`.
+    pub(super) repositories: Vec<i64>,
+    /// The package `copy{i}` belongs to the owner at `i` modulo the length.
+    pub(super) owners: Vec<i64>,
+    /// Whether the frontends index the issues for search.
+    pub(super) is_searchable: bool,
+}
+
+impl Plan {
+    /// Plans copies in the organisation `team`, with every second issue in its first repository.
+    pub(super) async fn for_team(db: &Db, size: u64, is_searchable: bool) -> Result<Self> {
+        let select = sql!("SELECT id, owner_id FROM repositories ORDER BY name");
+        let rows: Vec<(i64, i64)> = db.fetch_all(select).await?;
+        let (&(first, owner), others) = rows.split_first().context("there is no repository")?;
+        Ok(Self {
+            size,
+            users: USERS,
+            repositories: others.iter().flat_map(|(id, _)| [first, *id]).collect(),
+            owners: vec![owner],
+            is_searchable,
+        })
+    }
+}
+
+/// Adds the users `user1` to `user{count}`.
+pub(super) async fn copy_users(db: &Db, count: u64) -> Result<()> {
+    copy(db, include_str!("users.sql"), count).await
+}
+
+/// Adds the issues, packages and runs of a plan. The site must have one real one of each.
+pub(super) async fn fill(db: &Db, plan: &Plan) -> Result<()> {
+    let (size, start) = (plan.size, db.now().millis() - SPAN_MILLIS);
+    let packages = size / VERSIONS_PER_PACKAGE;
+    let package = format!("(1 + i % {packages})");
+    let revisions = if plan.is_searchable { "1 = 1" } else { "1 = 0" };
     for (template, count) in [
-        (include_str!("users.sql"), USERS),
         (include_str!("issues.sql"), size),
         (include_str!("packages.sql"), packages),
         (include_str!("versions.sql"), size),
         (include_str!("runs.sql"), size / ISSUES_PER_RUN),
     ] {
+        let time = format!("({start} + CAST(i AS BIGINT) * {})", SPAN_MILLIS / count);
         let template = template
             .replace("{last_copy}", &u32::MAX.to_string())
             .replace("{key}", KEY)
-            .replace("{repository}", &repository)
-            .replace("{user}", &format!("(1 + i % {USERS})"))
-            .replace("{package}", &format!("(1 + i % {packages})"))
-            .replace(
-                "{time}",
-                &format!("({start} + i * {})", SPAN_MILLIS / count),
-            );
-        for first in (1..=count).step_by(BATCH_ROWS as usize) {
-            let last = count.min(first + BATCH_ROWS - 1);
-            db.execute(statements(&template, first, last)).await?;
-        }
+            .replace("{repository}", &choose("i", &plan.repositories))
+            .replace("{user}", &format!("(1 + i % {})", plan.users))
+            .replace("{package}", &package)
+            .replace("{owner}", &choose("i", &plan.owners))
+            .replace("{package_owner}", &choose(&package, &plan.owners))
+            .replace("{is_searchable}", revisions)
+            .replace("{time}", &time);
+        copy(db, &template, count).await?;
+    }
+    Ok(())
+}
+
+/// Returns the expression for the id at `number` modulo the length.
+fn choose(number: &str, ids: &[i64]) -> String {
+    let arms = (ids.iter().enumerate()).map(|(at, id)| format!("WHEN {at} THEN {id} "));
+    format!(
+        "CASE {number} % {} {}END",
+        ids.len(),
+        String::from_iter(arms)
+    )
+}
+
+/// Runs a template for the numbers from 1 to `count`.
+pub(super) async fn copy(db: &Db, template: &str, count: u64) -> Result<()> {
+    for first in (1..=count).step_by(BATCH_ROWS as usize) {
+        let last = count.min(first + BATCH_ROWS - 1);
+        db.execute(statements(template, first, last)).await?;
     }
     Ok(())
 }

@@ -2,16 +2,20 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use jepsen::harness::{ADMINISTRATOR, Cluster, Git, PASSWORD, devflow};
+use jepsen::harness::{
+    ADMINISTRATOR, Cluster, Git, Layout, PASSWORD, Postgres, devflow, free_address,
+};
 use platform_db::{Db, sql};
+use platform_postgres::{DatabaseUrl, ForgeStorage};
 use serde_json::json;
 use tokio::runtime::Runtime;
 
-use super::seed;
+use super::seed::{self, Plan};
 use crate::figures::tier::Tier;
 use crate::git::child::Daemon;
 use crate::git::http::{Connection, Target};
@@ -33,6 +37,29 @@ pub(super) struct Site {
     /// Keeps the connections of `db` open.
     _tier: Tier,
     pub(super) runtime: Runtime,
+    pub(super) postgres: Option<Postgres>,
+}
+
+async fn open_database(tier: &Tier, server: Option<&Postgres>) -> Result<Db> {
+    let (storage, runtime) = (tier.storage.clone(), tier.runtime.clone());
+    let Some(server) = server else {
+        return Ok(Db::new(storage, runtime));
+    };
+    let url: DatabaseUrl = server.url().parse()?;
+    let connect = platform_postgres::Postgres::connect(&url, 1, runtime.clone());
+    let postgres = Box::pin(connect).await?;
+    let open = ForgeStorage::open(storage, Some(postgres), runtime.clone());
+    Ok(Db::new(Arc::new(Box::pin(open).await?), runtime))
+}
+
+/// Gives the planner the statistics that autovacuum would have gathered while the site grew.
+fn analyze(server: &Postgres) -> Result<()> {
+    let programs = Postgres::find_programs().context("PostgreSQL is not installed")?;
+    let mut psql = Command::new(programs.join("psql"));
+    psql.env_clear()
+        .args(["-X", "-qc", "ANALYZE", &server.url()]);
+    ensure!(psql.status()?.success(), "ANALYZE failed");
+    Ok(())
 }
 
 /// Repeats a check until it passes, and returns its last error if it never does.
@@ -49,9 +76,36 @@ pub(super) fn wait(mut check: impl FnMut() -> Result<()>) -> Result<()> {
 }
 
 impl Site {
-    /// Starts storage nodes and one frontend, and fills them to `size` issues.
-    pub(super) fn start(directory: &Path, nodes: usize, size: u64) -> Result<Self> {
-        let cluster = Cluster::start(directory, nodes, 1)?;
+    /// Starts storage nodes and one frontend on SQLite, and fills them to `size` issues.
+    pub(super) fn start(
+        directory: &Path,
+        nodes: usize,
+        size: u64,
+        is_searchable: bool,
+    ) -> Result<Self> {
+        let mut site = Self::create(directory, nodes, 1, false)?;
+        let plan = Plan::for_team(&site.db, size, is_searchable);
+        let plan = site.runtime.block_on(plan)?;
+        (site.runtime).block_on(seed::copy_users(&site.db, plan.users))?;
+        site.fill(&plan)?;
+        Ok(site)
+    }
+
+    /// Starts a cluster with one real row of each kind.
+    pub(super) fn create(
+        directory: &Path,
+        nodes: usize,
+        frontends: usize,
+        uses_postgres: bool,
+    ) -> Result<Self> {
+        let start_postgres = || Postgres::start(free_address()?, directory);
+        let postgres = uses_postgres.then(start_postgres).transpose()?;
+        let mut layout = Layout::default();
+        if let Some(server) = &postgres {
+            let database = vec![("DEVFLOW_DATABASE".to_owned(), server.url())];
+            layout.variables = [vec![Vec::new(); nodes], vec![database; frontends]].concat();
+        }
+        let cluster = Cluster::start_as(directory, nodes, frontends, layout)?;
         let (base, runtime) = (cluster.base(0)?, Runtime::new()?);
         let administrator = client::with_token(&base, ADMINISTRATOR, PASSWORD)?;
         let user = client::new_user(MEMBER);
@@ -61,27 +115,36 @@ impl Site {
             &user,
         )?;
         let tier = runtime.block_on(async { Tier::enter(&cluster) })?;
-        let mut site = Self {
+        let site = Self {
             member: client::with_token(&base, MEMBER, PASSWORD)?,
-            db: Db::new(tier.storage.clone(), tier.runtime.clone()),
+            db: runtime.block_on(open_database(&tier, postgres.as_ref()))?,
             directory: directory.to_owned(),
             cluster,
             administrator,
             _tier: tier,
             runtime,
+            postgres,
         };
         site.create_originals()?;
-        // It would index the copies while they are made.
-        site.cluster.frontends[0].stop()?;
-        let start = Instant::now();
-        site.runtime.block_on(seed::fill(&site.db, size))?;
-        println!(
-            "copied {size} issues and versions in {:.0?}",
-            start.elapsed()
-        );
-        site.cluster.frontends[0].restart()?;
-        site.wait_until_serving()?;
         Ok(site)
+    }
+
+    /// Makes the copies while the frontends are stopped, because they would index them meanwhile.
+    pub(super) fn fill(&mut self, plan: &Plan) -> Result<()> {
+        for frontend in &mut self.cluster.frontends {
+            frontend.stop()?;
+        }
+        let (size, start) = (plan.size, Instant::now());
+        self.runtime.block_on(seed::fill(&self.db, plan))?;
+        if let Some(server) = &self.postgres {
+            analyze(server)?;
+        }
+        let elapsed = start.elapsed();
+        println!("copied {size} issues and versions in {elapsed:.0?}");
+        for frontend in &mut self.cluster.frontends {
+            frontend.restart()?;
+        }
+        self.wait_until_serving()
     }
 
     /// Creates repositories, an issue, a package and a run as users do.
@@ -133,7 +196,25 @@ impl Site {
     }
 
     pub(super) fn wait_until_serving(&self) -> Result<()> {
-        wait(|| self.get("/api/v1/repos/team/r0/issues/1"))
+        self.wait_on_each_frontend("/api/v1/repos/team/r0/issues/1")
+    }
+
+    /// Requests a path until it succeeds.
+    pub(super) fn wait_on_each_frontend(&self, path: &str) -> Result<()> {
+        for address in self.addresses()? {
+            let target = Target {
+                address,
+                ..self.member.clone()
+            };
+            wait(|| client::get(&mut Connection::open(&target)?, path))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the host and port of each frontend.
+    pub(super) fn addresses(&self) -> Result<Vec<String>> {
+        let address = |at| Ok(client::anonymous(&self.cluster.base(at)?).address);
+        (0..self.cluster.frontends.len()).map(address).collect()
     }
 
     /// Waits until no background job is due or running.

@@ -10,7 +10,7 @@ SELECT i, position, kind, name, requirement, similar_key
 FROM registry_dependencies CROSS JOIN {numbers} WHERE version_id > {last_copy};
 
 INSERT INTO registry_blobs (id, owner_id, type, name_key, domain, size, sha256, sha512, sha1, md5)
-SELECT {key}, owner_id, type, 'copy' || {package}, domain, size, {key} || substr(sha256, 15), {key} || substr(sha512, 15),
+SELECT {key}, {package_owner}, type, 'copy' || {package}, domain, size, {key} || substr(sha256, 15), {key} || substr(sha512, 15),
     sha1, md5
 FROM registry_files f CROSS JOIN registry_blobs b CROSS JOIN {numbers} WHERE f.id > {last_copy} AND b.id = f.blob_id;
 

@@ -1,0 +1,179 @@
+//! Thousands of users on several frontends, at fixed rates.
+//!
+//! Operations are due at even intervals, whether or not earlier ones have ended, and their latency counts
+//! from that time.
+
+mod operations;
+mod population;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, anyhow};
+use clap::Args;
+use platform_db::sql;
+
+use self::operations::{MIX, Operation};
+use self::population::{MEMBERS, Population};
+use super::site::Site;
+use crate::clients::concurrently;
+use crate::packages::site::Package;
+use crate::processes::{processor_time, proportional_mib};
+use crate::report::{at, millis};
+
+/// The most operations at once.
+const CLIENTS: usize = 64;
+/// The delay after which an operation that has not started counts as failed.
+const MAX_DELAY: Duration = Duration::from_secs(5);
+
+/// The size of the site and the intensity of the load.
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// The users, rounded down to organisations of 50. Each has 5 repositories, 500 issues and 500
+    /// package versions.
+    #[arg(long, default_value_t = 5000, value_parser = clap::value_parser!(u16).range(50..=10_000))]
+    users: u16,
+    /// The number of frontends.
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..))]
+    frontends: u8,
+    /// The number of storage nodes.
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
+    nodes: u8,
+    /// Keep the metadata in a PostgreSQL server that the run starts, instead of SQLite.
+    #[arg(long)]
+    postgres: bool,
+    /// The operations per second of each phase.
+    #[arg(long, value_delimiter = ',', default_value = "50,100,200", value_parser = clap::value_parser!(u16).range(1..))]
+    rates: Vec<u16>,
+    /// The duration of each phase.
+    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..))]
+    seconds: u16,
+}
+
+/// One operation's outcome.
+struct Sample {
+    kind: usize,
+    user: usize,
+    /// The latency in milliseconds.
+    result: Result<f64>,
+}
+
+pub(crate) fn run(options: &Options) -> Result<()> {
+    let (directory, start) = (tempfile::tempdir()?, Instant::now());
+    let (nodes, frontends) = (options.nodes.into(), options.frontends.into());
+    let mut site = Site::create(directory.path(), nodes, frontends, options.postgres)?;
+    let population = Population {
+        organizations: usize::from(options.users) / MEMBERS,
+    };
+    population.create(&mut site)?;
+    println!("set up in {:.0?}", start.elapsed());
+    let (processes, mut first, mut users) = (processes(&site)?, 0, BTreeSet::new());
+    for &rate in &options.rates {
+        let numbers = first..first + usize::from(rate) * usize::from(options.seconds);
+        first = numbers.end;
+        let (before, start) = (cpu_times(&processes)?, Instant::now());
+        let samples = drive(&site, population, numbers, rate)?;
+        let (after, elapsed) = (cpu_times(&processes)?, start.elapsed());
+        users.extend(samples.iter().map(|sample| sample.user));
+        println!("\n### {rate} operations per second, which took {elapsed:.1?}\n");
+        print_latencies(&samples);
+        println!("\n| process | CPU, % of a core | memory (PSS) |\n|---|---|---|");
+        for (((name, id), before), after) in processes.iter().zip(before).zip(after) {
+            let share = 100.0 * after.saturating_sub(before).div_duration_f64(elapsed);
+            let memory = match *id == std::process::id() {
+                true => String::new(),
+                false => format!("{} MiB", proportional_mib(*id)?),
+            };
+            println!("| {name} | {share:.0} | {memory} |");
+        }
+        let due = "SELECT count(*) FROM jobs WHERE state = 'queued' AND run_at <= $1";
+        let due = site.db.fetch_one::<u64>(sql!(due, site.db.now()));
+        println!(
+            "\n{} background jobs were waiting.",
+            site.runtime.block_on(due)?
+        );
+    }
+    let (active, all) = (users.len(), population.users());
+    println!("\n{active} of {all} users took part.");
+    Ok(())
+}
+
+/// Returns the names and ids of the processes. This one, which includes all others, is the last.
+fn processes(site: &Site) -> Result<Vec<(String, u32)>> {
+    let mut processes = Vec::new();
+    for process in site.cluster.frontends.iter().chain(&site.cluster.nodes) {
+        let id = process.id().context("a process has ended")?;
+        processes.push((process.name().to_owned(), id));
+    }
+    if let Some(server) = &site.postgres {
+        let id = server.id().context("PostgreSQL has ended")?;
+        processes.push(("PostgreSQL".to_owned(), id));
+    }
+    processes.push(("all, with the clients".to_owned(), std::process::id()));
+    Ok(processes)
+}
+
+fn cpu_times(processes: &[(String, u32)]) -> Result<Vec<Duration>> {
+    processes
+        .iter()
+        .map(|(_, id)| processor_time(*id))
+        .collect()
+}
+
+/// Runs the operations with these numbers.
+fn drive(
+    site: &Site,
+    population: Population,
+    numbers: Range<usize>,
+    rate: u16,
+) -> Result<Vec<Sample>> {
+    let (frontends, package) = (site.addresses()?, Package::new(0, 0, 0..0)?);
+    let (next, start) = (AtomicUsize::new(0), Instant::now());
+    let samples = concurrently(CLIENTS, || {
+        let mut samples = Vec::new();
+        loop {
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            if index >= numbers.len() {
+                return Ok(samples);
+            }
+            let operation = Operation::new(numbers.start + index, population, &frontends, &package);
+            let due = start + Duration::from_secs(index as u64) / u32::from(rate);
+            sleep(due.saturating_duration_since(Instant::now()));
+            let result = match due.elapsed() < MAX_DELAY {
+                true => (MIX[operation.kind].run)(&operation).map(|()| millis(due.elapsed())),
+                false => Err(anyhow!("all clients were busy for {MAX_DELAY:?}")),
+            };
+            let (kind, user) = (operation.kind, operation.user);
+            samples.push(Sample { kind, user, result });
+        }
+    })?;
+    Ok(samples.into_iter().flatten().collect())
+}
+
+fn print_latencies(samples: &[Sample]) {
+    println!("| operation | done | failed | p50 | p95 | first error |\n|---|---|---|---|---|---|");
+    for (index, kind) in MIX.iter().enumerate() {
+        print_row(kind.name, samples.iter().filter(|it| it.kind == index));
+    }
+    print_row("all", samples.iter());
+}
+
+/// Prints the percentiles of the successful operations.
+fn print_row<'a>(name: &str, samples: impl Iterator<Item = &'a Sample>) {
+    let (mut latencies, mut errors) = (Vec::new(), Vec::new());
+    for sample in samples {
+        match &sample.result {
+            Ok(latency) => latencies.push(*latency),
+            Err(error) => errors.push(error),
+        }
+    }
+    let error = errors.first().map(|error| format!("{error:#}"));
+    let error = String::from_iter(error.unwrap_or_default().chars().take(120));
+    let (done, failed) = (latencies.len(), errors.len());
+    let (p50, p95) = (at(&latencies, 50), at(&latencies, 95));
+    let error = error.replace(['|', '\n'], " ");
+    println!("| {name} | {done} | {failed} | {p50:.0} ms | {p95:.0} ms | {error} |");
+}
