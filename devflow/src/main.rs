@@ -51,6 +51,7 @@ fn main() -> ExitCode {
     }
     let outcome = match cli.command {
         Command::Serve(arguments) => commands::serve::run(&arguments),
+        Command::Demo(arguments) => commands::demo::run(&arguments),
         Command::StorageNode(arguments) => commands::storage_node::run(&arguments),
         Command::Frontend(arguments) => commands::frontend::run(&arguments),
         Command::Runner(arguments) => commands::runner::run(&arguments),

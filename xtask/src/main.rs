@@ -53,6 +53,11 @@ const CHORES: &[(&str, &str, Chore)] = &[
         programs::serve,
     ),
     (
+        "demo",
+        "like serve, but start a trial site with a sample project (arguments go to `devflow demo`)",
+        programs::demo,
+    ),
+    (
         "test",
         "run the tests (--all adds the long tests; --postgres runs the modules on PostgreSQL; -p CRATE and FILTER run fewer; --cached leaves out what has passed unchanged; --strict fails on unlisted skips)",
         test::run,

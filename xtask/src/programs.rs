@@ -9,13 +9,22 @@ use crate::{cargo, earlier, setup, tools};
 
 /// `./dev serve [--release]`.
 pub(crate) fn serve(arguments: &[String]) -> Result<(), String> {
+    start_site("serve", arguments)
+}
+
+/// `./dev demo [--release]`.
+pub(crate) fn demo(arguments: &[String]) -> Result<(), String> {
+    start_site("demo", arguments)
+}
+
+fn start_site(subcommand: &str, arguments: &[String]) -> Result<(), String> {
     setup::for_building()?;
     let (is_release, rest) = take_flag(arguments, "--release");
     let devflow = match is_release {
         true => build::release(&[])?,
         false => build::quick(&[])?,
     };
-    build::exec(&devflow, &["serve"], &rest)
+    build::exec(&devflow, &[subcommand], &rest)
 }
 
 /// Runs a subcommand of the black-box tests in `jepsen/`.

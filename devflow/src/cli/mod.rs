@@ -45,6 +45,12 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     /// Run the whole forge in one process: storage, git, registry and web pages
     Serve(ServeArguments),
+    /// Start a trial site with a sample project, and print how to sign in
+    ///
+    /// The sample has commits, issues, a reviewed pull request, workflow runs, a board, a release and a
+    /// package. The site has its own data directory, reads no configuration and needs no network. Run
+    /// the command again to return to it.
+    Demo(Box<crate::commands::demo::TrialArguments>),
     /// Run one storage node of a cluster
     StorageNode(NodeArguments),
     /// Run a stateless frontend of a cluster
@@ -151,6 +157,9 @@ pub(crate) struct ServeArguments {
     /// Also start a CI runner, for a trial; it runs jobs on this machine, by default in a sandbox
     #[arg(long, value_enum, value_name = "EXECUTOR", num_args = 0..=1, default_missing_value = "sandbox")]
     pub(crate) runner: Option<AttachedExecutor>,
+    /// Shut down when standard input ends, as the server of `demo` does
+    #[arg(long, hide = true)]
+    pub(crate) attached: bool,
 }
 
 #[derive(Debug, Args)]

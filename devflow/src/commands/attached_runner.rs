@@ -59,7 +59,7 @@ pub(super) async fn configure(
 }
 
 /// Starts and stops a sandbox as a job would.
-async fn try_sandbox() -> anyhow::Result<()> {
+pub(super) async fn try_sandbox() -> anyhow::Result<()> {
     let directory = tempfile::tempdir().context("create a temporary directory")?;
     let job = JobSpec {
         directory: directory.path().to_owned(),

@@ -22,7 +22,8 @@ use super::identity::{
     INVITATION, Invitation, Place, check_certificate, directory, load, renew, save,
 };
 use super::{
-    block_on, collect, demo, formation, node, policy, progress, scrub, slots, status, verify,
+    block_on, cluster_demo, collect, formation, node, policy, progress, scrub, slots, status,
+    verify,
 };
 use crate::cli::{
     ClusterCommand, InitArguments, InviteArguments, JoinArguments, NodeAddresses, Role,
@@ -35,7 +36,7 @@ const MAP_PATIENCE: Duration = Duration::from_secs(3);
 /// Runs one of the commands.
 pub(crate) fn run(command: &ClusterCommand) -> anyhow::Result<()> {
     match command {
-        ClusterCommand::Demo(arguments) => block_on(demo::run(arguments)),
+        ClusterCommand::Demo(arguments) => block_on(cluster_demo::run(arguments)),
         ClusterCommand::Init(arguments) => init(arguments),
         ClusterCommand::Invite(arguments) => invite(arguments),
         ClusterCommand::Join(arguments) => join(arguments),

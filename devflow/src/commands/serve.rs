@@ -26,11 +26,11 @@ pub(crate) fn run(arguments: &ServeArguments) -> anyhow::Result<()> {
         if let Some(executor) = arguments.runner {
             attached_runner::configure(&mut config, &arguments.common.common, executor).await?;
         }
-        Box::pin(serve(config)).await
+        Box::pin(serve(config, arguments.attached)).await
     })
 }
 
-async fn serve(mut config: Config) -> anyhow::Result<()> {
+async fn serve(mut config: Config, is_attached: bool) -> anyhow::Result<()> {
     let directory = DataDirectory::open(&config.data)?;
     let sockets = Sockets::bind(&config).await?;
     let runtime = Runtime::real();
@@ -51,7 +51,7 @@ async fn serve(mut config: Config) -> anyhow::Result<()> {
     let served = tokio::select! {
         served = frontend::serve(
             config,
-            runner::shutdown_token(false)?,
+            runner::shutdown_token(is_attached)?,
             alone.storage.clone(),
             alone.links.clone(),
             startup,

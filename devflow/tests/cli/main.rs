@@ -8,6 +8,7 @@ mod cluster;
 mod collect;
 mod conformance;
 mod database;
+mod demo;
 mod doctor;
 mod documents;
 mod formation;
@@ -24,6 +25,7 @@ mod startup;
 mod support;
 mod templates;
 mod tracing;
+mod tutorial;
 mod users;
 
 use std::process::Command;

@@ -1,0 +1,15 @@
+#!/bin/sh
+# Prints its arguments as a slug: lower-case letters and digits, joined by hyphens.
+set -eu
+
+slugify() {
+    printf '%s\n' "$*" | tr '[:upper:]' '[:lower:]' | sed -E 's/[^a-z0-9]+/-/g; s/^-//; s/-$//'
+}
+
+if [ "${1-}" = --max-length ]; then
+    length=$2
+    shift 2
+    slugify "$@" | cut -c "1-$length"
+else
+    slugify "$@"
+fi
