@@ -76,4 +76,11 @@ fn an_owners_repositories_are_imported_once() {
         .unwrap();
     let fourth = sandbox.run(&command("token", " --only one --update"));
     assert_eq!(fourth.trim(), "one: archived here, not updated");
+
+    // The first repository is skipped, so the owner's packages must come with the second.
+    let file = |owner: &str| format!("/api/packages/{owner}/generic/tool/1.0/file");
+    let upload = http.send("PUT", &file(ADMINISTRATOR), Some(&json!("content")));
+    assert_eq!(upload.unwrap().status, 201);
+    sandbox.run(&command("token", " --update --owner-packages"));
+    assert_eq!(http.call("GET", &file("moved"), None).unwrap(), "content");
 }

@@ -173,9 +173,10 @@ async fn import_repositories(client: Client, arguments: &ImportArguments) -> any
     );
 
     let earlier = finished_imports(&client).await?;
-    let (mut bar, mut started, mut failed) = (Bar::new(found.len()), Vec::new(), 0);
-    for (index, repository) in found.iter().enumerate() {
-        let request = arguments.request(&source, repository, index == 0);
+    let (mut bar, mut started, mut failed) = (Bar::new(found.len()), Vec::<Report>::new(), 0);
+    for repository in &found {
+        // The owner's packages come with the first import that starts, not with one that is skipped.
+        let request = arguments.request(&source, repository, started.is_empty());
         match client
             .send::<Report>(Method::POST, "imports", &request)
             .await
