@@ -128,21 +128,10 @@ fn an_interrupted_trial_is_completed_and_later_starts_keep_the_users_changes() {
     trial.stop();
 }
 
-#[test]
-fn a_running_site_gets_the_sample_only_while_it_is_unused() {
-    let sandbox = Sandbox::new();
-    let serve = "serve --data @/data --http localhost:0 --ssh localhost:0";
-    let mut server = sandbox.start(serve, &[("DEVFLOW_CI__ACTIONS_UPSTREAM", "")], 2);
-    let url = server.listener("http").unwrap().to_owned();
-    let tokens = format!("/api/v1/users/{ADMINISTRATOR}/tokens");
-    let token = json!({"name": "demo", "scopes": ["all"]});
-    let token = Http::new(&url).call("POST", &tokens, Some(&token)).unwrap();
-    let token = token["sha1"].as_str().unwrap();
-    fs::write(sandbox.root().join("token"), format!("\u{feff}{token}\r\n")).unwrap();
-    let http = Http::new(&url).as_user(ADMINISTRATOR, token);
-    let demo = format!("demo --url {url} --token-file @/token --runner host");
-
-    let user = |name: &str| json!({"username": name, "email": "a@example.org", "password": "not a sample"});
+/// Checks that each kind of data makes the command fail before it has created anything.
+fn assert_refusals(sandbox: &Sandbox, http: &Http, demo: &str) {
+    let (email, password) = ("a@example.org", "not a sample");
+    let user = |name: &str| json!({"username": name, "email": email, "password": password});
     let own = format!("repos/{ADMINISTRATOR}/app");
     for (create, body, delete, expected) in [
         (
@@ -178,7 +167,7 @@ fn a_running_site_gets_the_sample_only_while_it_is_unused() {
     ] {
         http.call("POST", &format!("/api/v1/{create}"), Some(&body))
             .unwrap();
-        let error = sandbox.fail(&demo, &[]);
+        let error = sandbox.fail(demo, &[]);
         assert!(error.contains(expected), "{error}");
         http.call("DELETE", &format!("/api/v1/{delete}"), None)
             .unwrap();
@@ -187,7 +176,23 @@ fn a_running_site_gets_the_sample_only_while_it_is_unused() {
             json!([])
         );
     }
+}
 
+#[test]
+fn a_running_site_gets_the_sample_only_while_it_is_unused() {
+    let sandbox = Sandbox::new();
+    let serve = "serve --data @/data --http localhost:0 --ssh localhost:0";
+    let mut server = sandbox.start(serve, &[("DEVFLOW_CI__ACTIONS_UPSTREAM", "")], 2);
+    let url = server.listener("http").unwrap().to_owned();
+    let tokens = format!("/api/v1/users/{ADMINISTRATOR}/tokens");
+    let token = json!({"name": "demo", "scopes": ["all"]});
+    let token = Http::new(&url).call("POST", &tokens, Some(&token)).unwrap();
+    let token = token["sha1"].as_str().unwrap();
+    fs::write(sandbox.root().join("token"), format!("\u{feff}{token}\r\n")).unwrap();
+    let http = Http::new(&url).as_user(ADMINISTRATOR, token);
+    let demo = format!("demo --url {url} --token-file @/token --runner host");
+
+    assert_refusals(&sandbox, &http, &demo);
     assert!(sandbox.run(&demo).contains("the sample is ready"));
     assert!(sandbox.run(&demo).contains("nothing was changed"));
     assert_sample(&http);
