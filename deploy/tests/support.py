@@ -95,19 +95,30 @@ def configure_podman(root):
 
 
 @functools.cache
-def build_image():
-    """Builds the image once, from a tarball with the layout that `./dev package` writes."""
+def import_base():
+    """Creates the store with the image `localhost/base`, once. Returns the store's directory."""
     require("buildah", "podman", "debootstrap", "strip")
     root = Path(tempfile.mkdtemp(prefix="deploy-"))
     atexit.register(remove_store, root)
     os.environ.update(configure_podman(root))
     run("podman", "import", base_system(), "localhost/base")
+    return root
+
+
+def build(tag, containerfile, context):
+    options = ["--isolation=chroot", "--pull-never", "--build-arg=BASE=localhost/base", f"--tag={tag}"]
+    run("buildah", "build", *options, "--file", containerfile, context)
+
+
+@functools.cache
+def build_image():
+    """Builds the image once, from a tarball with the layout that `./dev package` writes."""
+    root = import_base()
     name = "devflow-0.0.0-linux-test"
     (root / "dist" / name / "bin").mkdir(parents=True)
     run("strip", "-o", root / "dist" / name / "bin/devflow", os.environ["DEVFLOW_BINARY"])
     run("tar", "-I", "gzip -1", "-cf", f"{name}.tar.gz", "--remove-files", name, cwd=root / "dist")
-    options = ["--isolation=chroot", "--pull-never", "--build-arg=BASE=localhost/base", f"--tag={IMAGE}"]
-    run("buildah", "build", *options, "--file", DEPLOY / "Containerfile", root / "dist")
+    build(IMAGE, DEPLOY / "Containerfile", root / "dist")
 
 
 def remove_store(root):

@@ -1,4 +1,4 @@
-//! `./dev clients deploy` and `docker`: install buildah, podman, Compose, Helm and Kubernetes, and run `deploy/tests`.
+//! `./dev clients deploy`, `docker` and `installed`: install buildah, podman, Compose, Helm and Kubernetes, and run `deploy/tests`.
 
 use std::process::Command;
 
@@ -25,9 +25,22 @@ pub(crate) fn run_on_engines(names: &[String]) -> Result<(), String> {
     )
 }
 
+/// Follows the tutorial on the packages that `./dev package` wrote to a directory.
+pub(crate) fn run_installed(arguments: &[String]) -> Result<(), String> {
+    let [directory, names @ ..] = arguments else {
+        return Err("usage: ./dev clients installed DIRECTORY [NAME…]".to_owned());
+    };
+    tools::install(command("deploy/tests/installed.py", names)?.env("DIST", directory))
+}
+
 fn python(arguments: &str, names: &[String]) -> Result<(), String> {
     setup::for_building()?;
     let devflow = build::quick(&[])?;
+    tools::install(command(arguments, names)?.env("DEVFLOW_BINARY", devflow))
+}
+
+/// Installs the tools, and returns the Python command that runs the named tests.
+fn command(arguments: &str, names: &[String]) -> Result<Command, String> {
     let (shared, own) = (
         tools::directory("ci-clients")?,
         tools::directory("deploy-clients")?,
@@ -43,7 +56,6 @@ fn python(arguments: &str, names: &[String]) -> Result<(), String> {
         .args(format!("-B {arguments} --verbose").split(' '))
         .args(names.iter().flat_map(|name| ["-k", name.as_str()]))
         .env("PATH", path.map_err(|error| error.to_string())?)
-        .env("DEVFLOW_BINARY", devflow)
         .env("BASE_CACHE", tools::directory("deploy-base")?);
-    tools::install(&mut tests)
+    Ok(tests)
 }

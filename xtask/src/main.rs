@@ -89,7 +89,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "clients",
-        "real git against one node, and against three nodes and two frontends (`oci`, `ci`, `deploy`, `docker`, `gh`, `github-schema`, `goreleaser`, `import`, `import-registry`, `insights`, `mcp`, `monitoring`, `neo4j`, `renovate`, `scim`, `tea`, `terraform-provider PROGRAM`, `packages` or a type: their clients; `bots DIRECTORY`: popular actions; `firefox`: a review; `model FILE`: llama.cpp; `mirrors`: Gitea and OpenSSH; `proxy`: builds through a failing upstream; `sso`: Keycloak and slapd; `web`: browser and REST)",
+        "real git against one node, and against three nodes and two frontends (`oci`, `ci`, `deploy`, `docker`, `gh`, `github-schema`, `goreleaser`, `import`, `import-registry`, `insights`, `mcp`, `monitoring`, `neo4j`, `renovate`, `scim`, `tea`, `terraform-provider PROGRAM`, `packages` or a type: their clients; `bots DIRECTORY`: popular actions; `firefox`: a review; `installed DIRECTORY`: the tutorial on the packages; `model FILE`: llama.cpp; `mirrors`: Gitea and OpenSSH; `proxy`: builds through a failing upstream; `sso`: Keycloak and slapd; `web`: browser and REST)",
         programs::clients,
     ),
     (

@@ -66,6 +66,9 @@ pub(crate) fn clients(arguments: &[String]) -> Result<(), String> {
     if arguments.first().is_some_and(|first| first == "docker") {
         return crate::deploy_clients::run_on_engines(&arguments[1..]);
     }
+    if arguments.first().is_some_and(|first| first == "installed") {
+        return crate::deploy_clients::run_installed(&arguments[1..]);
+    }
     if arguments == ["mirrors"] {
         return with_gitea("-p git-client -p integrations-mirrors");
     }
