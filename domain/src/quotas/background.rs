@@ -140,7 +140,7 @@ impl Quotas {
         self.db.execute(batch).await.map(drop)
     }
 
-    async fn last_measurement(
+    pub(super) async fn last_measurement(
         &self,
         owner: AccountId,
         kind: QuotaKind,

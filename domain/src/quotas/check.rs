@@ -7,6 +7,7 @@ use runtime::Timestamp;
 
 use crate::accounts::Owner;
 use crate::limits::{LARGE_ESTIMATE_LIFE, LARGE_ESTIMATE_REFRESH, QUOTA_ESTIMATE_LIFE};
+use crate::quotas::background::Measurement;
 use crate::quotas::{Limit, QuotaKind, Quotas, format_size};
 use crate::{Failure, Repository, RepositoryKey};
 
@@ -201,7 +202,12 @@ impl Quotas {
         let mut estimate = None;
         if self.is_large(owner.id, kind).await? {
             estimate = self.estimate(owner.id, kind).await?;
-            if estimate.is_none_or(|it| it.measured <= oldest) {
+            // An estimate counts repeated content each time, so it must not refuse what may fit.
+            let has_room = |it: &Measurement| it.bytes.saturating_add(needed) <= limit;
+            let last = self.last_measurement(owner.id, kind).await?;
+            let is_in_doubt =
+                last.as_ref().is_some_and(has_room) && !estimate.as_ref().is_some_and(has_room);
+            if is_in_doubt || estimate.is_none_or(|it| it.measured <= oldest) {
                 self.measure_and_store(owner.id, kind).await?;
                 estimate = self.estimate(owner.id, kind).await?;
             }

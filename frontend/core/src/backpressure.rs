@@ -16,15 +16,20 @@ use crate::error::ToFailure;
 const MAX_WAIT: Duration = Duration::from_secs(3600);
 
 /// The REST routes of a repository that grant or revoke access, or that can stop a source of jobs.
-const SETTINGS_ROUTES: [&str; 8] = [
+const SETTINGS_ROUTES: [&str; 13] = [
     "actions",
     "branch_protections",
     "collaborators",
+    "environments",
     "hooks",
+    "inherited_protections",
     "keys",
+    "pull_mirror",
     "push_mirrors",
+    "security",
     "tag_protections",
     "teams",
+    "transfer",
 ];
 
 /// The error of a change that was refused because of the backlog.
@@ -48,13 +53,13 @@ impl AppState {
         if !self.backlog.is_full() {
             return Ok(());
         }
-        let patience = Duration::from_secs(self.config.job_backlog_wait_seconds).min(MAX_WAIT);
-        if patience.is_zero() {
+        let longest = Duration::from_secs(self.config.job_backlog_wait_seconds).min(MAX_WAIT);
+        if longest.is_zero() {
             return Err(BacklogFull);
         }
         tokio::select! {
             () = self.backlog.wait_for_room() => Ok(()),
-            () = self.runtime.clock.sleep(patience) => Err(BacklogFull),
+            () = self.runtime.clock.sleep(longest) => Err(BacklogFull),
         }
     }
 }

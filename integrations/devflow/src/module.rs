@@ -48,7 +48,7 @@ const TABLES: [&str; 8] = [
 ];
 
 /// The jobs that the subscriptions of Hub and then of Runtime create.
-const SUBSCRIPTIONS: [&str; 8] = [
+const SUBSCRIPTIONS: [&str; 9] = [
     "issue.changed/devflow_hub",
     "findings.changed/devflow_hub",
     "ci.run_changed/devflow_hub",
@@ -57,6 +57,7 @@ const SUBSCRIPTIONS: [&str; 8] = [
     "status.set/devflow_runtime",
     "ci.run_changed/devflow_runtime",
     "release.changed/devflow_runtime",
+    "refs.pushed/devflow_runtime.bulk",
 ];
 
 /// An event for a service that is off. Such a service subscribes to nothing, so that it costs nothing,
@@ -124,7 +125,13 @@ impl Module for Platform {
         if self.services.is_on(Service::Runtime) {
             deploy::events::register(self, registry);
         } else {
-            for register in [discard::<4>, discard::<5>, discard::<6>, discard::<7>] {
+            for register in [
+                discard::<4>,
+                discard::<5>,
+                discard::<6>,
+                discard::<7>,
+                discard::<8>,
+            ] {
                 register(registry);
             }
         }

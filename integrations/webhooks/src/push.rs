@@ -66,7 +66,14 @@ impl PushPart<'_> {
                 if recipients.is_empty() {
                     continue;
                 }
-                let payload = context.ref_update(event, update).await?;
+                let payload = match context.ref_update(event, update).await {
+                    Ok(payload) => payload,
+                    Err(error) => {
+                        // The earlier refs must not wait for this one.
+                        pending.store(self.webhooks).await?;
+                        return Err(error);
+                    }
+                };
                 let occurrence = self.occurrence(name);
                 for hook in recipients {
                     pending

@@ -43,8 +43,10 @@ impl Event for RefsPushed {
     const NAME: &'static str = "refs.pushed";
     const HAS_BULK: bool = true;
 
+    /// A part with a branch is never bulk, or the branch's next push would overtake it.
     fn is_bulk(&self) -> bool {
-        self.updates.len() >= EVENT_CHANGES
+        let is_branch = |update: &RefUpdate| update.name.starts_with("refs/heads/");
+        self.updates.len() >= EVENT_CHANGES && !self.updates.iter().any(is_branch)
     }
 }
 

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::client::Client;
 use super::process::Process;
 use super::runs::{self, TemporaryRunner};
-use super::sample::{self, REPOSITORY};
+use super::sample::{self, ORGANIZATION, REPOSITORY};
 use super::{TrialArguments, check_executor, executor_name, generate_password, guard};
 use crate::cli::AttachedExecutor;
 use crate::commands::identity::write_atomically;
@@ -141,6 +141,12 @@ impl Trial<'_> {
                 address.set_ip(Ipv4Addr::LOCALHOST.into());
             }
             let client = Client::new(&format!("http://{address}"), None)?;
+            if visibility != "public" && client.get(&format!("orgs/{ORGANIZATION}")).await.is_ok() {
+                announce!(
+                    "warning: anybody who can reach this address can read the organisation {ORGANIZATION}; \
+                     change its visibility in its settings"
+                );
+            }
             let client = client.with_password(ADMINISTRATOR, &self.password)?;
             if !self.data.join(FILLED_FILE).exists() {
                 Box::pin(self.fill(&client, visibility)).await?;

@@ -100,7 +100,7 @@ async fn checks_use_the_estimate_and_a_deletion_counts_after_the_job() {
     assert_eq!(refused.status, 403);
     assert_has(
         &refused.text(),
-        &["quota exceeded", "measurement 2 min ago"],
+        &["quota exceeded", "measurement 0 min ago"],
     );
     forge.run_jobs().await;
     assert_eq!(push(&forge, 3, 10_000).await, 403);
@@ -136,11 +136,14 @@ async fn without_its_job_an_old_or_missing_estimate_admits_nothing() {
 }
 
 #[tokio::test]
-async fn writes_that_an_earlier_release_admitted_count() {
-    let (forge, clock) = start().await;
-    set_limit(&forge, BYTES + 25_000).await;
-    let charge = sql!("UPDATE quota_usage SET bytes = bytes + 20000 WHERE kind = 'packages'");
-    forge.forge.db.execute(charge).await.unwrap();
-    clock.advance(2 * MINUTE);
-    assert_eq!(push(&forge, 1, 10_000).await, 403);
+async fn a_measurement_decides_what_only_the_estimate_refuses() {
+    for (stored, status) in [(20_000, 403), (0, 201)] {
+        let (forge, clock) = start().await;
+        set_limit(&forge, BYTES + 25_000).await;
+        let charge = sql!("UPDATE quota_usage SET bytes = bytes + 20000 WHERE kind = 'packages'");
+        forge.forge.db.execute(charge).await.unwrap();
+        resize(&forge, 100 + stored).await;
+        clock.advance(2 * MINUTE);
+        assert_eq!(push(&forge, 1, 10_000).await, status);
+    }
 }

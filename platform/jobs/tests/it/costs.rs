@@ -156,3 +156,29 @@ async fn the_backlog_has_only_jobs_that_wait_for_a_worker() {
     world.pass(COUNT_INTERVAL).await;
     assert!(!backlog.is_full());
 }
+
+#[test]
+fn only_a_full_part_of_a_push_without_branches_is_bulk() {
+    let random = runtime::SeededRandom::new(1);
+    let part = |tags: usize, branches: usize| {
+        let tags = (0..tags).map(|number| format!("refs/tags/v{number}"));
+        let branches = (0..branches).map(|number| format!("refs/heads/b{number}"));
+        let updates = tags.chain(branches).map(|name| platform_jobs::RefUpdate {
+            name,
+            old: None,
+            new: Some("1".repeat(40)),
+        });
+        platform_jobs::RefsPushed {
+            repository: storage_node_api::RepositoryId::random(&random),
+            number: 1,
+            time: runtime::Timestamp(0),
+            request: storage_node_api::RequestId::random(&random),
+            actor: 1,
+            updates: updates.collect(),
+            options: Vec::new(),
+        }
+    };
+    assert!(part(128, 0).is_bulk());
+    assert!(!part(127, 0).is_bulk());
+    assert!(!part(127, 1).is_bulk());
+}

@@ -101,6 +101,14 @@ impl Updater {
         }
     }
 
+    /// Creates an updater that starts no threads of its own.
+    pub(crate) fn for_one_round(state: &Arc<AppState>) -> Self {
+        Self {
+            state: Arc::clone(state),
+            threads: Arc::new(OnceLock::from(state.runtime.clone())),
+        }
+    }
+
     /// Returns threads of low priority, so that parsing does not slow requests or code search.
     fn threads(&self) -> Runtime {
         let runtime = &self.state.runtime;
