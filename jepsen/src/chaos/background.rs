@@ -8,11 +8,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use serde_json::json;
 
+use super::load::Load;
 use super::workload::{Answer, Door};
 use crate::harness::{ADMINISTRATOR, Http};
 
 const CLIENTS: usize = 2;
 const PAUSE: Duration = Duration::from_millis(300);
+/// The longest time between two attempts.
+const MAX_RETRY_PAUSE: Duration = Duration::from_secs(15);
 
 /// Sets a flag when dropped, so that the clients also stop after a panic.
 struct StopGuard<'a>(&'a AtomicBool);
@@ -23,8 +26,14 @@ impl Drop for StopGuard<'_> {
     }
 }
 
-/// Has clients repeat `round`, in the calling thread's network, until `work` returns.
-pub(super) fn repeat_during<T>(round: impl Fn() + Sync, work: impl FnOnce() -> T) -> T {
+/// Has clients repeat `round`, in the calling thread's network, until `work` returns. They rest
+/// between rounds, for `pause` longer than usual.
+pub(super) fn repeat_during<T>(
+    load: &Load,
+    pause: Duration,
+    round: impl Fn() + Sync,
+    work: impl FnOnce() -> T,
+) -> T {
     let stop = AtomicBool::new(false);
     thread::scope(|scope| {
         let _guard = StopGuard(&stop);
@@ -32,7 +41,7 @@ pub(super) fn repeat_during<T>(round: impl Fn() + Sync, work: impl FnOnce() -> T
             scope.spawn(|| {
                 while !stop.load(Ordering::SeqCst) {
                     round();
-                    thread::sleep(PAUSE);
+                    load.rest(PAUSE + pause);
                 }
             });
         }
@@ -69,8 +78,9 @@ pub(super) fn retry<T>(
 ) -> anyhow::Result<T> {
     let start = Instant::now();
     loop {
+        let pause = (start.elapsed() / 10).clamp(PAUSE, MAX_RETRY_PAUSE);
         match attempt() {
-            Err(_) if start.elapsed() < timeout => thread::sleep(PAUSE),
+            Err(_) if start.elapsed() < timeout => thread::sleep(pause),
             result => return result,
         }
     }

@@ -1,6 +1,7 @@
 //! How long writes stand still when the leader of a group is lost.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -75,6 +76,7 @@ fn measure(options: &Options) -> anyhow::Result<()> {
         base: field.cluster.base(0)?,
         credentials: format!("{ADMINISTRATOR}:{PASSWORD}"),
         stale: None,
+        load: Arc::default(),
     };
     let commits = prepare(&door, ADMINISTRATOR, "failover", place.path())?;
     let mut probe = Probe::new(door, format!("{ADMINISTRATOR}/refs-failover"), commits);

@@ -9,8 +9,11 @@ use rand::Rng;
 use rand::rngs::StdRng;
 use rustix::process::Signal;
 
-use super::images::{FRONTEND_SETTINGS, NODE_SETTINGS};
+use super::images::{
+    FRONTEND_SETTINGS, NODE_SETTINGS, PACED_FRONTEND_SETTINGS, PACED_NODE_SETTINGS,
+};
 use super::modules::allow_webhooks;
+use super::runners::Runners;
 use crate::harness::{Cluster, Layout, Postgres, Process, free_address};
 use crate::network::{Host, Link, Network};
 use crate::shim::Shim;
@@ -41,6 +44,10 @@ pub(super) struct Field {
     pub(super) client_address: Ipv4Addr,
     /// The database of the frontends, unless they use SQLite. It runs on the clients' host.
     pub(super) postgres: Option<Postgres>,
+    /// The CI runners, once the CI workload has started them.
+    pub(super) runners: Option<Arc<Runners>>,
+    /// The number of frontends, at the end of their list, that no fault kills.
+    pub(super) spared_frontends: usize,
     /// For each node.
     pub(super) shims: Vec<Shim>,
     /// The region of each host, in their order; none if there are no regions.
@@ -66,6 +73,10 @@ pub(super) struct Needs {
     pub(super) modules: bool,
     /// Metadata in a PostgreSQL server.
     pub(super) postgres: bool,
+    /// The CI workload.
+    pub(super) runners: bool,
+    /// Less frequent collection, for a run with a CPU budget.
+    pub(super) paced: bool,
 }
 
 impl Field {
@@ -138,6 +149,8 @@ impl Field {
             network,
             client_address,
             postgres,
+            runners: None,
+            spared_frontends: 0,
             shims,
             regions,
         };
@@ -221,6 +234,11 @@ impl Field {
             return any;
         }
         self.leader().unwrap_or(any)
+    }
+
+    /// Chooses a frontend to kill.
+    pub(super) fn choose_frontend(&self, random: &mut StdRng) -> usize {
+        random.random_range(0..self.cluster.frontends.len() - self.spared_frontends)
     }
 
     /// The node that leads the last group, if anybody says.
@@ -330,7 +348,12 @@ impl Field {
 type Variables = Vec<(String, String)>;
 
 /// What nodes, and then frontends, are told of where they are and how they are to be.
-fn variables(nodes: usize, frontends: usize, needs: Needs, regions: &[&str]) -> Vec<Variables> {
+pub(super) fn variables(
+    nodes: usize,
+    frontends: usize,
+    needs: Needs,
+    regions: &[&str],
+) -> Vec<Variables> {
     let mut variables = vec![Variables::new(); nodes + frontends];
     for (number, (own, region)) in variables.iter_mut().zip(regions).enumerate() {
         let section = if number < nodes { "NODE" } else { "STORAGE" };
@@ -350,14 +373,12 @@ fn variables(nodes: usize, frontends: usize, needs: Needs, regions: &[&str]) -> 
     }
     if needs.modules {
         for (number, own) in variables.iter_mut().enumerate() {
-            let settings = if number < nodes {
-                NODE_SETTINGS
-            } else {
-                FRONTEND_SETTINGS
+            let (settings, paced) = match number < nodes {
+                true => (NODE_SETTINGS, PACED_NODE_SETTINGS),
+                false => (FRONTEND_SETTINGS, PACED_FRONTEND_SETTINGS),
             };
             own.extend(
-                settings
-                    .iter()
+                (settings.iter().chain(paced.iter().filter(|_| needs.paced)))
                     .map(|&(key, value)| (key.to_owned(), value.to_owned())),
             );
         }

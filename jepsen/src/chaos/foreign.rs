@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::process::Command;
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
@@ -130,11 +131,13 @@ pub(super) fn doors(options: &Options) -> anyhow::Result<Vec<Door>> {
     let file = options.password_file.as_deref();
     let file = file.context("--cluster needs --password-file")?;
     let password = fs::read_to_string(file).with_context(|| format!("read {}", file.display()))?;
+    let load = Arc::default();
     let doors = options.cluster.iter().map(|base| Door {
         name: base.clone(),
         base: base.trim_end_matches('/').to_owned(),
         credentials: format!("{user}:{}", password.trim_end()),
         stale: None,
+        load: Arc::clone(&load),
     });
     Ok(doors.collect())
 }

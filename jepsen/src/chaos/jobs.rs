@@ -1,10 +1,8 @@
 //! The CI workload: clients commit, and one runner per frontend runs the commits' workflows.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::sync::Mutex;
-use std::thread;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -12,9 +10,10 @@ use rand::Rng;
 use serde_json::{Value, json};
 
 use super::background::{ensure_none, lock, repeat_during, require, retry, use_token};
+use super::runners::Runners;
 use super::workload::{Door, Request};
 use crate::checkers::Verdict;
-use crate::harness::{ADMINISTRATOR, Git, Http, Process};
+use crate::harness::{ADMINISTRATOR, Git, Http};
 
 const REPOSITORY: &str = "jobs";
 
@@ -24,17 +23,20 @@ const LINES: usize = 300;
 /// The unfinished runs at which clients wait, so that a long test builds up no backlog.
 const MAX_WAITING_RUNS: usize = 10;
 
+/// The jobs that a runner runs at once by default.
+const RUNNER_CAPACITY: usize = 2;
+
 /// The time between a client's commits.
 const PAUSE: Duration = Duration::from_secs(3);
 
-/// Each job appends its commit and name to the file `$LEDGER`.
+/// Each job appends its commit, its name and its run's attempt to the file `$LEDGER`.
 const WORKFLOW: &str = r#"
 on: {push: {branches: ['change-*']}}
 jobs:
   first:
     runs-on: chaos
     steps: &steps
-      - run: echo "$GITHUB_SHA $GITHUB_JOB" >> "$LEDGER"
+      - run: echo "$GITHUB_SHA $GITHUB_JOB $GITHUB_RUN_ATTEMPT" >> "$LEDGER"
       - run: seq -f 'line %g' 150; sleep 1; seq -f 'line %g' 151 300
   second: {needs: first, runs-on: chaos, steps: *steps}
 "#;
@@ -42,14 +44,17 @@ jobs:
 /// The runners, and the state that the clients share.
 pub(super) struct Jobs {
     frontends: Vec<Door>,
-    ledger: PathBuf,
     acknowledged: Mutex<Vec<String>>,
-    _runners: Vec<Process>,
+    pub(super) runners: Arc<Runners>,
 }
 
 impl Jobs {
     /// Creates the repository and starts the runners, in the calling thread's network.
-    pub(super) fn connect(mut frontends: Vec<Door>, directory: &Path) -> anyhow::Result<Self> {
+    pub(super) fn connect(
+        mut frontends: Vec<Door>,
+        directory: &Path,
+        program: Option<&Path>,
+    ) -> anyhow::Result<Self> {
         let base = &frontends.first().context("no frontend")?.base;
         let git = Git::init(directory.join(REPOSITORY), false)?;
         git.commit(".github/workflows/chaos.yml", WORKFLOW)?;
@@ -59,48 +64,29 @@ impl Jobs {
             &Git::url(base, &format!("{ADMINISTRATOR}/{REPOSITORY}.git")),
             "main",
         ])?;
-        let token =
-            Http::new(base).call("POST", &path("actions/runners/registration-token"), None)?;
-        let ledger = directory.join("executed-jobs");
-        let variables = [
-            (
-                "DEVFLOW_RUNNER__TOKEN",
-                token["token"].as_str().context("no token")?,
-            ),
-            ("DEVFLOW_RUNNER__PASS_ENV", "LEDGER"),
-            ("LEDGER", ledger.to_str().context("the path is not UTF-8")?),
-        ];
-        let start = |door: &Door| {
-            let name = format!("runner-of-{}", door.name);
-            let data = format!("--data={}", directory.join(&name).display());
-            let arguments = ["runner", "--url", &door.base, &data, "--labels=chaos:host"];
-            let runner = Process::start_with(&name, &arguments, &variables, 0, directory)?;
-            let credentials = directory.join(name).join("runner/credentials.json");
-            retry(Duration::from_secs(60), || Ok(fs::metadata(&credentials)?))
-                .context("register a runner")?;
-            Ok(runner)
-        };
-        let runners = frontends.iter().map(start).collect::<anyhow::Result<_>>()?;
+        let (http, policy) = (Http::new(base), json!({"rerun_interrupted": true}));
+        http.call("PUT", &path("actions/policy/options"), Some(&policy))?;
+        let token = http.call("POST", &path("actions/runners/registration-token"), None)?;
+        let token = token["token"].as_str().context("no token")?;
+        let runners = Arc::new(Runners::start(&frontends, token, directory, program)?);
         use_token(&mut frontends, "jobs", &["write:repository"])?;
         Ok(Self {
             frontends,
-            ledger,
             acknowledged: Mutex::default(),
-            _runners: runners,
+            runners,
         })
     }
 
     /// Runs the clients until `work` returns.
     pub(super) fn run_during<T>(&self, work: impl FnOnce() -> T) -> T {
         let round = || {
-            let executed = fs::read_to_string(&self.ledger).unwrap_or_default();
-            if lock(&self.acknowledged).len() < executed.lines().count() / 2 + MAX_WAITING_RUNS {
+            let executed = self.runners.executed().len();
+            if lock(&self.acknowledged).len() < executed / 2 + MAX_WAITING_RUNS {
                 // Faults make any request fail. Such a commit may or may not get a run.
                 drop(self.commit());
             }
-            thread::sleep(PAUSE);
         };
-        repeat_during(round, work)
+        repeat_during(&self.frontends[0].load, PAUSE, round, work)
     }
 
     /// Judges the run once all faults are healed. The jobs get `timeout` to finish.
@@ -154,17 +140,17 @@ impl Jobs {
                 run["conclusion"]
             );
         }
-        let executed = fs::read_to_string(&self.ledger)?;
-        let (count, distinct) = (
-            executed.lines().count(),
-            BTreeSet::from_iter(executed.lines()).len(),
-        );
+        let (executed, interruptions) = (self.runners.executed(), self.runners.interruptions());
+        let count = 2 * runs.len();
+        let repeated = check_executions(&executed, count, interruptions)?;
+        let mut jobs = self.list("actions/jobs", "jobs")?;
+        jobs.retain(|job| job["conclusion"] == "success");
         ensure!(
-            count == distinct && count == 2 * runs.len(),
-            "{} runs executed {count} jobs, of which {distinct} differ",
-            runs.len()
+            jobs.len() >= count,
+            "{} of {count} jobs succeeded",
+            jobs.len()
         );
-        for job in self.list("actions/jobs", "jobs")? {
+        for job in jobs {
             let log = self.send(&format!("actions/jobs/{}/logs", job["id"]), None)?;
             let numbers = log
                 .lines()
@@ -175,7 +161,8 @@ impl Jobs {
         }
         ensure_none(&violations)?;
         Ok(format!(
-            "all {count} jobs ran once and succeeded, with whole logs"
+            "all {count} jobs succeeded, with whole logs; {repeated} ran again after \
+             {interruptions} interruptions of a runner, and the others once"
         ))
     }
 
@@ -193,6 +180,47 @@ impl Jobs {
     }
 }
 
+/// Checks that `jobs` different jobs ran, and again only in a later attempt that the interruption
+/// of a runner explains. Returns the number of repetitions.
+fn check_executions(
+    executed: &[String],
+    jobs: usize,
+    interruptions: usize,
+) -> anyhow::Result<usize> {
+    let mut seen = BTreeSet::new();
+    for line in executed {
+        ensure!(seen.insert(line), "the job {line} ran twice in one attempt");
+    }
+    let without_attempt = executed
+        .iter()
+        .filter_map(|it| Some(it.rsplit_once(' ')?.0));
+    let distinct = BTreeSet::from_iter(without_attempt).len();
+    ensure!(distinct == jobs, "{distinct} jobs ran instead of {jobs}");
+    let repeated = executed.len() - jobs;
+    ensure!(
+        repeated <= interruptions * RUNNER_CAPACITY,
+        "{repeated} jobs ran again after {interruptions} interruptions of a runner"
+    );
+    Ok(repeated)
+}
+
 fn path(route: &str) -> String {
     format!("/api/v1/repos/{ADMINISTRATOR}/{REPOSITORY}/{route}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::check_executions;
+
+    #[test]
+    fn a_job_may_run_again_only_after_an_interruption() {
+        let check = |lines: [&str; 2], jobs, interruptions| {
+            check_executions(&lines.map(str::to_owned), jobs, interruptions).ok()
+        };
+        assert_eq!(check(["a first 1", "a second 1"], 2, 0), Some(0));
+        assert_eq!(check(["a first 1", "a first 2"], 1, 1), Some(1));
+        assert_eq!(check(["a first 1", "a first 2"], 1, 0), None);
+        assert_eq!(check(["a first 1", "a first 2"], 2, 1), None);
+        assert_eq!(check(["a first 1", "a first 1"], 1, 1), None);
+    }
 }

@@ -21,7 +21,10 @@
 //! | `packages` | every acknowledged version is listed and has the right bytes through every frontend; others are whole or absent |
 //! | `merges` | every acknowledged merge is on the base branch exactly once, and pull requests agree with the branch |
 //! | `webhooks` | the opening and the merge of every pull request were delivered, and no merge that did not happen |
-//! | `jobs` | every acknowledged commit has one run, whose jobs each ran once and have whole logs |
+//! | `jobs` | every acknowledged commit has one run, whose jobs each ran once per attempt and have whole logs |
+//! | `github`, `check-runs`, `deliveries` | in a soak: every acknowledged write through GitHub's API exists once, and reached a webhook |
+//! | `search` | in a soak: every frontend finds the file of every acknowledged push |
+//! | `memory`, `disk`, `queues` | in a long soak: they are level |
 //! | `progress`, `survivors` | writes went on while a region was lost, and every call through a frontend elsewhere was answered |
 //! | `liveness` | in the end every register is read, and new ones are written, through every frontend |
 //! | `replicas` | all replicas of a group have one state hash at one index, and no node lacks a chunk |
@@ -32,17 +35,23 @@ mod background;
 mod bug;
 mod field;
 mod foreign;
+mod github;
 mod images;
 mod jobs;
+mod load;
 mod merges;
 mod modules;
+mod monitor;
 mod nemesis;
 mod options;
 mod packages;
 mod page;
 mod report;
 mod run;
+mod runners;
 mod schedule;
+mod search;
+mod sink;
 mod trial;
 mod whole;
 mod workload;

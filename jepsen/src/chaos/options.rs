@@ -8,9 +8,10 @@ use super::Bug;
 /// What to run.
 #[derive(Clone, Debug, Args)]
 pub struct Options {
-    /// Which faults (all that this machine allows but `region`, unless given): kill, pause,
-    /// partition, one-way, bridge, region, slow-link, slow-disk, clock, power, full-disk,
-    /// corruption, rot, replace, transfer, slots, collect; with --postgres also database.
+    /// Which faults (all that this machine allows but `region`, unless given; `runner` only with
+    /// --soak): kill, frontend, runner, pause, partition, one-way, bridge, region, slow-link,
+    /// slow-disk, clock, power, full-disk, corruption, rot, replace, transfer, slots, collect;
+    /// with --postgres also database.
     /// Of a cluster of your own: transfer, slots and collect,
     /// with --data, and whatever names your --hook knows.
     #[arg(long, value_delimiter = ',', value_name = "FAULT,…")]
@@ -70,6 +71,14 @@ pub struct Options {
     /// Keep the metadata in a PostgreSQL server that the run starts, instead of SQLite.
     #[arg(long, conflicts_with_all = ["cluster", "bug"])]
     pub postgres: bool,
+    /// Also use GitHub's API and code search, kill runners, and judge whether memory, disk space
+    /// and queues are level, which takes 15 minutes or more.
+    #[arg(long, conflicts_with_all = ["cluster", "bug"])]
+    pub soak: bool,
+    /// Slow down clients and faults until the run uses about so many cores, such as 0.25. The
+    /// checks at the end run at full speed.
+    #[arg(long, value_parser = cores, value_name = "CORES", conflicts_with_all = ["cluster", "bug"])]
+    pub pace: Option<f64>,
     /// Keep the directory with the logs and data of the run's processes, and print its path.
     #[arg(long)]
     pub keep: bool,
@@ -95,10 +104,20 @@ impl Default for Options {
             page: None,
             jobs: true,
             postgres: false,
+            soak: false,
+            pace: None,
             keep: false,
             bug: None,
         }
     }
+}
+
+fn cores(text: &str) -> Result<f64, String> {
+    let cores = text
+        .parse()
+        .ok()
+        .filter(|it: &f64| it.is_finite() && *it > 0.0);
+    cores.ok_or_else(|| format!("{text} is not a number of cores such as 0.25"))
 }
 
 /// Reads `90s`, `10m` or `500ms`.

@@ -4,22 +4,25 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 
 use super::bug::STALE_FOR;
 use super::field::{Field, NODES, Needs};
 use super::foreign::{self, Foreign};
+use super::load::Load;
 use super::modules::Modules;
 use super::nemesis::{self, KINDS, Kind};
 use super::schedule::{self, Hand};
 use super::trial::Trial;
 use super::workload::{Door, Stale};
-use super::{Bug, Options, Report, page};
+use super::{Bug, Options, Report, monitor, page};
 use crate::checkers::{Porcupine, Verdict, check_progress, check_survivors};
 use crate::harness::{ADMINISTRATOR, Cluster, PASSWORD};
 
 /// How many frontends a local cluster has.
 const FRONTENDS: usize = 2;
+/// A paced run writes at most this fraction of what a run at full speed does.
+const PACED_SHARE: u32 = 4;
 /// How long replicas, and then content, may take to be as they should.
 /// Unoptimised frontends can need several minutes for the background jobs of a run's pushes.
 const PATIENCE: Duration = Duration::from_secs(600);
@@ -82,7 +85,10 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     let porcupine = Porcupine::find()?;
     let kinds = choose(options)?;
     let needs = combine_needs(options, &kinds);
-    let mut field = Field::start(place.path(), NODES, FRONTENDS, needs)?;
+    // A soak adds a frontend that is never killed, because a restart hides a leak.
+    let spared = usize::from(options.soak && !needs.regions);
+    let mut field = Field::start(place.path(), NODES, FRONTENDS + spared, needs)?;
+    field.spared_frontends = spared;
     let mut doors = doors_of(&field.cluster, "frontend")?;
     if options.bug == Some(Bug::StaleReads)
         && let Some(door) = doors.last_mut()
@@ -95,9 +101,9 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     announce(&field, options.seed, &kinds);
     let clients = field.clients()?;
     let loses_regions = kinds.iter().any(|kind| kind.name == REGION);
-    let runners = options.jobs.then_some(place.path());
-    let connect = || Modules::connect(&doors, field.client_address, runners);
+    let connect = || connect_modules(options, &mut field, &doors, place.path());
     let modules = needs.modules.then(connect).transpose()?;
+    let watched = doors.last().context("no frontend")?.clone();
     let mut hand = Hand::Field(&mut field, kinds);
     let run_trial = || {
         Trial::run(options, place.path(), doors, clients, |recorder| {
@@ -105,13 +111,20 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
                 // So that there is something to lose.
                 thread::sleep(options.calm);
             }
-            schedule::run(&mut hand, recorder, options.length, options.seed)
+            schedule::run(
+                &mut hand,
+                recorder,
+                &watched.load,
+                options.length,
+                options.seed,
+            )
         })
     };
-    let mut trial = match &modules {
+    let (mut trial, levels) = monitor::watch(options, &watched, || match &modules {
         Some(modules) => modules.run_during(run_trial),
         None => run_trial(),
-    }?;
+    })?;
+    println!("checking the results");
     let report = &mut trial.report;
     if loses_regions {
         judge_region_loss(report);
@@ -125,7 +138,25 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
         report.verdicts.extend(modules.judge(&operator, patience));
     }
     judge_storage(&field, report, patience);
+    report.verdicts.extend(levels);
     trial.finish(&porcupine)
+}
+
+/// Prepares the workloads above git, and hands their runners to the faults.
+fn connect_modules(
+    options: &Options,
+    field: &mut Field,
+    doors: &[Door],
+    place: &Path,
+) -> anyhow::Result<Modules> {
+    let mut modules = Modules::connect(doors, field.client_address)?;
+    if options.jobs {
+        field.runners = Some(modules.add_jobs(place, None)?);
+    }
+    if options.soak {
+        modules.add_github_and_search(place)?;
+    }
+    Ok(modules)
 }
 
 fn judge_storage(field: &Field, report: &mut Report, patience: Duration) {
@@ -161,7 +192,8 @@ fn combine_needs(options: &Options, kinds: &[Kind]) -> Needs {
     let base = Needs {
         modules: options.bug.is_none(),
         postgres: options.postgres,
-        length: options.length,
+        length: options.length / options.pace.map_or(1, |_| PACED_SHARE),
+        paced: options.pace.is_some(),
         ..Needs::default()
     };
     kinds.iter().fold(base, |all, kind| all.and(kind.needs))
@@ -173,7 +205,13 @@ fn judge_foreign(options: &Options, place: &Path) -> anyhow::Result<Report> {
     let doors = foreign::doors(options)?;
     let mut hand = Hand::Foreign(foreign);
     let mut trial = Trial::run(options, place, doors, None, |recorder| {
-        schedule::run(&mut hand, recorder, options.length, options.seed)
+        schedule::run(
+            &mut hand,
+            recorder,
+            &Load::default(),
+            options.length,
+            options.seed,
+        )
     })?;
     if let Hand::Foreign(foreign) = &hand {
         trial.report.verdicts.extend(foreign.verdicts());
@@ -202,12 +240,14 @@ fn split_brain(options: &Options, place: &Path) -> anyhow::Result<Report> {
 /// The frontends of a cluster of ours.
 pub(super) fn doors_of(cluster: &Cluster, name: &str) -> anyhow::Result<Vec<Door>> {
     let frontends = 0..cluster.frontends.len();
+    let load = Arc::default();
     let doors = frontends.map(|number| {
         Ok(Door {
             name: format!("{name}{}", number + 1),
             base: cluster.base(number)?,
             credentials: format!("{ADMINISTRATOR}:{PASSWORD}"),
             stale: None,
+            load: Arc::clone(&load),
         })
     });
     doors.collect()
@@ -222,9 +262,16 @@ fn choose(options: &Options) -> anyhow::Result<Vec<Kind>> {
             .iter()
             .copied()
             .filter(|kind| !kind.needs.regions && (options.postgres || !kind.needs.postgres))
+            // The job of a killed runner delays the verdict by three minutes.
+            .filter(|kind| !kind.needs.runners || (options.soak && options.jobs))
             .collect(),
         false => nemesis::find(&options.faults)?,
     };
+    let lacks_runners = !options.jobs && kinds.iter().any(|kind| kind.needs.runners);
+    ensure!(
+        !lacks_runners,
+        "the fault runner needs jobs: leave out --no-jobs"
+    );
     if !crate::network::is_possible() {
         for kind in kinds.iter().filter(|kind| kind.needs.network) {
             println!(

@@ -9,6 +9,7 @@ use rand::{Rng, SeedableRng};
 use super::Bug;
 use super::field::Field;
 use super::foreign::Foreign;
+use super::load::Load;
 use super::nemesis::Kind;
 use crate::history::{Event, Recorder};
 
@@ -31,6 +32,7 @@ pub(super) enum Hand<'a> {
 pub(super) fn run(
     hand: &mut Hand<'_>,
     recorder: &Recorder,
+    load: &Load,
     length: Duration,
     seed: u64,
 ) -> anyhow::Result<()> {
@@ -53,7 +55,7 @@ pub(super) fn run(
         let begin = recorder.now_us();
         let (name, said) = hand.inflict(turn, hold, &mut random)?;
         recorder.add(Event::fault(name, said, begin, recorder.now_us()))?;
-        thread::sleep(calm);
+        load.wait_for_fault(calm, began + length);
     }
     Ok(())
 }

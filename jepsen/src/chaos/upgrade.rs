@@ -1,5 +1,5 @@
 //! A rolling upgrade under load: processes of an earlier release are replaced by the
-//! present one, one at a time, and cannot be taken back once the cluster has risen.
+//! present one, one at a time, and cannot be taken back if the machine version has risen.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -11,6 +11,7 @@ use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde_json::json;
 
+use super::field::{Needs, variables};
 use super::images::FRONTEND_SETTINGS;
 use super::modules::{Modules, allow_webhooks};
 use super::run::{conclude, doors_of};
@@ -41,6 +42,8 @@ const LOOK: Duration = Duration::from_millis(200);
 const MODULES_FOR: Duration = Duration::from_secs(10);
 /// The time for their background jobs, which follow those of all the pushes before.
 const MODULES_TIMEOUT: Duration = Duration::from_secs(600);
+/// The first machine version whose releases have the registry, pull requests and CI.
+const MODULES_VERSION: u32 = 15;
 /// A repository that the earlier release creates.
 const EARLIER_REPOSITORY: &str = "earlier";
 /// What a refused start leaves as it was: who the node is, and the format of its data.
@@ -58,6 +61,9 @@ pub struct Options {
     /// Where a page with the chart and the verdict is written.
     #[arg(long, value_name = "FILE")]
     pub page: Option<PathBuf>,
+    /// Keep the directory with the logs and data of the run's processes, and print its path.
+    #[arg(long)]
+    pub keep: bool,
 }
 
 /// Upgrades a cluster of three nodes and two frontends, prints the report, and fails if
@@ -66,6 +72,7 @@ pub fn run(options: &Options) -> anyhow::Result<()> {
     let chaos = Chaos {
         history: options.history.clone(),
         page: options.page.clone(),
+        keep: options.keep,
         ..Chaos::default()
     };
     let report = judge(&options.old, &chaos)?;
@@ -75,38 +82,80 @@ pub fn run(options: &Options) -> anyhow::Result<()> {
 /// Upgrades and reports. Fails only if the run itself could not be made.
 pub fn judge(old: &Path, options: &Chaos) -> anyhow::Result<Report> {
     let old = fs::canonicalize(old).with_context(|| format!("find {}", old.display()))?;
-    let place = tempfile::tempdir()?;
-    let newest = newest_version(&place.path().join("new"))?;
-    let layout = Layout {
-        program: Some(old.clone()),
-        ..Layout::default()
-    };
-    let mut cluster = Cluster::start_as(place.path(), NODES, FRONTENDS, layout)?;
-    cluster.use_binary_under_test();
-    let found = version(&cluster)?;
+    let mut place = tempfile::tempdir()?;
+    if options.keep {
+        place.disable_cleanup(true);
+        println!("logs and data: {}", place.path().display());
+    }
+    let place = place.path();
+    let newest = version_of(None, &place.join("new"))?;
+    let found = version_of(Some(&old), &place.join("old"))?;
     ensure!(
-        found < newest,
-        "{} has machine version {found}, and so has the present release: give an earlier one, or none",
+        found <= newest,
+        "{} has machine version {found}, which is above the present {newest}",
         old.display()
     );
+    let has_modules = found >= MODULES_VERSION;
+    let mut cluster = Cluster::start_as(place, NODES, FRONTENDS, layout(&old, has_modules))?;
+    cluster.use_binary_under_test();
     let doors = doors_of(&cluster, "frontend")?;
-    push_earlier_repository(&cluster, place.path())?;
-    let mut trial = Trial::run(options, place.path(), doors.clone(), None, |recorder| {
-        roll(&mut cluster, recorder)
-    })?;
+    push_earlier_repository(&cluster, place)?;
+    let connect = |runner: Option<&Path>| {
+        let mut modules = Modules::connect(&doors, Ipv4Addr::LOCALHOST)?;
+        let runners = modules.add_jobs(place, runner)?;
+        anyhow::Ok((modules, runners))
+    };
+    let earlier = has_modules.then(|| connect(Some(&old))).transpose()?;
+    let mut run_trial = || {
+        Trial::run(options, place, doors.clone(), None, |recorder| {
+            roll(&mut cluster, recorder, newest)
+        })
+    };
+    let mut trial = match &earlier {
+        Some((modules, _)) => modules.run_during(run_trial),
+        None => run_trial(),
+    }?;
     let report = &mut trial.report;
     let progress = check_progress(&report.events, STEP, LONGEST_STOP);
     report.verdicts.push(Verdict::of("progress", progress));
-    let refused = refuse_downgrade(&mut cluster, &old);
-    report.verdicts.push(Verdict::of("downgrade", refused));
+    if found < newest {
+        let refused = refuse_downgrade(&mut cluster, &old);
+        report.verdicts.push(Verdict::of("downgrade", refused));
+    }
     let features = use_earlier_repository(&cluster);
     report.verdicts.push(Verdict::of("features", features));
-    cluster.create_encryption_key()?;
-    let modules = Modules::connect(&doors, Ipv4Addr::LOCALHOST, Some(place.path()))?;
+    let (mut modules, _) = match earlier {
+        Some(earlier) => earlier.1.upgrade().map(|()| earlier),
+        None => (cluster.create_encryption_key()).and_then(|()| connect(None)),
+    }?;
+    modules.add_github_and_search(place)?;
     modules.run_during(|| thread::sleep(MODULES_FOR));
     let verdicts = modules.judge(&cluster.operator(), MODULES_TIMEOUT);
     report.verdicts.extend(verdicts);
     drop(modules);
+    judge_storage(&cluster, report);
+    trial.finish(&Porcupine::find()?)
+}
+
+/// Returns the layout of a cluster of the earlier release, with the settings that it knows.
+fn layout(old: &Path, has_modules: bool) -> Layout {
+    let needs = Needs {
+        modules: has_modules,
+        ..Needs::default()
+    };
+    let mut variables = variables(NODES, FRONTENDS, needs, &[]);
+    for own in variables.iter_mut().skip(NODES).filter(|_| has_modules) {
+        own.push(allow_webhooks(Ipv4Addr::LOCALHOST));
+        own.push(("DEVFLOW_SSH__ADDRESS".to_owned(), "127.0.0.1:0".to_owned()));
+    }
+    Layout {
+        program: Some(old.to_owned()),
+        variables,
+        ..Layout::default()
+    }
+}
+
+fn judge_storage(cluster: &Cluster, report: &mut Report) {
     let settled = cluster.wait_until_settled(PATIENCE);
     let settled = settled.map(|status| {
         let groups = status.count_groups();
@@ -116,12 +165,11 @@ pub fn judge(old: &Path, options: &Chaos) -> anyhow::Result<Report> {
     let verified = cluster.wait_until_verified(PATIENCE);
     let verified = verified.map(|said| said.trim().replace('\n', "; "));
     report.verdicts.push(Verdict::of("content", verified));
-    trial.finish(&Porcupine::find()?)
 }
 
-/// Replaces one process after the other, and sees that the cluster rises by itself with
+/// Replaces one process after the other, and checks that the machine version becomes `newest` with
 /// the last node and not before.
-fn roll(cluster: &mut Cluster, recorder: &Recorder) -> anyhow::Result<()> {
+fn roll(cluster: &mut Cluster, recorder: &Recorder, newest: u32) -> anyhow::Result<()> {
     let before = version(cluster)?;
     for (count, &place) in ORDER.iter().enumerate() {
         let now = version(cluster)?;
@@ -139,7 +187,7 @@ fn roll(cluster: &mut Cluster, recorder: &Recorder) -> anyhow::Result<()> {
         process.stop()?;
         process.set_program(None);
         if place >= NODES {
-            // The earlier release does not know these settings.
+            // The earlier release may not know these settings.
             let settings = FRONTEND_SETTINGS.iter();
             process.add_variables(settings.map(|&(key, value)| (key.into(), value.into())));
             process.add_variables([allow_webhooks(Ipv4Addr::LOCALHOST)]);
@@ -158,9 +206,9 @@ fn roll(cluster: &mut Cluster, recorder: &Recorder) -> anyhow::Result<()> {
         ))?;
         thread::sleep(BETWEEN);
     }
-    let risen = |status: &Status| status.machine_version > Some(before);
+    let risen = |status: &Status| status.machine_version == Some(newest);
     wait(cluster, risen).context("the machine version does not rise")?;
-    println!("  machine version {before} rose to {}", version(cluster)?);
+    println!("  the machine version was {before} and is {newest}");
     Ok(())
 }
 
@@ -214,10 +262,14 @@ fn once_migrated<T>(request: impl Fn() -> anyhow::Result<T>) -> anyhow::Result<T
     }
 }
 
-/// What a cluster of the present release rises to.
-fn newest_version(place: &Path) -> anyhow::Result<u32> {
+/// Returns the machine version of a new cluster of `program`, or of the binary under test.
+fn version_of(program: Option<&Path>, place: &Path) -> anyhow::Result<u32> {
     fs::create_dir(place)?;
-    version(&Cluster::start(place, 1, 0)?)
+    let layout = Layout {
+        program: program.map(Path::to_owned),
+        ..Layout::default()
+    };
+    version(&Cluster::start_as(place, 1, 0, layout)?)
 }
 
 fn version(cluster: &Cluster) -> anyhow::Result<u32> {

@@ -64,6 +64,28 @@ fn promises_are_kept_while_postgresql_crashes() {
     keeps_promises_with_jobs(&["database", "kill"], true);
 }
 
+#[test]
+#[ignore = "long: real processes"]
+fn a_short_soak_loses_nothing_and_is_not_called_level() {
+    let place = tempfile::tempdir().unwrap();
+    let options = Options {
+        faults: ["frontend", "runner", "kill"].map(str::to_owned).to_vec(),
+        length: Duration::from_secs(30),
+        history: place.path().join("history.jsonl"),
+        soak: true,
+        pace: Some(1.0),
+        ..Options::default()
+    };
+    let report = chaos::judge(&options).unwrap();
+    report.print();
+    assert!(report.is_kept() && report.verdict("memory").is_none());
+    for checker in ["github", "check-runs", "deliveries", "search", "jobs"] {
+        assert!(report.verdict(checker).is_some(), "{checker}");
+    }
+    let samples = fs::read_to_string(place.path().join("history.samples.jsonl")).unwrap();
+    assert!(samples.contains("frontend3") && samples.contains("runner-of-frontend1"));
+}
+
 fn keeps_promises_with_jobs(faults: &[&str], postgres: bool) {
     let place = tempfile::tempdir().unwrap();
     let options = Options {

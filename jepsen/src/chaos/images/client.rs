@@ -7,6 +7,7 @@ use rand::Rng;
 
 use super::image::{Image, MANIFEST_TYPE, digest};
 use crate::chaos::background::{require, use_token};
+use crate::chaos::load::Load;
 use crate::chaos::workload::{Answer, Door, Request};
 use crate::harness::ADMINISTRATOR;
 
@@ -40,6 +41,10 @@ impl Client {
             moved_uploads: AtomicU64::new(0),
             mounts: AtomicU64::new(0),
         })
+    }
+
+    pub(super) fn load(&self) -> &Load {
+        &self.frontends[0].load
     }
 
     pub(super) fn frontend_count(&self) -> usize {

@@ -32,7 +32,13 @@ pub(super) const FRONTEND_SETTINGS: &[(&str, &str)] = &[
     ("DEVFLOW_FRONTEND__BLOBS__CACHE_BYTES", "0"),
     ("DEVFLOW_FRONTEND__BLOBS__MEMORY_BYTES", "0"),
     ("DEVFLOW_REGISTRY__UNCLAIMED_BLOB_EXPIRY", "15s"),
+    ("DEVFLOW_CI__ACTIONS_UPSTREAM", ""),
 ];
+/// The settings that replace some of those in a paced run, whose CPU budget collection would use up.
+pub(super) const PACED_NODE_SETTINGS: &[(&str, &str)] =
+    &[("DEVFLOW_NODE__COLLECT_INTERVAL_SECONDS", "60")];
+pub(super) const PACED_FRONTEND_SETTINGS: &[(&str, &str)] =
+    &[("DEVFLOW_FRONTEND__BLOBS__COLLECT_SCHEDULE", "@every 20s")];
 
 const PACKAGES: usize = 3;
 /// The number of acknowledged images above which clients delete one.
@@ -66,7 +72,12 @@ impl Images {
 
     /// Runs the clients, in the calling thread's network, until `work` returns.
     pub(super) fn run_during<T>(&self, work: impl FnOnce() -> T) -> T {
-        repeat_during(|| self.run_round(), work)
+        repeat_during(
+            self.client.load(),
+            Duration::ZERO,
+            || self.run_round(),
+            work,
+        )
     }
 
     /// Judges the run once all faults are healed. Each step is retried for up to `timeout`.

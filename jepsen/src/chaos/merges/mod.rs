@@ -1,7 +1,6 @@
 //! The merge workload: clients open and merge pull requests while a webhook reports them.
 
 mod ledger;
-mod sink;
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::Ipv4Addr;
@@ -13,9 +12,9 @@ use anyhow::{Context, anyhow, ensure};
 use rand::Rng;
 use serde_json::{Value, json};
 
-use self::ledger::{Observed, Requests};
-use self::sink::Sink;
+use self::ledger::{Delivery, Observed, Requests};
 use super::background::{ensure_none, lock, repeat_during, require, retry, use_token};
+use super::sink::Sink;
 use super::workload::{Answer, Door, Request};
 use crate::checkers::Verdict;
 use crate::harness::{ADMINISTRATOR, Git, Http};
@@ -28,7 +27,7 @@ const ATTEMPTS: usize = 3;
 /// The state that the merge clients share.
 pub(super) struct Merges {
     frontends: Vec<Door>,
-    sink: Sink,
+    sink: Sink<Delivery>,
     ledger: Mutex<BTreeMap<u64, Requests>>,
 }
 
@@ -36,7 +35,7 @@ impl Merges {
     /// Creates the repository and its webhook. The frontends must be allowed to call `address`.
     pub(super) fn connect(mut frontends: Vec<Door>, address: Ipv4Addr) -> anyhow::Result<Self> {
         let http = Http::new(&frontends.first().context("no frontend")?.base);
-        let sink = Sink::start(address)?;
+        let sink = Sink::start(address, parse_delivery)?;
         let repository = json!({"name": REPOSITORY, "auto_init": true, "default_branch": "main"});
         http.call("POST", "/api/v1/user/repos", Some(&repository))?;
         let config = json!({"url": format!("http://{}/", sink.address), "content_type": "json"});
@@ -54,7 +53,8 @@ impl Merges {
     /// Runs the clients, in the calling thread's network, until `work` returns.
     pub(super) fn run_during<T>(&self, work: impl FnOnce() -> T) -> T {
         // Faults make any request fail. The ledger then keeps the outcome as unknown.
-        repeat_during(|| drop(self.open_and_merge()), work)
+        let round = || drop(self.open_and_merge());
+        repeat_during(&self.frontends[0].load, Duration::ZERO, round, work)
     }
 
     /// Judges the run once all faults are healed. Jobs get `timeout` to catch up.
@@ -193,6 +193,15 @@ impl Merges {
             body: body.map(Value::to_string).unwrap_or_default().into_bytes(),
             reads: body.is_none(),
         })
+    }
+}
+
+fn parse_delivery(payload: &Value) -> Option<Delivery> {
+    let number = payload["number"].as_u64()?;
+    match payload["action"].as_str()? {
+        "opened" => Some(Delivery::Opened(number)),
+        "closed" if payload["pull_request"]["merged"] == true => Some(Delivery::Merged(number)),
+        _ => None,
     }
 }
 

@@ -8,7 +8,7 @@ use super::{Field, Nemesis};
 use crate::chaos::field::SMALL_DISK;
 
 /// The file that takes all room.
-const BALLAST: &str = "ballast";
+pub(in crate::chaos) const BALLAST: &str = "ballast";
 /// Bytes written at once; what is left is then taken in smaller pieces.
 const PIECE: usize = 1 << 20;
 

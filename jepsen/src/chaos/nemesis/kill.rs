@@ -13,7 +13,7 @@ pub(super) struct Kill {
 impl Nemesis for Kill {
     fn start(&mut self, field: &mut Field, random: &mut StdRng) -> anyhow::Result<String> {
         if random.random_ratio(1, 4) {
-            let index = random.random_range(0..field.cluster.frontends.len());
+            let index = field.choose_frontend(random);
             self.frontend = Some(index);
             field.cluster.frontends[index].kill()?;
             return Ok(format!("frontend{}", index + 1));

@@ -10,6 +10,7 @@ mod clock;
 mod collect;
 mod corruption;
 mod database;
+mod frontend;
 mod full_disk;
 mod kill;
 mod one_way;
@@ -19,6 +20,7 @@ mod power;
 mod region;
 mod replace;
 mod rot;
+mod runner;
 mod slots;
 mod slow_disk;
 mod slow_link;
@@ -32,6 +34,7 @@ use rand::rngs::StdRng;
 
 use super::field::{Field, Needs};
 
+pub(super) use full_disk::BALLAST;
 pub(super) use wire::Order;
 
 /// Something that breaks a cluster.
@@ -78,6 +81,8 @@ const NOTHING: Needs = Needs {
     hibernate_after: None,
     modules: false,
     postgres: false,
+    runners: false,
+    paced: false,
 };
 const NETWORK: Needs = Needs {
     network: true,
@@ -101,6 +106,10 @@ const POSTGRES: Needs = Needs {
     postgres: true,
     ..NOTHING
 };
+const RUNNERS: Needs = Needs {
+    runners: true,
+    ..NOTHING
+};
 
 /// All of them.
 pub(super) const KINDS: &[Kind] = &[
@@ -109,6 +118,18 @@ pub(super) const KINDS: &[Kind] = &[
         what: "`kill -9` to a node or a frontend",
         needs: NOTHING,
         how: How::Ours(|| Box::new(kill::Kill::default())),
+    },
+    Kind {
+        name: "frontend",
+        what: "`kill -9` to a frontend",
+        needs: NOTHING,
+        how: How::Ours(|| Box::new(frontend::Frontend::default())),
+    },
+    Kind {
+        name: "runner",
+        what: "`kill -9` to the CI runners",
+        needs: RUNNERS,
+        how: How::Ours(|| Box::new(runner::Runner)),
     },
     Kind {
         name: "pause",
@@ -262,6 +283,8 @@ impl Needs {
             hibernate_after: self.hibernate_after.or(other.hibernate_after),
             modules: self.modules || other.modules,
             postgres: self.postgres || other.postgres,
+            runners: self.runners || other.runners,
+            paced: self.paced || other.paced,
         }
     }
 }

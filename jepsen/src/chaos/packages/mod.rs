@@ -51,9 +51,8 @@ impl Packages {
             // Faults make any request fail. The ledger then keeps the outcome as unknown.
             drop(self.publish_and_read());
             drop(self.read_any());
-            thread::sleep(PAUSE);
         };
-        repeat_during(round, work)
+        repeat_during(&self.frontends[0].load, PAUSE, round, work)
     }
 
     /// Judges the run once all faults are healed. Each step is retried for up to `timeout`.

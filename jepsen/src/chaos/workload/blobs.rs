@@ -3,7 +3,6 @@
 use std::fs::File;
 use std::io::Read;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread;
 use std::time::Duration;
 
 use rand::Rng;
@@ -65,7 +64,7 @@ impl Blobs {
                 Some(id) => self.read(shared, process, &id, door)?,
                 None => self.write(shared, process, door)?,
             }
-            thread::sleep(Duration::from_millis(random.random_range(0..PAUSE_MS)));
+            shared.rest(Duration::from_millis(random.random_range(0..PAUSE_MS)));
         }
         Ok(())
     }

@@ -1,6 +1,5 @@
 use std::fmt::Write as _;
 use std::path::Path;
-use std::thread;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -64,7 +63,7 @@ pub(super) fn churn(shared: &Shared, directory: &Path) -> anyhow::Result<Vec<Kep
         if let Some(one) = kept.get(random.random_range(0..KEPT)) {
             look(shared, door, directory, one)?;
         }
-        thread::sleep(PAUSE);
+        shared.rest(PAUSE);
     }
     Ok(kept)
 }
@@ -112,6 +111,7 @@ fn push(
     event.answered = output.status.success();
     if output.status.success() {
         event.outcome = Outcome::Ok;
+        door.load.add_written(LINES * 33);
     } else {
         event.said = String::from_utf8_lossy(&output.stderr).into_owned();
     }

@@ -1,7 +1,6 @@
 use std::fs;
 use std::path::Path;
 use std::sync::PoisonError;
-use std::thread;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -15,6 +14,8 @@ use crate::history::{Action, Outcome};
 
 /// The pause between two clones.
 const PAUSE: Duration = Duration::from_millis(300);
+/// A paced run adds a pause for so many pushes, because the cost of a clone grows with them.
+const PUSHES_PER_PAUSE: usize = 20;
 
 /// Clones what the pushers push, by real git, through one frontend after the other while
 /// things break. A clone that ends must be whole and have every push that was acknowledged
@@ -45,7 +46,12 @@ pub(super) fn read(shared: &Shared, directory: &Path) -> anyhow::Result<()> {
             shared.tell_clone(found);
         }
         shared.end(event)?;
-        thread::sleep(PAUSE);
+        shared.rest(PAUSE);
+        for _ in 0..before.pushes.len() / PUSHES_PER_PAUSE {
+            if shared.load().stretch().is_some() {
+                shared.rest(PAUSE);
+            }
+        }
     }
     Ok(())
 }

@@ -4,8 +4,10 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
+use serde_json::Value;
 
+use crate::chaos::load::Load;
 use crate::history::{Action, Event, Outcome};
 
 /// How long curl tries to connect, in seconds.
@@ -24,6 +26,8 @@ pub(crate) struct Door {
     pub(crate) credentials: String,
     /// A cache that answers reads with what it once saw: a bug put back.
     pub(crate) stale: Option<Stale>,
+    /// The pace and the written bytes, shared by all frontends of a cluster.
+    pub(crate) load: Arc<Load>,
 }
 
 /// By request, when it was answered and how.
@@ -60,6 +64,29 @@ pub(crate) struct Request {
     pub(crate) reads: bool,
 }
 
+impl Request {
+    pub(crate) fn get(path: &str) -> Self {
+        Self {
+            method: "GET",
+            path: path.to_owned(),
+            headers: Vec::new(),
+            body: Vec::new(),
+            reads: true,
+        }
+    }
+
+    /// Creates a write with a JSON body.
+    pub(crate) fn json(method: &'static str, path: &str, body: &Value) -> Self {
+        Self {
+            method,
+            path: path.to_owned(),
+            headers: vec!["Content-Type: application/json".to_owned()],
+            body: body.to_string().into_bytes(),
+            reads: false,
+        }
+    }
+}
+
 impl Answer {
     /// Its body as text.
     pub(crate) fn text(&self) -> String {
@@ -85,6 +112,20 @@ impl Answer {
 }
 
 impl Door {
+    /// Sends a request that must succeed, and parses the response as JSON.
+    pub(crate) fn call(&self, request: &Request) -> anyhow::Result<Value> {
+        let response = self.send(request)?;
+        ensure!(
+            (200..300).contains(&response.status),
+            "{} {}: {} {:.200}",
+            request.method,
+            request.path,
+            response.status,
+            response.text()
+        );
+        Ok(serde_json::from_slice(&response.body)?)
+    }
+
     /// Sends a request and waits for the answer.
     pub(crate) fn send(&self, request: &Request) -> anyhow::Result<Answer> {
         let Some(stale) = self.stale.as_ref().filter(|_| request.reads) else {
@@ -143,6 +184,9 @@ impl Door {
             .next()
             .and_then(|word| word.parse().ok())
             .unwrap_or(1.0);
+        if !request.reads && (200..300).contains(&status) {
+            self.load.add_written(request.body.len());
+        }
         Ok(Answer {
             status: if output.status.success() { status } else { 0 },
             body: body.to_vec(),

@@ -15,7 +15,9 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
+use super::load::Load;
 use crate::history::{Action, Event, Outcome, Recorder};
 use crate::network::Host;
 
@@ -23,7 +25,7 @@ pub(crate) use blobs::{Blobs, PREFIX as BLOB_PREFIX};
 pub(crate) use churn::Kept;
 pub(crate) use door::{Answer, Door, Request, Stale};
 pub(crate) use names::Names;
-pub(crate) use packs::{Log, url};
+pub(crate) use packs::{Log, run as run_git, url};
 pub(crate) use probe::Probe;
 pub(crate) use refs::Refs;
 pub(crate) use setup::prepare;
@@ -108,6 +110,7 @@ impl Workload {
     /// Stops them, and returns what must be there.
     pub(crate) fn stop(self, shared: &Shared) -> anyhow::Result<Vec<Kept>> {
         shared.stop.store(true, Ordering::SeqCst);
+        shared.load().release();
         let panicked = |_| anyhow::anyhow!("a client panicked");
         for client in self.clients {
             client.join().map_err(panicked)??;
@@ -143,6 +146,15 @@ fn client<T: Send + 'static>(
 impl Shared {
     pub(crate) fn is_running(&self) -> bool {
         !self.stop.load(Ordering::SeqCst)
+    }
+
+    fn load(&self) -> &Load {
+        &self.doors[0].load
+    }
+
+    /// Pauses a client between two rounds.
+    fn rest(&self, pause: Duration) {
+        self.load().rest(pause);
     }
 
     /// Notes what a clone came to.

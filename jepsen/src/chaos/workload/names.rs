@@ -1,5 +1,4 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
 use std::time::Duration;
 
 use rand::Rng;
@@ -48,7 +47,7 @@ impl Names {
             };
             let value = format!("{}-{call}", self.run);
             call_once(shared, process, action, &key, Some(value), door)?;
-            thread::sleep(Duration::from_millis(random.random_range(0..PAUSE_MS)));
+            shared.rest(Duration::from_millis(random.random_range(0..PAUSE_MS)));
         }
         Ok(())
     }

@@ -2,7 +2,6 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::process::Output;
 use std::sync::PoisonError;
-use std::thread;
 use std::time::Duration;
 
 use rand::Rng;
@@ -74,11 +73,14 @@ pub(super) fn push(shared: &Shared, number: usize, directory: &Path) -> anyhow::
         let mut event = shared.begin(format!("packs-{number}"), Action::Push, &repository, door);
         let url = url(&door.base, &door.credentials, &repository);
         (event.outcome, event.said) = push_once(&git, &url, round)?;
+        if event.outcome == Outcome::Ok {
+            door.load.add_written(content.len());
+        }
         event.value = Some(commit);
         event.answered = event.outcome != Outcome::Unknown;
         log().pushes[round].1 = event.outcome;
         shared.end(event)?;
-        thread::sleep(Duration::from_millis(200));
+        shared.rest(Duration::from_millis(200));
     }
     Ok(())
 }
@@ -91,7 +93,7 @@ pub(crate) fn url(base: &str, credentials: &str, repository: &str) -> String {
 }
 
 /// Runs git so that it gives up when nothing comes for a while.
-pub(super) fn run(git: &Git, words: &[&str]) -> anyhow::Result<Output> {
+pub(crate) fn run(git: &Git, words: &[&str]) -> anyhow::Result<Output> {
     let patience = ["-c", "http.lowSpeedLimit=1", "-c", "http.lowSpeedTime=20"];
     git.output(&[&patience[..], words].concat())
 }

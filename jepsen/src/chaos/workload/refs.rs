@@ -1,6 +1,5 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
-use std::thread;
 use std::time::Duration;
 
 use rand::Rng;
@@ -77,7 +76,7 @@ impl Refs {
             if let Some(found) = found {
                 self.remember(slot, &key, found);
             }
-            thread::sleep(Duration::from_millis(random.random_range(0..PAUSE_MS)));
+            shared.rest(Duration::from_millis(random.random_range(0..PAUSE_MS)));
         }
         Ok(())
     }

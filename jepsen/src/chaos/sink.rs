@@ -1,4 +1,4 @@
-//! An HTTP server that records the webhook deliveries about pull requests.
+//! An HTTP server that records the webhook deliveries that it gets.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -8,25 +8,26 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
-use anyhow::Context;
 use serde_json::Value;
 
-use super::ledger::Delivery;
-use crate::chaos::background::lock;
+use super::background::lock;
 
 /// How long a paused or cut-off frontend may keep a connection.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// A function that returns the event in a payload, unless that is of no interest.
+type Parser<T> = fn(&Value) -> Option<T>;
+
 /// The server. It stops when dropped.
-pub(super) struct Sink {
+pub(super) struct Sink<T> {
     pub(super) address: SocketAddr,
-    deliveries: Arc<Mutex<BTreeSet<Delivery>>>,
+    deliveries: Arc<Mutex<BTreeSet<T>>>,
     stopped: Arc<AtomicBool>,
 }
 
-impl Sink {
+impl<T: Clone + Ord + Send + 'static> Sink<T> {
     /// Listens on a free port in the calling thread's network.
-    pub(super) fn start(address: Ipv4Addr) -> anyhow::Result<Self> {
+    pub(super) fn start(address: Ipv4Addr, parse: Parser<T>) -> anyhow::Result<Self> {
         let listener = TcpListener::bind((address, 0))?;
         let sink = Self {
             address: listener.local_addr()?,
@@ -39,18 +40,18 @@ impl Sink {
             for stream in streams.take_while(|_| !stopped.load(Ordering::SeqCst)) {
                 let deliveries = Arc::clone(&deliveries);
                 // A broken request gets no response, so its sender retries.
-                thread::spawn(move || receive(&stream?, &deliveries));
+                thread::spawn(move || receive(&stream?, &deliveries, parse));
             }
         });
         Ok(sink)
     }
 
-    pub(super) fn deliveries(&self) -> BTreeSet<Delivery> {
+    pub(super) fn deliveries(&self) -> BTreeSet<T> {
         lock(&self.deliveries).clone()
     }
 }
 
-impl Drop for Sink {
+impl<T> Drop for Sink<T> {
     fn drop(&mut self) {
         self.stopped.store(true, Ordering::SeqCst);
         // Wakes the listener.
@@ -58,7 +59,11 @@ impl Drop for Sink {
     }
 }
 
-fn receive(mut stream: &TcpStream, deliveries: &Mutex<BTreeSet<Delivery>>) -> anyhow::Result<()> {
+fn receive<T: Ord>(
+    mut stream: &TcpStream,
+    deliveries: &Mutex<BTreeSet<T>>,
+    parse: Parser<T>,
+) -> anyhow::Result<()> {
     stream.set_read_timeout(Some(READ_TIMEOUT))?;
     let mut reader = BufReader::new(stream);
     let mut length = 0;
@@ -70,12 +75,6 @@ fn receive(mut stream: &TcpStream, deliveries: &Mutex<BTreeSet<Delivery>>) -> an
         }
     }
     let payload: Value = serde_json::from_reader(reader.take(length))?;
-    let number = payload["number"].as_u64().context("no number")?;
-    let is_merged = payload["pull_request"]["merged"] == true;
-    lock(deliveries).extend(match payload["action"].as_str() {
-        Some("opened") => Some(Delivery::Opened(number)),
-        Some("closed") if is_merged => Some(Delivery::Merged(number)),
-        _ => None,
-    });
+    lock(deliveries).extend(parse(&payload));
     Ok(stream.write_all(b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")?)
 }
