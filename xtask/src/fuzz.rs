@@ -1,4 +1,4 @@
-//! `./dev fuzz`: libFuzzer on the parsers of git and CI, and mutated requests to the package types.
+//! `./dev fuzz`: libFuzzer on the parsers of untrusted input, and mutated requests to the package types.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,15 +9,22 @@ use crate::setup;
 use crate::test::binaries::{TestBinary, build_package};
 
 /// The crates of libFuzzer targets.
-const DIRECTORIES: [&str; 2] = ["git/fuzz", "ci/fuzz"];
+const DIRECTORIES: [&str; 6] = [
+    "git/fuzz",
+    "ci/fuzz",
+    "frontend/fuzz",
+    "search/fuzz",
+    "scan/fuzz",
+    "review/fuzz",
+];
 
 /// The target that runs the tests in `registry/testkit/src/fuzz`, the crates that have them, and their filter.
 const PACKAGES: &str = "packages";
 const PACKAGE_CRATES: [&str; 4] = ["infrastructure", "languages", "models", "systems"];
 const PACKAGE_TESTS: &str = "::mutated_up";
 
-/// Enables SanitizerCoverage, which reports edges and comparisons to libFuzzer. The code under test has nothing
-/// unsafe, so it needs no sanitizer, and the stable compiler is enough. One codegen unit allows inlining.
+/// Enables SanitizerCoverage, which reports edges and comparisons to libFuzzer. Our code has nothing unsafe, so
+/// it needs no sanitizer, and the stable compiler is enough. One codegen unit allows inlining.
 const FLAGS: &str = "--cfg fuzzing -Cdebug-assertions -Ccodegen-units=1 -Cpasses=sancov-module \
     -Cllvm-args=-sanitizer-coverage-level=4 -Cllvm-args=-sanitizer-coverage-inline-8bit-counters \
     -Cllvm-args=-sanitizer-coverage-pc-table -Cllvm-args=-sanitizer-coverage-trace-compares";

@@ -1,6 +1,7 @@
 //! Tests of notebooks as HTML.
 
 mod cells;
+mod fuzz;
 mod outputs;
 
 use frontend_markup::markdown::{Link, Options};

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
 mod advisories;
+mod fuzz;
 mod lockfiles;
 mod manifests;
 mod risks;
