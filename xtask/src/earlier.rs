@@ -10,11 +10,28 @@ use crate::cargo;
 const VERSION_FILE: &str = "storage-node/api/src/map/mod.rs";
 const VERSION_LINE: &str = "^pub const MACHINE_VERSION";
 
+/// A profile that builds as quickly as possible. It inherits from `release`, because the `dev`
+/// profiles of earlier revisions optimise many crates.
+const PROFILE: &str = r#"[profile.earlier]
+inherits = "release"
+opt-level = 0
+debug = false
+lto = "off"
+codegen-units = 16
+incremental = false
+
+# Without these, one password check takes seconds.
+[profile.earlier.package]
+argon2.opt-level = 2
+blake2.opt-level = 2
+"#;
+
 /// Builds `devflow` of a revision, or of the last one before the machine version rose;
 /// returns its binary. What was built before is not built again.
 ///
 /// It has a target directory of its own, since cargo takes the crates of two checkouts in
-/// one for the same; that is removed with the checkout.
+/// one for the same; that is removed with the checkout. Cargo runs in the present checkout,
+/// whose configuration selects the system's RocksDB, and downloads only crates that it lacks.
 pub(crate) fn build(revision: Option<&str>) -> Result<PathBuf, String> {
     let wanted = match revision {
         Some(revision) => revision.to_owned(),
@@ -30,11 +47,15 @@ pub(crate) fn build(revision: Option<&str>) -> Result<PathBuf, String> {
     let checkout = place.join("checkout");
     check_out(&commit, &checkout)?;
     let manifest = checkout.join("Cargo.toml");
+    let failed = |error| format!("add a profile to {}: {error}", manifest.display());
+    let text = fs::read_to_string(&manifest).map_err(failed)?;
+    fs::write(&manifest, format!("{text}\n{PROFILE}")).map_err(failed)?;
     let manifest = manifest.to_str().ok_or("the path is not UTF-8")?;
     let own = place.join("target");
     cargo::run(&[
         "build",
         "--locked",
+        "--profile=earlier",
         "--package",
         "devflow",
         "--manifest-path",
@@ -42,7 +63,7 @@ pub(crate) fn build(revision: Option<&str>) -> Result<PathBuf, String> {
         "--target-dir",
         own.to_str().ok_or("the path is not UTF-8")?,
     ])?;
-    let built = own.join("debug").join("devflow");
+    let built = own.join("earlier").join("devflow");
     // By another name first: a copy that was cut short is no binary.
     let aside = place.join("devflow.new");
     fs::copy(&built, &aside).map_err(|error| format!("copy {}: {error}", built.display()))?;
