@@ -109,14 +109,20 @@ impl Query {
         Some((total + bonus) * 100 - title.len().min(99))
     }
 
-    /// Renders the text around the first match in a section, with the matching words marked.
+    /// Renders a section's text around the whole query, or else the first match, with the matches marked.
     pub(crate) fn excerpt(&self, section: &Section) -> Markup {
         let is_match = |text: &str| {
             let (text, mut words) = (fold(text), self.words.iter());
             words.any(|word| occurrences(&text, word).next().is_some())
         };
         let words: Vec<&str> = section.text.split_whitespace().collect();
-        let first = words.iter().position(|word| is_match(word)).unwrap_or(0);
+        let matches: Vec<bool> = words.iter().map(|word| is_match(word)).collect();
+        let find_run = |length: usize| {
+            let mut runs = matches.windows(length.max(1));
+            runs.position(|run| !run.contains(&false))
+        };
+        let first = find_run(self.words.len()).or_else(|| find_run(1));
+        let first = first.unwrap_or(0);
         let start = first.saturating_sub(EXCERPT_WORDS / 3);
         let end = words.len().min(start + EXCERPT_WORDS);
         html! {

@@ -63,6 +63,7 @@ const SETTINGS: &[Rule] = &[
     ("archiving", &[("Archive and deletion policies", "repositories#archive-and-deletion-policies")]),
     ("audit", &[("Audit log", "audit")]),
     ("automations", &[("Automations", "automations")]),
+    ("avatar", &[("Profile and avatar", "accounts#profile-and-avatar")]),
     ("blocked_users", &[("Blocking users", "web#stars-following-and-blocking")]),
     ("branches", &[("Branch rules", "protection#branch-rules"), ("Code owners", "code-owners"), ("Merge queue", "merging#merge-queue")]),
     ("collaboration", &[("Permission levels", "organizations#levels")]),
