@@ -9,7 +9,7 @@ use super::background::lock;
 
 /// The factor with which a paced run begins, and its bounds.
 const FIRST_STRETCH: f64 = 30.0;
-const MAX_STRETCH: f64 = 100.0;
+const MAX_STRETCH: f64 = 400.0;
 /// The greatest factor for the time between two faults.
 const MAX_FAULT_STRETCH: f64 = 8.0;
 /// The longest that a fault waits for the run to get back within its CPU budget.

@@ -18,11 +18,15 @@ use crate::checkers::Verdict;
 const INTERVAL: Duration = Duration::from_secs(10);
 /// The samples between two lines of progress.
 const SAMPLES_PER_LINE: usize = 6;
+/// The queue of background jobs.
+const JOBS: &str = "jobs";
+/// Its length above which a paced run slows down. On a busy machine, jobs get less than the budget.
+const MAX_BACKLOG: f64 = 200.0;
 /// The queue that must stay empty.
 const DEAD_JOBS: &str = "dead jobs";
 /// The name of each queue, its metric, and a label that its series must have.
 const QUEUES: [(&str, &str, &str); 4] = [
-    ("jobs", "jobs_depth", "state=\"queued\""),
+    (JOBS, "jobs_depth", "state=\"queued\""),
     (DEAD_JOBS, "jobs_depth", "state=\"dead\""),
     ("CI jobs", "ci_jobs_queued", ""),
     ("unindexed", "devflow_code_search_pending_repositories", ""),
@@ -74,9 +78,6 @@ fn sample_until(
         let now = (cpu.as_secs_f64(), elapsed.as_secs_f64());
         let (lately, overall) = ((now.0 - previous.0) / (now.1 - previous.1), now.0 / now.1);
         previous = now;
-        if let Some(cores) = options.pace {
-            frontend.load.adjust(lately / cores, overall / cores);
-        }
         let mut sample = Sample {
             seconds: elapsed.as_secs(),
             cpu_seconds: cpu.as_secs(),
@@ -84,8 +85,15 @@ fn sample_until(
             queues: read_queues(frontend),
             ..Sample::default()
         };
+        if let Some(cores) = options.pace {
+            let backlog = sample.queues.get(JOBS).copied().unwrap_or(0) as f64 / MAX_BACKLOG;
+            (frontend.load).adjust(f64::max(lately / cores, backlog), overall / cores);
+        }
         for server in processes.servers() {
-            (sample.memory).insert(server.name.clone(), processes.memory(&server));
+            // PostgreSQL's memory follows the number of its connections.
+            if server.name != "postgres" {
+                (sample.memory).insert(server.name.clone(), processes.memory(&server));
+            }
             sample.disk.insert(server.name.clone(), server.disk());
             sample.process_ids.insert(server.name, server.id);
         }
