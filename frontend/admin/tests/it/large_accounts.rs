@@ -82,8 +82,12 @@ async fn rest_waits_for_the_first_measurement_and_the_survey_stores_one() {
         (&json!(BYTES), &Value::Null)
     );
     resize(&forge, 101).await;
-    let survey = forge.forge.quotas.survey().await.unwrap();
-    assert_eq!(survey.values().flatten().sum::<u64>(), BYTES + 1);
+    let sample = "POST /admin/cron/storage.sample";
+    ok(&forge, "root", sample, Value::Null).await;
+    forge.run_jobs().await;
+    let select = sql!("SELECT max(package_bytes) FROM storage_samples");
+    let sampled: u64 = forge.forge.db.fetch_one(select).await.unwrap();
+    assert_eq!(sampled, BYTES + 1);
     assert_eq!(usage(&forge).await["used"], BYTES + 1);
 }
 

@@ -252,7 +252,10 @@ async fn a_frequent_label_is_listed_and_counted_like_a_rare_one() {
     );
     let labels = "INSERT INTO issue_labels (issue_id, label_id) \
          SELECT id, CAST($1 AS BIGINT) FROM issues WHERE id <= 20100 AND id <> 20098";
-    let batch = vec![sql!(issues), sql!(labels, bug[0])];
+    let bodies = "INSERT INTO issue_posts (id, issue_id, repository_id, is_comment, is_pull, \
+         author_id, created, updated, sequence, body) SELECT id, id, repository_id, 0, 0, \
+         author_id, created, updated, 0, '' FROM issues WHERE id < 20 OR id BETWEEN 20090 AND 20100";
+    let batch = vec![sql!(issues), sql!(labels, bug[0]), sql!(bodies)];
     tracker.db.execute(batch).await.unwrap();
     let (viewer, repository) = (&bob.viewer, Some(&bob.repository));
     let slice = Slice {
