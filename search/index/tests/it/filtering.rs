@@ -9,7 +9,7 @@ use crate::{Fixture, paths};
 #[test]
 fn every_part_of_a_line_is_found() {
     let line = "Use  the   Simple_Matrix of series.SetOfSeries(ſend, \u{212a}elvin) für 1 ";
-    let fixture = Fixture::new(&[("a", &format!("first\n{line}\nlast")), ("b", "other")]);
+    let fixture = Fixture::new(&[("a", &format!("first\n{line}\nlast")), ("b", "x")]);
     let characters = Vec::from_iter(line.chars());
     for length in [3, 5, 7, 9, 14, 40] {
         for part in characters.windows(length) {
