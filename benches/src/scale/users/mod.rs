@@ -46,10 +46,10 @@ pub(crate) struct Options {
     #[arg(long)]
     postgres: bool,
     /// The operations per second of each phase.
-    #[arg(long, value_delimiter = ',', default_value = "50,100,200", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(long, value_delimiter = ',', default_value = "30,60,120", value_parser = clap::value_parser!(u16).range(1..))]
     rates: Vec<u16>,
     /// The duration of each phase.
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(long, default_value_t = 24, value_parser = clap::value_parser!(u16).range(1..))]
     seconds: u16,
 }
 
