@@ -39,16 +39,10 @@ fn an_owners_repositories_are_imported_once() {
         )
     };
 
-    assert!(
-        sandbox
-            .fail(&command("wrong", ""), &[])
-            .contains("the source needs a valid token")
-    );
-    assert!(
-        sandbox
-            .fail(&command("token", " --only three"), &[])
-            .contains("no repository \"three\"")
-    );
+    let refused = sandbox.fail(&command("wrong", ""), &[]);
+    assert!(refused.contains("the source needs a valid token"));
+    let missing = sandbox.fail(&command("token", " --only three"), &[]);
+    assert!(missing.contains("no repository \"three\""));
     let first = sandbox.run(&command("token", " --only one"));
     assert!(
         first.starts_with("moved/one: imported; every count equals"),
