@@ -339,14 +339,14 @@ mod tests {
                 Zone,
                 None,
                 "a1 a1 a1",
-                "loss of a zone takes copies in 2",
+                "loss of a zone needs copies in 2",
             ),
             (
                 regions("a2"),
                 Zone,
                 None,
                 "a1 a1 b1",
-                "loss of a zone takes copies in 2",
+                "loss of a zone needs copies in 2",
             ),
         ];
         for (copies, survive, home, there, expected) in cases {
