@@ -39,6 +39,7 @@ pub(crate) struct HookEdit {
     pub(crate) icon_url: Option<String>,
     pub(crate) color: Option<String>,
     pub(crate) is_fork_swapped: Option<bool>,
+    pub(crate) has_push_quota: Option<bool>,
     pub(crate) is_active: Option<bool>,
 }
 
@@ -116,6 +117,7 @@ impl HookEdit {
                 _ => return Err(HookError::invalid("content_type", "must be json or form")),
             };
         }
+        hook.has_push_quota = self.has_push_quota.unwrap_or(hook.has_push_quota);
         hook.is_active = self.is_active.unwrap_or(hook.is_active);
         Ok(())
     }
@@ -346,8 +348,8 @@ fn insert(hook: &Hook, updated: Timestamp) -> Statement {
     sql!(
         "INSERT INTO webhooks (id, scope, holder_id, format, name, url, content_type, events, \
          branch_filter, channel, username, icon_url, color, is_active, has_secret, \
-         has_authorization, base_url, busy_until, created, updated, service, has_push_quota) \
-         VALUES ($1, $2, $3, $4, '', '', '', '', '', '', '', '', '', 0, 0, 0, '', 0, $5, $6, $7, $8)",
+         has_authorization, base_url, busy_until, created, updated, service) \
+         VALUES ($1, $2, $3, $4, '', '', '', '', '', '', '', '', '', 0, 0, 0, '', 0, $5, $6, $7)",
         hook.id,
         hook.scope,
         hook.holder_id,
@@ -355,7 +357,6 @@ fn insert(hook: &Hook, updated: Timestamp) -> Statement {
         hook.created,
         updated,
         service,
-        hook.has_push_quota,
     )
 }
 
@@ -364,7 +365,7 @@ fn update(hook: &Hook, previous: Timestamp) -> Statement {
         "UPDATE webhooks SET name = $3, url = $4, content_type = $5, events = $6, \
          branch_filter = $7, channel = $8, username = $9, icon_url = $10, color = $11, \
          is_active = $12, has_secret = $13, has_authorization = $14, base_url = $15, updated = $16, \
-         is_fork_swapped = $17 WHERE id = $1 AND updated = $2",
+         is_fork_swapped = $17, has_push_quota = $18 WHERE id = $1 AND updated = $2",
         hook.id,
         previous,
         hook.name,
@@ -382,6 +383,7 @@ fn update(hook: &Hook, previous: Timestamp) -> Statement {
         hook.base_url,
         hook.updated,
         hook.is_fork_swapped,
+        hook.has_push_quota,
     )
 }
 

@@ -1,4 +1,4 @@
-//! The events of pushed refs, within a quota for each push and hook. Hooks of earlier releases have none.
+//! The events of pushed refs, within a quota for each push and hook, unless the hook has none.
 //!
 //! A large push arrives as several parts, in any order and on any frontend. Each part stores its
 //! share of the quota, so a repeated part selects the same refs. No payload is built for the others:

@@ -55,6 +55,8 @@ pub(crate) struct HookModel {
     has_authorization_header: bool,
     /// Whether requests are signed. Gitea has no such field.
     has_secret: bool,
+    /// Whether a push sends the events of at most 100 tags and 500 branches. Gitea has no such field.
+    limit_large_pushes: bool,
     active: bool,
     /// Why it is paused until an administrator takes it over, as in `Automation`.
     paused_reason: Option<&'static str>,
@@ -88,6 +90,7 @@ impl HookModel {
             authorization_header: "",
             has_authorization_header: hook.has_authorization,
             has_secret: hook.has_secret,
+            limit_large_pushes: hook.has_push_quota,
             active: hook.is_active,
             paused_reason: hook.pause.map(Pause::as_str),
             created_at: rfc3339(hook.created),
@@ -142,6 +145,8 @@ pub(super) struct HookOption {
     branch_filter: Option<String>,
     /// The value of the `Authorization` header. Empty text removes it.
     authorization_header: Option<String>,
+    /// Whether a push sends the events of at most 100 tags and 500 branches. True by default.
+    limit_large_pushes: Option<bool>,
     /// False by default.
     active: Option<bool>,
 }
@@ -180,6 +185,7 @@ impl HookOption {
             icon_url: config.icon_url,
             color: config.color,
             is_fork_swapped: config.forkee.map(|it| it.eq_ignore_ascii_case("original")),
+            has_push_quota: self.limit_large_pushes,
             is_active: self.active,
         })
     }

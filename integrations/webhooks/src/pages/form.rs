@@ -16,6 +16,7 @@ use crate::context::Context;
 use crate::error::HookError;
 use crate::filter::{described_choices, github_events};
 use crate::hook::{Format, Hook, Scope};
+use crate::limits::{BRANCHES_PER_PUSH, TAGS_PER_PUSH};
 use crate::payload::Dialect;
 
 #[derive(Default, Deserialize)]
@@ -37,6 +38,7 @@ pub(super) struct HookForm {
     icon_url: String,
     color: String,
     swap_fork: bool,
+    limit_large_pushes: bool,
     active: bool,
 }
 
@@ -53,6 +55,7 @@ impl HookForm {
             icon_url: hook.icon_url.clone(),
             color: hook.color.clone(),
             swap_fork: hook.is_fork_swapped,
+            limit_large_pushes: hook.has_push_quota,
             active: hook.is_active,
             ..Self::default()
         }
@@ -75,6 +78,7 @@ impl HookForm {
             icon_url: Some(self.icon_url.clone()),
             color: Some(self.color.clone()),
             is_fork_swapped: Some(self.swap_fork),
+            has_push_quota: Some(self.limit_large_pushes),
             is_active: Some(self.active),
         }
     }
@@ -106,6 +110,7 @@ pub(super) async fn show_new(
 ) -> Result<Response, PageError> {
     let input = HookForm {
         events: vec!["push".to_owned()],
+        limit_large_pushes: true,
         active: true,
         ..HookForm::default()
     };
@@ -235,6 +240,7 @@ async fn page(
     let form = secret_fields(form, hook, input)
         .field(events_field(context, hook).values(&input.events))
         .field(filter.monospace())
+        .field(limit_field(input))
         .field_if(format.is_none_or(Format::is_gitea), swap_fork)
         .field(
             Field::checkbox("active", "Active", input.active)
@@ -251,6 +257,13 @@ async fn page(
     };
     let page = context.render(visitor, hook.map_or("Add webhook", title), content);
     Ok((errors.status(), page.await?).into_response())
+}
+
+fn limit_field(input: &HookForm) -> Field {
+    let is_checked = input.limit_large_pushes;
+    Field::checkbox("limit_large_pushes", "Limit large pushes", is_checked).hint(format!(
+        "One push sends the events of at most {TAGS_PER_PUSH} tags and {BRANCHES_PER_PUSH} branches."
+    ))
 }
 
 fn events_field(context: &Context, hook: Option<&Hook>) -> Field {

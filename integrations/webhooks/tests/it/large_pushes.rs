@@ -91,6 +91,25 @@ async fn a_hook_of_an_earlier_release_gets_every_tag_in_few_jobs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_limit_can_be_turned_off_and_on() {
+    let world = World::start().await;
+    let options = json!({ "events": ["push"], "limit_large_pushes": false });
+    let hook = world.hook(HOOKS, "/", options).await;
+    push_refs(&world, "refs/tags/v", 101).await;
+    assert_eq!(world.take().await.len(), 101 + 1);
+
+    let browser = Browser::sign_in(&world.forge, "alice").await;
+    let page = hook.replace(HOOKS, "/alice/project/settings/hooks");
+    let fields = [("limit_large_pushes", "true")];
+    browser.submit(&page, &page, &fields).await;
+    let edit = json!({ "name": "edited" });
+    let shown = world.api(&format!("PATCH {hook}"), edit, 200).await;
+    assert_eq!(shown["limit_large_pushes"], true);
+    push_refs(&world, "refs/tags/w", 101).await;
+    assert_eq!(world.take().await.len(), 100 + 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_push_of_many_branches_still_reports_the_default_branch() {
     let world = World::start().await;
     world.hook(HOOKS, "/", json!({ "events": ["push"] })).await;
