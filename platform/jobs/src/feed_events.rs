@@ -27,6 +27,38 @@ pub struct RefsPushed {
     pub updates: Vec<RefUpdate>,
     /// The push options. Only the first event of a push has them.
     pub options: Vec<String>,
+    /// The refs in the events of the same push just before and after this one. They let a
+    /// subscriber tell the short end of a large push from a small push.
+    #[serde(default)]
+    pub adjacent: RefCounts,
+}
+
+/// Numbers of updated refs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefCounts {
+    /// The refs under `refs/heads/`.
+    pub branches: usize,
+    /// The refs under `refs/tags/`.
+    pub tags: usize,
+}
+
+impl RefCounts {
+    /// Counts the refs of those neighbours of `entries[index]` that belong to the same push.
+    fn adjacent_to(entries: &[feed::Event], index: usize) -> Self {
+        let mut counts = Self::default();
+        let neighbours = [index.checked_sub(1), Some(index + 1)].into_iter();
+        for other in neighbours.filter_map(|at| entries.get(at?)) {
+            if let Kind::Pushed { changes, .. } = &other.kind
+                && other.request == entries[index].request
+            {
+                for name in changes.iter().map(|change| change.name.as_str()) {
+                    counts.branches += usize::from(name.starts_with("refs/heads/"));
+                    counts.tags += usize::from(name.starts_with("refs/tags/"));
+                }
+            }
+        }
+        counts
+    }
 }
 
 impl RefsPushed {
@@ -97,16 +129,17 @@ pub enum RepositoryChange {
 /// The names of all events in this file.
 pub(crate) const FEED_EVENTS: [&str; 2] = [RefsPushed::NAME, RepositoryChanged::NAME];
 
-/// Converts an entry of the feed to an event, unless it is not published.
-pub(crate) fn convert(entry: feed::Event) -> Result<Option<Encoded>, DbError> {
-    let change = match entry.kind {
+/// Converts `entries[index]` of the feed to an event, unless it is not published.
+pub(crate) fn convert(entries: &[feed::Event], index: usize) -> Result<Option<Encoded>, DbError> {
+    let entry = &entries[index];
+    let change = match &entry.kind {
         Kind::Pushed { actor, .. } if actor.0 == RefsPushed::IMPORTER => return Ok(None),
         Kind::Pushed {
             actor,
             changes,
             options,
         } => {
-            let updates = changes.into_iter().map(|change| RefUpdate {
+            let updates = changes.iter().map(|change| RefUpdate {
                 name: change.name.as_str().to_owned(),
                 old: change.old.map(|id| id.to_string()),
                 new: change.new.map(|target| target.id.to_string()),
@@ -118,11 +151,12 @@ pub(crate) fn convert(entry: feed::Event) -> Result<Option<Encoded>, DbError> {
                 request: entry.request,
                 actor: actor.0,
                 updates: updates.collect(),
-                options,
+                options: options.clone(),
+                adjacent: RefCounts::adjacent_to(entries, index),
             });
         }
         Kind::Created => RepositoryChange::Created,
-        Kind::Forked { from } => RepositoryChange::ForkedFrom(from),
+        Kind::Forked { from } => RepositoryChange::ForkedFrom(*from),
         Kind::HeadMoved { to } => RepositoryChange::HeadMoved(to.as_str().to_owned()),
         Kind::Sealed => RepositoryChange::Sealed,
         Kind::Deleted => RepositoryChange::Deleted,

@@ -23,7 +23,7 @@ mod worker;
 pub use backlog::Backlog;
 pub use dead::{DeadJob, DeadJobs};
 pub use event::Event;
-pub use feed_events::{RefUpdate, RefsPushed, RepositoryChange, RepositoryChanged};
+pub use feed_events::{RefCounts, RefUpdate, RefsPushed, RepositoryChange, RepositoryChanged};
 pub use job::{Job, JobError, JobId, Progress};
 pub use registry::Registry;
 pub use relay::RelayHint;

@@ -6,12 +6,14 @@
 //! saves duplicate work; it is renewed by those batches, so an idle relay writes nothing.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::{StreamExt, stream};
 use platform_db::{Batch, CommitError, Commits, Db, DbError, Guard, ReadPoint, SqlBuilder, sql};
 use storage_node_api::Slot;
 use storage_node_api::backup::{FeedBounds, SlotSpan};
+use storage_node_api::event::Events;
 use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::order::{Answer, Command, Query, ReadError};
 use tokio::sync::Notify;
@@ -182,15 +184,16 @@ impl Relay {
         } else {
             let query = Query::Events {
                 slot: feed.slot,
-                after: from,
-                limit: RELAY_PAGE,
+                // One more entry at each end, since an event counts the refs of its neighbours.
+                after: from.saturating_sub(1),
+                limit: RELAY_PAGE + 2,
             };
             let Answer::Events(page) = self.read(feed.slot, ReadPoint::Stale, query).await? else {
                 return Err(FeedError::UnexpectedResponse);
             };
             // Convert first: after an error the step must have no delivery without its cursor move.
-            let entries = page.events.into_iter();
-            let entries = entries.map(|entry| Ok((entry.sequence, convert(entry)?)));
+            let entries = relayable(&page, from)
+                .map(|index| Ok((page.events[index].sequence, convert(&page.events, index)?)));
             let entries: Vec<_> = entries.collect::<Result<_, DbError>>()?;
             to = to.max(page.first_kept.saturating_sub(1));
             step.missed += to - from;
@@ -333,6 +336,16 @@ impl Relay {
     async fn read(&self, slot: Slot, point: ReadPoint, query: Query) -> Result<Answer, ReadError> {
         self.db.storage().read(slot, point, query).await
     }
+}
+
+/// Returns the positions of a page's entries after `from`. If the feed goes on, the last entry waits
+/// for the next page, which has its neighbour.
+fn relayable(page: &Events, from: u64) -> Range<usize> {
+    let start = page.events.partition_point(|it| it.sequence <= from);
+    let is_cut = page.events.last().is_some_and(|it| it.sequence < page.last);
+    let count = page.events.len() - start;
+    let count = count - usize::from(is_cut && count > 1);
+    start..start + count.min(RELAY_PAGE as usize)
 }
 
 fn cursor(cursors: &Cursors, feed: &FeedBounds) -> u64 {

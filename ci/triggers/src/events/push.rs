@@ -156,16 +156,20 @@ impl Push<'_> {
     /// Returns the updates that have events.
     fn updates(&self) -> Vec<&RefUpdate> {
         let mut updates = Vec::new();
-        for (prefix, limit) in [
-            ("refs/heads/", BRANCHES_PER_PUSH),
-            ("refs/tags/", TAGS_PER_PUSH),
+        for (prefix, adjacent, limit) in [
+            (
+                "refs/heads/",
+                self.event.adjacent.branches,
+                BRANCHES_PER_PUSH,
+            ),
+            ("refs/tags/", self.event.adjacent.tags, TAGS_PER_PUSH),
         ] {
             let of_kind = self
                 .event
                 .updates
                 .iter()
                 .filter(|update| update.name.starts_with(prefix));
-            if self.actor != Some(ACTIONS_ACCOUNT) && of_kind.clone().count() <= limit {
+            if self.actor != Some(ACTIONS_ACCOUNT) && of_kind.clone().count() + adjacent <= limit {
                 updates.extend(of_kind);
             }
         }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ci_engine::{Conclusion, Config, JobApi};
-use platform_jobs::{RefUpdate, RefsPushed};
+use platform_jobs::{RefCounts, RefUpdate, RefsPushed};
 use serde_json::json;
 
 use crate::{World, add, assert_event, change, workflow};
@@ -190,6 +190,7 @@ async fn some_pushes_start_nothing() {
             new: Some(commit),
         }],
         options: Vec::new(),
+        adjacent: RefCounts::default(),
     };
     for expected in [&["ci push heads/main"][..], &[]] {
         world.publish(&event).await;
@@ -202,6 +203,20 @@ async fn some_pushes_start_nothing() {
         world.publish(&other).await;
         world.expect(&[]).await;
     }
+}
+
+#[tokio::test]
+async fn the_last_tags_of_a_large_push_start_nothing() {
+    let world = World::start().await;
+    add(&world, "main", &[("ci", "push")]).await;
+    world.expect(&["ci push heads/main"]).await;
+    // The feed splits a push into parts of 128 refs.
+    let tags = Vec::from_iter((0..130).map(|number| format!("HEAD:refs/tags/v{number}")));
+    let tags = Vec::from_iter(tags.iter().map(String::as_str));
+    world.push_refs(&tags).await;
+    world.expect(&[]).await;
+    world.push_refs(&["HEAD:refs/tags/last"]).await;
+    world.expect(&["ci push tags/last"]).await;
 }
 
 #[tokio::test]

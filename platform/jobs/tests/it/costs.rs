@@ -176,6 +176,7 @@ fn only_a_full_part_of_a_push_without_branches_is_bulk() {
             actor: 1,
             updates: updates.collect(),
             options: Vec::new(),
+            adjacent: platform_jobs::RefCounts::default(),
         }
     };
     assert!(part(128, 0).is_bulk());

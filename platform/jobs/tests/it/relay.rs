@@ -45,16 +45,20 @@ async fn create(world: &World, slot: u16) -> RepositoryId {
 }
 
 async fn push(world: &World, repository: RepositoryId, branch: &str) {
+    push_refs(world, repository, &[format!("refs/heads/{branch}")]).await;
+}
+
+async fn push_refs(world: &World, repository: RepositoryId, names: &[String]) {
     let id: ObjectId = COMMIT.parse().unwrap();
-    let command = RefCommand {
-        name: RefName::new(&format!("refs/heads/{branch}")).unwrap(),
+    let commands = names.iter().map(|name| RefCommand {
+        name: RefName::new(name).unwrap(),
         old: None,
         new: Some(Target { id, peeled: None }),
-    };
+    });
     let push = Push {
         repository,
         pack: None,
-        commands: Commands::Inline(vec![command]),
+        commands: Commands::Inline(commands.collect()),
         atomic: true,
         actor: Actor(7),
         options: vec!["ci.skip".to_owned()],
@@ -99,6 +103,30 @@ async fn a_push_reaches_a_running_subscriber() {
     assert_eq!((event.repository, event.actor), (repository, 7));
     assert_eq!(event.updates, [update]);
     assert_eq!(event.options, ["ci.skip"]);
+}
+
+#[tokio::test]
+async fn the_parts_of_a_push_count_each_other_wherever_a_page_ends() {
+    // The first entry is the repository's creation.
+    for earlier in RELAY_PAGE - 3..=RELAY_PAGE + 1 {
+        let world = World::new().await;
+        let repository = create(&world, 3).await;
+        for number in 0..earlier {
+            push(&world, repository, &number.to_string()).await;
+        }
+        let tags = Vec::from_iter((0..130).map(|number| format!("refs/tags/v{number:03}")));
+        push_refs(&world, repository, &tags).await;
+        push(&world, repository, "main").await;
+        let seen = Seen::<RefsPushed>::default();
+        subscriber(&world.db, &seen).run_until_idle().await.unwrap();
+        let mut seen = seen.lock().unwrap();
+        seen.sort_by_key(|event| event.number);
+        let counts = seen.iter().map(|it| (it.updates.len(), it.adjacent.tags));
+        let mut expected = vec![(1, 0); earlier as usize];
+        expected.extend([(128, 2), (2, 128), (1, 0)]);
+        assert_eq!(Vec::from_iter(counts), expected);
+        assert!(seen.iter().all(|event| event.adjacent.branches == 0));
+    }
 }
 
 #[tokio::test]
