@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use integrations_sources::model::{Issue, Item};
 use integrations_sources::{Listing, Page, Source, SourceError};
-use platform_db::sql;
+use platform_db::{SqlBuilder, Statement, sql};
 
 use super::details::Ready;
 use super::tables::Table;
@@ -289,16 +289,22 @@ impl Run<'_> {
                 continue;
             };
             let count = match self.is_update() {
-                true => sql!(
-                    "SELECT count(*) FROM import_records WHERE import_id = $1 AND kind = $2",
-                    self.import.id,
-                    kind
-                ),
+                true => self.count_records(kind),
                 false => sql!(format!("SELECT count(*) FROM {rows}"), self.repository.key),
             };
             self.progress.tally(kind).imported = db.fetch_one(count).await?;
         }
         Ok(())
+    }
+
+    /// Returns the query that counts a kind's records, without the pull requests that convert CI files.
+    fn count_records(&self, kind: Kind) -> Statement {
+        let count = "SELECT count(*) FROM import_records WHERE import_id = $1 AND kind = $2";
+        let mut count = SqlBuilder::new(sql!(count, self.import.id, kind));
+        for &number in &self.progress.conversions {
+            count.push(sql!("AND id <> $1", self.post_id(number, None)));
+        }
+        count.build()
     }
 
     /// Counts what the repository has at the end of a list, and explains differences.

@@ -190,6 +190,17 @@ async fn a_project_is_imported_without_what_is_confidential() {
 }
 
 #[tokio::test]
+async fn an_update_does_not_count_the_pull_request_that_converts_ci_files() {
+    let (world, fake) = (World::start().await, Fake::start().await);
+    add_project(&fake).await;
+    let options = with(everything(&fake, "gitlab"), json!({"convert_ci": true}));
+    let first = world.import(options).await;
+    assert_eq!(world.copied("/pulls/18").await["state"], "open");
+    let counts = counts(&world.update(&first, json!({})).await);
+    assert!(counts.contains("pull_requests 3,"), "{counts}");
+}
+
+#[tokio::test]
 async fn uploads_are_copied_and_their_links_rewritten() {
     let (world, fake) = (World::start().await, Fake::start().await);
     fake.init("acme/project.git", "a.txt", "a").await;
