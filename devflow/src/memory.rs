@@ -1,6 +1,6 @@
-//! Keeps glibc's allocator from holding on to freed memory.
+//! Keeps the allocators from holding on to freed memory: mimalloc for Rust, and glibc's for SQLite and RocksDB.
 //!
-//! By default it spreads threads over eight arenas per core, none of which reuses what another has freed, and it
+//! By default glibc spreads threads over eight arenas per core, none of which reuses what another has freed, and it
 //! returns only the end of a heap to the system. A server would then stay as large as the sum of each arena's
 //! busiest moment.
 
@@ -16,7 +16,7 @@ const BUSY: c_long = 300_000;
 /// The arenas beyond one for each worker of the runtime.
 const EXTRA_ARENAS: usize = 2;
 /// The size from which an allocation is a mapping of its own, and from which the free end of a heap is returned.
-/// It is above the buffers of transfers, which are reused, and below the 19 MiB of a password check.
+/// It is above the buffers that the databases reuse.
 const LARGE_BYTES: c_int = 16 << 20;
 
 // The parameters of mallopt(3), from `malloc.h`.
@@ -34,7 +34,7 @@ unsafe extern "C" {
     safe fn clock() -> c_long;
 }
 
-/// Sets the allocator's limits, unless the environment does. Call it before any thread starts.
+/// Sets glibc's limits, unless the environment does. Call it before any thread starts.
 pub(crate) fn limit_retention() {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let arenas = c_int::try_from(cores + EXTRA_ARENAS).unwrap_or(c_int::MAX);
@@ -63,6 +63,7 @@ pub(crate) fn release_when_idle() {
             thread::sleep(CHECK_INTERVAL);
             let is_busy = clock().wrapping_sub(before) >= BUSY;
             if was_busy && !is_busy {
+                mimalloc::collect(true);
                 malloc_trim(0);
             }
             was_busy = is_busy;
