@@ -167,6 +167,9 @@ impl WebhooksModule {
         let names = formats.map(Format::as_str).join(", ");
         let problem = format!("is {format:?}, but this server supports {names}");
         let (kind, holder_id) = scope.key();
+        // The programs of an upgraded site may create hooks and rely on getting every event.
+        let earlier_site = sql!("SELECT id FROM webhook_earlier_site");
+        let is_new_site = self.db.fetch_optional::<i64>(earlier_site).await?.is_none();
         let mut hook = Hook {
             id: HookId(self.db.new_id()),
             scope: kind,
@@ -182,7 +185,7 @@ impl WebhooksModule {
             icon_url: String::new(),
             color: String::new(),
             is_fork_swapped: false,
-            has_push_quota: true,
+            has_push_quota: is_new_site,
             is_active: false,
             pause: None,
             has_secret: false,

@@ -9,8 +9,15 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("quotas of pushes", PUSH_SHARES),
         ("chat services and the order of forks", CHAT_SERVICES),
         ("quotas only for new hooks", PUSH_QUOTA),
+        ("default quotas only on new sites", EARLIER_SITE),
     ],
 };
+
+/// The table has a row on a site that had repositories before pushes had a quota.
+const EARLIER_SITE: &str = "
+CREATE TABLE webhook_earlier_site (id BIGINT NOT NULL PRIMARY KEY);
+INSERT INTO webhook_earlier_site (id) SELECT 1 WHERE EXISTS (SELECT 1 FROM repositories)
+";
 
 /// The hooks of earlier releases got the events of every ref, and keep getting them.
 const PUSH_QUOTA: &str = "ALTER TABLE webhooks ADD COLUMN has_push_quota BIGINT NOT NULL DEFAULT 0";

@@ -145,7 +145,8 @@ pub(super) struct HookOption {
     branch_filter: Option<String>,
     /// The value of the `Authorization` header. Empty text removes it.
     authorization_header: Option<String>,
-    /// Whether a push sends the events of at most 100 tags and 500 branches. True by default.
+    /// Whether a push sends the events of at most 100 tags and 500 branches. The default is true
+    /// on a new site and false on an upgraded one.
     limit_large_pushes: Option<bool>,
     /// False by default.
     active: Option<bool>,

@@ -9,6 +9,7 @@ use super::forge::Forge;
 pub(super) fn check(forge: &Forge) {
     let owner = forge.user("owner");
     check_webhook(forge, &owner);
+    check_large_pushes(&owner);
     check_platform(forge, &owner);
     check_mirrors(&owner);
     check_import(forge, &owner);
@@ -29,6 +30,15 @@ fn check_webhook(forge: &Forge, owner: &Client<'_>) {
         delivery.header("authorization"),
         Some("Bearer webhook-token")
     );
+}
+
+/// Neither the release's webhook nor one that a program creates now loses events of a large push.
+fn check_large_pushes(owner: &Client<'_>) {
+    let existing = owner.read("/repos/acme/app/hooks")[0].take();
+    assert_eq!(existing["limit_large_pushes"], false);
+    let hook = json!({"type": "gitea", "config": {"url": existing["config"]["url"]}});
+    let created = owner.write("POST /repos/acme/app/hooks", hook);
+    assert_eq!(created["limit_large_pushes"], false);
 }
 
 fn check_platform(forge: &Forge, owner: &Client<'_>) {
