@@ -24,8 +24,8 @@ impl Cost {
     pub(crate) const TESTS: Self = Self::new("build of all tests", 60);
     pub(crate) const CRATE_TESTS: Self = Self::new("build of one crate's tests", 34);
     pub(crate) const CLIPPY: Self = Self::new("run of clippy", 24);
-    pub(crate) const RELEASE: Self = Self::new("release build", 50);
-    pub(crate) const BUNDLED_RELEASE: Self = Self::new("release build with RocksDB", 110);
+    pub(crate) const RELEASE: Self = Self::new("release build", 65);
+    pub(crate) const BUNDLED_RELEASE: Self = Self::new("release build with RocksDB", 125);
     pub(crate) const SIMULATION: Self = Self::new("build of the simulation", 30);
 
     const fn new(name: &'static str, cpu_minutes: usize) -> Self {
