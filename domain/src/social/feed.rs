@@ -33,16 +33,17 @@ pub enum Feed {
 }
 
 impl Feed {
-    /// Returns the conditions of which an activity `e` meets one. Each has an index by time.
+    /// Returns the conditions of which an activity `e` meets one. Each has an index by time,
+    /// which PostgreSQL uses only with `SELECT ALL`.
     fn sources(self) -> Vec<Statement> {
-        const REPOSITORIES: &str = "e.repository_id IN (SELECT r.id FROM repositories r WHERE";
+        const REPOSITORIES: &str = "e.repository_id IN (SELECT ALL r.id FROM repositories r WHERE";
         match self {
             Self::Dashboard(id) => {
                 let rest = "UNION SELECT repository_id FROM watches WHERE account_id = $1 \
                      UNION SELECT fr.id FROM follows f JOIN repositories fr ON fr.owner_id = f.target_id \
                      WHERE f.account_id = $1)";
                 let followed =
-                    "e.actor_id IN (SELECT target_id FROM follows WHERE account_id = $1)";
+                    "e.actor_id IN (SELECT ALL target_id FROM follows WHERE account_id = $1)";
                 let repositories = SqlBuilder::new(sql!(REPOSITORIES))
                     .push(granted_repositories(id, Rights::READ))
                     .push(sql!(rest, id))

@@ -9,6 +9,7 @@
 //! | `LIKE` has no default escape character | `ESCAPE ''` |
 //! | `IN ()` is allowed | a comparison with an empty array |
 //! | `column + 0` and `column \|\| ''` steer the planner away from an index | the column |
+//! | the rows of `IN (SELECT ALL …)` are looked up in an index, also beside `OR` | `= ANY (ARRAY (…))` |
 //!
 //! This works on tokens and does not parse: PostgreSQL reports syntax errors.
 
@@ -103,6 +104,9 @@ fn rewrite(tokens: &[Token<'_>], params: &[Value], catalog: &Catalog) -> String 
             }
             output[index] = if is_negated { "<> ALL" } else { "= ANY" }.into();
             output[index + 1].to_mut().push_str("'{}'");
+        } else if is_hinted_subquery(tokens, index) {
+            output[index] = "= ANY (ARRAY".into();
+            output[skip(tokens, index + 1) - 1].to_mut().push(')');
         } else if is_hinted_column(tokens, index, catalog) {
             output[index + 1..=index + 2].fill("".into());
         }
@@ -139,6 +143,14 @@ fn rewrite_token<'a>(tokens: &[Token<'a>], index: usize, params: &[Value]) -> Co
     } else {
         token.text.into()
     }
+}
+
+/// Returns whether the token starts `IN (SELECT ALL`, which marks a subquery with few rows. Beside
+/// `OR`, PostgreSQL would otherwise test every row of the table against them.
+fn is_hinted_subquery(tokens: &[Token<'_>], index: usize) -> bool {
+    let mut words = ["in", "(", "select", "all"].into_iter().zip(index..);
+    words.all(|(word, index)| is_at(tokens, index, &[word]))
+        && !is_before(tokens, index, 1, &["not"])
 }
 
 /// Returns whether a compared column is followed by a hint for SQLite's planner, which would hide
@@ -210,6 +222,10 @@ mod tests {
                 "WHERE id = 1 AND name <> ''",
             ),
             ("WHERE id || '' = '1'", "WHERE id || '' = '1'"),
+            (
+                "WHERE id IN (SELECT ALL (1)) OR id IN (SELECT 2)",
+                "WHERE id = ANY (ARRAY ( SELECT ALL ( 1 ) )) OR id IN ( SELECT 2 )",
+            ),
         ] {
             let statement = Statement::new(format!("SELECT 1 FROM items i {clause}"), []);
             let sql = translate(&statement, Mode::Query, &catalog).unwrap().sql;

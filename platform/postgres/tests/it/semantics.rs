@@ -40,6 +40,11 @@ fn queries() -> Vec<Statement> {
         "SELECT sum(position), sum(id), sum(id - id), count(*) > 1, max(name) FROM items",
         "SELECT sum(position) FROM items WHERE id IN ()",
         "SELECT count(*) FROM items WHERE position NOT IN ()",
+        "SELECT id FROM items WHERE id IN (SELECT ALL item FROM notes UNION SELECT 3) \
+         OR name IN (SELECT ALL name FROM items WHERE id IN (SELECT ALL 4)) ORDER BY id",
+        "SELECT position IN (SELECT ALL position FROM items WHERE id < 3), \
+         position IN (SELECT ALL id FROM notes WHERE id < 0), id NOT IN (SELECT ALL 1) \
+         FROM items ORDER BY id",
         r"SELECT id FROM items WHERE name LIKE 'a\' || lower('B') OR name LIKE 'ä'",
         "SELECT CAST('5000000000' AS INTEGER) -- a comment; $1",
     ];
