@@ -59,21 +59,50 @@ pub(crate) fn normalize_name(ecosystem: &str, name: &str) -> String {
     }
 }
 
-/// Orders by Semantic Versioning. Maven's order, which takes any text, stands in for invalid versions.
+/// Orders by Semantic Versioning.
 pub(crate) fn semantic(a: &str, b: &str) -> Ordering {
-    let [a, b] = [a, b].map(|text| text.trim_start_matches('v'));
-    let parse = semver::Version::parse;
-    match [a, b].map(|text| parse(text).or_else(|_| parse(&format!("{text}.0")))) {
-        [Ok(a), Ok(b)] => a.cmp_precedence(&b),
-        _ => maven::compare(a, b),
-    }
+    let parse = |text: &str| {
+        let parse = semver::Version::parse;
+        let mut version = parse(text).or_else(|_| parse(&format!("{text}.0"))).ok()?;
+        version.build = semver::BuildMetadata::EMPTY;
+        Some(version)
+    };
+    let release = |numbers: &[u64]| semver::Version::new(numbers[0], numbers[1], numbers[2]);
+    compare_leniently([a, b], parse, release)
 }
 
 fn python(a: &str, b: &str) -> Ordering {
-    match [a, b].map(str::parse::<pep440_rs::Version>) {
-        [Ok(a), Ok(b)] => a.cmp(&b),
+    let release = |numbers: &[u64]| pep440_rs::Version::new(numbers);
+    compare_leniently([a, b], |text| text.parse().ok(), release)
+}
+
+/// Extends an order to text that `parse` refuses, and keeps it transitive, which sorting needs.
+///
+/// Such text stands right beside the `release` of its leading numbers, of which there are at least
+/// three. Maven's order, which takes any text, decides on which side and among its neighbours.
+fn compare_leniently<V: Ord + ToString>(
+    versions: [&str; 2],
+    parse: impl Fn(&str) -> Option<V>,
+    release: impl Fn(&[u64]) -> V,
+) -> Ordering {
+    let place = |text: &str| match parse(text) {
+        Some(version) => (version, Ordering::Equal),
+        None => {
+            let numbers = text.split(|c: char| !c.is_ascii_digit() && c != '.').next();
+            let numbers = numbers.unwrap_or_default().split('.');
+            let mut numbers = Vec::from_iter(numbers.map_while(|it| it.parse().ok()));
+            numbers.resize(numbers.len().max(3), 0);
+            let nearest = release(&numbers);
+            let side = maven::compare(text, &nearest.to_string());
+            (nearest, side)
+        }
+    };
+    let [a, b] = versions.map(|text| text.trim_start_matches('v'));
+    let (first, second) = (place(a), place(b));
+    first.cmp(&second).then_with(|| match first.1 {
+        Ordering::Equal => Ordering::Equal,
         _ => maven::compare(a, b),
-    }
+    })
 }
 
 /// A part of a version of Composer or apk. The variants are in ascending order.

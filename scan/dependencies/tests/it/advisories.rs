@@ -50,6 +50,15 @@ fn versions_are_in_each_ecosystems_order() {
             "0.0.0-20190101000000-ab 0.0.0-20200101000000-aa v0.1.0=0.1.0 2.0.0+incompatible",
         ),
         ("PyPI", "1.0.dev1 1.0a1 1.0rc1 1.0=1.0.0 1.0.post1 1!0.1"),
+        // Invalid versions stand beside the release of their leading numbers.
+        (
+            "npm",
+            "latest-1 0.9.0 1.0.0-B 1.0.0-alpha.8 1.0.0beta 1.0.0rc1 1=1.0.0=01.0. 1.0.0.4 1.0.1",
+        ),
+        (
+            "PyPI",
+            "0.9 1.0a1+b 1.0-SNAPSHOT 1.0 1.0-custom 1.0-other 1.0+b 1.0.post1.dev2 1.0.0.1x 1.1",
+        ),
         ("Maven", "1-alpha-1 1-rc1 1=1.0=1.0.RELEASE 1-sp 1.0.1"),
         ("RubyGems", "1.0.a 1.0.rc1 1=1.0 1.0.1"),
         ("NuGet", "1.0-beta=1.0.0-BETA 1.0=1.0.0.0 1.0.0.1"),
