@@ -10,6 +10,7 @@ mod output;
 mod cli;
 mod commands;
 mod config;
+mod exit;
 #[cfg(test)]
 mod lifecycle_tests;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
@@ -74,11 +75,8 @@ fn main() -> ExitCode {
         Command::Git(command) => return commands::git::run(command),
     };
     telemetry::flush();
-    match outcome {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("devflow: {error:#}");
-            ExitCode::FAILURE
-        }
+    if let Err(error) = &outcome {
+        eprintln!("devflow: {error:#}");
     }
+    exit::immediately(outcome.is_err().into())
 }

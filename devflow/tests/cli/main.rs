@@ -45,3 +45,18 @@ fn a_configuration_that_is_not_there_is_named() {
         "{said}"
     );
 }
+
+/// RocksDB's destructors abort a process in which a thread still uses it.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
+fn the_process_ends_without_running_the_destructors_of_libraries() {
+    let mut devflow = Command::new(env!("CARGO_BIN_EXE_devflow"));
+    devflow
+        .args(["completions", "bash"])
+        .env("LD_DEBUG", "libs");
+    let output = devflow.output().unwrap();
+    assert!(output.status.success() && !output.stdout.is_empty());
+    let trace = String::from_utf8(output.stderr).unwrap();
+    assert!(trace.contains("calling init"), "{trace}");
+    assert!(!trace.contains("calling fini"), "{trace}");
+}
