@@ -20,10 +20,12 @@ lto = "off"
 codegen-units = 16
 incremental = false
 
-# Without these, one password check takes seconds.
 [profile.earlier.package]
+# Without these, one password check takes seconds.
 argon2.opt-level = 2
 blake2.opt-level = 2
+# Without this, the new release's migrations take minutes on the earlier nodes.
+libsqlite3-sys.opt-level = 2
 "#;
 
 /// Builds `devflow` of a revision, or of the last one before the machine version rose;

@@ -106,15 +106,19 @@ pub fn judge(old: &Path, options: &Chaos) -> anyhow::Result<Report> {
         anyhow::Ok((modules, runners))
     };
     let earlier = has_modules.then(|| connect(Some(&old))).transpose()?;
+    let mut is_upgraded = false;
     let mut run_trial = || {
         Trial::run(options, place, doors.clone(), None, |recorder| {
-            roll(&mut cluster, recorder, newest)
+            roll(&mut cluster, recorder, newest).map(|()| is_upgraded = true)
         })
     };
     let mut trial = match &earlier {
         Some((modules, _)) => modules.run_during(run_trial),
         None => run_trial(),
     }?;
+    if !is_upgraded {
+        return Ok(trial.report);
+    }
     let report = &mut trial.report;
     let progress = check_progress(&report.events, STEP, LONGEST_STOP);
     report.verdicts.push(Verdict::of("progress", progress));
@@ -184,7 +188,10 @@ fn roll(cluster: &mut Cluster, recorder: &Recorder, newest: u32) -> anyhow::Resu
             None => &mut cluster.nodes[place],
         };
         let name = process.name().to_owned();
-        process.stop()?;
+        // A busy node of an earlier release can abort as it exits. It must still start again.
+        if let Err(error) = process.stop() {
+            println!("  in the earlier release, {error:#}");
+        }
         process.set_program(None);
         if place >= NODES {
             // The earlier release may not know these settings.
