@@ -19,7 +19,10 @@ mod modules;
 mod required_checks;
 mod telemetry;
 
-use std::process::ExitCode;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{self, ExitCode};
+use std::{env, io};
 
 use clap::Parser;
 
@@ -39,8 +42,32 @@ fn raise_open_files() {
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
+/// Restarts the program in this process so that the allocator reserves memory in small steps.
+///
+/// By default it reserves 1 GiB before `main` begins. That alone exceeds a renderer's limit on memory, so every
+/// later mapping would fail.
+fn use_small_arenas() -> io::Result<()> {
+    const VARIABLE: &str = "MIMALLOC_ARENA_RESERVE";
+    if env::var_os(VARIABLE).is_some() {
+        return Ok(());
+    }
+    // Unlike the program's path, this link still works after an upgrade has replaced the file.
+    let mut program = match Path::new("/proc/self/exe") {
+        link if link.exists() => process::Command::new(link),
+        _ => process::Command::new(env::current_exe()?),
+    };
+    program.args(env::args_os().skip(1)).env(VARIABLE, "32MiB");
+    Err(program.exec())
+}
+
 fn main() -> ExitCode {
     let cli = Cli::parse();
+    if matches!(cli.command, Command::RenderDocument { .. })
+        && let Err(error) = use_small_arenas()
+    {
+        eprintln!("devflow: restart the renderer: {error}");
+        return ExitCode::FAILURE;
+    }
     if !matches!(
         cli.command,
         Command::Convert(_) | Command::Git(_) | Command::Scan(_) | Command::Manpages { .. }
