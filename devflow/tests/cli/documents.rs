@@ -1,10 +1,11 @@
 //! The child process that renders documents.
 
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 use frontend_documents::limits::MAX_CHILD_MEMORY_BYTES;
 use frontend_documents::{ChildProcess, Failure, Renderer, Task};
+
+use crate::support::wait_for;
 
 #[tokio::test]
 async fn the_program_renders_documents_under_its_limits() {
@@ -26,12 +27,10 @@ fn the_renderer_starts_far_below_its_limit_on_memory() {
     let mut devflow = Command::new(env!("CARGO_BIN_EXE_devflow"));
     devflow.args(["render-document", "diagram"]).env_clear();
     devflow.stdin(Stdio::piped()).stdout(Stdio::null());
-    let (mut child, start) = (devflow.spawn().unwrap(), Instant::now());
+    let mut child = devflow.spawn().unwrap();
     let read = |file| std::fs::read_to_string(format!("/proc/{}/{file}", child.id())).unwrap();
-    while !read("limits").contains(&MAX_CHILD_MEMORY_BYTES.to_string()) {
-        assert!(start.elapsed() < Duration::from_secs(60), "no limit is set");
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    let limit = MAX_CHILD_MEMORY_BYTES.to_string();
+    wait_for("the limit", || read("limits").find(&limit));
     let status = read("status");
     child.wait().unwrap();
     let mut words = status.split_whitespace().skip_while(|it| *it != "VmData:");
