@@ -6,6 +6,7 @@ use std::pin::pin;
 
 use futures_util::FutureExt;
 use platform_db::{Batch, DbError};
+use runtime::Timestamp;
 use tokio_util::sync::CancellationToken;
 
 use super::{Candidate, Worker};
@@ -79,6 +80,7 @@ impl Worker {
         let handler = &self.registry.handlers[&job.name];
         let clock = &self.db.runtime().clock;
         let started = clock.monotonic();
+        let next_tick = self.next_tick(job, claim, handler);
         let outcome = if claim.attempts > handler.max_attempts && !claim.is_cron {
             Outcome::Returned(Err("the worker stopped during the last attempt".into()))
         } else {
@@ -90,9 +92,17 @@ impl Worker {
             }
         };
         let duration = clock.monotonic().saturating_sub(started);
-        let (label, batch) = self.conclude(job, claim, handler, outcome);
+        let (label, batch) = self.conclude(job, claim, next_tick, outcome);
         self.metrics.record_run(&job.name, label, duration);
         batch
+    }
+
+    /// Returns a cron job's first tick after the run that starts now. A tick that passes during the
+    /// run is then due at its end, because the run may have read its input before that tick.
+    fn next_tick(&self, job: &Candidate, claim: &Claim, handler: &Handler) -> Option<Timestamp> {
+        let cron = handler.cron.as_ref().filter(|_| claim.is_cron)?;
+        // The clock may have stepped back to before the tick that is about to run.
+        cron.schedule.next_after(self.db.now().max(job.run_at))
     }
 
     /// Calls a handler, turning a panic or a timeout into an error.
@@ -127,13 +137,10 @@ impl Worker {
         &self,
         job: &Candidate,
         claim: &Claim,
-        handler: &Handler,
+        next_tick: Option<Timestamp>,
         outcome: Outcome,
     ) -> (&'static str, Batch) {
-        let now = self.db.now();
-        // The clock may have stepped back to before the tick that has just run.
-        let next_tick = (handler.cron.as_ref().filter(|_| claim.is_cron))
-            .and_then(|cron| cron.schedule.next_after(now.max(job.run_at)));
+        let (now, handler) = (self.db.now(), &self.registry.handlers[&job.name]);
         let error = match outcome {
             Outcome::Returned(Ok(Progress::Done)) => {
                 let batch = next_tick.map_or_else(|| claim.complete(), |at| claim.run_again(at));

@@ -1,10 +1,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use platform_jobs::{Schedule, Worker};
+use platform_jobs::{Progress, Schedule, Worker};
 use runtime::Timestamp;
 
-use crate::world::{Action, SECOND, World, run_task, start};
+use crate::world::{Action, SECOND, World, run_task, settle, start};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -34,6 +34,24 @@ async fn missed_ticks_merge_into_one_run() {
     world.clock.advance(10 * MINUTE);
     let restarted = cron_worker(&world, "@every 1m");
     assert_eq!(restarted.run_until_idle().await.unwrap(), 1);
+}
+
+#[tokio::test]
+async fn ticks_that_pass_during_a_run_merge_into_one_more() {
+    for result in [Ok(Progress::Done), Err("failed".into())] {
+        let world = World::new().await;
+        let end_of_run = world.script.then_wait();
+        start(&cron_worker(&world, "@every 10s"));
+        world.pass(35 * SECOND).await;
+        assert_eq!(world.script.runs().len(), 1);
+        end_of_run.send(result).unwrap();
+        settle().await;
+        assert_eq!(world.script.runs().len(), 2);
+        world.pass(4 * SECOND).await;
+        assert_eq!(world.script.runs().len(), 2);
+        world.pass(SECOND).await;
+        assert_eq!(world.script.runs().len(), 3);
+    }
 }
 
 #[tokio::test]

@@ -235,6 +235,7 @@ async fn annotations_are_bounded_and_removed_with_age_or_their_repository() {
         .report(json!({"name": "lint", "head_sha": "main"}))
         .await;
     site.update(recent, fifty, 200).await;
+    assert_eq!(site.rows().await, (2, 2, ANNOTATIONS_PER_RUN + 50));
     site.ci.clock.advance(most_of_a_day);
     assert_eq!(site.rows().await, (1, 1, 50));
     let repositories = &site.ci.engine.state.forge.repositories;
