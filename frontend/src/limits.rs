@@ -48,5 +48,8 @@ pub const FLUSH_INTERVAL: Duration = Duration::from_secs(60);
 /// The pause between attempts to migrate while the cluster is being upgraded.
 pub const MIGRATION_RETRY: Duration = Duration::from_millis(500);
 
+/// The time between log messages while a module's migrations run.
+pub const MIGRATION_REPORT_INTERVAL: Duration = Duration::from_secs(2);
+
 /// How long a request waits for pending migrations, which covers a single node's own upgrade.
 pub const MIGRATION_WAIT: Duration = Duration::from_secs(5);

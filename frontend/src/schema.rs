@@ -3,7 +3,9 @@
 //! Their tables need machine version 14. During a rolling upgrade frontends are replaced before the
 //! last storage node, so a frontend serves what it can and migrates once the version has risen.
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::middleware::Next;
@@ -14,10 +16,11 @@ use frontend_core::request::drain_body;
 use frontend_core::{AppState, Module};
 use http::StatusCode;
 use platform_db::{DbError, Schema};
+use runtime::Clock;
 use storage_node_api::metadata::MigrateError;
 use tokio::sync::watch;
 
-use crate::limits::{MIGRATION_RETRY, MIGRATION_WAIT};
+use crate::limits::{MIGRATION_REPORT_INTERVAL, MIGRATION_RETRY, MIGRATION_WAIT};
 
 /// The schemas that modules build on, in order.
 const PLATFORM: &[Schema] = &[
@@ -59,7 +62,7 @@ impl Migrator {
     /// Applies every migration that the cluster's machine version allows.
     pub(crate) async fn migrate(&self) -> Result<(), SchemaError> {
         let module = "accounts and repositories";
-        let migrated = self.state.forge.migrate().await;
+        let migrated = self.logged(module, self.state.forge.migrate()).await;
         migrated.map_err(|source| SchemaError::Migrate(module, source))?;
         self.state.forge.secrets.initialize().await?;
         self.migrate_modules().await?;
@@ -71,7 +74,8 @@ impl Migrator {
 
     async fn migrate_modules(&self) -> Result<(), SchemaError> {
         for schema in &self.schemas {
-            match self.state.forge.db.migrate(schema).await {
+            let migration = self.state.forge.db.migrate(schema);
+            match self.logged(schema.module, migration).await {
                 Ok(()) => {}
                 Err(MigrateError::UpgradePending) => return Ok(()),
                 Err(source) => return Err(SchemaError::Migrate(schema.module, source)),
@@ -82,6 +86,14 @@ impl Migrator {
         }
         self.is_ready.send_replace(true);
         Ok(())
+    }
+
+    /// Awaits a module's migrations, and logs while they take long.
+    async fn logged<T>(&self, module: &str, migration: impl Future<Output = T>) -> T {
+        let report = |time: Duration| {
+            tracing::info!(module, seconds = time.as_secs(), "migrating the database");
+        };
+        report_while_pending(&*self.state.runtime.clock, migration, report).await
     }
 
     /// Returns whether every migration is applied.
@@ -95,6 +107,24 @@ impl Migrator {
             self.state.runtime.clock.sleep(MIGRATION_RETRY).await;
             if let Err(error) = self.migrate_modules().await {
                 tracing::warn!(error = %error_chain(&error), "migration failed, retrying");
+            }
+        }
+    }
+}
+
+/// Awaits `work`, and calls `report` at intervals with the time that it has taken so far.
+async fn report_while_pending<T>(
+    clock: &dyn Clock,
+    work: impl Future<Output = T>,
+    mut report: impl FnMut(Duration),
+) -> T {
+    let (mut work, start) = (pin!(work), clock.monotonic());
+    loop {
+        tokio::select! {
+            biased;
+            result = &mut work => return result,
+            () = clock.sleep(MIGRATION_REPORT_INTERVAL) => {
+                report(clock.monotonic().saturating_sub(start));
             }
         }
     }
@@ -120,4 +150,30 @@ pub(crate) async fn require_tables(
         }
     }
     next.run(request).await
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+    use runtime::Runtime;
+
+    use super::{MIGRATION_REPORT_INTERVAL as INTERVAL, report_while_pending};
+
+    #[tokio::test]
+    async fn only_a_slow_migration_is_reported_and_at_each_interval() {
+        for (duration, expected) in [
+            (INTERVAL / 2, vec![]),
+            (INTERVAL * 3, vec![INTERVAL, INTERVAL * 2]),
+        ] {
+            let (runtime, clock) = Runtime::simulated(1);
+            let (work, mut reports) = (runtime.clock.sleep(duration), Vec::new());
+            let report = |time| reports.push(time);
+            let mut waiting = Box::pin(report_while_pending(&*runtime.clock, work, report));
+            while (&mut waiting).now_or_never().is_none() {
+                clock.advance(INTERVAL / 2);
+            }
+            drop(waiting);
+            assert_eq!(reports, expected);
+        }
+    }
 }
