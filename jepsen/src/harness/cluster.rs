@@ -7,7 +7,8 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 
 use super::operator::{path, run};
-use super::process::{Process, free_address};
+use super::ports::free_address;
+use super::process::Process;
 use super::{Http, Operator, Status};
 use crate::network::{Host, MAX_HOSTS};
 

@@ -4,6 +4,7 @@ mod cluster;
 mod git;
 mod http;
 mod operator;
+mod ports;
 mod postgres;
 mod process;
 mod replace;
@@ -12,8 +13,9 @@ pub use cluster::{Cluster, Layout, serve};
 pub use git::{Git, Summary};
 pub use http::{Answer, Http};
 pub use operator::{GroupStatus, NodeStatus, Operator, Status, run};
+pub use ports::free_address;
 pub use postgres::Postgres;
-pub use process::{Process, devflow, free_address};
+pub use process::{Process, devflow};
 
 /// The administrator that every test cluster starts with.
 pub const ADMINISTRATOR: &str = "root-admin";

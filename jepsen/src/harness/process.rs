@@ -1,6 +1,5 @@
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
-use std::net::{SocketAddr, TcpListener};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -45,11 +44,6 @@ pub fn devflow() -> anyhow::Result<PathBuf> {
         .map(|directory| directory.join("devflow"))
         .find(|path| path.is_file())
         .context("the devflow binary is not built: run this through ./dev, or set DEVFLOW_BINARY")
-}
-
-/// An address on loopback that was free a moment ago.
-pub fn free_address() -> anyhow::Result<SocketAddr> {
-    Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?)
 }
 
 impl Process {

@@ -14,6 +14,7 @@ mod collect;
 mod crowd;
 mod leaders;
 mod operate;
+mod ports;
 mod rebuild;
 mod regions;
 mod released;
