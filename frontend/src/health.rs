@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
+use frontend_core::routing::get;
 use http::StatusCode;
 use storage_node_api::metadata::Statement;
 use storage_node_api::{Metadata, Order, ReadPoint};

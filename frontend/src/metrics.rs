@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
+use frontend_core::routing::get;
 use http::{HeaderMap, StatusCode, header};
 use prometheus_client::encoding::text;
 use prometheus_client::registry::Registry;

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use axum::routing::get;
 use axum::{Extension, Router};
 use frontend_core::AppState;
 use frontend_core::api::{ApiDescription, ErrorBody};
 use frontend_core::request::BaseUrl;
+use frontend_core::routing::{get, operations};
 use http::{StatusCode, header};
-use utoipa::openapi::path::{Operation, Parameter, ParameterIn, PathItem};
+use utoipa::openapi::path::{Operation, Parameter, ParameterIn};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
 use utoipa::openapi::{Content, Header, Info, OpenApi, Ref, RefOr, Required, Response, Server};
 use utoipa::{PartialSchema, ToSchema};
@@ -32,10 +32,12 @@ const ERRORS: [(&str, &str, &str); 5] = [
     ("default", "Error", "Any other error, such as 429 or 503"),
 ];
 
-/// Completes and serializes the description that the modules' routes gave.
-pub(crate) fn describe(description: OpenApi) -> ApiDescription {
-    let json = complete(description).to_json();
-    ApiDescription::new(json.expect("an OpenAPI description is plain data"))
+/// Returns the description that completes and serializes that of the modules' routes.
+pub(crate) fn describe(routes: impl FnOnce() -> OpenApi + Send + 'static) -> ApiDescription {
+    ApiDescription::new(Box::new(|| {
+        let json = complete(routes()).to_json();
+        json.expect("an OpenAPI description is plain data")
+    }))
 }
 
 /// Returns the route that serves the description.
@@ -83,19 +85,6 @@ fn complete(mut description: OpenApi) -> OpenApi {
     }
     description.security = Some(requirements);
     description
-}
-
-fn operations(item: &mut PathItem) -> impl Iterator<Item = &mut Operation> {
-    let PathItem {
-        get,
-        head,
-        post,
-        put,
-        patch,
-        delete,
-        ..
-    } = item;
-    [get, head, post, put, patch, delete].into_iter().flatten()
 }
 
 fn parameters(operation: &Operation) -> impl Iterator<Item = &Parameter> {

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
-use axum::{Extension, Router};
 use frontend_core::permission::redirect_former_name;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::setup::RepositorySetups;
 use frontend_core::{AppState, Module, Overlay};
 use tower::ServiceExt;
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::schema::{Migrator, require_tables};
 use crate::{health, openapi};
@@ -22,7 +22,7 @@ pub(crate) fn build(
     migrator: &Arc<Migrator>,
     metrics: Router<Arc<AppState>>,
 ) -> Router {
-    let (mut api, mut pages, mut protocols) = (OpenApiRouter::new(), Router::new(), Router::new());
+    let (mut api, mut pages, mut protocols) = (ApiRouter::new(), Router::new(), Router::new());
     for module in modules {
         let mut routes = (
             module.api_routes(),
@@ -32,7 +32,7 @@ pub(crate) fn build(
         if module.needs_tables() {
             let gate = from_fn_with_state(Arc::clone(migrator), require_tables);
             routes = (
-                routes.0.layer(gate.clone()),
+                routes.0.map_handlers(&|it| it.layer(gate.clone())),
                 routes.1.layer(gate.clone()),
                 routes.2.layer(gate),
             );
@@ -41,6 +41,7 @@ pub(crate) fn build(
         pages = pages.merge(routes.1);
         protocols = protocols.merge(routes.2);
     }
+    let (api, description) = api.into_parts();
     let pages = pages.layer(from_fn(frontend_accounts::serve_public_keys));
     let navigation = modules.iter().flat_map(|module| module.navigation());
     let assets = modules.iter().flat_map(|module| module.assets());
@@ -49,12 +50,11 @@ pub(crate) fn build(
     let setups = modules
         .iter()
         .filter_map(|module| module.repository_setup());
-    let setups = Extension(RepositorySetups(setups.collect()));
+    let setups = extension(RepositorySetups(setups.collect()));
     let protocols = protocols.layer(setups.clone());
     let (api, pages) = (api.layer(setups.clone()), pages.layer(setups));
-    let (api, description) = api.split_for_parts();
     let description = openapi::describe(description);
-    let pages = pages.layer(Extension(description.clone()));
+    let pages = pages.layer(extension(description.clone()));
     let overlays = modules.iter().filter_map(|module| module.overlay());
     let overlays = overlays.map(|overlay| {
         let routes = overlay.routes().with_state(Arc::clone(state));

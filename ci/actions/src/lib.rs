@@ -13,20 +13,19 @@ mod usage;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use axum::routing::get;
-use axum::{Extension, Router};
+use axum::Router;
 use ci_engine::Engine;
 use ci_protocol::extension::ACTION_ROUTE;
 use domain::accounts::Published;
 use domain::repositories::PurgeStep;
 use frontend_core::id_token::IdTokenSigner;
+use frontend_core::routing::{ApiRouter, extension, get};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
 use platform_outbound::HttpClient;
 use review_dependencies::Advisories;
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::marketplace::{PendingUses, index};
 use crate::upstream::Upstream;
@@ -89,23 +88,23 @@ impl Module for ActionsModule {
         })
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         marketplace::api::routes()
             .merge(sources::api::routes())
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         marketplace::pages::routes()
             .merge(sources::page::routes())
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn protocol_routes(&self) -> Router<Arc<AppState>> {
         oidc::routes()
             .route(ACTION_ROUTE, get(archives::download))
             .route(sources::checkout::ROUTE, get(sources::checkout::locate))
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

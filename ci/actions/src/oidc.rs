@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use axum::extract::Query;
 use axum::response::IntoResponse;
-use axum::routing::get;
 use axum::{Extension, Json, Router};
 use ci_engine::RunningJob;
 use frontend_core::AppState;
+use frontend_core::routing::get;
 use http::{HeaderMap, StatusCode, header};
 use platform_db::sql;
 use serde::Deserialize;

@@ -17,15 +17,15 @@ mod upload;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::{Extension, Router};
+use axum::Router;
 use ci_engine::{Engine, Run};
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use platform_blobs::Blobs;
 use platform_db::{Db, DbError, Schema, sql};
 use platform_jobs::{Registry, Schedule};
 use runtime::Timestamp;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use crate::archive::{Archive, Kind};
 pub use crate::caches::UNTRUSTED_EVENTS;
@@ -100,12 +100,12 @@ impl Module for Artifacts {
         })
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn protocol_routes(&self) -> Router<Arc<AppState>> {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::response::Response;
-use axum::routing::{get, post};
 use axum::{Extension, Router};
 use domain::{Action, Repository, Unit};
 use frontend_core::AppState;
 use frontend_core::permission::{Actions, Downloadable, Read, Repo, Write};
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{
     Button, EmptyState, Heading, Link, Pager, breadcrumbs, relative_time, search_form,
 };

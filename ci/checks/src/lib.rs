@@ -22,10 +22,10 @@ mod suite;
 
 use std::sync::Arc;
 
-use axum::routing::get;
-use axum::{Extension, Router};
+use axum::Router;
 use ci_engine::Engine;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{extension, get};
 use frontend_core::{AppState, Asset, Module};
 use platform_db::{Db, Schema};
 use platform_jobs::Registry;
@@ -70,7 +70,7 @@ impl Module for Checks {
     fn page_routes(&self) -> Router<Arc<AppState>> {
         Router::new()
             .route("/{owner}/{repo}/runs/{id}", get(page::show))
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn assets(&self) -> Vec<Asset> {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Query, Request, State};
-use axum::routing::{get, post};
 use axum::{Json, Router};
 use ci_protocol::SERVICE_PATH;
 use ci_protocol::extension::REPORT_PATH;
@@ -13,6 +12,7 @@ use ci_protocol::runner::{
     RegisterRequest, RunnerResponse,
 };
 use frontend_core::request::BaseUrl;
+use frontend_core::routing::{get, post};
 use http::HeaderMap;
 use http::request::Parts;
 use serde_json::{Value, json};

@@ -14,11 +14,11 @@ mod rules;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use ci_engine::Engine;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module, NavigationEntry};
 use platform_jobs::Registry;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The module of CI settings. It needs the modules of the engine, `ci-dispatch` and `ci-actions`. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -36,12 +36,12 @@ impl Settings {
 }
 
 impl Module for Settings {
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

@@ -1,25 +1,22 @@
 //! REST routes: Gitea's for workflows, and GitHub's for repository dispatches.
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use ci_engine::WorkflowRow;
 use domain::{Repository, Viewer};
-use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, Unsupported};
 use frontend_core::permission::{Actions, Read, Repo, Write};
 use frontend_core::request::{BaseUrl, encode_path};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::Triggers;
 use crate::limits::DISPATCH_BODY_BYTES;
@@ -27,8 +24,8 @@ use crate::workflows::{file_name, page_path};
 
 type ApiResult<T> = Result<T, ApiError>;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(list))
         .routes(routes!(list_at_short_path))
         .routes(routes!(get))

@@ -24,17 +24,17 @@ mod workflows;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use ci_engine::Engine;
 use domain::Repository;
 use domain::automations::Source;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use git_store::PushCheck;
 use platform_db::{Db, Schema};
 use platform_jobs::Registry;
 use review_reviews::Reviews;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use crate::error::Error;
 use crate::guard::WorkflowGuard;
@@ -82,12 +82,12 @@ impl Module for Triggers {
         Some(index::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {

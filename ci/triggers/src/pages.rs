@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use axum::{Extension, Router};
 use ci_engine::WorkflowRow;
 use ci_workflow::{Contexts, Input, InputType};
 use domain::Repository;
 use frontend_core::AppState;
 use frontend_core::permission::{Actions, Repo, Write};
+use frontend_core::routing::{get, post};
 use frontend_ui::components::Heading;
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
@@ -40,7 +40,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route(
             "/{owner}/{repo}/actions/workflows/{file}/dispatch",
-            get(show).post(submit),
+            get(show).merge(post(submit)),
         )
         .route(
             "/{owner}/{repo}/actions/workflows/{file}/enable",

@@ -10,16 +10,16 @@ mod state;
 use std::fmt;
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use ci_artifacts::Artifacts;
 use ci_engine::Engine;
 use ci_logs::Logs;
 use domain::{Repository, Unit};
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use runtime::BoxFuture;
 use tokio::sync::Semaphore;
-use utoipa_axum::router::OpenApiRouter;
 
 type Refresh = dyn Fn(Repository) -> BoxFuture<'static, Vec<String>> + Send + Sync;
 
@@ -68,12 +68,12 @@ impl fmt::Debug for RunsModule {
 }
 
 impl Module for RunsModule {
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

@@ -2,7 +2,7 @@
 
 use axum::Router;
 use axum::http::StatusCode;
-use axum::routing::get;
+use frontend_core::routing::get;
 use runtime::Runtime;
 use tokio::net::TcpListener;
 

@@ -7,6 +7,8 @@ use axum::response::Response;
 use domain::audit::Event;
 use frontend_core::api::paging::Paging;
 use frontend_core::api::{ApiError, SiteAdmin};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::rfc3339;
 use frontend_core::{AppState, Module};
 use http::StatusCode;
@@ -14,8 +16,6 @@ use platform_db::Schema;
 use platform_jobs::{DeadJobs, JobId};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The administration of background jobs.
 #[derive(Debug)]
@@ -26,8 +26,8 @@ impl Module for JobsModule {
         Some(platform_jobs::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        OpenApiRouter::new()
+    fn api_routes(&self) -> ApiRouter {
+        ApiRouter::new()
             .routes(routes!(list_dead_jobs))
             .routes(routes!(retry_dead_job))
             .routes(routes!(delete_dead_job))

@@ -13,10 +13,10 @@ mod service_account;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use axum::{Extension, Router};
+use axum::Router;
 use frontend_core::error::error_chain;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::rate_limit::RateLimits;
 
@@ -45,12 +45,12 @@ impl AccountsModule {
 
 #[async_trait]
 impl Module for AccountsModule {
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(Arc::clone(&self.limits)))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(Arc::clone(&self.limits)))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(Arc::clone(&self.limits)))
+        pages::routes().layer(extension(Arc::clone(&self.limits)))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

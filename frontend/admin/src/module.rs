@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use axum::{Extension, Router};
+use axum::Router;
 use domain::accounts::OwnedData;
 use domain::permissions::Audience;
 use domain::quotas::QUOTA_ROWS;
 use frontend_core::cluster::ClusterSource;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons::{
     LuBookMarked, LuBuilding2, LuGauge, LuHardDrive, LuListChecks, LuLock, LuScrollText, LuServer,
@@ -16,7 +17,6 @@ use frontend_ui::icons::{
 use git_store::PushCheck;
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::cluster::Cluster;
 use crate::limits::{SAMPLE_INTERVAL, SIZE_SWEEP_INTERVAL};
@@ -73,7 +73,7 @@ impl Module for AdminModule {
         Some(SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
             .merge(audit::api::routes())
             .merge(quotas::api::routes())
@@ -85,8 +85,8 @@ impl Module for AdminModule {
             .merge(quotas::page::routes())
             .merge(storage::page::routes())
             .merge(reference::routes())
-            .layer(Extension(self.warnings.clone()))
-            .layer(Extension(self.cluster.clone()))
+            .layer(extension(self.warnings.clone()))
+            .layer(extension(self.cluster.clone()))
     }
 
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {

@@ -6,8 +6,9 @@ mod pages;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::Unit;
+use frontend_core::routing::extension;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_documents::Documents;
 use frontend_ui::{CrossLinks, icons};
@@ -60,9 +61,9 @@ struct Connected(CodeModule, CrossLinks, Option<Documents>);
 
 impl Module for Connected {
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        let routes = self.0.page_routes().layer(Extension(self.1.clone()));
+        let routes = self.0.page_routes().layer(extension(self.1.clone()));
         match &self.2 {
-            Some(documents) => routes.layer(Extension(documents.clone())),
+            Some(documents) => routes.layer(extension(documents.clone())),
             None => routes,
         }
     }

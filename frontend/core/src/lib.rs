@@ -22,6 +22,7 @@ mod navigation;
 pub mod new_commit;
 pub mod permission;
 pub mod request;
+pub mod routing;
 pub mod setup;
 pub mod signed_token;
 mod state;

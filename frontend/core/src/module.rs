@@ -10,15 +10,15 @@ use domain::repositories::PurgeStep;
 use git_store::{BranchDelegation, PushCheck};
 use platform_db::Schema;
 use prometheus_client::registry::Registry;
-use utoipa_axum::router::OpenApiRouter;
 
+use crate::routing::ApiRouter;
 use crate::setup::RepositorySetup;
 use crate::{AppState, HelpLookup, NavigationEntry};
 
 /// A feature that plugs into a frontend. Every method has a default that adds nothing.
 ///
 /// A module is constructed with the [`AppState`] and its own settings. It passes its own state to
-/// its handlers with `Router::with_state` or an `Extension` layer.
+/// its handlers with `Router::with_state` or an [`extension`](crate::routing::extension) layer.
 #[async_trait]
 pub trait Module: Debug + Send + Sync {
     /// Returns the module's tables. While a cluster upgrade delays their creation, the module's
@@ -34,8 +34,8 @@ pub trait Module: Debug + Send + Sync {
 
     /// Returns REST routes, relative to `/api/v1`, with their OpenAPI description. They run
     /// authenticated and admitted, with the `Viewer` in the request's extensions.
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        OpenApiRouter::new()
+    fn api_routes(&self) -> ApiRouter {
+        ApiRouter::new()
     }
 
     /// Returns web pages. They run with the session's `Viewer` and `Visitor` in the extensions.

@@ -6,9 +6,9 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use axum::routing::post;
 use frontend_core::AppState;
 use frontend_core::request::{read_body, set_file_policies};
+use frontend_core::routing::post;
 use frontend_markup::text::decode_lossy;
 use http::{HeaderMap, StatusCode, header};
 

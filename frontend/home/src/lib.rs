@@ -10,8 +10,8 @@ mod work;
 use std::sync::Arc;
 
 use axum::Router;
+use frontend_core::routing::ApiRouter;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
-use utoipa_axum::router::OpenApiRouter;
 
 pub use activity::ActivityModule;
 
@@ -20,7 +20,7 @@ pub use activity::ActivityModule;
 pub struct HomeModule;
 
 impl Module for HomeModule {
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
     }
 

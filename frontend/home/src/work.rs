@@ -4,12 +4,12 @@ use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use frontend_ui::error::PageError;
 use frontend_ui::visitor::Visitor;
 use maud::Markup;
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::HomeModule;
 
@@ -41,14 +41,14 @@ impl fmt::Debug for WithOpenWork {
 }
 
 impl Module for WithOpenWork {
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         HomeModule.api_routes()
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         HomeModule
             .page_routes()
-            .layer(Extension(Arc::clone(&self.0)))
+            .layer(extension(Arc::clone(&self.0)))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

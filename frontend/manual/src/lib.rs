@@ -17,7 +17,7 @@ mod topics;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::get;
+use frontend_core::routing::get;
 use frontend_core::{AppState, Asset, HelpLookup, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 

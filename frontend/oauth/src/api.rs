@@ -1,30 +1,27 @@
 //! The REST routes for a user's applications, in Gitea's shape.
 
-use std::sync::Arc;
-
 use axum::extract::{FromRequestParts, Path};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::permissions::Reason;
 use domain::tokens::{Category, Level};
 use domain::{User, Viewer};
-use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, lookup};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use http::request::Parts;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::OauthModule;
 use crate::application::{Application, Saved, Settings};
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(list, create))
         .routes(routes!(get, edit, delete))
 }

@@ -29,13 +29,13 @@ mod secret;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::accounts::OwnedData;
 use frontend_core::id_token::IdTokenSigner;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use platform_db::{Db, Schema};
 use platform_jobs::{Registry, Schedule};
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::limits::SWEEP_INTERVAL;
 use crate::rate_limit::RateLimits;
@@ -66,16 +66,16 @@ impl Module for OauthModule {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn protocol_routes(&self) -> Router<Arc<AppState>> {
-        endpoints::routes(&self.state).layer(Extension(self.clone()))
+        endpoints::routes(&self.state).layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

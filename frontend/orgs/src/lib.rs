@@ -14,8 +14,8 @@ mod transfer;
 use std::sync::Arc;
 
 use axum::Router;
+use frontend_core::routing::ApiRouter;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
-use utoipa_axum::router::OpenApiRouter;
 
 pub use caller::Caller;
 pub use new_repository::team_for_new_repository;
@@ -33,7 +33,7 @@ impl OrgsModule {
 }
 
 impl Module for OrgsModule {
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes().merge(automations::api::routes())
     }
 

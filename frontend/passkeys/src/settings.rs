@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use axum::{Extension, Router};
 use domain::User;
 use frontend_accounts::{confirm_identity, confirmation_field};
 use frontend_core::AppState;
 use frontend_core::request::Peer;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Alert, Button, EmptyState, Heading, icon, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
@@ -58,9 +58,12 @@ struct FinishForm {
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route(PATH, get(show).post(begin))
+        .route(PATH, get(show).merge(post(begin)))
         .route(FINISH_PATH, post(finish))
-        .route(&format!("{PATH}/{{id}}"), get(show_rename).post(rename))
+        .route(
+            &format!("{PATH}/{{id}}"),
+            get(show_rename).merge(post(rename)),
+        )
         .route(&format!("{PATH}/{{id}}/remove"), post(remove))
 }
 

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use axum::{Extension, Router};
 use domain::User;
 use frontend_accounts::open_session;
 use frontend_core::AppState;
 use frontend_core::auth::record_failure;
 use frontend_core::request::Peer;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Alert, Heading};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Form};
@@ -45,7 +45,7 @@ struct SignInForm {
 }
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
-    Router::new().route(PATH, get(show).post(submit))
+    Router::new().route(PATH, get(show).merge(post(submit)))
 }
 
 async fn show(visitor: Visitor) -> Result<Response, PageError> {

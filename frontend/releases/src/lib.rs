@@ -28,14 +28,14 @@ mod upload;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use axum::{Extension, Router};
+use axum::Router;
 use domain::Unit;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::{CrossLinks, icons};
 use platform_db::Schema;
 use platform_jobs::Registry;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use crate::api::model::Release;
 pub use crate::asset::{Asset as ReleaseAsset, AssetId};
@@ -87,14 +87,14 @@ impl Module for ReleasesModule {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.store.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.store.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes()
-            .layer(Extension(self.links.clone()))
-            .layer(Extension(self.store.clone()))
+            .layer(extension(self.links.clone()))
+            .layer(extension(self.store.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -13,8 +13,8 @@ mod version;
 
 use std::sync::Arc;
 
-use axum::routing::get;
-use axum::{Extension, Router};
+use axum::Router;
+use frontend_core::routing::{extension, get};
 use frontend_core::{AppState, Asset, Module};
 use frontend_documents::Documents;
 
@@ -37,7 +37,7 @@ impl Module for RenderedDiffModule {
     fn page_routes(&self) -> Router<Arc<AppState>> {
         let routes = Router::new().route("/{owner}/{repo}/rendered-diff", get(page::show));
         match &self.documents {
-            Some(documents) => routes.layer(Extension(documents.clone())),
+            Some(documents) => routes.layer(extension(documents.clone())),
             None => routes,
         }
     }

@@ -9,10 +9,8 @@ mod manage;
 mod readme;
 mod related;
 
-use std::sync::Arc;
-
-use frontend_core::{AppState, Module};
-use utoipa_axum::router::OpenApiRouter;
+use frontend_core::Module;
+use frontend_core::routing::ApiRouter;
 
 pub use api::markup::render_markdown;
 pub use authors::{Author, Authors};
@@ -30,7 +28,7 @@ pub use related::{compare_across, find_related};
 pub struct RepositoriesModule;
 
 impl Module for RepositoriesModule {
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
     }
 }

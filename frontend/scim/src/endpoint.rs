@@ -6,7 +6,6 @@ use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request};
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
-use axum::routing::any;
 use axum::{Extension, Router};
 use domain::Viewer;
 use domain::audit::Actor;
@@ -15,6 +14,7 @@ use frontend_core::admission::{Cost, Tenant};
 use frontend_core::request::{
     Area, BaseUrl, Peer, drain_body, observe, read_body, security_headers,
 };
+use frontend_core::routing::{any, extension};
 use http::request::Parts;
 use http::{StatusCode, header};
 use serde_json::Value;
@@ -37,7 +37,7 @@ pub(crate) fn routes(module: &ScimModule) -> Router<Arc<AppState>> {
         .route(PATH, any(serve))
         .route(&format!("{PATH}/"), any(serve))
         .route(&format!("{PATH}/{{*path}}"), any(serve))
-        .layer(Extension(module.clone()))
+        .layer(extension(module.clone()))
         .layer(from_fn(security_headers))
         .layer(from_fn_with_state(
             (Arc::clone(&module.state), Area("api")),

@@ -19,14 +19,14 @@ mod users;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::accounts::OwnedData;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_sso::SsoModule;
 use frontend_ui::icons;
 use platform_db::{Db, Schema};
 use platform_jobs::Registry;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The SCIM module. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -54,12 +54,12 @@ impl Module for ScimModule {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        tokens::api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        tokens::api::routes().layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        tokens::page::routes().layer(Extension(self.clone()))
+        tokens::page::routes().layer(extension(self.clone()))
     }
 
     fn protocol_routes(&self) -> Router<Arc<AppState>> {

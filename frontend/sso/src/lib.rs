@@ -21,8 +21,9 @@ mod trace;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::accounts::OwnedData;
+use frontend_core::routing::extension;
 use frontend_core::{AppState, Module, NavigationEntry};
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
@@ -70,7 +71,7 @@ impl Module for SsoModule {
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

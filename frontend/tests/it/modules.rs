@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::routing::get;
 use axum::{Json, Router};
 use frontend_code::CodeModule;
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Administer, Read, Repo};
+use frontend_core::routes;
+use frontend_core::routing::{ApiRouter, get};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_home::HomeModule;
 use platform_db::{Schema, sql};
@@ -17,8 +18,6 @@ use runtime::Runtime;
 use serde_json::json;
 use storage_node_memory::MemoryStorage;
 use storage_node_metadata::MemoryMetadata;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::forge::{Builder, TestForge, manual_clock};
 use crate::http::Request;
@@ -47,8 +46,8 @@ impl Module for Notes {
         })
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        OpenApiRouter::new().routes(routes!(count_notes))
+    fn api_routes(&self) -> ApiRouter {
+        ApiRouter::new().routes(routes!(count_notes))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {

@@ -7,9 +7,9 @@ use std::sync::{Arc, OnceLock};
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use bytes::Bytes;
 use frontend_core::Asset;
+use frontend_core::routing::get;
 use http::{HeaderMap, StatusCode, header};
 use maud::{Markup, html};
 

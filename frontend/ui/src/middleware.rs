@@ -4,7 +4,6 @@ use axum::body::HttpBody as _;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Redirect, Response};
-use axum::routing::get;
 use axum::{Extension, Router};
 use domain::audit::Actor;
 use frontend_core::admission::{Cost, Tenant};
@@ -13,6 +12,7 @@ use frontend_core::auth::{ENROLL_PATH, PASSWORD_PATH, Session, set_form_cookie};
 use frontend_core::backpressure::is_held_form;
 use frontend_core::error::public_message;
 use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, Asset, HelpLookup, NavigationEntry};
 use http::{StatusCode, Uri, header};
 
@@ -53,7 +53,7 @@ pub fn with_middleware(
         help,
     });
     pages
-        .route(THEME_PATH, get(theme::show).post(theme::choose))
+        .route(THEME_PATH, get(theme::show).merge(post(theme::choose)))
         .fallback(fallback)
         .layer(from_fn_with_state(site, visit))
         .merge(assets.routes())

@@ -15,11 +15,11 @@ mod wiki;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::Unit;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::{CrossLinks, icons};
-use utoipa_axum::router::OpenApiRouter;
 
 pub use name::{slug, title_of_file};
 
@@ -30,12 +30,12 @@ pub struct WikiModule {
 }
 
 impl Module for WikiModule {
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.links.clone()))
+        pages::routes().layer(extension(self.links.clone()))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

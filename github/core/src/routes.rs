@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::handler::Handler;
-use axum::routing::{self, MethodRouter};
-use axum::{Extension, Router};
+use axum::routing::MethodRouter;
 use frontend_core::AppState;
+use frontend_core::routing::{self, ResponseFuture, extension};
 use http::Method;
 
 use crate::template::Template;
@@ -25,7 +26,7 @@ pub struct Routes {
 macro_rules! methods {
     ($($name:ident $method:ident),*) => {$(
         #[doc = concat!("Adds a route for ", stringify!($method), ".")]
-        pub fn $name<H: Handler<T, Arc<AppState>>, T: 'static>(self, template: &str, handler: H) -> Self {
+        pub fn $name<H: Handler<T, Arc<AppState>, Future = ResponseFuture>, T>(self, template: &str, handler: H) -> Self {
             self.route(Method::$method, template, routing::$name(handler))
         }
     )*};
@@ -63,7 +64,7 @@ impl Routes {
 
     /// Gives the routes that were added so far an `Extension<T>`.
     pub fn with<T: Clone + Send + Sync + 'static>(mut self, value: T) -> Self {
-        self.router = self.router.layer(Extension(value));
+        self.router = self.router.layer(extension(value));
         self
     }
 

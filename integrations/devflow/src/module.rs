@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use axum::{Extension, Router};
+use axum::Router;
 use domain::repositories::PurgeStep;
 use domain::secrets::Secrets;
 use domain::{Forge, Repository};
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use platform_db::{Batch, Schema, sql};
 use platform_jobs::{Job, Registry, Schedule};
 use review_findings::purge_rows;
 use serde::{Deserialize, Serialize};
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::client::Service;
 use crate::deploy::{self, values};
@@ -104,12 +104,12 @@ impl Module for Platform {
         Some(SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn protocol_routes(&self) -> Router<Arc<AppState>> {
-        api::actions::routes().layer(Extension(self.clone()))
+        api::actions::routes().layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -13,14 +13,13 @@ mod token;
 
 use std::sync::Arc;
 
-use axum::Extension;
-use frontend_core::{AppState, Module};
+use frontend_core::Module;
+use frontend_core::routes;
+use frontend_core::routing::{ApiRouter, extension};
 use platform_db::Schema;
 use platform_jobs::Registry;
 use review_protection::Protection;
 use review_pulls::Pulls;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The module of these routes.
 #[derive(Clone, Debug)]
@@ -43,8 +42,8 @@ impl Module for GiteaModule {
         self.pulls.schema()
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        OpenApiRouter::new()
+    fn api_routes(&self) -> ApiRouter {
+        ApiRouter::new()
             .routes(routes!(branches::update, branches::rename))
             .routes(routes!(contents::root))
             .routes(routes!(contents::get))
@@ -54,7 +53,7 @@ impl Module for GiteaModule {
             .routes(routes!(organization::delete_repositories))
             .routes(routes!(policy::get, policy::set))
             .routes(routes!(token::get, token::delete))
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -34,9 +34,10 @@ mod upload;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use git_client::GitClient;
 use integrations_mirrors::MirrorsModule;
@@ -47,7 +48,6 @@ use platform_outbound::HttpClient;
 use registry_protocol::PackageServer;
 use review_reviews::Reviews;
 use runtime::Runtime;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use crate::config::Config;
 use crate::publisher::Publisher;
@@ -111,17 +111,17 @@ impl Module for ImportModule {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         let registry = Arc::clone(self.publisher.registry());
         api::routes()
-            .merge(registries::api::routes().layer(Extension(registry)))
-            .layer(Extension(self.clone()))
+            .merge(registries::api::routes().layer(extension(registry)))
+            .layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes()
             .merge(registries::pages::routes())
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -7,13 +7,13 @@ use axum::body::Body;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
-use axum::routing::any;
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::auth::{authenticate, presented_token};
 use frontend_core::request::{
     Area, BaseUrl, Peer, drain_body, observe, read_body, security_headers,
 };
+use frontend_core::routing::any;
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use rmcp::transport::streamable_http_server::session::never::NeverSessionManager;

@@ -22,9 +22,10 @@ mod webhook;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::automations::Source;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use git_client::GitClient;
 use git_store::PushCheck;
@@ -34,7 +35,6 @@ use platform_outbound::HttpClient;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use tokio::sync::Semaphore;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use crate::error::MirrorError;
 use crate::limits::{CONCURRENT_SYNCS, SCHEDULE_INTERVAL};
@@ -75,16 +75,16 @@ impl Module for MirrorsModule {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn protocol_routes(&self) -> Router<Arc<AppState>> {
-        webhook::routes(&self.state).layer(Extension(self.clone()))
+        webhook::routes(&self.state).layer(extension(self.clone()))
     }
 
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {

@@ -23,10 +23,11 @@ mod subscribers;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::accounts::OwnedData;
 use domain::automations::Source;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use platform_db::{Db, Schema};
@@ -34,7 +35,6 @@ use platform_jobs::{Registry, Schedule};
 use platform_outbound::HttpClient;
 use review_reviews::Reviews;
 use tokio::sync::Semaphore;
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::limits::{CONCURRENT_HOOKS, SWEEP_INTERVAL};
 use crate::metrics::Metrics;
@@ -71,12 +71,12 @@ impl Module for WebhooksModule {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use axum::{Extension, Router};
+use axum::Router;
 use domain::accounts::{OwnedData, Published};
 use domain::quotas::MeasureUsage;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
 use platform_jobs::Schedule;
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::limits::PURGE_INTERVAL;
 use crate::purge::{PACKAGES, Purge};
@@ -49,12 +49,12 @@ impl Module for RegistryModule {
         vec![PACKAGES]
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(Arc::clone(&self.0)))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(Arc::clone(&self.0)))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(Arc::clone(&self.0)))
+        pages::routes().layer(extension(Arc::clone(&self.0)))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

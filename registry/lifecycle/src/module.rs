@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::accounts::OwnedData;
 use domain::automations::Source;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use platform_blobs::Blobs;
 use platform_db::{Db, Schema};
@@ -12,7 +13,6 @@ use platform_jobs::Schedule;
 use platform_outbound::HttpClient;
 use registry_core::Registry;
 use registry_protocol::PackageServer;
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::limits::SCHEDULE_INTERVAL;
 use crate::replication::{AUTOMATION, Replicate, on_change};
@@ -74,14 +74,14 @@ impl Module for LifecycleModule {
         vec![OWNED_RULES]
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         // The extractor of `OwnerAccess` needs the registry.
         api::routes()
-            .layer(Extension(Arc::clone(&self.0.registry)))
-            .layer(Extension(Arc::clone(&self.0)))
+            .layer(extension(Arc::clone(&self.0.registry)))
+            .layer(extension(Arc::clone(&self.0)))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(Arc::clone(&self.0)))
+        pages::routes().layer(extension(Arc::clone(&self.0)))
     }
 }

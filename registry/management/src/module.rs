@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::Unit;
 use frontend_core::cluster::ClusterSource;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
 use platform_jobs::Schedule;
 use registry_protocol::PackageServer;
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::limits::STATISTICS_INTERVAL;
 use crate::statistics::{MeasureStorage, SCHEMA};
@@ -59,14 +59,14 @@ impl Module for ManagementModule {
         jobs.schedule(schedule, self.storage(), MeasureStorage::run);
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
-            .layer(Extension(Arc::clone(&self.server)))
-            .layer(Extension(self.storage()))
+            .layer(extension(Arc::clone(&self.server)))
+            .layer(extension(self.storage()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(Arc::clone(&self.server)))
+        pages::routes().layer(extension(Arc::clone(&self.server)))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

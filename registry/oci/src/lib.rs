@@ -28,10 +28,10 @@ mod uploads;
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
-use axum::routing::any;
-use axum::{Extension, Router};
 use frontend_core::request::{Area, observe, security_headers};
+use frontend_core::routing::{any, extension};
 use frontend_core::{AppState, Module};
 use registry_upstream::Upstreams;
 
@@ -98,8 +98,8 @@ impl Module for OciModule {
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes()
-            .layer(Extension(Arc::clone(&self.upstreams.registry)))
-            .layer(Extension(self.security.clone()))
+            .layer(extension(Arc::clone(&self.upstreams.registry)))
+            .layer(extension(self.security.clone()))
     }
 
     fn register_metrics(&self, registry: &mut prometheus_client::registry::Registry) {

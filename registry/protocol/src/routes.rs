@@ -7,7 +7,6 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{from_fn, from_fn_with_state, map_request, map_request_with_state};
 use axum::response::{IntoResponse, Response};
-use axum::routing::any;
 use domain::Viewer;
 use domain::audit::Actor;
 use frontend_core::admission::Cost;
@@ -15,6 +14,7 @@ use frontend_core::error::set_retry_after;
 use frontend_core::request::{
     Area, BaseUrl, Peer, drain_body, observe, security_headers, set_file_policies,
 };
+use frontend_core::routing::any;
 use frontend_core::{AppState, Overlay};
 use http::{HeaderValue, StatusCode, header};
 use hyper::ext::ReasonPhrase;

@@ -1,21 +1,18 @@
 //! REST routes.
 
-use std::sync::Arc;
-
 use axum::{Extension, Json};
 use domain::Viewer;
-use frontend_core::AppState;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{AnyUnit, Anyone, Org, Read, Repo};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 
 use crate::InsightsModule;
 use crate::period::PeriodQuery;
 use crate::report::Report;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(of_repository))
         .routes(routes!(of_organization))
 }

@@ -20,12 +20,12 @@ mod selection;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
-use utoipa_axum::router::OpenApiRouter;
 
 pub use day::DayMetrics;
 
@@ -61,12 +61,12 @@ impl Module for InsightsModule {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use axum::{Extension, Router};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{AnyUnit, Anyone, Org, Read, Repo};
+use frontend_core::routing::get;
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::components::{Alert, Button, Heading, Link, tabs};
 use frontend_ui::format::number;

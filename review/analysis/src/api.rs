@@ -14,21 +14,21 @@ use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::{Read, Repo, Write};
 use frontend_core::request::{BaseUrl, read_body};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use git_store::View;
 use http::StatusCode;
 use review_pulls::{Pull, PullsUnit};
 use serde::Serialize;
 use tracker_core::{Kind, authorize_participant};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::coverage::CoverageUpload;
 use crate::limits::REPORT_BYTES;
 use crate::{Analyzer, Review, ReviewRequest, Status};
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(get, create))
         .routes(routes!(upload_coverage))
 }

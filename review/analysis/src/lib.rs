@@ -25,8 +25,8 @@ mod unchecked;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Extension;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use platform_db::{Db, Schema};
 use platform_jobs::{Registry, Schedule};
@@ -35,7 +35,6 @@ use review_model::Model;
 use review_reviews::Reviews;
 use review_suggestions::Suggestions;
 use tokio::sync::Semaphore;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use analyze::ReviewRequest;
 pub use comments::BOT_ACCOUNT;
@@ -88,8 +87,8 @@ impl Module for Analyzer {
         Some(store::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

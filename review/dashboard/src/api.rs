@@ -1,21 +1,18 @@
 //! REST routes, mounted for repositories, organisations and the signed-in user.
 
-use std::sync::Arc;
-
 use axum::Json;
 use axum::response::Response;
-use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use review_findings::{DismissReason, Scan, Settings, State};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::context::{Administration, Context, FilterQuery, PullQuery, Result, Selection};
 use crate::entry::SecurityFinding;
@@ -23,14 +20,14 @@ use crate::summary::SecuritySummary;
 use crate::unchecked::AcceptUncheckedOption;
 use crate::{report, update};
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    let mut all = OpenApiRouter::new();
+pub(crate) fn routes() -> ApiRouter {
+    let mut all = ApiRouter::new();
     for (path, prefix, tag) in [
         ("/repos/{owner}/{repo}/security", "repo", "repository"),
         ("/orgs/{org}/security", "org", "organization"),
         ("/user/security", "user", "user"),
     ] {
-        let mut routes = OpenApiRouter::new()
+        let mut routes = ApiRouter::new()
             .routes(routes!(list_findings))
             .routes(routes!(summary))
             .routes(routes!(report::export))
@@ -41,15 +38,7 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
             routes = routes.routes(routes!(list_scans, request_scan));
             routes = routes.routes(routes!(accept_unchecked));
         }
-        for item in routes.get_openapi_mut().paths.paths.values_mut() {
-            let operations = [&mut item.get, &mut item.post, &mut item.patch];
-            for operation in operations.into_iter().flatten() {
-                let id = operation.operation_id.get_or_insert_default();
-                id.insert_str(0, prefix);
-                operation.tags = Some(vec![tag.to_owned()]);
-            }
-        }
-        all = all.nest(path, routes);
+        all = all.nest(path, routes.in_scope(prefix, tag));
     }
     all
 }

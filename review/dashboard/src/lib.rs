@@ -15,13 +15,13 @@ mod update;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use platform_db::Schema;
 use review_dependencies::Updates;
 use review_findings::Findings;
 use review_pulls::Pulls;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The "Security" tabs of repositories and owners, their settings and their REST routes.
 #[derive(Clone, Debug)]
@@ -55,12 +55,12 @@ impl Module for DashboardModule {
         Some(review_findings::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

@@ -18,17 +18,16 @@ mod updates;
 
 use std::sync::Arc;
 
-use axum::routing::{get, post};
-use axum::{Extension, Router};
+use axum::Router;
 use domain::repositories::PurgeStep;
+use frontend_core::routes;
+use frontend_core::routing::{ApiRouter, extension, get, post};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use platform_db::{Db, Schema};
 use platform_jobs::{Event, Registry};
 use platform_outbound::HttpClient;
 use review_findings::{Findings, Scanner};
 use serde::{Deserialize, Serialize};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub use admin::PATH as ADMIN_PATH;
 pub use config::{Address, Config, RegistryKind};
@@ -86,24 +85,24 @@ impl Module for Advisories {
         Some(store::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        OpenApiRouter::new()
+    fn api_routes(&self) -> ApiRouter {
+        ApiRouter::new()
             .routes(routes!(admin::status, admin::import, admin::edit))
             .routes(routes!(graph::list))
             .routes(routes!(graph::sbom))
             .routes(routes!(sboms::api::list))
             .routes(routes!(sboms::api::upload, sboms::api::delete))
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         Router::new()
-            .route(admin::PATH, get(admin::page).post(admin::upload))
+            .route(admin::PATH, get(admin::page).merge(post(admin::upload)))
             .route(admin::OSV_PATH, post(admin::switch))
             .route(admin::SYNC_PATH, post(admin::sync))
             .route("/{owner}/{repo}/security/dependencies", get(graph::page))
             .route("/{owner}/{repo}/security/sbom.json", get(graph::sbom))
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

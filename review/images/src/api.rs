@@ -1,20 +1,17 @@
 //! The REST routes below `/api/v1/packages`.
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::response::Response;
 use axum::{Extension, Json};
-use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::{Administer, Read, Write};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use http::StatusCode;
 use registry_core::{Authorized, OwnerAccess, PackageKey, VersionId};
 use serde::Deserialize;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::gate::ImagePolicy;
 use crate::inventory::{ImageVulnerability, Inventory};
@@ -22,8 +19,8 @@ use crate::packages::ImagePackage;
 use crate::store::{ALL_PLATFORMS, INVENTORY, ImageScan, VULNERABILITIES};
 use crate::{ImageScanner, Service, signatures};
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(scans, request_scan))
         .routes(routes!(vulnerabilities))
         .routes(routes!(packages))

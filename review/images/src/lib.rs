@@ -26,6 +26,7 @@ use std::time::Duration;
 use axum::{Extension, Router};
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use platform_db::{Db, Schema};
 use quick_cache::sync::Cache;
@@ -33,7 +34,6 @@ use registry_core::Registry;
 use review_dependencies::Advisories;
 use review_findings::Findings;
 use tokio::sync::Semaphore;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use crate::firewall::Firewall;
 pub use crate::poms::RegistryPoms;
@@ -83,14 +83,14 @@ impl Module for ImageScanner {
         jobs::register(self, registry);
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
-            .layer(Extension(Arc::clone(&self.registry)))
-            .layer(Extension(self.clone()))
+            .layer(extension(Arc::clone(&self.registry)))
+            .layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

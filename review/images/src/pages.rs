@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use axum::{Extension, Router};
 use domain::accounts::Owner;
 use frontend_core::AppState;
 use frontend_core::permission::{Administer, Read};
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{
     Alert, Button, Heading, Link, Pager, Tone, badge, relative_time, tabs,
 };
@@ -33,15 +33,15 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route(
             "/{owner}/-/packages/container/{name}/{version}/scan",
-            get(show).post(request_scan),
+            get(show).merge(post(request_scan)),
         )
         .route(
             "/{owner}/-/image-policy",
-            get(show_policy).post(save_policy),
+            get(show_policy).merge(post(save_policy)),
         )
         .route(
             "/{owner}/-/signature-policy",
-            get(signatures::show).post(signatures::save),
+            get(signatures::show).merge(post(signatures::save)),
         )
 }
 

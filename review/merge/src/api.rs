@@ -1,32 +1,29 @@
 //! REST routes: Gitea's for merging, and additions for requirements, reverts and the queue.
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::Viewer;
 use domain::repositories::MergeMethod;
-use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo, Write};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use git_id::RefName;
 use http::StatusCode;
 use review_pulls::{PullRequest, PullsUnit};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::error::Result;
 use crate::manual::MANUALLY_MERGED;
 use crate::{MergeError, MergeOptions, MergeRequest, Merger, Outcome, PendingMerge};
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(merge, is_merged, cancel))
         .routes(routes!(requirements))
         .routes(routes!(revert))

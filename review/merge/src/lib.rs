@@ -37,9 +37,9 @@ mod trailers;
 
 use std::sync::Arc;
 
-use axum::Extension;
 use domain::repositories::PurgeStep;
 use domain::{AccountId, Repository, RepositoryKey, Viewer};
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use git_store::{PushCheck, View};
 use platform_db::{Db, ReadPoint, Schema};
@@ -49,7 +49,6 @@ use review_protection::Protection;
 use review_pulls::Pulls;
 use review_reviews::Reviews;
 use tracker_core::Tracker;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use crate::error::MergeError;
 use crate::error::Result;
@@ -134,8 +133,8 @@ impl Module for Merger {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {

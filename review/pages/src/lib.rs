@@ -23,13 +23,13 @@ mod tabs;
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::extract::Path;
 use axum::response::Response;
-use axum::routing::{get, post};
-use axum::{Extension, Router};
 use ci_checks::Checks;
 use domain::Unit;
 use frontend_core::request::encode_path;
+use frontend_core::routing::{extension, get, post};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
@@ -81,28 +81,28 @@ impl Module for PullPagesModule {
         let pulls = |rest: &str| format!("/{{owner}}/{{repo}}/pulls{rest}");
         Router::new()
             .route(&pulls(""), get(list))
-            .route(&pulls("/new"), get(new::show).post(new::submit))
+            .route(&pulls("/new"), get(new::show).merge(post(new::submit)))
             .route(&pulls("/{index}"), get(conversation::show))
             .route(&pulls("/{index}/commits"), get(tabs::commits))
             .route(&pulls("/{index}/checks"), get(tabs::checks))
             .route(
                 &pulls("/{index}/review"),
-                get(analysis::show).post(analysis::run_again),
+                get(analysis::show).merge(post(analysis::run_again)),
             )
             .route(
                 &pulls("/{index}/conflicts"),
-                get(conflicts::show).post(conflicts::submit),
+                get(conflicts::show).merge(post(conflicts::submit)),
             )
             .route(&pulls("/{index}/merge"), post(merge_form::submit))
             .route(&pulls("/{index}/actions"), post(actions::apply))
             .route("/{owner}/{repo}/pull/{*rest}", get(from_github))
             .route("/{owner}/{repo}/queue/{*branch}", get(queue::show))
             .merge(files::routes())
-            .layer(Extension(cross_links(&self.0.reviews.pulls)))
-            .layer(Extension(self.0.clone()))
-            .layer(Extension(self.1.clone()))
-            .layer(Extension(self.2.clone()))
-            .layer(Extension(self.0.reviews.pulls.tracker.clone()))
+            .layer(extension(cross_links(&self.0.reviews.pulls)))
+            .layer(extension(self.0.clone()))
+            .layer(extension(self.1.clone()))
+            .layer(extension(self.2.clone()))
+            .layer(extension(self.0.reviews.pulls.tracker.clone()))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

@@ -35,11 +35,11 @@ use axum::Router;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use domain::{DbError, Repository};
+use frontend_core::routing::ApiRouter;
 use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use git_store::PushCheck;
 use platform_db::Schema;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use api::CommitStatus;
 pub use branch::BranchEditor;
@@ -140,7 +140,7 @@ impl Module for Protection {
         Some(store::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
     }
 

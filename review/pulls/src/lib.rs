@@ -41,14 +41,13 @@ mod sync;
 
 use std::sync::Arc;
 
-use axum::Extension;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use git_store::{BranchDelegation, PushCheck};
 use platform_db::{Db, Schema};
 use platform_jobs::Registry;
 use tracker_core::Tracker;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use analysis::{Analysis, FileConflict, Mergeability};
 pub use attribution::Attribution;
@@ -95,8 +94,8 @@ impl Module for Pulls {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {

@@ -35,9 +35,9 @@ mod viewed;
 
 use std::sync::Arc;
 
-use axum::Extension;
 use domain::Repository;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use git_pack::ReadError;
 use git_services::CachedServices;
@@ -47,7 +47,6 @@ use platform_jobs::Registry;
 #[cfg(doc)]
 use review_pulls::Pull;
 use review_pulls::Pulls;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use advisory::REVIEW_BOT;
 pub use edits::CommentSnapshot;
@@ -105,8 +104,8 @@ impl Module for Reviews {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

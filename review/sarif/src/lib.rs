@@ -18,17 +18,16 @@ mod uploads;
 
 use std::sync::Arc;
 
-use axum::routing::get;
-use axum::{Extension, Router};
+use axum::Router;
 use domain::repositories::PurgeStep;
+use frontend_core::routes;
+use frontend_core::routing::{ApiRouter, extension, get};
 use frontend_core::{AppState, Module};
 use platform_db::Schema;
 use platform_jobs::Registry;
 use review_findings::Findings;
 use review_pulls::Pulls;
 use tokio::sync::Semaphore;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub use analyses::{AnalysisFilter, RecordedAnalysis};
 pub use receive::UploadStatus;
@@ -59,8 +58,8 @@ impl Module for SarifModule {
         Some(uploads::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        OpenApiRouter::new()
+    fn api_routes(&self) -> ApiRouter {
+        ApiRouter::new()
             .routes(routes!(api::upload))
             .routes(routes!(api::status))
             .routes(routes!(api::remove_source))
@@ -69,13 +68,13 @@ impl Module for SarifModule {
             .routes(routes!(action::features))
             .routes(routes!(action::upload))
             .routes(routes!(action::status))
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         Router::new()
             .route("/{owner}/{repo}/security/report.sarif", get(export::report))
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

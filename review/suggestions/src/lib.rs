@@ -6,14 +6,11 @@ pub mod ranking;
 mod related;
 mod reviewers;
 
-use std::sync::Arc;
-
-use axum::Extension;
-use frontend_core::{AppState, Module};
+use frontend_core::Module;
+use frontend_core::routes;
+use frontend_core::routing::{ApiRouter, extension};
 use platform_db::Schema;
 use review_pulls::Pulls;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 pub use related::Related;
 pub use reviewers::SuggestedReviewer;
@@ -39,9 +36,9 @@ impl Module for Suggestions {
         self.pulls.schema()
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        OpenApiRouter::new()
+    fn api_routes(&self) -> ApiRouter {
+        ApiRouter::new()
             .routes(routes!(api::suggested_reviewers))
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 }

@@ -10,19 +10,19 @@ use frontend_core::AppState;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, lookup};
 use frontend_core::request::BaseUrl;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
+use frontend_core::routes;
+use frontend_core::routing::{ApiRouter, extension};
 
 use crate::limits::DEFAULT_LINES;
 use crate::models::{CodeIndexStatus, CodeQuery, FileMatches, SymbolDefinitions, SymbolQuery};
 use crate::{CodeRequest, CodeSearch, NameMatch, Scope, readable};
 
-pub(crate) fn routes(search: &CodeSearch) -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes(search: &CodeSearch) -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(code))
         .routes(routes!(symbols))
         .routes(routes!(status))
-        .layer(Extension(search.clone()))
+        .layer(extension(search.clone()))
 }
 
 async fn scope(state: &AppState, viewer: &Viewer, owner: Option<&str>) -> Result<Scope, ApiError> {

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use domain::{RepositoryKey, Slice, Viewer};
+use frontend_core::routing::ApiRouter;
 use frontend_core::{AppState, Module};
 use git_id::ObjectId;
 use prometheus_client::registry::Registry;
 use runtime::run_blocking;
 use search_index::{FileHit, Hit, Hits, Index, IndexError, Mode, Query, Request, Source};
 use tokio::sync::Semaphore;
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::indexer::Indexer;
 use crate::limits::{
@@ -33,7 +33,7 @@ type Search<T> = fn(&Index, Request<'_>) -> Result<Hits<T>, IndexError>;
 
 #[async_trait]
 impl Module for CodeSearch {
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes(self)
     }
 

@@ -13,8 +13,8 @@ mod view;
 
 use std::sync::Arc;
 
-use axum::routing::get;
-use axum::{Extension, Router};
+use axum::Router;
+use frontend_core::routing::{extension, get};
 use frontend_core::{AppState, Asset, Module};
 use search_code::CodeSearch;
 
@@ -42,7 +42,7 @@ impl Module for NavigationModule {
                 "/{owner}/{repo}/symbols/search/{*rest}",
                 get(routes::lookup),
             )
-            .layer(Extension(self.search.clone()))
+            .layer(extension(self.search.clone()))
     }
 
     fn assets(&self) -> Vec<Asset> {

@@ -16,8 +16,8 @@ mod suggestions;
 
 use std::sync::Arc;
 
-use axum::routing::get;
-use axum::{Extension, Router};
+use axum::Router;
+use frontend_core::routing::{extension, get};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use search_code::CodeSearch;
 use tracker_core::Tracker;
@@ -49,7 +49,7 @@ impl Module for SearchPagesModule {
         Router::new()
             .route(PATH, get(results::show))
             .route(SUGGESTIONS_PATH, get(suggestions::show))
-            .layer(Extension(self.clone()))
+            .layer(extension(self.clone()))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

@@ -7,6 +7,8 @@ use frontend_core::api::json::Body;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::Read;
 use frontend_core::request::Peer;
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use frontend_ui::error::PageError;
 use frontend_ui::form::MultipartForm;
 use futures_util::stream;
@@ -14,15 +16,13 @@ use http::{StatusCode, header};
 use serde::Deserialize;
 use tracker_core::{AttachmentId, models};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Created, Edit, Target, created};
-use crate::routing::{Route, alias};
 
 /// The form field that carries an upload.
 const FILE_FIELD: &str = "attachment";
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     let (all, one) = (routes!(list, upload), routes!(get, rename, delete));
     let path = "/repos/{owner}/{repo}/issues/comments/{comment_id}/assets";
     let all_ids = [
@@ -35,8 +35,8 @@ pub(crate) fn routes() -> Vec<Route> {
         "issueDeleteIssueCommentAttachment",
     ];
     vec![
-        alias(&all, path, &all_ids),
-        alias(&one, &format!("{path}/{{attachment_id}}"), &one_ids),
+        all.alias(path, &all_ids),
+        one.alias(&format!("{path}/{{attachment_id}}"), &one_ids),
         all,
         one,
     ]

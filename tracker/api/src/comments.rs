@@ -10,38 +10,32 @@ use frontend_core::api::user::User;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::limits::PAGE_MAX;
 use frontend_core::permission::Read;
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use tracker_core::{Comment, CommentDetails, models};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Context, Created, Edit, Participate, Target, created, paged};
 use crate::input::PeriodQuery;
 use crate::limits::UNPAGED_COMMENTS;
-use crate::routing::{Route, alias};
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     let (history, version) = (routes!(history), routes!(delete_version));
     let comment = "/repos/{owner}/{repo}/issues/comments/{comment_id}";
     vec![
         routes!(list_all),
         routes!(list, create),
         routes!(get, edit, delete),
-        alias(
-            &routes!(edit, delete),
+        routes!(edit, delete).alias(
             "/repos/{owner}/{repo}/issues/{index}/comments/{comment_id}",
             &["issueEditCommentDeprecated", "issueDeleteCommentDeprecated"],
         ),
         routes!(timeline),
-        alias(
-            &history,
-            &format!("{comment}/history"),
-            &["issueListCommentVersions"],
-        ),
-        alias(
-            &version,
+        history.alias(&format!("{comment}/history"), &["issueListCommentVersions"]),
+        version.alias(
             &format!("{comment}/history/{{version}}"),
             &["issueDeleteCommentVersion"],
         ),

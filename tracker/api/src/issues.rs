@@ -5,19 +5,19 @@ use domain::Action;
 use frontend_core::api::Unsupported;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Administer, Read};
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use http::StatusCode;
 use serde::Deserialize;
 use tracker_core::{
     CloseReason, IssueEdit, Kind, MilestoneId, NewIssue, SetEdit, State, authorize, models,
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Context, Created, Edit, Participate, Target, created};
 use crate::input::{self, LabelKey, due_date, invalid};
-use crate::routing::Route;
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     vec![routes!(create), routes!(get, edit, delete)]
 }
 

@@ -10,26 +10,21 @@ use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::{Anyone, Org, Owners, Read, Write, path_parameters};
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use http::StatusCode;
 use http::request::Parts;
 use serde::{Deserialize, Serialize};
 use tracker_core::{LABEL_SETS, Label, LabelEdit, LabelId, LabelOwner, label_set, models};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Caller, Context, Created, created, paged};
-use crate::routing::{Route, alias};
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     let (all, one) = (routes!(list, create), routes!(get, edit, delete));
     vec![
-        alias(
-            &all,
-            "/orgs/{org}/labels",
-            &["orgListLabels", "orgCreateLabel"],
-        ),
-        alias(
-            &one,
+        all.alias("/orgs/{org}/labels", &["orgListLabels", "orgCreateLabel"]),
+        one.alias(
             "/orgs/{org}/labels/{id}",
             &["orgGetLabel", "orgEditLabel", "orgDeleteLabel"],
         ),

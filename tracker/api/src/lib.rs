@@ -19,12 +19,9 @@ mod subscriptions;
 mod templates;
 mod triage;
 
-use std::sync::Arc;
-
-use axum::Extension;
-use frontend_core::{AppState, Module};
+use frontend_core::Module;
+use frontend_core::routing::{ApiRouter, extension};
 use tracker_core::Tracker;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use context::{Caller, Context, Edit, Need, Participate, Target};
 pub use input::{PeriodQuery, find_user};
@@ -50,7 +47,7 @@ impl Module for IssueApiModule {
         self.tracker.schema()
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         let groups = [
             attachments::routes(),
             comments::routes(),
@@ -64,6 +61,6 @@ impl Module for IssueApiModule {
             templates::routes(),
             triage::routes(),
         ];
-        router(groups.into_iter().flatten()).layer(Extension(self.tracker.clone()))
+        router(groups.into_iter().flatten()).layer(extension(self.tracker.clone()))
     }
 }

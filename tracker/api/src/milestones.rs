@@ -6,17 +6,17 @@ use frontend_core::api::Query;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::{Read, Write};
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use http::StatusCode;
 use serde::Deserialize;
 use tracker_core::{MilestoneEdit, MilestoneFilter, models};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Context, Created, created, paged};
 use crate::input::{self, StateFilter, due_date};
-use crate::routing::Route;
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     vec![routes!(list, create), routes!(get, edit, delete)]
 }
 

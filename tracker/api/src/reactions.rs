@@ -4,16 +4,16 @@ use axum::Json;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::Read;
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use http::StatusCode;
 use serde::Deserialize;
 use tracker_core::models;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Participate, Target, paged};
-use crate::routing::{Route, alias};
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     let route = routes!(list, add, remove);
     let path = "/repos/{owner}/{repo}/issues/comments/{comment_id}/reactions";
     let ids = [
@@ -21,7 +21,7 @@ pub(crate) fn routes() -> Vec<Route> {
         "issuePostCommentReaction",
         "issueDeleteCommentReaction",
     ];
-    vec![alias(&route, path, &ids), route]
+    vec![route.alias(path, &ids), route]
 }
 
 /// A reaction.

@@ -5,15 +5,15 @@ use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::{Read, Write};
+use frontend_core::routes;
+use frontend_core::routing::{ApiRoute, extension};
 use serde::Deserialize;
 use tracker_core::{Relation, models};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Created, Target, created, paged};
-use crate::routing::{Route, alias};
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     let route = routes!(list, add, remove);
     let relations = [
         (
@@ -42,8 +42,7 @@ pub(crate) fn routes() -> Vec<Route> {
     ];
     let routes = relations.map(|(relation, name, ids)| {
         let path = format!("/repos/{{owner}}/{{repo}}/issues/{{index}}/{name}");
-        let (schemas, paths, handlers) = alias(&route, &path, &ids);
-        (schemas, paths, handlers.layer(Extension(relation)))
+        route.alias(&path, &ids).layer(extension(relation))
     });
     routes.into()
 }

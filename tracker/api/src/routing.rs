@@ -1,15 +1,9 @@
 //! Assembles the routes, and completes their OpenAPI description.
 
-use std::sync::Arc;
-
-use frontend_core::AppState;
+use frontend_core::routing::{ApiRoute, ApiRouter};
 use utoipa::PartialSchema;
 use utoipa::openapi::Required;
-use utoipa::openapi::path::{Operation, Parameter, ParameterIn, PathItem};
-use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
-
-/// The handlers of one path, with their description.
-pub(crate) type Route = UtoipaMethodRouter<Arc<AppState>>;
+use utoipa::openapi::path::{Parameter, ParameterIn};
 
 /// The path parameters that handlers need not declare: name, whether it is a number, description.
 const PARAMETERS: [(&str, bool, &str); 11] = [
@@ -30,35 +24,19 @@ const PARAMETERS: [(&str, bool, &str); 11] = [
     ("name", false, "The name of the label template"),
 ];
 
-/// Returns a route's handlers under another path. `ids` are the new operation ids, in the order GET,
-/// POST, PUT, PATCH, DELETE.
-pub(crate) fn alias(route: &Route, path: &str, ids: &[&str]) -> Route {
-    let (schemas, mut paths, handlers) = route.clone();
-    for mut item in std::mem::take(&mut paths.paths).into_values() {
-        for (operation, id) in operations(&mut item).zip(ids) {
-            operation.operation_id = Some((*id).to_owned());
-        }
-        paths.paths.insert(path.to_owned(), item);
-    }
-    (schemas, paths, handlers)
-}
-
 /// Builds the router. Operations get their path parameters, and a tag unless they have one.
-pub fn router(routes: impl Iterator<Item = Route>) -> OpenApiRouter<Arc<AppState>> {
-    let mut router = routes.fold(OpenApiRouter::new(), OpenApiRouter::routes);
-    for (path, item) in &mut router.get_openapi_mut().paths.paths {
+pub fn router(routes: impl Iterator<Item = ApiRoute>) -> ApiRouter {
+    let router = routes.fold(ApiRouter::new(), ApiRouter::routes);
+    router.edit_operations(|path, operation| {
         let tag = if path.starts_with("/orgs/") {
             "organization"
         } else {
             "issue"
         };
-        for operation in operations(item) {
-            operation.tags.get_or_insert_with(|| vec![tag.to_owned()]);
-            let parameters = operation.parameters.get_or_insert_default();
-            parameters.splice(0..0, path_parameters(path).map(Into::into));
-        }
-    }
-    router
+        operation.tags.get_or_insert_with(|| vec![tag.to_owned()]);
+        let parameters = operation.parameters.get_or_insert_default();
+        parameters.splice(0..0, path_parameters(path).map(Into::into));
+    })
 }
 
 fn path_parameters(path: &str) -> impl Iterator<Item = Parameter> {
@@ -78,15 +56,4 @@ fn path_parameters(path: &str) -> impl Iterator<Item = Parameter> {
             });
             parameter
         })
-}
-
-fn operations(item: &mut PathItem) -> impl Iterator<Item = &mut Operation> {
-    let all = [
-        &mut item.get,
-        &mut item.post,
-        &mut item.put,
-        &mut item.patch,
-        &mut item.delete,
-    ];
-    all.into_iter().flatten()
 }

@@ -6,16 +6,16 @@ use domain::tokens::{Category, Level};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, lookup};
 use frontend_core::permission::Read;
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use http::{StatusCode, Uri};
 use serde::Deserialize;
 use tracker_core::{IssueFilter, Kind, Match, Sort, models};
-use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Caller, Context, paged};
 use crate::input::{PeriodQuery, StateFilter, check_length, find_user, invalid};
-use crate::routing::Route;
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     vec![routes!(list), routes!(search)]
 }
 

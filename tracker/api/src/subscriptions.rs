@@ -8,17 +8,17 @@ use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::user::User;
 use frontend_core::api::{ApiError, lookup};
 use frontend_core::permission::Read;
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use tracker_core::TrackerError;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Target, paged};
-use crate::routing::Route;
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     vec![
         routes!(list),
         routes!(check),

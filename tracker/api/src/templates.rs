@@ -6,15 +6,15 @@ use axum::Json;
 use axum::extract::State;
 use frontend_core::AppState;
 use frontend_core::permission::{Read, Repo};
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use serde::Serialize;
 use tracker_templates::{IssueConfig, IssueTemplate, IssueTemplates};
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::context::ApiResult;
-use crate::routing::Route;
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     vec![routes!(list), routes!(config), routes!(validate)]
 }
 

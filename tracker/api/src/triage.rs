@@ -7,6 +7,8 @@ use domain::{AccountId, Action};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Read, Write};
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
@@ -15,13 +17,11 @@ use tracker_core::{
     Issue, IssueEdit, Kind, LabelId, SetEdit, TrackerError, authorize, is_insider, models,
 };
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use crate::context::{ApiResult, Context, Created, Target, created};
 use crate::input::{LabelKey, due_date, find_user};
-use crate::routing::Route;
 
-pub(crate) fn routes() -> Vec<Route> {
+pub(crate) fn routes() -> Vec<ApiRoute> {
     vec![
         routes!(list_labels, add_labels, replace_labels, clear_labels),
         routes!(remove_label),

@@ -27,17 +27,17 @@ mod transfer;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use domain::Unit;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
 use tracker_core::{Tracker, TrackerError};
 use tracker_ui::Planning;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use live::may_read_board;
 
@@ -68,12 +68,12 @@ impl Module for BoardsModule {
         Some(SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.0.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.0.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.0.clone()))
+        pages::routes().layer(extension(self.0.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

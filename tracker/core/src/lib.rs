@@ -59,11 +59,11 @@ use std::sync::{Arc, PoisonError, RwLock};
 use async_trait::async_trait;
 use axum::extract::FromRequestParts;
 use axum::extract::rejection::ExtensionRejection;
-use axum::routing::get;
 use axum::{Extension, Router};
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use frontend_core::request::BaseUrl;
+use frontend_core::routing::{extension, get};
 use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Module};
 use http::request::Parts;
@@ -220,7 +220,7 @@ impl Module for Tracker {
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         let routes = Router::new().route("/attachments/{uuid}", get(download::download));
-        routes.layer(Extension(self.clone()))
+        routes.layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -14,10 +14,10 @@ mod versions;
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
-use axum::routing::get;
-use axum::{Extension, Router};
 use frontend_core::request::{Area, observe, security_headers};
+use frontend_core::routing::{extension, get};
 use frontend_core::{AppState, Asset, Module};
 use platform_jobs::Registry;
 use tracker_core::Tracker;
@@ -45,7 +45,7 @@ impl Module for LiveModule {
         let area = (Arc::clone(&self.0.tracker.state), Area("live"));
         Router::new()
             .route("/-/live", get(stream::open))
-            .route_layer(Extension(Arc::clone(&self.0)))
+            .route_layer(extension(Arc::clone(&self.0)))
             .route_layer(from_fn(security_headers))
             .route_layer(from_fn_with_state(area, observe))
     }

@@ -13,6 +13,8 @@ use frontend_core::api::{ApiError, Query, lookup, repository};
 use frontend_core::limits::PAGE_MAX;
 use frontend_core::permission::path_parameters;
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::{parse_rfc3339, rfc3339};
 use http::StatusCode;
 use http::request::Parts;
@@ -20,13 +22,11 @@ use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use tracker_core::Period;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::inbox::{Filter, Inbox, Notification, Status};
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(list, mark))
         .routes(routes!(list_of_repository, mark_of_repository))
         .routes(routes!(count))

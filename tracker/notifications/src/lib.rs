@@ -21,15 +21,15 @@ mod transfer;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
 use ci_engine::Engine;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
 use tracker_core::Tracker;
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::limits::SWEEP_INTERVAL;
 
@@ -64,12 +64,12 @@ impl Module for NotificationsModule {
         Some(schema::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.tracker.clone()))
+        pages::routes().layer(extension(self.tracker.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use domain::{Action, Namespace};
 use frontend_core::AppState;
 use frontend_core::permission::{Org, Owners, path_parameters};
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Button, EmptyState, Heading, Pager, Tone, badge};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
@@ -27,7 +27,7 @@ pub(crate) fn routes(base: &str) -> Router<Arc<AppState>> {
     Router::new()
         .route(base, get(list))
         .route(&format!("{base}/defaults"), post(add_defaults))
-        .route(&format!("{base}/{{label}}"), get(show).post(save))
+        .route(&format!("{base}/{{label}}"), get(show).merge(post(save)))
         .route(&format!("{base}/{{label}}/delete"), post(delete))
 }
 

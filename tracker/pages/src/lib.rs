@@ -11,9 +11,9 @@ mod new;
 
 use std::sync::Arc;
 
-use axum::routing::{get, post};
-use axum::{Extension, Router};
+use axum::Router;
 use domain::Unit;
+use frontend_core::routing::{extension, get, post};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
@@ -50,19 +50,22 @@ impl Module for IssuePagesModule {
             .route(&issues("/preview"), post(editor::preview))
             .route(&issues("/attachments"), post(editor::upload))
             .route(&issues("/completions"), get(editor::complete))
-            .route(&issues("/new"), get(new::show).post(new::submit))
+            .route(&issues("/new"), get(new::show).merge(post(new::submit)))
             .route(&issues("/new/choose"), get(new::choose))
             .route(&issues("/{index}"), get(conversation::show))
             .route(&issues("/{index}/comments"), post(posts::comment))
             .route(
                 &issues("/{index}/transfer"),
-                get(transfer::show).post(transfer::submit),
+                get(transfer::show).merge(post(transfer::submit)),
             )
             .route(&issues("/{index}/{action}"), post(actions::apply))
-            .route(&of_post("edit"), get(posts::show_edit).post(posts::edit))
+            .route(
+                &of_post("edit"),
+                get(posts::show_edit).merge(post(posts::edit)),
+            )
             .route(
                 &of_post("history"),
-                get(posts::history).post(posts::delete_version),
+                get(posts::history).merge(post(posts::delete_version)),
             )
             .route(&of_post("delete"), post(posts::delete))
             .route(&of_post("minimize"), post(posts::minimize))
@@ -71,7 +74,7 @@ impl Module for IssuePagesModule {
             .merge(labels::routes("/{owner}/{repo}/labels"))
             .merge(labels::routes("/org/{org}/settings/labels"))
             .merge(milestones::routes())
-            .layer(Extension(self.0.clone()))
+            .layer(extension(self.0.clone()))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

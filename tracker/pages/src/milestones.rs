@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Path;
 use axum::response::IntoResponse;
-use axum::routing::{get, post};
 use domain::{Action, Slice};
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Button, EmptyState, Heading, Link, Pager, relative_time, tabs};
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
 use frontend_ui::icons;
@@ -59,8 +59,8 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route("/{owner}/{repo}/milestone/{milestone}", get(issues))
         .route(&path(""), get(list))
-        .route(&path("/new"), get(show).post(save))
-        .route(&path("/{milestone}/edit"), get(show).post(save))
+        .route(&path("/new"), get(show).merge(post(save)))
+        .route(&path("/{milestone}/edit"), get(show).merge(post(save)))
         .route(&path("/{milestone}/state"), post(set_state))
         .route(&path("/{milestone}/delete"), post(delete))
 }

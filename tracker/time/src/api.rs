@@ -14,6 +14,8 @@ use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::Read;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::{parse_rfc3339, rfc3339};
 use http::StatusCode;
 use http::request::Parts;
@@ -24,15 +26,13 @@ use tracker_api::{Caller, Context, Participate, PeriodQuery, Target, find_user};
 use tracker_core::query::{concat, distinct};
 use tracker_core::{Kind, TrackerError, authorize, models};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::stopwatch::Stopwatch;
 use crate::times::{self, Entry, Timekeeper};
 
 type ApiResult<T = Response> = Result<T, ApiError>;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
+pub(crate) fn routes() -> ApiRouter {
     let routes = [
         routes!(list_of_issue, add, reset),
         routes!(delete),

@@ -12,16 +12,15 @@ mod transfer;
 
 use std::sync::Arc;
 
-use axum::routing::post;
-use axum::{Extension, Router};
+use axum::Router;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use frontend_core::routing::{ApiRouter, extension, post};
 use frontend_core::{AppState, Module};
 use platform_db::Schema;
 use platform_jobs::Registry;
 use tracker_core::Tracker;
 use tracker_ui::TimeTracking;
-use utoipa_axum::router::OpenApiRouter;
 
 /// An account has at most one stopwatch. Its `id` guards against stopping it twice.
 const SCHEMA: Schema = Schema {
@@ -47,14 +46,14 @@ impl Module for TimeModule {
         Some(SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        api::routes().layer(Extension(self.0.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        api::routes().layer(extension(self.0.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         Router::new()
             .route("/{owner}/{repo}/issues/{index}/time", post(pages::submit))
-            .layer(Extension(self.0.clone()))
+            .layer(extension(self.0.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -1,26 +1,23 @@
 //! The marketplace over REST.
 
-use std::sync::Arc;
-
 use axum::Extension;
 use axum::response::Response;
 use domain::Viewer;
 use domain::permissions::authorize_browsing;
 use domain::tokens::Category;
-use frontend_core::AppState;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::request::BaseUrl;
+use frontend_core::routing::ApiRouter;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
 
 use super::Sharing;
 use super::pages::EXPLORE;
 use crate::ActionsModule;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new().routes(utoipa_axum::routes!(search))
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new().routes(frontend_core::routes!(search))
 }
 
 /// A repository with an action.

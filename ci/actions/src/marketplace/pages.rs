@@ -4,13 +4,13 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use axum::response::Response;
-use axum::routing::get;
 use axum::{Extension, Router};
 use ci_workflow::action::{Action, Runs};
 use domain::Repository;
 use frontend_core::AppState;
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::encode_path;
+use frontend_core::routing::get;
 use frontend_ui::components::{
     Alert, Button, EmptyState, Heading, Link, Pager, Tone, badge, breadcrumbs, code_block, icon,
     search_form, tabs,

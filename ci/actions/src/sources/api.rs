@@ -10,10 +10,10 @@ use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, SiteAdmin};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::ActionSource;
 
@@ -31,8 +31,8 @@ struct ActionSourcePolicy {
     check_upstream: bool,
 }
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(list))
         .routes(routes!(pin))
         .routes(routes!(policy, set_policy))

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::Response;
-use axum::routing::{get, post};
 use domain::site_policy::SitePolicy;
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Button, EmptyState, Heading, Pager, Tone, badge};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Field, Form};
@@ -35,7 +35,7 @@ struct PolicyForm {
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route(PATH, get(show).post(pin))
+        .route(PATH, get(show).merge(post(pin)))
         .route(POLICY, post(set_policy))
 }
 

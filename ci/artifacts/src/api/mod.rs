@@ -3,27 +3,24 @@
 mod artifacts;
 mod caches;
 
-use std::sync::Arc;
-
 use axum::Json;
 use axum::extract::{FromRequestParts, OriginalUri};
 use axum::response::{IntoResponse, Response};
-use frontend_core::AppState;
 use frontend_core::api::paging::Paging;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use http::header::LINK;
 use http::request::Parts;
 use platform_db::Slice;
 use serde::{Deserialize, Serialize};
 use utoipa::IntoParams;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::limits::PER_PAGE;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(artifacts::list))
         .routes(routes!(artifacts::list_of_run))
         .routes(routes!(artifacts::get, artifacts::delete))

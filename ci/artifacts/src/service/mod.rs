@@ -7,13 +7,13 @@ mod twirp;
 use axum::body::Body;
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use axum::{Json, Router};
 use ci_engine::RunningJob;
 use frontend_core::admission::{Cost, Permit};
 use frontend_core::api::ApiError;
 use frontend_core::error::set_retry_after;
 use frontend_core::request::{BaseUrl, read_body};
+use frontend_core::routing::{get, patch, post, put};
 use http::StatusCode;
 use http::request::Parts;
 use serde::de::DeserializeOwned;
@@ -34,11 +34,11 @@ pub(crate) fn routes() -> Router<Artifacts> {
         .route(&v1("caches"), post(cache_v1::reserve))
         .route(
             &v1("caches/{id}"),
-            post(cache_v1::commit).patch(cache_v1::upload),
+            post(cache_v1::commit).merge(patch(cache_v1::upload)),
         )
         .route(
             &format!("{}/{{id}}", blobs::PATH),
-            get(blobs::download).put(blobs::upload),
+            get(blobs::download).merge(put(blobs::upload)),
         )
 }
 

@@ -6,7 +6,7 @@ use domain::tokens::{Category, Level};
 use frontend_core::api::ApiError;
 use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
-use utoipa_axum::routes;
+use frontend_core::routes;
 
 use super::Routes;
 use crate::context::{Context, ScopeKind};

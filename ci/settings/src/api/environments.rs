@@ -7,12 +7,12 @@ use ci_management::{Reviewer, environment_path, environment_segment, severity, w
 use frontend_core::api::json::{Body, parse};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Unsupported};
+use frontend_core::routes;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
 use super::Routes;
 use crate::context::Context;

@@ -9,18 +9,14 @@ mod rules;
 mod runners;
 mod variables;
 
-use std::sync::Arc;
-
-use axum::Extension;
-use frontend_core::AppState;
+use frontend_core::routing::{ApiRouter, extension};
 use utoipa::PartialSchema;
 use utoipa::openapi::Required;
-use utoipa::openapi::path::{Parameter, ParameterIn};
-use utoipa_axum::router::OpenApiRouter;
+use utoipa::openapi::path::{Operation, Parameter, ParameterIn};
 
 use crate::context::ScopeKind;
 
-type Routes = OpenApiRouter<Arc<AppState>>;
+type Routes = ApiRouter;
 
 pub(crate) fn routes() -> Routes {
     let of_repository = || {
@@ -62,14 +58,14 @@ pub(crate) fn routes() -> Routes {
     ];
     scopes
         .into_iter()
-        .fold(Routes::new(), |all, (kind, path, mut routes)| {
-            describe(&mut routes, kind);
-            all.nest(path, routes.layer(Extension(kind)))
+        .fold(Routes::new(), |all, (kind, path, routes)| {
+            let routes = routes.edit_operations(move |_, operation| describe(operation, kind));
+            all.nest(path, routes.layer(extension(kind)))
         })
 }
 
-/// Completes the descriptions of operations. Their ids have `{Scope}` or `{scope}` for the scope's name.
-fn describe(routes: &mut Routes, kind: ScopeKind) {
+/// Completes the description of an operation. Its id has `{Scope}` or `{scope}` for the scope's name.
+fn describe(operation: &mut Operation, kind: ScopeKind) {
     let (name, tag, parameter) = match kind {
         ScopeKind::Site => ("Admin", "admin", None),
         ScopeKind::Account => (
@@ -86,31 +82,19 @@ fn describe(routes: &mut Routes, kind: ScopeKind) {
             Some(("environment_name", "The name of the environment")),
         ),
     };
-    for item in routes.get_openapi_mut().paths.paths.values_mut() {
-        let operations = [
-            &mut item.get,
-            &mut item.post,
-            &mut item.put,
-            &mut item.patch,
-            &mut item.delete,
-        ];
-        for operation in operations.into_iter().flatten() {
-            let id = operation.operation_id.take();
-            operation.operation_id = id.map(|id| {
-                id.replace("{Scope}", name)
-                    .replace("{scope}", &name.to_lowercase())
-            });
-            operation.tags = Some(vec![tag.to_owned()]);
-            if let Some((name, text)) = parameter {
-                let mut parameter = Parameter::new(name);
-                (parameter.parameter_in, parameter.required) = (ParameterIn::Path, Required::True);
-                (parameter.description, parameter.schema) =
-                    (Some(text.into()), Some(String::schema()));
-                operation
-                    .parameters
-                    .get_or_insert_default()
-                    .insert(0, parameter.into());
-            }
-        }
+    let id = operation.operation_id.take();
+    operation.operation_id = id.map(|id| {
+        id.replace("{Scope}", name)
+            .replace("{scope}", &name.to_lowercase())
+    });
+    operation.tags = Some(vec![tag.to_owned()]);
+    if let Some((name, text)) = parameter {
+        let mut parameter = Parameter::new(name);
+        (parameter.parameter_in, parameter.required) = (ParameterIn::Path, Required::True);
+        (parameter.description, parameter.schema) = (Some(text.into()), Some(String::schema()));
+        operation
+            .parameters
+            .get_or_insert_default()
+            .insert(0, parameter.into());
     }
 }

@@ -3,7 +3,7 @@
 use axum::Json;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
-use utoipa_axum::routes;
+use frontend_core::routes;
 
 use super::Routes;
 use crate::context::Context;

@@ -1,7 +1,7 @@
 //! The page of the actions that jobs use.
 
-use axum::routing::get;
 use ci_actions::{ActionScan, ActionUsage};
+use frontend_core::routing::get;
 use frontend_ui::components::{EmptyState, Heading, Pager, Tone, badge};
 use frontend_ui::form::Errors;
 use frontend_ui::format::plural;

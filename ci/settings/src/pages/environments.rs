@@ -1,9 +1,9 @@
 //! The pages of environments.
 
 use axum::response::IntoResponse;
-use axum::routing::{get, post};
 use ci_engine::{Conclusion, EnvironmentRules, Job, Result, Status, select_runs};
 use ci_management::{Reviewer, severity, wait_minutes};
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{
     Alert, DangerZone, EmptyState, Heading, Pager, Tone, badge, external_link, relative_time,
 };
@@ -21,13 +21,13 @@ use super::{
 
 /// Returns the routes below a repository's settings.
 pub(super) fn list_routes() -> Routes {
-    Routes::new().route("/environments", get(list).post(create))
+    Routes::new().route("/environments", get(list).merge(post(create)))
 }
 
 /// Returns the routes below an environment.
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .route("/", get(show).post(save))
+        .route("/", get(show).merge(post(save)))
         .route("/delete", post(delete))
         .route("/deployments", get(deployments))
 }

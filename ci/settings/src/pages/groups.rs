@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use axum::routing::{get, post};
 use ci_dispatch::runners::{GroupSettings, RunnerGroup};
 use ci_engine::{Error, Result};
 use ci_management::check_repository_count;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Button, EmptyState, Heading, Pager};
 use frontend_ui::form::{CsrfForm, Errors, Field};
 use frontend_ui::format::plural;
@@ -19,8 +19,11 @@ use crate::context::Scope;
 pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/runner-groups", get(list))
-        .route("/runner-groups/new", get(show).post(save))
-        .route("/runner-groups/{runner_group_id}", get(show).post(save))
+        .route("/runner-groups/new", get(show).merge(post(save)))
+        .route(
+            "/runner-groups/{runner_group_id}",
+            get(show).merge(post(save)),
+        )
         .route("/runner-groups/{runner_group_id}/delete", post(delete))
 }
 

@@ -1,7 +1,7 @@
 //! The choice of the API that jobs get, on a repository's policy page.
 
-use axum::routing::post;
 use ci_engine::Result;
+use frontend_core::routing::post;
 use frontend_ui::components::Heading;
 use frontend_ui::form::{CsrfForm, Errors, Field};
 use maud::{Markup, html};

@@ -14,12 +14,13 @@ mod variables;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use axum::Router;
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
-use axum::{Extension, Router};
 use ci_engine::Error;
 use ci_management::environment_path;
 use domain::Unit;
+use frontend_core::routing::extension;
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::components::{Button, Heading, Link, breadcrumbs, tabs};
 use frontend_ui::error::PageError;
@@ -88,7 +89,7 @@ pub(crate) fn routes() -> Routes {
     scopes
         .into_iter()
         .fold(Routes::new(), |all, (kind, path, routes)| {
-            all.nest(path, routes.layer(Extension(kind)))
+            all.nest(path, routes.layer(extension(kind)))
         })
 }
 

@@ -1,8 +1,8 @@
 //! The page of a policy.
 
-use axum::routing::{get, post};
 use ci_engine::{ForkApproval, Result};
 use frontend_core::api::SiteAdmin;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Heading, Stat};
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
 use maud::{Markup, html};
@@ -45,7 +45,7 @@ const APPROVAL: &Choices<ForkApproval> = &[
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .route("/", get(show).post(save_options))
+        .route("/", get(show).merge(post(save_options)))
         .route("/limits", post(save_limits))
 }
 

@@ -1,6 +1,6 @@
 //! The page of the rules for actions, labels and ID tokens.
 
-use axum::routing::{get, post};
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Alert, Heading};
 use frontend_ui::form::{CsrfForm, Errors, Field};
 use maud::{Markup, html};

@@ -2,12 +2,12 @@
 
 use std::collections::hash_map::{Entry, HashMap};
 
-use axum::routing::{get, post};
 use ci_dispatch::limits::GROUPS_PER_SCOPE;
 use ci_dispatch::runners::{DEFAULT_GROUP, Health, Runner, RunnerFilter, RunnerScope};
 use ci_engine::{Job, Result, select_jobs};
 use ci_management::group_id;
 use domain::{Action, Slice, Unit};
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{
     Button, DangerZone, EmptyState, Heading, Pager, Tone, badge, code_block, copy_field,
     relative_time,
@@ -25,8 +25,8 @@ use crate::limits::SHOWN_JOBS;
 pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/runners", get(list))
-        .route("/runners/new", get(show_command).post(reset_token))
-        .route("/runners/{runner_id}", get(show).post(save))
+        .route("/runners/new", get(show_command).merge(post(reset_token)))
+        .route("/runners/{runner_id}", get(show).merge(post(save)))
         .route("/runners/{runner_id}/delete", post(delete))
 }
 

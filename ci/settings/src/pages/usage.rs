@@ -1,7 +1,7 @@
 //! The site's list of owners with their minutes.
 
-use axum::routing::get;
 use ci_engine::{Json, Policy};
+use frontend_core::routing::get;
 use frontend_core::time::day;
 use frontend_ui::components::{EmptyState, Heading, Pager, meter, search_form};
 use frontend_ui::form::Errors;

@@ -1,9 +1,9 @@
 //! The pages of secrets and variables.
 
 use axum::Extension;
-use axum::routing::{get, post};
 use ci_engine::{VariableKind, Visibility};
 use ci_management::{Input, Variable};
+use frontend_core::routing::{extension, get, post};
 use frontend_ui::components::{Button, EmptyState, Heading, Pager, relative_time};
 use frontend_ui::form::{CsrfForm, Errors, Field};
 use frontend_ui::icons;
@@ -22,17 +22,17 @@ pub(super) fn routes() -> Routes {
     // Stored names are in upper case, so none is `new`.
     let routes = Routes::new()
         .route("/", get(list))
-        .route("/new", get(show).post(save))
-        .route("/{variablename}", get(show).post(save))
+        .route("/new", get(show).merge(post(save)))
+        .route("/{variablename}", get(show).merge(post(save)))
         .route("/{variablename}/delete", post(delete));
     Routes::new()
         .nest(
             "/secrets",
-            routes.clone().layer(Extension(VariableKind::Secret)),
+            routes.clone().layer(extension(VariableKind::Secret)),
         )
         .nest(
             "/variables",
-            routes.layer(Extension(VariableKind::Variable)),
+            routes.layer(extension(VariableKind::Variable)),
         )
 }
 

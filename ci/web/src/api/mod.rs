@@ -5,26 +5,23 @@ mod jobs;
 mod model;
 mod runs;
 
-use std::sync::Arc;
-
 use axum::response::Response;
 use ci_runs::Within;
 use domain::permissions::authorize_account;
 use domain::tokens::{Category, Level};
-use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::lookup::signed_in;
 use frontend_core::permission::{Members, Org};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use http::StatusCode;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::context::Caller;
 
 type Reply<T = Response> = Result<T, ApiError>;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(runs::of_repository))
         .routes(routes!(runs::of_workflow))
         .routes(routes!(runs::of_organization))

@@ -19,10 +19,10 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use domain::accounts::Owner;
 use frontend_core::AppState;
 use frontend_core::request::encode_path;
+use frontend_core::routing::{get, post};
 use frontend_ui::error::PageError;
 use frontend_ui::redirect::{Redirect, redirect};
 use http::{StatusCode, header};
@@ -39,7 +39,10 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     let path = |rest: &str| format!("/{{owner}}/{{repo}}/actions{rest}");
     Router::new()
         .route(&path(""), get(list::show))
-        .route(&path("/runs/{run}"), get(run::show).post(forms::change))
+        .route(
+            &path("/runs/{run}"),
+            get(run::show).merge(post(forms::change)),
+        )
         .route(&path("/runs/{run}/attempts/{attempt}"), get(run::show))
         .route(&path("/runs/{run}/review"), post(forms::review))
         .route(&path("/runs/{run}/jobs/{job}"), get(job::show))

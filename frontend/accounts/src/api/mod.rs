@@ -11,14 +11,11 @@ mod settings;
 mod tokens;
 mod users;
 
-use std::sync::Arc;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 
-use frontend_core::AppState;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
-
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(users::current))
         .routes(routes!(users::get))
         .routes(routes!(users::search))

@@ -18,17 +18,20 @@ mod tokens;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
-    let invitations = || get(invitations::show).post(invitations::create);
+    let invitations = || get(invitations::show).merge(post(invitations::create));
     Router::new()
-        .route(paths::PROFILE, get(profile::show).post(profile::save))
+        .route(
+            paths::PROFILE,
+            get(profile::show).merge(post(profile::save)),
+        )
         .route(
             paths::ACCOUNT,
-            get(account::show).post(account::change_password),
+            get(account::show).merge(post(account::change_password)),
         )
         .route(paths::DELETE, post(account::delete))
         .route(paths::RENAME, post(rename::user))
@@ -37,27 +40,30 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route(paths::CHANGE_EMAIL, post(emails::change))
         .route(
             paths::VERIFY_EMAIL,
-            get(emails::show_link).post(emails::verify),
+            get(emails::show_link).merge(post(emails::verify)),
         )
         .route(
             paths::SITE_EMAILS,
-            get(emails::list_all).post(emails::vouch),
+            get(emails::list_all).merge(post(emails::vouch)),
         )
-        .route(paths::TOKENS, get(tokens::show).post(tokens::create))
+        .route(paths::TOKENS, get(tokens::show).merge(post(tokens::create)))
         .route(paths::REVOKE_TOKEN, post(tokens::revoke))
-        .route(paths::SIGN_UP, get(sign_up::show).post(sign_up::submit))
+        .route(
+            paths::SIGN_UP,
+            get(sign_up::show).merge(post(sign_up::submit)),
+        )
         .route(
             paths::INVITATION,
-            get(sign_up::show_invitation).post(sign_up::create_invited),
+            get(sign_up::show_invitation).merge(post(sign_up::create_invited)),
         )
         .route(paths::JOIN, post(sign_up::join))
         .route(
             paths::FORGOT_PASSWORD,
-            get(reset::show_request).post(reset::request),
+            get(reset::show_request).merge(post(reset::request)),
         )
         .route(
             paths::RESET_PASSWORD,
-            get(reset::show_link).post(reset::reset),
+            get(reset::show_link).merge(post(reset::reset)),
         )
         .route(paths::SITE_INVITATIONS, invitations())
         .route("/-/admin/invitations/revoke", post(invitations::revoke))
@@ -85,7 +91,7 @@ fn avatar_routes() -> Router<Arc<AppState>> {
         .route(paths::AVATAR, post(change_user))
         .route(
             "/org/{org}/settings/avatar",
-            get(show_organization).post(change_organization),
+            get(show_organization).merge(post(change_organization)),
         )
         .route("/{owner}/{repo}/settings/avatar", post(change_repository))
         .route(

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use domain::organizations::{ServiceAccountEdit, TeamFilter};
 use domain::repositories::Filter;
 use domain::tokens::{CreateTokenError, Token, TokenSecret};
 use domain::{Slice, TokenId};
 use frontend_core::AppState;
 use frontend_core::error::public_message;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Alert, Button, DangerZone, EmptyState, Heading, Pager};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
@@ -42,8 +42,11 @@ struct SettingsForm {
 pub(super) fn routes() -> Router<Arc<AppState>> {
     let path = paths::service_account("{org}", "{username}");
     Router::new()
-        .route(&path, get(show).post(create_token))
-        .route(&format!("{path}/rotate"), get(show).post(rotate_token))
+        .route(&path, get(show).merge(post(create_token)))
+        .route(
+            &format!("{path}/rotate"),
+            get(show).merge(post(rotate_token)),
+        )
         .route(&format!("{path}/revoke"), post(revoke_token))
         .route(&format!("{path}/edit"), post(edit))
         .route(&format!("{path}/delete"), post(delete))

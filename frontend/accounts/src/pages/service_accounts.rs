@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use domain::Namespace;
 use domain::limits::SERVICE_TOKEN_WARNING;
 use domain::organizations::{ServiceAccount, ServiceAccountEdit};
 use frontend_core::permission::{Org, Owners};
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::components::{EmptyState, Heading, Pager, Tone, badge, icon, relative_time};
 use frontend_ui::error::PageError;
@@ -32,7 +32,10 @@ struct NewAccountForm {
 }
 
 pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new().route(&paths::service_accounts("{org}"), get(show).post(create))
+    Router::new().route(
+        &paths::service_accounts("{org}"),
+        get(show).merge(post(create)),
+    )
 }
 
 pub(super) fn navigation() -> NavigationEntry {

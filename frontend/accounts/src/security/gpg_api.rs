@@ -14,20 +14,20 @@ use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::{self, signed_in};
 use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use http::request::Parts;
 use serde::{Deserialize, Serialize};
 use storage_node_api::Timestamp;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// Gitea's value for a key that never expires.
 const NO_EXPIRY: &str = "0001-01-01T00:00:00Z";
 
-pub(super) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(super) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(list_own, add))
         .routes(routes!(get, remove))
         .routes(routes!(list_of_user))

@@ -16,12 +16,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use async_trait::async_trait;
 use axum::Router;
-use axum::routing::{get, post};
 use domain::secrets::SecretError;
 use frontend_core::auth::ENROLL_PATH;
+use frontend_core::routing::{ApiRouter, get, post};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
-use utoipa_axum::router::OpenApiRouter;
 
 pub use confirmation::{confirm_identity, confirmation_field, uses_password};
 pub use public_keys::serve_public_keys;
@@ -51,35 +50,38 @@ impl SecurityModule {
 
 #[async_trait]
 impl Module for SecurityModule {
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         gpg_api::routes().merge(requirement_api::routes())
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        let sign_in = get(sign_in::show).post(sign_in::submit);
+        let sign_in = get(sign_in::show).merge(post(sign_in::submit));
         Router::new()
             .route(sign_in::PATH, sign_in.clone())
             .route("/user/login", sign_in)
             .route(
                 sign_in::CODE_PATH,
-                get(sign_in::show_code).post(sign_in::submit_code),
+                get(sign_in::show_code).merge(post(sign_in::submit_code)),
             )
             .route("/logout", post(sign_in::sign_out))
             .route("/user/logout", post(sign_in::sign_out))
-            .route(KEYS_PATH, get(keys::show).post(keys::add))
+            .route(KEYS_PATH, get(keys::show).merge(post(keys::add)))
             .route(keys::REMOVE_PATH, post(keys::remove))
-            .route(gpg_keys::ADD_PATH, get(keys::show).post(gpg_keys::add))
+            .route(
+                gpg_keys::ADD_PATH,
+                get(keys::show).merge(post(gpg_keys::add)),
+            )
             .route(gpg_keys::REMOVE_PATH, post(gpg_keys::remove))
             .route(
                 gpg_keys::VERIFY_PATH,
-                get(gpg_keys::show_verify).post(gpg_keys::verify),
+                get(gpg_keys::show_verify).merge(post(gpg_keys::verify)),
             )
             .route(SECURITY_PATH, get(sessions::show))
             .route(sessions::END_PATH, post(sessions::end))
             .route(sessions::END_OTHERS_PATH, post(sessions::end_others))
             .route(
                 ENROLL_PATH,
-                get(two_factor::show_enroll).post(two_factor::enroll),
+                get(two_factor::show_enroll).merge(post(two_factor::enroll)),
             )
             .route(two_factor::DISABLE_PATH, post(two_factor::disable))
             .route(two_factor::REGENERATE_PATH, post(two_factor::regenerate))

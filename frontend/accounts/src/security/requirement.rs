@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::Response;
-use axum::routing::get;
 use domain::User;
 use domain::two_factor::{RequirementScope, Unenrolled};
 use frontend_core::AppState;
 use frontend_core::auth::ENROLL_PATH;
 use frontend_core::error::public_message;
 use frontend_core::permission::{Org, Owners};
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{
     Alert, Button, EmptyState, Heading, Pager, Tone, account_row, badge,
 };
@@ -33,10 +33,10 @@ struct RequirementForm {
 
 pub(super) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route(SITE_PATH, get(show_site).post(save_site))
+        .route(SITE_PATH, get(show_site).merge(post(save_site)))
         .route(
             "/org/{org}/settings/two_factor",
-            get(show_organization).post(save_organization),
+            get(show_organization).merge(post(save_organization)),
         )
 }
 

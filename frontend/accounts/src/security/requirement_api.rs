@@ -14,10 +14,10 @@ use frontend_core::api::user::User;
 use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::permission::{Org, Owners};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 /// The setting that requires two-factor authentication.
 #[derive(Deserialize, Serialize, ToSchema)]
@@ -25,8 +25,8 @@ struct TwoFactorRequirement {
     required: bool,
 }
 
-pub(super) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(super) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(get_for_organization, set_for_organization))
         .routes(routes!(list_for_organization))
         .routes(routes!(get_for_site, set_for_site))

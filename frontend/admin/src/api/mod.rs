@@ -6,20 +6,17 @@ mod membership_policy;
 mod reserved_names;
 mod settings;
 
-use std::sync::Arc;
-
 use domain::permissions::Reason;
 use domain::tokens::{Category, Level};
 use domain::{User, Viewer};
-use frontend_core::AppState;
 use frontend_core::api::{ApiError, lookup};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 
 pub(crate) use cron::run_now;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(cron::list))
         .routes(routes!(cron::run))
         .routes(routes!(membership_policy::get, membership_policy::set))

@@ -12,19 +12,19 @@ use frontend_core::api::{ApiError, Query, SiteAdmin};
 use frontend_core::limits::{PAGE_DEFAULT, PAGE_MAX};
 use frontend_core::permission::{Org, Owners};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use http::request::Parts;
 use http::{Uri, header};
 use serde::Deserialize;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::export::{self, FormatQuery};
 use super::model::AuditEvent;
 use super::query::{AuditQuery, parse_cursor};
 use crate::api::own_account;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(search_site))
         .routes(routes!(export_site))
         .routes(routes!(search_organization))

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use domain::audit::{AuditLog, Entry, EntryPage, Scope};
 use frontend_core::AppState;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Org, Owners};
+use frontend_core::routing::get;
 use frontend_ui::components::{
     Button, EmptyState, Heading, Link, Menu, icon, relative_time, search_form,
 };

@@ -13,8 +13,8 @@ mod users;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::visitor::Visitor;
 pub use overview::SiteCheck;
 pub(crate) use overview::Warnings;
@@ -25,12 +25,12 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/-/admin/users", get(users::list))
         .route(
             "/-/admin/users/new",
-            get(new_user::show).post(new_user::create),
+            get(new_user::show).merge(post(new_user::create)),
         )
         .route("/-/admin/users/{name}", get(user::show))
         .route(
             "/-/admin/users/{name}/edit",
-            get(user::show).post(user::edit),
+            get(user::show).merge(post(user::edit)),
         )
         .route("/-/admin/users/{name}/password", post(user::reset_password))
         .route(
@@ -42,7 +42,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route(organizations::POLICY, post(organizations::set_policy))
         .route(
             reserved_names::PATH,
-            get(reserved_names::list).post(reserved_names::free),
+            get(reserved_names::list).merge(post(reserved_names::free)),
         )
         .route("/-/admin/repos", get(repositories::list))
         .route("/-/admin/jobs", get(jobs::show))

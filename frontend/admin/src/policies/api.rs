@@ -7,19 +7,19 @@ use axum::extract::State;
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::rfc3339;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::Holder;
 use super::policy::{Policy, StoredPolicy};
 
 type Reply = Result<Json<RepositoryPolicyStatus>, ApiError>;
 
-pub(super) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(super) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(user_get, user_put))
         .routes(routes!(org_get, org_put))
 }

@@ -18,12 +18,12 @@ use domain::tokens::{Category, Level};
 use domain::{Namespace, Repository, Viewer};
 use frontend_core::api::{ApiError, lookup};
 use frontend_core::permission::{Org, Owners};
+use frontend_core::routing::ApiRouter;
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use http::request::Parts;
 use platform_blobs::Blobs;
 use platform_db::{Db, Schema};
 use platform_jobs::{Registry, Schedule};
-use utoipa_axum::router::OpenApiRouter;
 
 use self::policy::{DAY, StoredPolicy, days};
 
@@ -62,7 +62,7 @@ impl Module for RepositoryPolicies {
         Some(SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
     }
 

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use domain::Namespace;
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Alert, Heading, date};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
@@ -24,8 +24,8 @@ pub(super) const USER_PATH: &str = "/user/settings/archiving";
 
 pub(super) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route(USER_PATH, get(show).post(save))
-        .route("/org/{org}/settings/archiving", get(show).post(save))
+        .route(USER_PATH, get(show).merge(post(save)))
+        .route("/org/{org}/settings/archiving", get(show).merge(post(save)))
 }
 
 #[derive(Default, Deserialize)]

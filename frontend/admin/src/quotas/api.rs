@@ -10,18 +10,18 @@ use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::{ApiError, SiteAdmin, lookup};
 use frontend_core::permission::{Billing, Org};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::rfc3339;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::parse_limit;
 use crate::api::own_account;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(of_user))
         .routes(routes!(of_organization))
         .routes(routes!(of_account, edit))

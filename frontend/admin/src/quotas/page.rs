@@ -5,13 +5,13 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use domain::Slice;
 use domain::accounts::Owner;
 use domain::permissions::Audience;
 use domain::quotas::{Limit, Quota, QuotaKind};
 use frontend_core::AppState;
 use frontend_core::permission::{Billing, Org};
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Alert, Button, Heading, Stat, meter, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
@@ -37,7 +37,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/org/{org}/settings/usage", get(of_organization))
         .route(
             "/-/admin/storage/{name}",
-            get(show_limits).post(save_limits),
+            get(show_limits).merge(post(save_limits)),
         )
 }
 

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::response::Response;
-use axum::routing::get;
 use axum::{Extension, Router};
 use frontend_core::AppState;
 use frontend_core::api::ApiDescription;
+use frontend_core::routing::get;
 use frontend_ui::components::{Button, EmptyState, Heading, Link, Stat, code_block, search_form};
 use frontend_ui::error::PageError;
 use frontend_ui::format::encode_query;

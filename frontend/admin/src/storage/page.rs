@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use axum::response::Response;
-use axum::routing::get;
 use axum::{Extension, Router};
 use frontend_core::AppState;
 use frontend_core::cluster::ClusterReport;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Alert, Button, EmptyState, Heading, Stat, meter, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Form};
@@ -38,7 +38,7 @@ const KINDS: [(&str, Series); 3] = [
 ];
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
-    Router::new().route(PATH, get(show).post(measure))
+    Router::new().route(PATH, get(show).merge(post(measure)))
 }
 
 async fn show(

@@ -12,7 +12,7 @@ mod settings_view;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use frontend_ui::redirect::redirect;
@@ -20,13 +20,16 @@ use frontend_ui::redirect::redirect;
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     let setting = |name: &str| format!("/{{owner}}/{{repo}}/settings{name}");
     Router::new()
-        .route(new::PATH, get(new::show).post(new::submit))
+        .route(new::PATH, get(new::show).merge(post(new::submit)))
         .route("/new", get(async || redirect(new::PATH)))
-        .route("/{owner}/{repo}/fork", get(fork::show).post(fork::submit))
+        .route(
+            "/{owner}/{repo}/fork",
+            get(fork::show).merge(post(fork::submit)),
+        )
         .route("/{owner}/{repo}/forks", get(fork::list))
         .route(
             &setting(""),
-            get(settings::show).post(settings::save_general),
+            get(settings::show).merge(post(settings::save_general)),
         )
         .route(&setting("/features"), post(settings::save_features))
         .route(
@@ -39,7 +42,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route(&setting("/delete"), post(settings::delete))
         .route(
             &setting("/keys"),
-            get(deploy_keys::show).post(deploy_keys::add),
+            get(deploy_keys::show).merge(post(deploy_keys::add)),
         )
         .route(&setting("/keys/delete"), post(deploy_keys::remove))
         .route(deleted::PATH, get(deleted::list))

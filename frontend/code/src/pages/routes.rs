@@ -1,8 +1,8 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 
 use crate::pages::{
     aliases, archive, blame, branches, commit, commits, compare, edit, excerpt, find, raw, search,
@@ -24,11 +24,11 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/{owner}/{repo}/search/{*rest}", get(search::show))
         .route(
             "/{owner}/{repo}/edit/branch/{*rest}",
-            get(edit::show).post(edit::submit),
+            get(edit::show).merge(post(edit::submit)),
         )
         .route(
             "/{owner}/{repo}/upload/branch/{*rest}",
-            get(upload::show).post(upload::submit),
+            get(upload::show).merge(post(upload::submit)),
         )
         .route("/{owner}/{repo}/search", get(search::default_branch))
         .route("/{owner}/{repo}/find/{*rest}", get(find::show))
@@ -41,7 +41,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/{owner}/{repo}/blob_excerpt/{*rest}", get(excerpt::show))
         .route(
             "/{owner}/{repo}/branches",
-            get(branches::list).post(branches::create),
+            get(branches::list).merge(post(branches::create)),
         )
         .route("/{owner}/{repo}/branches/delete", post(branches::delete))
         .route("/{owner}/{repo}/tags", get(tags::list))

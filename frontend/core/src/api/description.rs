@@ -1,15 +1,17 @@
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use serde_json::Value;
 
+type Render = Box<dyn FnOnce() -> String + Send>;
+
 /// The OpenAPI description of all mounted routes. Pages get it as a request extension.
 #[derive(Clone, Debug)]
-pub struct ApiDescription(Arc<(String, OnceLock<Value>)>);
+pub struct ApiDescription(Arc<(LazyLock<String, Render>, OnceLock<Value>)>);
 
 impl ApiDescription {
-    /// Wraps the description's JSON text.
-    pub fn new(text: String) -> Self {
-        Self(Arc::new((text, OnceLock::new())))
+    /// Wraps the function that renders the JSON text on first use.
+    pub fn new(render: Render) -> Self {
+        Self(Arc::new((LazyLock::new(render), OnceLock::new())))
     }
 
     /// Returns the JSON text.

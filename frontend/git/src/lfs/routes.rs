@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::middleware::from_fn_with_state;
-use axum::routing::{get, post, put};
+use frontend_core::routing::{delete, get, head, patch, post, put};
 
 use super::{basic, batch, locks, multipart, tus};
 use crate::GitState;
@@ -16,18 +16,20 @@ pub(crate) fn routes(state: &Arc<GitState>) -> Router<Arc<GitState>> {
         .route(&at("objects/{oid}"), get(basic::download))
         .route(
             &at("objects/{oid}/{size}"),
-            put(basic::upload).head(tus::offset).patch(tus::append),
+            put(basic::upload)
+                .merge(head(tus::offset))
+                .merge(patch(tus::append)),
         )
         .route(
             &at("objects/{oid}/{size}/parts"),
-            post(multipart::verify).delete(multipart::abort),
+            post(multipart::verify).merge(delete(multipart::abort)),
         )
         .route(
             &at("objects/{oid}/{size}/parts/{pos}"),
             put(multipart::upload_part),
         )
         .route(&at("verify"), post(basic::verify))
-        .route(&at("locks"), get(locks::list).post(locks::create))
+        .route(&at("locks"), get(locks::list).merge(post(locks::create)))
         .route(&at("locks/verify"), post(locks::verify))
         .route(&at("locks/{id}/unlock"), post(locks::unlock))
         .route_layer(from_fn_with_state(

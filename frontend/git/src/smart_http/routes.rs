@@ -2,8 +2,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::middleware::from_fn_with_state;
-use axum::routing::{get, post};
 use frontend_core::request::{Area, observe};
+use frontend_core::routing::{get, post};
 
 use crate::GitState;
 use crate::smart_http::advertisement::info_refs;

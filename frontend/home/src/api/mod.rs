@@ -7,14 +7,11 @@ mod feeds;
 mod follows;
 mod marks;
 
-use std::sync::Arc;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 
-use frontend_core::AppState;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
-
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(marks::own_starred))
         .routes(routes!(marks::starred))
         .routes(routes!(marks::own_watched))

@@ -12,7 +12,7 @@ mod owner;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use frontend_ui::redirect::redirect;
@@ -28,13 +28,13 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route(explore::ORGANIZATIONS, get(explore::organizations))
         .route(
             blocks::USER_PATH,
-            get(blocks::show_own).post(blocks::change_own),
+            get(blocks::show_own).merge(post(blocks::change_own)),
         )
         .route(
             "/org/{org}/settings/blocked_users",
-            get(blocks::show_for_org).post(blocks::change_for_org),
+            get(blocks::show_for_org).merge(post(blocks::change_for_org)),
         )
-        .route("/{owner}", get(owner::show).post(owner::follow))
+        .route("/{owner}", get(owner::show).merge(post(owner::follow)))
         .route("/{owner}/{repo}/stars", get(marks::stargazers))
         .route("/{owner}/{repo}/watchers", get(marks::watchers))
         .route("/{owner}/{repo}/action/{action}", post(marks::change))

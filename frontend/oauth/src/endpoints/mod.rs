@@ -11,7 +11,6 @@ use axum::body::HttpBody as _;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use domain::Viewer;
 use domain::audit::Actor;
@@ -19,6 +18,7 @@ use domain::tokens::Category;
 use frontend_core::AppState;
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
+use frontend_core::routing::{get, post};
 use http::{HeaderValue, Method, StatusCode, header};
 use serde_json::{Value, json};
 
@@ -45,7 +45,7 @@ pub(crate) fn routes(state: &Arc<AppState>) -> Router<Arc<AppState>> {
         .route(TOKEN_PATH, post(token::exchange))
         .route(
             USERINFO_PATH,
-            get(inspect::userinfo).post(inspect::userinfo),
+            get(inspect::userinfo).merge(post(inspect::userinfo)),
         )
         .route(INTROSPECT_PATH, post(inspect::introspect))
         .route(REVOKE_PATH, post(inspect::revoke))

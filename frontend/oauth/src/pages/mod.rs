@@ -9,7 +9,7 @@ mod overview;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 
@@ -27,19 +27,22 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route(
             AUTHORIZE_PATH,
-            get(authorize::show).post(authorize::repeat_as_get),
+            get(authorize::show).merge(post(authorize::repeat_as_get)),
         )
         .route(GRANT_PATH, post(authorize::decide))
         .route(SIGN_IN_AGAIN_PATH, post(authorize::sign_in_again))
-        .route(DEVICE_PATH, get(device::show).post(device::submit))
+        .route(DEVICE_PATH, get(device::show).merge(post(device::submit)))
         .route(SETTINGS_PATH, get(overview::show))
         .route(REVOKE_PATH, post(overview::revoke))
         .route(REVOKE_TOKEN_PATH, post(overview::revoke_token))
         .route(
             NEW_PATH,
-            get(application::show_new).post(application::create),
+            get(application::show_new).merge(post(application::create)),
         )
-        .route(&one(""), get(application::show).post(application::edit))
+        .route(
+            &one(""),
+            get(application::show).merge(post(application::edit)),
+        )
         .route(&one("/secret"), post(application::renew_secret))
         .route(&one("/delete"), post(application::delete))
 }

@@ -1,25 +1,22 @@
 //! The REST routes, mounted once for each scope.
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::automations::{Automation, Filter, Pause};
-use frontend_core::AppState;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::time::rfc3339;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::{Context, ScopeKind};
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    let mut all = OpenApiRouter::new();
+pub(crate) fn routes() -> ApiRouter {
+    let mut all = ApiRouter::new();
     for (kind, path, prefix, tag) in [
         (
             ScopeKind::Repository,
@@ -36,18 +33,11 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
         (ScopeKind::User, "/user", "user", "user"),
         (ScopeKind::Site, "/admin", "admin", "admin"),
     ] {
-        let mut router = OpenApiRouter::new()
+        let router = ApiRouter::new()
             .routes(routes!(list))
             .routes(routes!(take_over))
             .routes(routes!(take_over_all));
-        for item in router.get_openapi_mut().paths.paths.values_mut() {
-            for operation in [&mut item.get, &mut item.post].into_iter().flatten() {
-                let id = operation.operation_id.take();
-                operation.operation_id = id.map(|id| format!("{prefix}{id}"));
-                operation.tags = Some(vec![tag.to_owned()]);
-            }
-        }
-        all = all.nest(path, router.layer(Extension(kind)));
+        all = all.nest(path, router.in_scope(prefix, tag).layer(extension(kind)));
     }
     all
 }

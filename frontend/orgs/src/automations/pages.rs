@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::response::Response;
-use axum::routing::get;
-use axum::{Extension, Router};
 use domain::automations::{Automation, Filter, Place, Tally};
 use domain::{AccountId, DbError, Repository, Slice, User};
+use frontend_core::routing::{extension, get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::components::{
     Button, EmptyState, Heading, Link, Pager, Tone, badge, describe_automations, relative_time,
@@ -46,7 +46,10 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         (ScopeKind::Site, SITE_PATH),
     ];
     scopes.into_iter().fold(Router::new(), |all, (kind, path)| {
-        all.route(path, get(show).post(take_over).layer(Extension(kind)))
+        all.route(
+            path,
+            get(show).merge(post(take_over)).layer(extension(kind)),
+        )
     })
 }
 

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use domain::User;
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Alert, Button, EmptyState, Heading, Pager, repository_badges};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, Form, check_confirmation};
@@ -30,7 +30,10 @@ struct HandoverForm {
 }
 
 pub(super) fn routes() -> Router<Arc<AppState>> {
-    Router::new().route("/-/admin/users/{name}/transfer", get(show).post(transfer))
+    Router::new().route(
+        "/-/admin/users/{name}/transfer",
+        get(show).merge(post(transfer)),
+    )
 }
 
 fn path(user: &User) -> String {

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::post;
 use domain::organizations::{InvitationFilter, MemberInvitation, MemberInvitationId};
 use domain::permissions::Audience;
 use domain::{Namespace, User};
 use frontend_core::AppState;
 use frontend_core::error::public_message;
 use frontend_core::permission::{Org, Owners};
+use frontend_core::routing::post;
 use frontend_ui::components::{Button, Heading, Pager, Tone, badge, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Form};

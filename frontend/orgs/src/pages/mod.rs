@@ -15,9 +15,9 @@ mod transfers;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
 use domain::permissions::Audience;
 use domain::{Action, Unit};
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationContext, NavigationEntry};
 use frontend_ui::icons;
 
@@ -30,17 +30,17 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .merge(invitations::routes())
         .route(
             "/org/create",
-            get(organization::new).post(organization::create),
+            get(organization::new).merge(post(organization::create)),
         )
         .route("/org/{org}", get(organization::home))
         .route(
             "/org/{org}/settings",
-            get(organization::settings).post(organization::save),
+            get(organization::settings).merge(post(organization::save)),
         )
         .route("/org/{org}/settings/delete", post(organization::delete))
         .route(
             "/org/{org}/members",
-            get(members::show).post(members::set_role),
+            get(members::show).merge(post(members::set_role)),
         )
         .route("/org/{org}/members/remove", post(members::remove))
         .route(
@@ -51,26 +51,29 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/org/{org}/teams", get(teams::show))
         .route(
             "/org/{org}/teams/new",
-            get(team_form::new).post(team_form::create),
+            get(team_form::new).merge(post(team_form::create)),
         )
-        .route(&team(""), get(team::members).post(team::add_member))
+        .route(&team(""), get(team::members).merge(post(team::add_member)))
         .route(&team("/remove"), post(team::remove_member))
         .route(
             &team("/repositories"),
-            get(team::repositories).post(team::add_repository),
+            get(team::repositories).merge(post(team::add_repository)),
         )
         .route(&team("/repositories/remove"), post(team::remove_repository))
-        .route(&team("/edit"), get(team_form::edit).post(team_form::save))
+        .route(
+            &team("/edit"),
+            get(team_form::edit).merge(post(team_form::save)),
+        )
         .route(&team("/delete"), post(team_form::delete))
         .merge(handover::routes())
         .route(memberships::PATH, get(memberships::show))
         .route(
             transfers::INCOMING,
-            get(transfers::incoming).post(transfers::answer),
+            get(transfers::incoming).merge(post(transfers::answer)),
         )
         .route(
             &settings("collaboration"),
-            get(collaborators::show).post(collaborators::put),
+            get(collaborators::show).merge(post(collaborators::put)),
         )
         .route(
             &settings("collaboration/delete"),
@@ -86,7 +89,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         )
         .route(
             &settings("transfer"),
-            get(transfers::show).post(transfers::start),
+            get(transfers::show).merge(post(transfers::start)),
         )
         .route(&settings("transfer/cancel"), post(transfers::cancel))
 }

@@ -4,14 +4,11 @@ mod assets;
 pub(crate) mod model;
 mod releases;
 
-use std::sync::Arc;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 
-use frontend_core::AppState;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
-
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(releases::list, releases::create))
         .routes(routes!(releases::latest))
         .routes(routes!(releases::generate_notes))

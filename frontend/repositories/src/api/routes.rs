@@ -1,8 +1,5 @@
-use std::sync::Arc;
-
-use frontend_core::AppState;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 
 use crate::api::{
     archive, branches, changes, code_search, commits, contents, creation, deleted, deploy_keys,
@@ -11,8 +8,8 @@ use crate::api::{
 };
 
 /// Returns the module's routes, relative to `/api/v1`. One `routes!` call takes one path only.
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(version::get))
         .routes(routes!(version::api_settings))
         .routes(routes!(signing_key::of_site))
@@ -45,8 +42,8 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
 }
 
 /// Returns the routes for creating repositories, and for the files that they start with.
-fn creation_routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+fn creation_routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(creation::in_organization))
         .routes(routes!(creation::in_organization_deprecated))
         .routes(routes!(creation::for_anyone))
@@ -59,8 +56,8 @@ fn creation_routes() -> OpenApiRouter<Arc<AppState>> {
 }
 
 /// Returns the routes for branches and tags.
-fn ref_routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+fn ref_routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(branches::list, changes::branches::create))
         .routes(routes!(branches::get, changes::branches::delete))
         .routes(routes!(tags::list, changes::tags::create))
@@ -70,8 +67,8 @@ fn ref_routes() -> OpenApiRouter<Arc<AppState>> {
 }
 
 /// Returns the routes for files, commits and git objects.
-fn content_routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+fn content_routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(archive::get))
         .routes(routes!(commits::list))
         .routes(routes!(commits::get))

@@ -1,28 +1,25 @@
 //! The REST routes of SCIM tokens.
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::Viewer;
-use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, SiteAdmin};
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::{parse_rfc3339, rfc3339};
 use http::StatusCode;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::ScimModule;
 use crate::tokens::Token;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(list, create))
         .routes(routes!(revoke))
 }

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use axum::{Extension, Router};
 use domain::tokens::TokenSecret;
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{
     Alert, Button, EmptyState, Heading, Tone, badge, copy_field, relative_time,
 };
@@ -30,7 +30,7 @@ const REVOKE_PATH: &str = "/-/admin/scim/revoke";
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route(PATH, get(show).post(create))
+        .route(PATH, get(show).merge(post(create)))
         .route(REVOKE_PATH, post(revoke))
 }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{FromRequestParts, Path};
-use axum::routing::{get, post};
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
@@ -28,7 +28,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         // As in Gitea, so that an application that was registered for it keeps working.
         .route(
             "/user/oauth2/{provider}/callback",
-            get(sign_in::callback).post(sign_in::posted_callback),
+            get(sign_in::callback).merge(post(sign_in::posted_callback)),
         )
         .route("/user/saml/{provider}/request", get(saml::request))
         .route("/user/saml/{provider}/metadata", get(saml::metadata))

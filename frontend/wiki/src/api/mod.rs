@@ -3,14 +3,11 @@
 mod model;
 mod pages;
 
-use std::sync::Arc;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 
-use frontend_core::AppState;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
-
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(pages::create))
         .routes(routes!(pages::list))
         .routes(routes!(pages::get, pages::edit, pages::delete))

@@ -12,8 +12,8 @@ use axum::Router;
 use axum::extract::{Path, Request, State};
 use axum::handler::Handler;
 use axum::response::Response;
-use axum::routing::get;
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::visitor::Visitor;
 use serde::Deserialize;
 
@@ -26,10 +26,13 @@ struct PagePath {
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route("/{owner}/{repo}/wiki", get(dispatch).post(edit::submit))
+        .route(
+            "/{owner}/{repo}/wiki",
+            get(dispatch).merge(post(edit::submit)),
+        )
         .route(
             "/{owner}/{repo}/wiki/{*page}",
-            get(dispatch).post(edit::submit),
+            get(dispatch).merge(post(edit::submit)),
         )
         .route("/{owner}/{repo}/wiki/raw/{*path}", get(raw::download))
 }

@@ -4,12 +4,12 @@
 use std::sync::Arc;
 
 use axum::extract::{FromRequestParts, Path};
-use axum::routing::{get, post};
 use axum::{Json, Router};
 use ci_engine::RunningJob;
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
+use frontend_core::routing::{get, post};
 use http::StatusCode;
 use http::request::Parts;
 use platform_db::Batch;

@@ -5,21 +5,18 @@ mod deployments;
 mod sync;
 mod tasks;
 
-use std::sync::Arc;
-
 use axum::extract::FromRequestParts;
 use domain::Viewer;
-use frontend_core::AppState;
 use frontend_core::api::ApiError;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use http::request::Parts;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::Platform;
 use crate::client::Service;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(sync::sync))
         .routes(routes!(sync::status))
         .routes(routes!(tasks::create))

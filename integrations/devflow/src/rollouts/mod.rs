@@ -7,10 +7,12 @@ use std::sync::Arc;
 use axum::extract::Path;
 use axum::{Extension, Json};
 use domain::audit::Event;
+use frontend_core::Module;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Read, Write};
-use frontend_core::{AppState, Module};
+use frontend_core::routes;
+use frontend_core::routing::{ApiRouter, extension};
 use http::StatusCode;
 use platform_db::{Batch, Schema, SqlBuilder, sql};
 use platform_jobs::Progress;
@@ -21,8 +23,6 @@ use registry_core::{
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use self::health::RolloutHealth;
 use crate::error::{DONE, JobResult};
@@ -44,12 +44,12 @@ impl Module for RolloutsModule {
         Some(health::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        OpenApiRouter::new()
+    fn api_routes(&self) -> ApiRouter {
+        ApiRouter::new()
             .routes(routes!(list))
             .routes(routes!(set, roll_back))
             .routes(routes!(health::report))
-            .layer(Extension(Arc::clone(&self.0)))
+            .layer(extension(Arc::clone(&self.0)))
     }
 
     fn register_jobs(&self, registry: &mut platform_jobs::Registry) {

@@ -2,23 +2,20 @@
 
 mod model;
 
-use std::sync::Arc;
-
 use axum::Json;
 use axum::extract::{FromRequestParts, Path};
 use axum::response::{IntoResponse, Response};
 use domain::tokens::Level;
 use domain::{AccountId, User, Viewer};
-use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::repository::{Repository, describe};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use http::StatusCode;
 use http::request::Parts;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use self::model::{
     DiscoverOptions, MapAuthorOptions, MigrateRepoOptions, RetryImportOptions, SourceRepository,
@@ -32,8 +29,8 @@ use crate::report::Report;
 use crate::retry::Retry;
 use crate::start::{NewImport, invalid};
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(migrate))
         .routes(routes!(list, create))
         .routes(routes!(discover))

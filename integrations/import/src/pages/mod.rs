@@ -10,8 +10,8 @@ mod wizard;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
 use frontend_core::api::ApiError;
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
@@ -26,7 +26,7 @@ pub(crate) type Result<T = axum::response::Response, E = PageError> = std::resul
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route(WIZARD, get(wizard::show).post(wizard::choose))
+        .route(WIZARD, get(wizard::show).merge(post(wizard::choose)))
         .route(SELECTION, post(wizard::start))
         .route("/repo/migrate/oauth/{service}", get(oauth::start))
         .route(
@@ -42,7 +42,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/repo/imports/{id}/cancel", post(progress::cancel))
         .route(
             "/repo/imports/authors/{owner}",
-            get(authors::list).post(authors::map),
+            get(authors::list).merge(post(authors::map)),
         )
 }
 

@@ -1,27 +1,24 @@
 //! The REST routes below `/api/v1/registry/imports`.
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::response::Response;
 use axum::{Extension, Json};
-use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use http::StatusCode;
 use serde::Deserialize;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::items::{Entry, Outcome};
 use super::model::{Access, Report};
 use super::start::RegistryImportOptions;
 use crate::ImportModule;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(list, start))
         .routes(routes!(get, delete))
         .routes(routes!(list_items))

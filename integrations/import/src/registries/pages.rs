@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use axum::extract::{Path, Query};
 use axum::response::IntoResponse;
-use axum::routing::{get, post};
 use axum::{Extension, Router};
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Alert, Button, Heading, Pager, Tone, badge, relative_time};
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
 use frontend_ui::layout::Page;
@@ -26,7 +26,7 @@ use crate::report::Status;
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route("/{owner}/-/package-imports", get(list).post(start))
+        .route("/{owner}/-/package-imports", get(list).merge(post(start)))
         .route("/{owner}/-/package-imports/{id}", get(show))
         .route("/{owner}/-/package-imports/{id}/delete", post(delete))
 }

@@ -2,21 +2,18 @@
 
 mod model;
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::Repository;
-use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::{Administer, Repo, Write};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use http::StatusCode;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use self::model::{CreatePushMirrorOption, PullMirror, PushMirror, SetPullMirrorOption};
 use crate::mirror::{Direction, Mirror, PULL_NAME, select_of};
@@ -25,8 +22,8 @@ use crate::{MirrorError, MirrorsModule, queue};
 
 type NamePath = Path<(String, String, String)>;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(sync_pull))
         .routes(routes!(get_pull, set_pull, delete_pull))
         .routes(routes!(sync_push))

@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use axum::{Extension, Router};
 use domain::Repository;
 use frontend_core::permission::{Administer, Repo};
+use frontend_core::routing::{extension, get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::components::{
     Alert, Button, EmptyState, Heading, Tone, badge, pause_note, relative_time,
@@ -33,14 +33,14 @@ type NamePath = Path<(String, String, String)>;
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     let new = |direction| {
         get(form::show_new)
-            .post(form::create)
-            .layer(Extension(direction))
+            .merge(post(form::create))
+            .layer(extension(direction))
     };
     let routes = [
         ("", get(list)),
         ("/new-pull", new(Direction::Pull)),
         ("/new-push", new(Direction::Push)),
-        ("/{name}", get(form::show).post(form::edit)),
+        ("/{name}", get(form::show).merge(post(form::edit))),
         ("/{name}/sync", post(sync)),
         ("/{name}/webhook", post(replace_webhook)),
         ("/{name}/delete", post(delete)),

@@ -2,17 +2,14 @@
 
 mod model;
 
-use std::sync::Arc;
-
+use axum::Json;
 use axum::response::Response;
-use axum::{Extension, Json};
-use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, require_one_of};
+use frontend_core::routes;
+use frontend_core::routing::{ApiRouter, extension};
 use http::StatusCode;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::context::Context;
 use crate::hook::{Scope, ScopeKind};
@@ -37,10 +34,10 @@ const SCOPES: [(ScopeKind, &str, &str, &str); 4] = [
     (ScopeKind::Instance, "/admin", "admin", "admin"),
 ];
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    let mut all = OpenApiRouter::new();
+pub(crate) fn routes() -> ApiRouter {
+    let mut all = ApiRouter::new();
     for (kind, path, prefix, tag) in SCOPES {
-        let mut router = OpenApiRouter::new()
+        let mut router = ApiRouter::new()
             .routes(routes!(get, edit, delete))
             .routes(routes!(create))
             .routes(routes!(ping))
@@ -52,20 +49,7 @@ pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
             ScopeKind::Instance => router.routes(routes!(list_by_type)),
             _ => router.routes(routes!(list)),
         };
-        for item in router.get_openapi_mut().paths.paths.values_mut() {
-            let operations = [
-                &mut item.get,
-                &mut item.post,
-                &mut item.patch,
-                &mut item.delete,
-            ];
-            for operation in operations.into_iter().flatten() {
-                let id = operation.operation_id.take();
-                operation.operation_id = id.map(|id| format!("{prefix}{id}"));
-                operation.tags = Some(vec![tag.to_owned()]);
-            }
-        }
-        all = all.nest(path, router.layer(Extension(kind)));
+        all = all.nest(path, router.in_scope(prefix, tag).layer(extension(kind)));
     }
     all
 }

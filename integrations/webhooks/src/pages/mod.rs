@@ -5,9 +5,9 @@ mod form;
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::response::Response;
-use axum::routing::{get, post};
-use axum::{Extension, Router};
+use frontend_core::routing::{extension, get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::components::{Button, EmptyState, Heading, Pager, Tone, badge, pause_note};
 use frontend_ui::error::PageError;
@@ -35,18 +35,18 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     ] {
         let routes = [
             ("", get(list)),
-            ("/new", get(form::show_new).post(form::create)),
-            ("/{id}", get(form::show).post(form::edit)),
+            ("/new", get(form::show_new).merge(post(form::create))),
+            ("/{id}", get(form::show).merge(post(form::edit))),
             ("/{id}/delete", post(form::delete)),
             ("/{id}/test", post(deliveries::test)),
             ("/{id}/deliveries", get(deliveries::list)),
             (
                 "/{id}/deliveries/{delivery_id}",
-                get(deliveries::show).post(deliveries::replay),
+                get(deliveries::show).merge(post(deliveries::replay)),
             ),
         ];
         for (path, route) in routes {
-            all = all.route(&format!("{root}{path}"), route.layer(Extension(kind)));
+            all = all.route(&format!("{root}{path}"), route.layer(extension(kind)));
         }
     }
     all

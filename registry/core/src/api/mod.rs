@@ -7,14 +7,11 @@ mod owner;
 mod packages;
 mod versions;
 
-use std::sync::Arc;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 
-use frontend_core::AppState;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
-
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(packages::list))
         .routes(routes!(owner::settings, owner::edit_settings))
         .routes(routes!(packages::versions, packages::delete))

@@ -9,8 +9,8 @@ mod owner;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 
 pub use components::{
     action_path, badges, heading, owner_path, package_list, package_path, state_badge, type_menu,
@@ -21,6 +21,9 @@ pub use forms::{delete_version_button, management, promote_button, state_buttons
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
-        .route("/{owner}/-/packages", get(owner::show).post(forms::submit))
+        .route(
+            "/{owner}/-/packages",
+            get(owner::show).merge(post(forms::submit)),
+        )
         .route("/{owner}/-/packages/settings", post(owner::save_settings))
 }

@@ -9,11 +9,10 @@ mod versions;
 use std::sync::Arc;
 
 use axum::Extension;
-use frontend_core::AppState;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::rfc3339;
 use serde::{Deserialize, Serialize};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::module::Lifecycle;
 use crate::rules::{RuleId, Status};
@@ -53,8 +52,8 @@ impl From<Status> for PackageRuleStatus {
     }
 }
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(retention::list, retention::create))
         .routes(routes!(
             retention::get,

@@ -11,10 +11,10 @@ mod rule;
 use std::sync::Arc;
 
 use axum::response::Response;
-use axum::routing::{get, post};
 use axum::{Extension, Router};
 use domain::accounts::Owner;
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Tone, badge, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::form::Field;
@@ -41,19 +41,19 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/{owner}/-/package-rules/keys", post(keys::submit))
         .route(
             "/{owner}/-/package-rules/promote",
-            get(promotion::show).post(promotion::submit),
+            get(promotion::show).merge(post(promotion::submit)),
         )
         .route(
             "/{owner}/-/package-rules/builds",
-            get(builds::show).post(builds::delete),
+            get(builds::show).merge(post(builds::delete)),
         )
         .route(
             "/{owner}/-/package-rules/retention/{id}",
-            get(rule::show::<Retention>).post(rule::submit::<Retention>),
+            get(rule::show::<Retention>).merge(post(rule::submit::<Retention>)),
         )
         .route(
             "/{owner}/-/package-rules/replication/{id}",
-            get(rule::show::<Replication>).post(rule::submit::<Replication>),
+            get(rule::show::<Replication>).merge(post(rule::submit::<Replication>)),
         )
 }
 

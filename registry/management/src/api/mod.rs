@@ -5,14 +5,11 @@ mod packages;
 mod storage;
 mod versions;
 
-use std::sync::Arc;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 
-use frontend_core::AppState;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
-
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(packages::search))
         .routes(routes!(packages::list))
         .routes(routes!(packages::get, packages::delete))

@@ -12,8 +12,8 @@ mod tabs;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::get;
 use frontend_core::AppState;
+use frontend_core::routing::get;
 
 pub(crate) use download::download_path;
 

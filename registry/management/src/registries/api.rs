@@ -6,24 +6,23 @@ use axum::Json;
 use axum::extract::{FromRequestParts, Path};
 use axum::response::Response;
 use domain::Viewer;
-use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::permission::{Administer, Read};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use http::StatusCode;
 use http::request::Parts;
 use registry_core::OwnerAccess;
 use registry_protocol::PackageServer;
 use serde::Deserialize;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::model::{Registries, RegistryModel, RegistryOptions};
 
-pub(super) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(super) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(list, create))
         .routes(routes!(show, edit, remove))
         .routes(routes!(clear_cache))

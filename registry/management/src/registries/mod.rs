@@ -10,12 +10,12 @@ mod versions;
 
 use std::sync::Arc;
 
-use axum::{Extension, Router};
+use axum::Router;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::Schema;
 use registry_protocol::PackageServer;
-use utoipa_axum::router::OpenApiRouter;
 
 /// The REST routes and pages of remote and virtual registries.
 #[derive(Debug)]
@@ -33,17 +33,17 @@ impl Module for RegistriesModule {
         Some(registry_core::SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
             .merge(versions::api::routes())
-            .layer(Extension(Arc::clone(&self.0)))
-            .layer(Extension(Arc::clone(&self.0.registry)))
+            .layer(extension(Arc::clone(&self.0)))
+            .layer(extension(Arc::clone(&self.0.registry)))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes()
             .merge(versions::page::routes())
-            .layer(Extension(Arc::clone(&self.0)))
+            .layer(extension(Arc::clone(&self.0)))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

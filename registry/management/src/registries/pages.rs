@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use axum::{Extension, Router};
 use frontend_core::AppState;
 use frontend_core::permission::{Administer, Permission, Read};
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{
     Button, DangerZone, EmptyState, Heading, Link, Menu, Pager, Tone, badge, copy_field, icon,
 };
@@ -41,9 +41,9 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
         .route("/{owner}/-/registries", get(list))
         .route(
             "/{owner}/-/registries/-/new/{kind}/{type}",
-            get(new).post(create),
+            get(new).merge(post(create)),
         )
-        .route("/{owner}/-/registries/{name}", get(show).post(edit))
+        .route("/{owner}/-/registries/{name}", get(show).merge(post(edit)))
         .route("/{owner}/-/registries/{name}/clear", post(clear))
         .route("/{owner}/-/registries/{name}/delete", post(delete))
         .route("/{owner}/-/registries/{name}/default", post(set_default))

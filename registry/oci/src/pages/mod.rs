@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::response::Response;
-use axum::routing::get;
 use axum::{Extension, Router};
 use domain::accounts::Owner;
 use frontend_core::AppState;
 use frontend_core::permission::{Read, Write};
 use frontend_core::request::BaseUrl;
+use frontend_core::routing::get;
 use frontend_ui::error::PageError;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;

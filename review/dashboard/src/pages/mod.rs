@@ -10,9 +10,9 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use domain::permissions::Audience;
 use domain::{Action, Unit};
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::components::Heading;
 use frontend_ui::form::Errors;
@@ -47,7 +47,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .nest("/{owner}/{repo}/security", of_repository)
         .nest("/{owner}/-/security", shared);
     for root in ["/{owner}/{repo}", "/org/{org}", "/user"] {
-        let methods = get(settings::show).post(settings::save);
+        let methods = get(settings::show).merge(post(settings::save));
         routes = routes.route(&format!("{root}{SETTINGS_PATH}"), methods);
     }
     routes

@@ -1,26 +1,23 @@
 //! The REST routes of a remote's firewall.
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::response::Response;
 use axum::{Extension, Json};
-use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::Administer;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use registry_core::OwnerAccess;
 use serde::Deserialize;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::Firewall;
 use super::policy::FirewallPolicy;
 use super::violations::FirewallViolation;
 
-pub(super) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(super) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(policy, replace_policy))
         .routes(routes!(violations))
 }

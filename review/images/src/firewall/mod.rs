@@ -15,13 +15,13 @@ mod violations;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::{Extension, Router};
+use axum::Router;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use platform_db::{Db, Schema};
 use quick_cache::sync::Cache;
 use registry_protocol::{Format, PackageServer};
 use registry_upstream::{RegistryId, Upstreams};
-use utoipa_axum::router::OpenApiRouter;
 
 pub(crate) use self::policy::{check_patterns, is_exempt};
 use crate::ImageScanner;
@@ -85,13 +85,13 @@ impl Module for Firewall {
         })
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
+    fn api_routes(&self) -> ApiRouter {
         api::routes()
-            .layer(Extension(Arc::clone(&self.upstreams.registry)))
-            .layer(Extension(self.clone()))
+            .layer(extension(Arc::clone(&self.upstreams.registry)))
+            .layer(extension(self.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(Extension(self.clone()))
+        pages::routes().layer(extension(self.clone()))
     }
 }

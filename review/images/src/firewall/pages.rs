@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use axum::{Extension, Router};
 use domain::accounts::Owner;
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Alert, Heading, Pager, Tone, badge, relative_time};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
@@ -29,7 +29,7 @@ use crate::fields::{FORM_BYTES, errors_of, keys_field, list_field, split_keys, s
 pub(super) fn routes() -> Router<Arc<AppState>> {
     Router::new().route(
         "/{owner}/-/registries/{name}/firewall",
-        get(show).post(save),
+        get(show).merge(post(save)),
     )
 }
 

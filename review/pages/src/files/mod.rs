@@ -20,7 +20,7 @@ mod updates;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, Asset};
 use frontend_ui::error::PageError;
 use git_id::ObjectId;
@@ -35,8 +35,14 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     let path = |rest: &str| format!("/{{owner}}/{{repo}}/pulls/{{index}}/files{rest}");
     Router::new()
         .route(&path(""), get(tab::show))
-        .route(&path("/comment"), get(comment::show).post(comment::save))
-        .route(&path("/review"), get(review::show).post(review::submit))
+        .route(
+            &path("/comment"),
+            get(comment::show).merge(post(comment::save)),
+        )
+        .route(
+            &path("/review"),
+            get(review::show).merge(post(review::submit)),
+        )
         .route(&path("/lines"), get(file::lines))
         .route(&path("/threads"), get(updates::show))
         .route(

@@ -5,16 +5,13 @@ mod organizations;
 mod statuses;
 mod tags;
 
-use std::sync::Arc;
-
-use frontend_core::AppState;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 
 pub use statuses::CommitStatus;
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(branches::list, branches::create))
         .routes(routes!(branches::reorder))
         .routes(routes!(branches::get, branches::edit, branches::delete))

@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use domain::Unit;
+use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::components::{Button, Heading};
 use frontend_ui::error::PageError;
@@ -32,7 +32,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         )
         .route(
             &format!("{REPOSITORY}/pulls"),
-            get(pulls::show).post(pulls::save),
+            get(pulls::show).merge(post(pulls::save)),
         )
         .merge(rule_routes("/org/{org}/settings"))
 }
@@ -44,15 +44,15 @@ fn rule_routes(settings: &str) -> Router<Arc<AppState>> {
         .route(&path("branches"), get(branches::list))
         .route(
             &path("branches/new"),
-            get(branches::show).post(branches::save),
+            get(branches::show).merge(post(branches::save)),
         )
         .route(
             &path("branches/{id}"),
-            get(branches::show).post(branches::save),
+            get(branches::show).merge(post(branches::save)),
         )
         .route(&path("branches/{id}/delete"), post(branches::delete))
-        .route(&path("tags"), get(tags::show).post(tags::save))
-        .route(&path("tags/{id}"), get(tags::show).post(tags::save))
+        .route(&path("tags"), get(tags::show).merge(post(tags::save)))
+        .route(&path("tags/{id}"), get(tags::show).merge(post(tags::save)))
         .route(&path("tags/{id}/delete"), post(tags::delete))
 }
 

@@ -14,16 +14,16 @@ use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Read, Repo, path_parameters};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use http::request::Parts;
 use serde::Deserialize;
 use tracker_core::{Kind, authorize_participant};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::{Pull, PullRequest, Pulls, PullsUnit};
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(find::list, changes::create))
         .routes(routes!(find::pinned))
         .routes(routes!(find::get, changes::edit))

@@ -11,18 +11,18 @@ use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::permission::{Read, Repo, path_parameters};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use git_id::ObjectId;
 use http::request::Parts;
 use review_pulls::{Pull, PullsUnit};
 use serde::Deserialize;
 use tracker_core::{Kind, authorize_participant};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::{CommentId, ReviewError, Reviews};
 
-pub(crate) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(crate) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(reviews::list, reviews::create))
         .routes(routes!(reviews::get, reviews::submit, reviews::delete))
         .routes(routes!(reviews::dismiss))

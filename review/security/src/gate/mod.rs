@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use axum::Extension;
 use ci_engine::{DeploymentGate, Engine, Json, Verdict};
 use domain::repositories::PurgeStep;
 use domain::{DbError, Repository, RepositoryKey};
-use frontend_core::{AppState, Module};
+use frontend_core::Module;
+use frontend_core::routing::{ApiRouter, extension};
 use platform_db::{Batch, Schema, SqlBuilder, sql};
 use platform_jobs::{Job, JobError, Progress, Registry};
 use review_findings::{Findings, Policy, Scanner, purge_rows};
@@ -20,7 +20,6 @@ use runtime::Timestamp;
 use scan_core::Severity;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use utoipa_axum::router::OpenApiRouter;
 
 use self::scan::{ScanCommit, TreeSecrets};
 use crate::sast::SastScanner;
@@ -205,10 +204,10 @@ impl Module for GateModule {
         Some(SCHEMA)
     }
 
-    fn api_routes(&self) -> OpenApiRouter<Arc<AppState>> {
-        OpenApiRouter::new()
-            .routes(utoipa_axum::routes!(api::get))
-            .layer(Extension(self.clone()))
+    fn api_routes(&self) -> ApiRouter {
+        ApiRouter::new()
+            .routes(frontend_core::routes!(api::get))
+            .layer(extension(self.clone()))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -5,21 +5,22 @@ use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use tracker_core::State;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
+use super::ApiResult;
 use super::parts::ProjectRule;
-use super::{ApiResult, Route};
 use crate::board::{Board, BoardEdit, Visibility};
 use crate::extract::Target;
 use crate::layout::{Column, Field, SavedFilter, Scalar};
 use crate::owner::Scope;
 
-pub(super) fn routes() -> Vec<Route> {
+pub(super) fn routes() -> Vec<ApiRoute> {
     vec![routes!(list, create), routes!(get, edit, delete)]
 }
 

@@ -6,20 +6,21 @@ use axum::Json;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tracker_core::TrackerError;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
-use super::{ApiResult, Route};
+use super::ApiResult;
 use crate::board::{Board, reload};
 use crate::cards::{Card, CardEdit, CardId, Cards, Place, Related};
 use crate::extract::Target;
 use crate::layout::{Column, Field, FieldType, Scalar, by_id};
 
-pub(super) fn routes() -> Vec<Route> {
+pub(super) fn routes() -> Vec<ApiRoute> {
     vec![
         routes!(list, add),
         routes!(get, edit, remove),

@@ -5,18 +5,19 @@ use axum::{Extension, Json};
 use domain::Repository;
 use frontend_core::api::ApiError;
 use frontend_core::request::BaseUrl;
+use frontend_core::routes;
+use frontend_core::routing::ApiRoute;
 use serde::Serialize;
 use tracker_core::models;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
-use super::{ApiResult, Route};
+use super::ApiResult;
 use crate::burndown::{Point, burndown};
 use crate::cards::CardId;
 use crate::extract::Caller;
 use crate::owner::Scope;
 
-pub(super) fn routes() -> Vec<Route> {
+pub(super) fn routes() -> Vec<ApiRoute> {
     vec![routes!(projects), routes!(get_burndown)]
 }
 

@@ -3,13 +3,12 @@
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::Route;
 use crate::layout::{
     Column, ColumnInput, Field, FieldInput, FilterInput, Layout, PartId, Rule, RuleInput,
     SavedFilter, Trigger, by_id,
 };
 
-pub(super) fn routes() -> Vec<Route> {
+pub(super) fn routes() -> Vec<ApiRoute> {
     let all = [
         columns::routes(),
         fields::routes(),
@@ -66,14 +65,14 @@ macro_rules! part_routes {
             use axum::Json;
             use frontend_core::api::json::Body;
             use http::StatusCode;
-            use utoipa_axum::routes;
+            use frontend_core::routes;
 
             use super::{$input, $model};
-            use crate::api::{ApiResult, Route};
+            use crate::api::{ApiResult, ApiRoute};
             use crate::extract::Target;
             use crate::layout::{Input, Layout};
 
-            pub(super) fn routes() -> [Route; 2] {
+            pub(super) fn routes() -> [ApiRoute; 2] {
                 [routes!(create), routes!(edit, delete)]
             }
 

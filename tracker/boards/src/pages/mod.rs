@@ -17,8 +17,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{Link, breadcrumbs};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors};
@@ -55,17 +55,20 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             .route(list, get(list::show))
             .route(
                 &format!("{list}/new"),
-                get(list::show_new).post(list::create),
+                get(list::show_new).merge(post(list::create)),
             )
             .route(&board(""), get(view::show))
             .route(&board("/export"), get(view::export))
-            .route(&board("/add"), get(add::show).post(add::save))
-            .route(&board("/cards/{id}"), get(card::show).post(card::save))
+            .route(&board("/add"), get(add::show).merge(post(add::save)))
+            .route(
+                &board("/cards/{id}"),
+                get(card::show).merge(post(card::save)),
+            )
             .route(&board("/cards/{id}/move"), post(card::drop_at))
             .route(&board("/cards/{id}/remove"), post(card::remove))
             .route(
                 &board("/settings"),
-                get(settings::show).post(settings::save),
+                get(settings::show).merge(post(settings::save)),
             )
             .route(&board("/delete"), post(settings::delete))
             .merge(forms::routes::<ColumnInput>(&board("")))

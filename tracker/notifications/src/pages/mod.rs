@@ -7,8 +7,8 @@ mod mail;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::routing::{get, post};
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 
 pub(crate) const INBOX: &str = "/notifications";
 pub(crate) const SETTINGS: &str = "/user/settings/notifications";
@@ -25,8 +25,11 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route(OPEN, get(inbox::open))
         .route(
             "/notifications/unread",
-            get(inbox::count).post(inbox::visit),
+            get(inbox::count).merge(post(inbox::visit)),
         )
-        .route(SETTINGS, get(mail::settings).post(mail::save))
-        .route(UNSUBSCRIBE, get(mail::confirm).post(mail::unsubscribe))
+        .route(SETTINGS, get(mail::settings).merge(post(mail::save)))
+        .route(
+            UNSUBSCRIBE,
+            get(mail::confirm).merge(post(mail::unsubscribe)),
+        )
 }

@@ -1,28 +1,25 @@
 //! The REST routes of a remote's versions.
 
-use std::sync::Arc;
-
 use axum::extract::Path;
 use axum::response::Response;
-use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::Administer;
+use frontend_core::routes;
+use frontend_core::routing::ApiRouter;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use registry_core::OwnerAccess;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::Change;
 use crate::registries::api::RegistryPath;
 use crate::registries::model::Registries;
 
-pub(in crate::registries) fn routes() -> OpenApiRouter<Arc<AppState>> {
-    OpenApiRouter::new()
+pub(in crate::registries) fn routes() -> ApiRouter {
+    ApiRouter::new()
         .routes(routes!(list_cached, purge))
         .routes(routes!(list_denied, deny, allow))
 }

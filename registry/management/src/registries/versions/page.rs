@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Path;
 use axum::response::IntoResponse;
-use axum::routing::get;
 use frontend_core::AppState;
 use frontend_core::permission::Administer;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::{
     Button, EmptyState, Heading, Link, Pager, Tone, badge, relative_time, search_form, tabs,
 };
@@ -27,7 +27,7 @@ use crate::registries::pages::{PageResult, Request, Server, errors_of, open, pat
 pub(in crate::registries) fn routes() -> Router<Arc<AppState>> {
     Router::new().route(
         "/{owner}/-/registries/{name}/versions",
-        get(show).post(change),
+        get(show).merge(post(change)),
     )
 }
 

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::IntoResponse;
-use axum::routing::{get, post};
 use domain::Action;
 use frontend_core::AppState;
+use frontend_core::routing::{get, post};
 use frontend_ui::components::Heading;
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
@@ -63,8 +63,8 @@ pub(super) struct FormContext<'a, P> {
 pub(super) fn routes<F: PartForm>(board: &str) -> Router<Arc<AppState>> {
     let path = |rest: &str| format!("{board}/{}/{rest}", F::PATH);
     Router::new()
-        .route(&path("new"), get(show::<F>).post(save::<F>))
-        .route(&path("{id}"), get(show::<F>).post(save::<F>))
+        .route(&path("new"), get(show::<F>).merge(post(save::<F>)))
+        .route(&path("{id}"), get(show::<F>).merge(post(save::<F>)))
         .route(&path("{id}/delete"), post(delete::<F>))
 }
 
