@@ -15,6 +15,7 @@ mod earlier;
 mod edges;
 mod features;
 mod files;
+mod forge_tests;
 mod futures;
 mod fuzz;
 mod gitea_clients;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::{edges, features, futures, harnesses, licences, setup, tables};
+use crate::{edges, features, forge_tests, futures, harnesses, licences, setup, tables};
 
 /// The most lines of a source file; tests in files of their own may have more.
 const MAX_FILE_LINES: usize = 500;
@@ -33,6 +33,7 @@ fn check() -> Result<(), String> {
     for member in &members {
         check_name(member, &mut faults);
         harnesses::check(member, &mut faults)?;
+        forge_tests::check(member, &members, &mut faults)?;
         visit(&member.path, &mut |file| check_file(file, &mut faults))?;
     }
     if faults.is_empty() {

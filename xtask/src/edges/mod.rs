@@ -323,7 +323,7 @@ const WALLS: &[(&str, &[&str])] = &[
 /// Adds to `faults` every dependency that the tables do not allow.
 /// Dependencies of tests are free, but for the walls.
 pub(crate) fn check(members: &[Member], faults: &mut Vec<String>) {
-    for member in members {
+    for member in members.iter().filter(|it| !crate::forge_tests::is_host(it)) {
         let is_member = |(name, _): &&(&str, &[&str])| *name == member.name;
         let feature = FEATURES.iter().find(is_member);
         let Some((_, allowed)) = feature.or(ALLOWED.iter().find(is_member)) else {

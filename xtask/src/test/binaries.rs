@@ -6,9 +6,10 @@ use std::process::Command;
 
 use crate::build::{self, Cost};
 use crate::tidy::{self, Member};
-use crate::{cargo, harnesses};
+use crate::{cargo, forge_tests, harnesses};
 
-/// A compiled test harness.
+/// A compiled test harness, or one crate's part of a [shared](forge_tests) one.
+#[derive(Default)]
 pub(crate) struct TestBinary {
     /// The crate, followed by `/TARGET` for integration tests.
     pub(crate) name: String,
@@ -19,6 +20,10 @@ pub(crate) struct TestBinary {
     pub(super) crate_programs: Vec<PathBuf>,
     /// Whether its tests may start the `devflow` binary.
     pub(super) starts_server: bool,
+    /// The start of its tests' names in a shared harness, or else nothing.
+    pub(super) prefix: String,
+    /// The modules of a shared harness that belong to other crates.
+    pub(super) other_modules: Vec<String>,
 }
 
 impl TestBinary {
@@ -26,6 +31,7 @@ impl TestBinary {
     pub(crate) fn command(&self) -> Command {
         let mut command = Command::new(&self.program);
         command.current_dir(&self.directory);
+        command.args(self.other_modules.iter().map(|it| format!("--skip={it}::")));
         command
     }
 }
@@ -41,11 +47,9 @@ pub(crate) fn build_workspace() -> Result<Vec<TestBinary>, String> {
 
 /// Builds the tests of one crate against the same compiled dependencies as [`build_workspace`].
 pub(crate) fn build_package(package: &str) -> Result<Vec<TestBinary>, String> {
-    let (selected, others): (Vec<_>, Vec<_>) = tidy::members()?
-        .into_iter()
-        .partition(|member| member.name == package);
-    let Some(member) = selected.first() else {
-        let names: Vec<String> = others.into_iter().map(|member| member.name).collect();
+    let members = tidy::members()?;
+    let Some(member) = members.iter().find(|it| it.name == package) else {
+        let names: Vec<&str> = members.iter().map(|it| it.name.as_str()).collect();
         let names = names.join(", ");
         return Err(format!("there is no crate {package}; there are {names}"));
     };
@@ -60,18 +64,24 @@ pub(crate) fn build_package(package: &str) -> Result<Vec<TestBinary>, String> {
             arguments.push(format!("--test={name}"));
         }
     }
+    if forge_tests::is_host(member) || forge_tests::host(member).is_some() {
+        let directory = member.path.iter().next().unwrap_or_default().display();
+        arguments.push(format!("--package={directory}-forge-tests"));
+        arguments.push(format!("--test={directory}"));
+    }
     if arguments.len() == 1 {
         return Ok(Vec::new());
     }
     if starts_server(member) {
         build::quick(&[])?;
     }
-    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    build(
-        &Cost::CRATE_TESTS,
-        &[&arguments[..], &cargo::ALL_FEATURES].concat(),
-        &selected,
-    )
+    let mut arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    arguments.extend(cargo::ALL_FEATURES);
+    let mut binaries = build(&Cost::CRATE_TESTS, &arguments, &members)?;
+    if !forge_tests::is_host(member) {
+        binaries.retain(|it| it.name.split('/').next() == Some(package));
+    }
+    Ok(binaries)
 }
 
 /// Replaces the binaries of the simulation and the model by optimised ones, for their long tests.
@@ -106,17 +116,30 @@ fn build(cost: &Cost, selection: &[&str], members: &[Member]) -> Result<Vec<Test
     executables.sort_by_key(|executable| executable.path);
     let (checkout, sources) = (build::checkout()?, build::source_directory()?);
     let mut binaries = Vec::new();
-    for member in members {
-        let manifest = sources.join(&member.path).join("Cargo.toml");
-        let own = executables.iter().filter(|it| it.manifest == manifest);
-        let (tests, programs): (Vec<&Executable<'_>>, Vec<_>) = own.partition(|it| it.is_test);
-        binaries.extend(tests.iter().map(|test| TestBinary {
+    let built_from = |directory: &Path| {
+        let manifest = sources.join(directory).join("Cargo.toml");
+        executables.iter().filter(move |it| it.manifest == manifest)
+    };
+    for member in members.iter().filter(|it| !forge_tests::is_host(it)) {
+        let (tests, programs): (Vec<_>, Vec<_>) =
+            built_from(&member.path).partition(|it| it.is_test);
+        let binary = |test: &Executable<'_>| TestBinary {
             name: test.display_name(member),
             directory: checkout.join(&member.path),
             program: test.path.to_owned(),
             crate_programs: programs.iter().map(|it| it.path.to_owned()).collect(),
             starts_server: starts_server(member),
-        }));
+            ..TestBinary::default()
+        };
+        binaries.extend(tests.into_iter().map(binary));
+        if let Some(host) = forge_tests::host(member) {
+            binaries.extend(built_from(&host).map(|test| TestBinary {
+                name: format!("{}/it", member.name),
+                prefix: format!("{}::", forge_tests::module(member)),
+                other_modules: forge_tests::other_modules(member, members),
+                ..binary(test)
+            }));
+        }
     }
     Ok(binaries)
 }

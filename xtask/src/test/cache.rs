@@ -5,10 +5,14 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use super::binaries::TestBinary;
 use crate::files;
 use crate::outcome::Outcome;
+
+/// The age at which a result expires, so that a lucky pass or an input that the key misses cannot hide a failure for long.
+const MAX_AGE: Duration = Duration::from_secs(3 * 24 * 3600);
 
 /// The stored result of one binary.
 pub(super) struct Entry {
@@ -35,6 +39,8 @@ impl Entry {
 
     /// Returns the stored outcome, in which passed tests count as cached and skipped ones as skipped.
     pub(super) fn load(&self, name: &str) -> Option<Outcome> {
+        let written = fs::metadata(&self.file).and_then(|it| it.modified()).ok()?;
+        written.elapsed().ok().filter(|age| *age < MAX_AGE)?;
         let stored = fs::read_to_string(&self.file).ok()?;
         let (_, output) = stored
             .split_once('\n')
@@ -145,7 +151,7 @@ mod tests {
             directory: scratch.0.join(checkout).join("kv"),
             program: scratch.write("harness", program("aa")),
             crate_programs: vec![scratch.write("tool", program("bb"))],
-            starts_server: false,
+            ..TestBinary::default()
         }
     }
 
@@ -165,6 +171,20 @@ mod tests {
             scratch.write(changed, program("cc"));
             assert_eq!(entry(&binary).load("kv"), None, "{changed}");
         }
+    }
+
+    #[test]
+    fn an_old_result_expires() {
+        let scratch = Scratch::new("expiry");
+        let entry = Entry::new(&binary(&scratch, "a"), scratch.0.join("result")).unwrap();
+        entry.store(&Outcome::default(), OUTPUT).unwrap();
+        assert!(entry.load("kv").is_some());
+        let long_ago = std::time::SystemTime::now() - MAX_AGE;
+        File::open(&entry.file)
+            .unwrap()
+            .set_modified(long_ago)
+            .unwrap();
+        assert_eq!(entry.load("kv"), None);
     }
 
     #[test]

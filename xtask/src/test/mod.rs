@@ -6,6 +6,7 @@ pub(crate) mod binaries;
 mod cache;
 mod options;
 mod runner;
+mod times;
 
 use self::options::Options;
 use self::runner::Tier;

@@ -48,16 +48,27 @@ impl Options {
             return Err(format!("ignored tests run with --all\n{USAGE}"));
         }
         if options.cached && !options.is_cacheable() {
-            return Err(format!(
-                "--cached takes no filter, --all or --postgres\n{USAGE}"
-            ));
+            return Err(format!("--cached takes no filter or --all\n{USAGE}"));
         }
         Ok(options)
     }
 
     /// Returns whether each binary runs exactly its default tests.
     pub(super) fn is_cacheable(&self) -> bool {
-        !self.all && !self.postgres && self.test_arguments.is_empty()
+        !self.all && self.test_arguments.is_empty()
+    }
+
+    /// Returns the arguments for a binary whose tests' names start with `prefix`, which exact names leave out.
+    pub(super) fn arguments_for(&self, prefix: &str) -> Vec<String> {
+        const WITH_VALUE: [&str; 4] = ["--color", "--format", "--logfile", "--test-threads"];
+        let (mut arguments, mut is_value) = (self.test_arguments.clone(), false);
+        for argument in &mut arguments {
+            if self.has_flag("--exact") && !is_value && !argument.starts_with('-') {
+                argument.insert_str(0, prefix);
+            }
+            is_value = WITH_VALUE.contains(&argument.as_str());
+        }
+        arguments
     }
 
     /// Returns whether the test binaries get this flag.
@@ -87,6 +98,16 @@ mod tests {
         assert_eq!(
             parse("-p kv one -p rpc -p kv --all --postgres --strict -- two --exact"),
             Ok(expected)
+        );
+    }
+
+    #[test]
+    fn only_exact_names_get_the_prefix_of_a_shared_binary() {
+        let arguments = |line| parse(line).unwrap().arguments_for("m::").join(" ");
+        assert_eq!(arguments("a -- --skip b"), "a --skip b");
+        assert_eq!(
+            arguments("a -- --exact --test-threads 1"),
+            "m::a --exact --test-threads 1"
         );
     }
 

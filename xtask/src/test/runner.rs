@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -12,6 +13,8 @@ use std::time::{Duration, Instant};
 use super::binaries::TestBinary;
 use super::cache::Entry;
 use super::options::Options;
+use super::times;
+use crate::files::failed;
 use crate::outcome::Outcome;
 use crate::phases::format_times;
 use crate::{cargo, process, skips};
@@ -37,10 +40,9 @@ pub(super) fn run(
     tier: Tier,
     options: &Options,
 ) -> Result<Outcome, String> {
-    let logs = cargo::target_directory()?.join(match tier {
-        Tier::Default => "test-logs",
-        Tier::Long => "test-logs/long",
-    });
+    let mut logs = cargo::target_directory()?.join("test-logs");
+    logs.extend(options.postgres.then_some("postgres"));
+    logs.extend((tier == Tier::Long).then_some("long"));
     fs::create_dir_all(&logs).map_err(|error| format!("create {}: {error}", logs.display()))?;
     let mut jobs: Vec<Job<'_>> = binaries
         .iter()
@@ -67,6 +69,9 @@ pub(super) fn run(
                 total.add(outcome);
             }
         }
+        let times = jobs.iter().filter_map(|job| job.times.get()).flatten();
+        let file = logs.join("times.txt");
+        times::report(times.cloned().collect(), &file).map_err(failed("write", &file))?;
         Ok(total)
     })
 }
@@ -78,6 +83,8 @@ struct Job<'a> {
     options: &'a Options,
     /// The file that takes its output.
     log: PathBuf,
+    /// The seconds that each test took, once the binary has run.
+    times: OnceLock<Vec<(f64, String)>>,
 }
 
 impl<'a> Job<'a> {
@@ -88,6 +95,7 @@ impl<'a> Job<'a> {
             tier,
             options,
             log,
+            times: OnceLock::new(),
         }
     }
 
@@ -120,8 +128,9 @@ impl<'a> Job<'a> {
         };
         if self.options.cached
             && let Some(mut outcome) = entry.load(name)
-// The prerequisite of an unlisted skip may have been installed since.
-&& skips::enforce(&mut outcome).is_ok() && outcome.failed.is_empty()
+            // The prerequisite of an unlisted skip may have been installed since.
+            && skips::enforce(&mut outcome).is_ok()
+            && outcome.failed.is_empty()
         {
             println!("{:23}  {name}: {} cached", "", outcome.cached);
             return Ok(outcome);
@@ -136,7 +145,8 @@ impl<'a> Job<'a> {
         let name = &self.binary.name;
         let log = File::create(&self.log)?;
         let mut command = self.binary.command();
-        command.args(&self.options.test_arguments);
+        command.args(self.options.arguments_for(&self.binary.prefix));
+        times::request(&mut command);
         if self.options.postgres {
             command.env("TEST_DATABASE", "postgres");
         }
@@ -163,6 +173,8 @@ impl<'a> Job<'a> {
         }
 
         let output = String::from_utf8_lossy(&fs::read(&self.log)?).into_owned();
+        let output = output.replace(&format!(" {}", self.binary.prefix), " ");
+        self.times.get_or_init(|| times::parse(name, &output));
         let parsed = Outcome::parse(name, &output);
         let complete = parsed.is_some();
         let mut outcome = parsed.unwrap_or_default();

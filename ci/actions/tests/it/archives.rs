@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use http::{StatusCode, Uri};
 use platform_testkit::{Request, Response};
 
-use crate::support::{Job, assert_contains, count_rows, share, start, tag, workflow};
+use crate::ci_actions::support::{Job, assert_contains, count_rows, share, start, tag, workflow};
 
 const MISSING: &str = "the repository does not exist, or is not shared with this one";
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);

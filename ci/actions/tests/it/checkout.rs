@@ -6,7 +6,9 @@ use domain::repositories::NewRepository;
 use platform_testkit::git::git;
 use serde_json::json;
 
-use crate::support::{Job, assert_contains, assert_fails, is_installed, start, tag, workflow};
+use crate::ci_actions::support::{
+    Job, assert_contains, assert_fails, is_installed, start, tag, workflow,
+};
 
 const CHECKOUT: &str = "actions/checkout";
 

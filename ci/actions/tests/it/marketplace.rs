@@ -6,7 +6,7 @@ use ci_testkit::{Harness, create_repository};
 use platform_testkit::Browser;
 use platform_testkit::api::{call, listed};
 
-use crate::support::{Job, assert_contains, count_rows, share, start, tag};
+use crate::ci_actions::support::{Job, assert_contains, count_rows, share, start, tag};
 
 const GREETER: &str = "name: Grüße <b>\ndescription: Says 100% hello\n\
     inputs:\n  who: {description: The person, required: true, default: World}\n\

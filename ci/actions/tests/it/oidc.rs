@@ -11,7 +11,7 @@ use rsa::{BigUint, Pkcs1v15Sign, RsaPublicKey};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use crate::support::{Job, assert_contains, is_installed, start, workflow};
+use crate::ci_actions::support::{Job, assert_contains, is_installed, start, workflow};
 
 const KEY_KIND: &str = "ci.oidc_key";
 const PERMISSION: &str = "permissions: {id-token: write}";

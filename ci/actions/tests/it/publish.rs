@@ -6,7 +6,7 @@ use ci_testkit::{Harness, create_repository};
 use platform_testkit::api::{call, request};
 use serde_json::json;
 
-use crate::support::{Job, assert_fails, is_installed, start};
+use crate::ci_actions::support::{Job, assert_fails, is_installed, start};
 
 const WRITER: &str = "permissions: {packages: write}";
 

@@ -9,8 +9,8 @@ use platform_db::sql;
 use platform_testkit::{Browser, api};
 use serde_json::json;
 
-use crate::archives::{assert_refused, content, release, start_pair};
-use crate::support::{Job, assert_contains, count_rows};
+use crate::ci_actions::archives::{assert_refused, content, release, start_pair};
+use crate::ci_actions::support::{Job, assert_contains, count_rows};
 
 const BOTH: &str = "exists both on this server and on the upstream";
 const GONE: &str = "is no longer on this server";

@@ -16,7 +16,7 @@ use review_pulls::Pulls;
 use serde_json::json;
 use tracker_core::Tracker;
 
-use crate::support::{Job, assert_contains, count_rows, start, tag};
+use crate::ci_actions::support::{Job, assert_contains, count_rows, start, tag};
 
 const UNSAFE: &str = "name: Greet\ndescription: Greets\nruns:\n  using: composite\n  steps:\n    \
     - {shell: sh, run: 'echo ${{ github.event.issue.title }}'}\n";

@@ -9,8 +9,8 @@ use ci_artifacts::Artifacts;
 use ci_testkit::context;
 use serde_json::json;
 
-use crate::runner::{Runner, create, files};
-use crate::support::{DAY, Job, rest, rows, start};
+use crate::ci_artifacts::runner::{Runner, create, files};
+use crate::ci_artifacts::support::{DAY, Job, rest, rows, start};
 
 #[tokio::test]
 async fn uploads_have_the_layout_of_the_real_action() {

@@ -8,7 +8,7 @@ use platform_testkit::{Browser, Request};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
-use crate::support::{DAY, Job, check, path_of, put, rest, rows, start, wait};
+use crate::ci_artifacts::support::{DAY, Job, check, path_of, put, rest, rows, start, wait};
 
 #[tokio::test]
 async fn blocks_arrive_in_any_order_on_any_frontend_and_are_verified() {

@@ -7,7 +7,9 @@ use platform_testkit::api::call;
 use platform_testkit::{Browser, Request};
 use serde_json::json;
 
-use crate::support::{DAY, Job, WORKFLOW, check, path_of, put, rest, rows, start, wait};
+use crate::ci_artifacts::support::{
+    DAY, Job, WORKFLOW, check, path_of, put, rest, rows, start, wait,
+};
 
 const V1: &str = "/api/actions_pipeline/_apis/artifactcache";
 

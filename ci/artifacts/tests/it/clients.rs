@@ -5,7 +5,7 @@ use std::process::Output;
 use ci_testkit::context;
 use tokio::process::Command;
 
-use crate::support::{Job, start};
+use crate::ci_artifacts::support::{Job, start};
 
 const PACKAGES: [&str; 2] = ["@actions/artifact@6.2.1", "@actions/cache@6.3.0"];
 

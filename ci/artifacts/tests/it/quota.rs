@@ -4,7 +4,7 @@ use ci_engine::{Policy, Scope};
 use ci_testkit::create_repository;
 use serde_json::json;
 
-use crate::support::{Job, WORKFLOW, check, put, rest, start};
+use crate::ci_artifacts::support::{Job, WORKFLOW, check, put, rest, start};
 
 #[tokio::test]
 async fn caches_make_room_and_artifacts_are_refused_across_an_owners_repositories() {

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use ci_builtins::{Error, Finished, Invocation, Program, Step};
 use ci_testkit::context;
 
-use crate::support::Job;
+use crate::ci_artifacts::support::Job;
 
 /// The results of a step.
 #[derive(Debug, Default)]

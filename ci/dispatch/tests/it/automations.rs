@@ -9,7 +9,7 @@ use domain::automations::Kind;
 use domain::permissions::AccessLevel;
 use platform_testkit::automations::{all, drop_records, set_level, take_over};
 
-use crate::{Fixture, workflow};
+use crate::ci_dispatch::{Fixture, workflow};
 
 #[tokio::test]
 async fn a_token_ends_with_anyone_who_has_seen_it() {

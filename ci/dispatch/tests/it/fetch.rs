@@ -14,7 +14,7 @@ use platform_testkit::Request;
 use tokio::task::JoinSet;
 use tower::ServiceExt;
 
-use crate::{Fixture, metric, until, workflow};
+use crate::ci_dispatch::{Fixture, metric, until, workflow};
 
 #[tokio::test]
 async fn a_runner_gets_the_jobs_of_its_scope_labels_and_group() {

@@ -8,7 +8,7 @@ use ci_workflow::Value;
 use platform_db::Batch;
 use tokio::process::{Child, Command};
 
-use crate::{Fixture, until};
+use crate::ci_dispatch::{Fixture, until};
 
 const WORKFLOW: &str = r#"
 on:

@@ -9,7 +9,7 @@ use ci_protocol::runner::{
 };
 use runtime::Timestamp;
 
-use crate::{Client, Fixture, workflow};
+use crate::ci_dispatch::{Client, Fixture, workflow};
 
 impl Client {
     async fn log(

@@ -12,7 +12,7 @@ use domain::{DbError, Repository};
 use platform_db::Batch;
 use platform_testkit::Request;
 
-use crate::{Fixture, workflow};
+use crate::ci_dispatch::{Fixture, workflow};
 
 fn matrix(fail_fast: bool) -> String {
     format!(

@@ -7,7 +7,7 @@ use ci_protocol::runner::{DeclareRequest, RunnerResponse};
 use frontend_core::Module;
 use platform_db::{Batch, Slice, sql};
 
-use crate::{Fixture, until, workflow};
+use crate::ci_dispatch::{Fixture, until, workflow};
 
 const PAGE: Slice = Slice {
     limit: 10,
@@ -157,7 +157,7 @@ async fn groups_are_created_changed_and_deleted() {
     let deleted = runners.delete_group(bob, id, Batch::new()).await;
     assert!(matches!(deleted, Err(Error::Conflict(_))));
 
-    let regroup = async |client: &crate::Client, group| {
+    let regroup = async |client: &crate::ci_dispatch::Client, group| {
         let runner = runners.find(client.id()).await.unwrap().unwrap();
         let change = RunnerChange {
             is_disabled: None,

@@ -7,7 +7,7 @@ use ci_protocol::extension::DETAILS_KEY;
 use ci_testkit::{SHA, context, create_repository};
 use ci_workflow::Uses;
 
-use crate::{start, states, workflow};
+use crate::ci_engine::{start, states, workflow};
 
 fn allow(patterns: &str) -> ActionRules {
     ActionRules {

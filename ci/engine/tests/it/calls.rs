@@ -2,8 +2,8 @@ use ci_engine::Conclusion::{Failure, Success};
 use ci_engine::{NewRun, Policy, Rerun, Scope, VariableKind};
 use ci_testkit::create_repository;
 
-use crate::gates::set;
-use crate::{start, states, succeed_with, workflow};
+use crate::ci_engine::gates::set;
+use crate::ci_engine::{start, states, succeed_with, workflow};
 
 const BUILD: &str = "
 on:

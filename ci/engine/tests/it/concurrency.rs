@@ -1,7 +1,7 @@
 use ci_engine::Conclusion::{Cancelled, Success};
 use ci_engine::NewRun;
 
-use crate::{start, states, workflow};
+use crate::ci_engine::{start, states, workflow};
 
 #[tokio::test]
 async fn a_group_keeps_one_active_run_and_the_newest_waiting_one() {

@@ -7,7 +7,7 @@ use ci_engine::{Assignee, Error, Policy, Progress, Scope};
 use ci_testkit::RUNNER;
 use platform_db::{Batch, sql};
 
-use crate::{start, states, succeed_with, workflow};
+use crate::ci_engine::{start, states, succeed_with, workflow};
 
 #[tokio::test]
 async fn a_task_that_never_arrived_is_queued_again_and_a_lost_runner_fails_its_job() {

@@ -7,7 +7,7 @@ use domain::permissions::AccessLevel;
 use platform_db::{Batch, sql};
 use platform_testkit::automations::set_level;
 
-use crate::{start, states, workflow};
+use crate::ci_engine::{start, states, workflow};
 
 pub(crate) async fn set(h: &Harness, scope: Scope, kind: VariableKind, name: &str, value: &str) {
     h.engine

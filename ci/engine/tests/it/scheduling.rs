@@ -4,7 +4,7 @@ use ci_testkit::{Harness, RUNNER, SHA, context};
 use ci_workflow::{Contexts, Workflow, matrix};
 use platform_db::{Batch, sql};
 
-use crate::{start, states, succeed_with, workflow};
+use crate::ci_engine::{start, states, succeed_with, workflow};
 
 async fn statuses(h: &Harness) -> String {
     h.forge.run_jobs().await;

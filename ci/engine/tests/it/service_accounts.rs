@@ -8,7 +8,7 @@ use domain::permissions::AccessLevel;
 use domain::tokens::NewToken;
 use domain::{Scopes, Viewer};
 
-use crate::{start, workflow};
+use crate::ci_engine::{start, workflow};
 
 #[tokio::test]
 async fn a_service_account_is_no_second_person_for_a_deployment() {

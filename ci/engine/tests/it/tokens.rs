@@ -5,7 +5,7 @@ use http::HeaderMap;
 use platform_testkit::{Request, git};
 use serde_json::json;
 
-use crate::{start, workflow};
+use crate::ci_engine::{start, workflow};
 
 async fn git_succeeds(h: &Harness, token: &str, command: &str, repository: &str) -> bool {
     let url = format!("http://x:{token}@{}/{repository}", h.forge.address);

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::{rows, running, start};
+use crate::ci_logs::{rows, running, start};
 
 #[tokio::test]
 async fn loki_gets_each_row_once_and_delays_nothing() {

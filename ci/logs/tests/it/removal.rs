@@ -3,7 +3,7 @@ use std::time::Duration;
 use ci_engine::{Conclusion, Policy, Scope};
 use ci_protocol::extension::Annotation;
 
-use crate::{count, rows, running, start};
+use crate::ci_logs::{count, rows, running, start};
 
 #[tokio::test]
 async fn output_goes_with_its_age_its_run_and_its_repository() {

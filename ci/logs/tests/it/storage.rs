@@ -9,7 +9,7 @@ use ci_protocol::extension::{
 use futures_util::TryStreamExt;
 use runtime::Timestamp;
 
-use crate::{count, rows, running, start};
+use crate::ci_logs::{count, rows, running, start};
 
 const FOREVER: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -17,7 +17,7 @@ const FOREVER: Duration = Duration::from_secs(24 * 60 * 60);
 async fn appending_is_idempotent_and_continues_on_any_frontend() {
     let (h, first) = start(|_| {}).await;
     let server = h.forge.add_frontend("second").await;
-    let second = crate::logs(&Engine::new(server.frontend.state(), Config::default()));
+    let second = crate::ci_logs::logs(&Engine::new(server.frontend.state(), Config::default()));
     let (_, _, job) = running(&h).await;
     let cases = [
         ("a gap at the start", 1..2, false, Some(0)),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use ci_testkit::{context, create_repository};
 use platform_testkit::Request;
 
-use crate::{PAGES, World, workflow};
+use crate::ci_settings::{PAGES, World, workflow};
 
 #[tokio::test]
 async fn each_scope_lists_the_actions_of_its_own_jobs() {

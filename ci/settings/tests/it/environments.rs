@@ -4,7 +4,7 @@ use ci_engine::{Conclusion, Status};
 use platform_db::sql;
 use serde_json::{Value, json};
 
-use crate::{PAGES, World, assert_has, workflow};
+use crate::ci_settings::{PAGES, World, assert_has, workflow};
 
 const LIST: &str = "/repos/acme/tool/environments";
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ci_engine::{Conclusion, Status};
 
-use crate::{PAGES, World, workflow};
+use crate::ci_settings::{PAGES, World, workflow};
 
 #[tokio::test]
 async fn interrupted_jobs_run_again_twice_if_the_policy_says_so() {

@@ -3,7 +3,7 @@
 use ci_testkit::context;
 use platform_testkit::{Browser, api, openapi};
 
-use crate::{PAGES, World, assert_has, workflow};
+use crate::ci_settings::{PAGES, World, assert_has, workflow};
 
 const PUBLISH: &str = r#"PATCH /repos/alice/app {"private":false} -> 200
     PUT /repos/alice/app/collaborators/bob {"permission":"write"} -> 204"#;

@@ -4,7 +4,7 @@ use ci_engine::{Conclusion, ForkApproval, Policy};
 use platform_testkit::api;
 use serde_json::json;
 
-use crate::{PAGES, World, workflow};
+use crate::ci_settings::{PAGES, World, workflow};
 
 #[tokio::test]
 async fn a_repository_inherits_and_only_administrators_set_limits() {

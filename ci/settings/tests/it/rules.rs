@@ -2,7 +2,7 @@
 
 use ci_engine::Conclusion;
 
-use crate::{PAGES, World, assert_has, workflow};
+use crate::ci_settings::{PAGES, World, assert_has, workflow};
 
 #[tokio::test]
 async fn each_level_sets_its_rules_and_sees_the_outer_ones() {

@@ -9,7 +9,7 @@ use platform_testkit::Request;
 use prost::Message;
 use serde_json::json;
 
-use crate::{PAGES, World, assert_has, workflow};
+use crate::ci_settings::{PAGES, World, assert_has, workflow};
 
 impl World {
     /// Registers a runner, and returns its id unless the token is refused.

@@ -3,7 +3,7 @@
 use ci_engine::limits::VALUE_BYTES;
 use serde_json::json;
 
-use crate::{PAGES, World, assert_has, workflow};
+use crate::ci_settings::{PAGES, World, assert_has, workflow};
 
 const SECRETS: &str = "module_secrets WHERE kind = 'ci.secret'";
 const LIVE: &str = "PUT /repos/alice/app/environments/live -> 200";

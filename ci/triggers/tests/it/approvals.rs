@@ -4,7 +4,7 @@ use platform_db::sql;
 use platform_testkit::api;
 use serde_json::{Value, json};
 
-use crate::{World, add, change};
+use crate::ci_triggers::{World, add, change};
 
 /// Starts with a workflow that only dispatches start, and a rule that requires one approval.
 async fn start() -> World {

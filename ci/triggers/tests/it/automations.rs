@@ -7,7 +7,7 @@ use domain::automations::Kind;
 use domain::permissions::AccessLevel;
 use platform_testkit::automations::{all, assert_recovered, set_level, take_over};
 
-use crate::{World, add, assert_event, workflow};
+use crate::ci_triggers::{World, add, assert_event, workflow};
 
 const OFTEN: &str = "often schedule heads/main";
 

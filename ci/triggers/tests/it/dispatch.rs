@@ -3,7 +3,7 @@
 use platform_testkit::{Browser, api};
 use serde_json::{Value, json};
 
-use crate::{World, add, assert_event};
+use crate::ci_triggers::{World, add, assert_event};
 
 const DISPATCH: &str = "POST /actions/workflows/deploy.yml/dispatches";
 const DEPLOY: &str = "deploy workflow_dispatch heads/main";

@@ -8,7 +8,7 @@ use review_reviews::Reviews;
 use serde_json::json;
 use tracker_core::Tracker;
 
-use crate::{World, add, assert_event, change};
+use crate::ci_triggers::{World, add, assert_event, change};
 
 async fn push(world: &World, content: &str) -> Run {
     world.commit("main", &[("a", content)]).await;
@@ -116,12 +116,15 @@ async fn a_trigger_that_never_fires_gets_a_warning() {
 
 #[tokio::test]
 async fn workflows_in_other_directories_do_not_run_and_get_a_warning() {
-    let (world, text) = (World::start().await, crate::workflow("push"));
+    let (world, text) = (World::start().await, crate::ci_triggers::workflow("push"));
     let files = [
         (".forgejo/workflows/a.yml", text.as_str()),
         (".devflow/Workflows/b.yml", &text),
         (".Gitea/workflows/manual.yml", &text),
-        (".github/workflows/manual.yml", &crate::workflow("release")),
+        (
+            ".github/workflows/manual.yml",
+            &crate::ci_triggers::workflow("release"),
+        ),
     ];
     world.commit("main", &files).await;
     world.expect(&[]).await;

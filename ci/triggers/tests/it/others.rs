@@ -4,7 +4,7 @@ use ci_engine::{JobApi, RunChanged, Status};
 use platform_testkit::{Request, api};
 use serde_json::json;
 
-use crate::{World, add, assert_event, change, workflow};
+use crate::ci_triggers::{World, add, assert_event, change, workflow};
 
 with_each_api!(issues_and_comments_run_on_the_default_branch);
 async fn issues_and_comments_run_on_the_default_branch(api: JobApi) {

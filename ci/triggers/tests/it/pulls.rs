@@ -4,7 +4,7 @@ use ci_engine::{Conclusion, ForkApproval, JobApi, Policy, Scope};
 use domain::permissions::AccessLevel;
 use serde_json::json;
 
-use crate::{World, add, assert_event, change};
+use crate::ci_triggers::{World, add, assert_event, change};
 
 const CI: &str = "ci pull_request pull/1/merge";
 const TARGET: &str = "target pull_request_target heads/main";

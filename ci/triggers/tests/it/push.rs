@@ -6,7 +6,7 @@ use ci_engine::{Conclusion, Config, JobApi};
 use platform_jobs::{RefCounts, RefUpdate, RefsPushed};
 use serde_json::json;
 
-use crate::{World, add, assert_event, change, workflow};
+use crate::ci_triggers::{World, add, assert_event, change, workflow};
 
 impl World {
     async fn push_refs(&self, refspecs: &[&str]) {

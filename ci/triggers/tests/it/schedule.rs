@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::{World, add, assert_event, change};
+use crate::ci_triggers::{World, add, assert_event, change};
 
 const MINUTE: Duration = Duration::from_secs(60);
 const OFTEN: &str = "often schedule heads/main";

@@ -7,9 +7,9 @@ use ci_engine::Conclusion::{Failure, Success};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 
-use crate::logs::failed_job;
-use crate::pages::pipeline;
-use crate::{ONE_JOB, Site, page_of};
+use crate::ci_web::logs::failed_job;
+use crate::ci_web::pages::pipeline;
+use crate::ci_web::{ONE_JOB, Site, page_of};
 
 const BUILD: [&str; 6] = [
     "##[group]Run make",

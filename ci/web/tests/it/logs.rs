@@ -5,7 +5,7 @@ use platform_testkit::Request;
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::{ONE_JOB, Site, assert_has};
+use crate::ci_web::{ONE_JOB, Site, assert_has};
 
 /// Returns the HTML of a step's fold.
 fn fold(page: &str, index: usize) -> &str {

@@ -8,7 +8,7 @@ use ci_testkit::{SHA, context};
 use platform_testkit::{Browser, Request};
 use serde_json::json;
 
-use crate::{DEPLOYMENT, ONE_JOB, Site, TWO_JOBS, assert_has, page_of};
+use crate::ci_web::{DEPLOYMENT, ONE_JOB, Site, TWO_JOBS, assert_has, page_of};
 
 const ACTIONS: &str = "/alice/app/actions";
 

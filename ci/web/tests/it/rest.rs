@@ -7,7 +7,7 @@ use platform_testkit::openapi;
 use platform_testkit::script::Script;
 use serde_json::json;
 
-use crate::{DEPLOYMENT, ONE_JOB, PRODUCTION, Site, TWO_JOBS};
+use crate::ci_web::{DEPLOYMENT, ONE_JOB, PRODUCTION, Site, TWO_JOBS};
 
 /// Runs a script in which `$A` stands for the repository's routes.
 async fn play(site: Site, variables: &[(&str, String)], lines: &str) {

@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use storage_node_memory::MemoryStorage;
 use storage_node_metadata::MemoryMetadata;
 
-use crate::site;
-use crate::support::{assert_page, audited, get, organization, texts};
+use crate::frontend_accounts::site;
+use crate::frontend_accounts::support::{assert_page, audited, get, organization, texts};
 
 const REFERENCES: &str = "SELECT kind FROM blob_references ORDER BY kind";
 

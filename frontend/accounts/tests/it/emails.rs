@@ -6,7 +6,7 @@ use platform_testkit::smtp::Sink;
 use platform_testkit::{Browser, TestForge};
 use serde_json::{Value, json};
 
-use crate::support::{ACCOUNT, assert_page, audited, column, get};
+use crate::frontend_accounts::support::{ACCOUNT, assert_page, audited, column, get};
 
 const ADD: &str = "/user/settings/account/email";
 const CHANGE: &str = "/user/settings/account/email/change";

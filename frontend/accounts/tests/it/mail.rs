@@ -12,7 +12,7 @@ use platform_testkit::{Browser, PASSWORD, Request, Response, TestForge};
 use runtime::Runtime;
 use serde_json::json;
 
-use crate::support::{ACCOUNT, assert_page, audited, texts};
+use crate::frontend_accounts::support::{ACCOUNT, assert_page, audited, texts};
 
 const FORGOT: &str = "/user/forgot_password";
 const RESET: &str = "/user/recover_account";

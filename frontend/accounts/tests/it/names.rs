@@ -8,8 +8,8 @@ use platform_testkit::git::git;
 use platform_testkit::{Browser, PASSWORD, TestForge};
 use serde_json::json;
 
-use crate::site;
-use crate::support::{ACCOUNT, assert_page, audited, get, organization};
+use crate::frontend_accounts::site;
+use crate::frontend_accounts::support::{ACCOUNT, assert_page, audited, get, organization};
 
 const RENAME: &str = "/user/settings/account/rename";
 

@@ -7,8 +7,10 @@ use platform_testkit::api::{call, send};
 use platform_testkit::{Browser, PASSWORD, Request, TestForge};
 use serde_json::json;
 
-use crate::site;
-use crate::support::{ACCOUNT, assert_page, audited, column, get, quoted, texts};
+use crate::frontend_accounts::site;
+use crate::frontend_accounts::support::{
+    ACCOUNT, assert_page, audited, column, get, quoted, texts,
+};
 
 const PROFILE: &str = "/user/settings";
 const TOKENS: &str = "/user/settings/applications";

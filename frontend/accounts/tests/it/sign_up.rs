@@ -7,8 +7,8 @@ use platform_testkit::smtp::Sink;
 use platform_testkit::{Browser, Response, TestForge};
 use serde_json::json;
 
-use crate::site;
-use crate::support::{
+use crate::frontend_accounts::site;
+use crate::frontend_accounts::support::{
     ACCOUNT, assert_page, audited, column, credentials, get, organization, quoted, texts,
 };
 

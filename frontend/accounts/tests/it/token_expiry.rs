@@ -7,7 +7,7 @@ use platform_testkit::api::{call, request, send};
 use platform_testkit::smtp::Sink;
 use serde_json::json;
 
-use crate::support::organization;
+use crate::frontend_accounts::support::organization;
 
 const DAY: Duration = Duration::from_secs(86_400);
 

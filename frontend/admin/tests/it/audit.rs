@@ -8,7 +8,7 @@ use platform_db::sql;
 use platform_testkit::{Browser, Request, TestForge};
 use serde_json::{Value, json};
 
-use crate::harness::{assert_has, call, column, create_acme, get, ok, start};
+use crate::frontend_admin::harness::{assert_has, call, column, create_acme, get, ok, start};
 
 /// Follows the `next` links, and returns all events and the number of pages.
 async fn read_all(forge: &TestForge, user: &str, path: &str) -> (Value, usize) {

@@ -4,7 +4,7 @@ use platform_testkit::git::{git, sample};
 use platform_testkit::{Browser, Request, TestForge};
 use serde_json::Value;
 
-use crate::harness::{builder, column, get, noise, push_image, start_with};
+use crate::frontend_admin::harness::{builder, column, get, noise, push_image, start_with};
 
 /// One operation per line: action, user, method, path and body. `$ID` is the id in the last response
 /// that had one.

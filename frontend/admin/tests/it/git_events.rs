@@ -7,7 +7,9 @@ use platform_testkit::git::git;
 use platform_testkit::{Browser, manual_clock};
 use serde_json::{Value, json};
 
-use crate::harness::{assert_has, builder, call, column, get, ok, start, start_with};
+use crate::frontend_admin::harness::{
+    assert_has, builder, call, column, get, ok, start, start_with,
+};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_site_administrators_see_the_address_of_an_anonymous_clone() {

@@ -8,7 +8,9 @@ use platform_testkit::{Browser, Request, TestForge, manual_clock};
 use runtime::ManualClock;
 use serde_json::{Value, json};
 
-use crate::harness::{assert_has, builder, get, noise, ok, push_image, sha256, start_with};
+use crate::frontend_admin::harness::{
+    assert_has, builder, get, noise, ok, push_image, sha256, start_with,
+};
 
 const MINUTE: Duration = Duration::from_secs(60);
 const BYTES: u64 = 100 * (LARGE_ACCOUNT_ROWS + 1);

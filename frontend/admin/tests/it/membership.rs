@@ -3,7 +3,7 @@
 use platform_testkit::script::Script;
 use platform_testkit::{Browser, PASSWORD};
 
-use crate::harness::{assert_has, builder, create_acme, start};
+use crate::frontend_admin::harness::{assert_has, builder, create_acme, start};
 
 #[tokio::test]
 async fn only_a_new_site_requires_invitations_by_default() {

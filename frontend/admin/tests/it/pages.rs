@@ -7,7 +7,7 @@ use platform_db::sql;
 use platform_testkit::{Browser, Request, TestForge, manual_clock};
 use serde_json::{Value, json};
 
-use crate::harness::{
+use crate::frontend_admin::harness::{
     assert_has, builder, call, column, create_acme, get, noise, ok, push_image, start, start_with,
 };
 

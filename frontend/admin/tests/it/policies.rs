@@ -11,7 +11,7 @@ use serde_json::json;
 use tracker_api::IssueApiModule;
 use tracker_core::Tracker;
 
-use crate::harness::{assert_has, column, create_acme, get, start_with};
+use crate::frontend_admin::harness::{assert_has, column, create_acme, get, start_with};
 
 const PUT: &str = "PUT /orgs/acme/repository-policy";
 

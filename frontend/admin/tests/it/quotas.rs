@@ -6,7 +6,7 @@ use platform_testkit::git::{fails, git};
 use platform_testkit::{Browser, Request, TestForge};
 use serde_json::{Value, json};
 
-use crate::harness::{
+use crate::frontend_admin::harness::{
     assert_has, builder, call, create_acme, get, noise, ok, push_image, sha256, start, start_with,
 };
 

@@ -4,7 +4,7 @@ use platform_db::sql;
 use platform_testkit::Browser;
 use platform_testkit::script::Script;
 
-use crate::harness::{assert_has, create_acme, push_image, start};
+use crate::frontend_admin::harness::{assert_has, create_acme, push_image, start};
 
 async fn with_image() -> Script {
     let forge = start().await;

@@ -3,7 +3,7 @@
 use platform_testkit::{manual_clock, openapi};
 use serde_json::{Value, json};
 
-use crate::harness::{builder, call, column, get, ok, start, start_with};
+use crate::frontend_admin::harness::{builder, call, column, get, ok, start, start_with};
 
 #[tokio::test]
 async fn cron_jobs_are_listed_and_run() {

@@ -9,7 +9,7 @@ use platform_testkit::git::{commit, git, sample};
 use platform_testkit::{Browser, TestForge, manual_clock};
 use serde_json::Value;
 
-use crate::harness::Harness;
+use crate::frontend_home::harness::Harness;
 
 #[tokio::test(flavor = "multi_thread")]
 #[expect(

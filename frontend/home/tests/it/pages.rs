@@ -2,7 +2,7 @@
 
 use platform_testkit::{Browser, Request};
 
-use crate::harness::Harness;
+use crate::frontend_home::harness::Harness;
 
 #[tokio::test]
 async fn lists_show_and_find_only_what_the_visitor_may_see() {

@@ -4,7 +4,7 @@ use domain::organizations::{NewOrganization, Role};
 use domain::permissions::AccessLevel;
 use platform_testkit::{Request, openapi};
 
-use crate::harness::Harness;
+use crate::frontend_home::harness::Harness;
 
 #[tokio::test]
 async fn stars_and_watches_are_counted_once_and_hide_private_repositories() {

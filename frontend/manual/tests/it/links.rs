@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::{between, start};
+use crate::frontend_manual::{between, start};
 
 const INDEX: &str = "/tools/git/-/help";
 

@@ -2,7 +2,7 @@
 
 use platform_testkit::Browser;
 
-use crate::{between, start};
+use crate::frontend_manual::{between, start};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_page_has_its_contents_and_its_place_in_the_menu() {

@@ -4,7 +4,7 @@ use domain::accounts::AccountEdit;
 use platform_testkit::{api, git};
 use serde_json::{Value, json};
 
-use crate::{APPLICATIONS, SETTINGS, World, assert_error, text};
+use crate::frontend_oauth::{APPLICATIONS, SETTINGS, World, assert_error, text};
 
 const PUBLIC_KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f";

@@ -3,7 +3,7 @@
 use platform_testkit::{Browser, api, openapi};
 use serde_json::json;
 
-use crate::{APPLICATIONS, CALLBACK, SETTINGS, World, assert_error, text};
+use crate::frontend_oauth::{APPLICATIONS, CALLBACK, SETTINGS, World, assert_error, text};
 
 #[tokio::test]
 async fn an_owner_manages_an_application_by_rest() {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use platform_testkit::{Browser, PASSWORD, Request};
 use url::Url;
 
-use crate::{CALLBACK, GRANT, World, callback, form, text};
+use crate::frontend_oauth::{CALLBACK, GRANT, World, callback, form, text};
 
 const TEA: &str = "d57cb8c4-630c-4168-8324-ec79935e18d4";
 

@@ -7,7 +7,7 @@ use platform_db::sql;
 use platform_testkit::{Browser, Response, api, git};
 use serde_json::{Value, json};
 
-use crate::{Pairs, SETTINGS, TOKEN, World, assert_error, encode, form, text};
+use crate::frontend_oauth::{Pairs, SETTINGS, TOKEN, World, assert_error, encode, form, text};
 
 const GH: &str = "178c6fc778ccc68e1d6a";
 const CODE: &str = "/login/device/code";

@@ -9,7 +9,7 @@ use platform_testkit::{Request, Response, api};
 use ring::signature::{RSA_PKCS1_2048_8192_SHA256, RsaPublicKeyComponents};
 use serde_json::{Value, json};
 
-use crate::{World, assert_error, text};
+use crate::frontend_oauth::{World, assert_error, text};
 
 /// Verifies an ID token with the key that discovery leads to, and returns its claims.
 async fn verify(world: &World, tokens: &Value) -> Value {

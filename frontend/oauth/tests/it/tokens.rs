@@ -5,7 +5,9 @@ use std::time::Duration;
 use platform_testkit::Request;
 use serde_json::json;
 
-use crate::{CALLBACK, TOKEN, VERIFIER, World, assert_error, callback, encode, form, text};
+use crate::frontend_oauth::{
+    CALLBACK, TOKEN, VERIFIER, World, assert_error, callback, encode, form, text,
+};
 
 const INTROSPECT: &str = "/login/oauth/introspect";
 const REVOKE: &str = "/login/oauth/revoke";

@@ -9,7 +9,7 @@ use platform_testkit::Browser;
 use platform_testkit::automations::{all, assert_recovered, drop_records};
 use serde_json::{Value, json};
 
-use crate::harness::Harness;
+use crate::frontend_orgs::harness::Harness;
 
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIE+6kNUGukKm0Gt2b0QHoKXWAqW4N2kLZ9Iy+HAeUkIF";

@@ -4,7 +4,7 @@ use platform_testkit::Browser;
 use platform_testkit::git::{commit, fails, git};
 use serde_json::json;
 
-use crate::harness::Harness;
+use crate::frontend_orgs::harness::Harness;
 
 const TRANSFER_ALL: &str = "POST /admin/users/alice/repos/transfer";
 

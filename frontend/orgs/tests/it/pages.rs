@@ -1,7 +1,7 @@
 use platform_testkit::{Browser, Response};
 use serde_json::json;
 
-use crate::harness::Harness;
+use crate::frontend_orgs::harness::Harness;
 
 const SCRIPT: &str = "<script>alert(1)</script>";
 

@@ -1,7 +1,7 @@
 use platform_testkit::{Request, openapi};
 use serde_json::{Value, json};
 
-use crate::harness::Harness;
+use crate::frontend_orgs::harness::Harness;
 
 #[tokio::test]
 #[expect(

@@ -8,7 +8,7 @@ use platform_testkit::{Browser, PASSWORD};
 use serde_json::Value::{self, Null};
 use serde_json::json;
 
-use crate::harness::Harness;
+use crate::frontend_orgs::harness::Harness;
 
 const ROBOT: &str = "/orgs/acme/service_accounts/robot";
 const ISSUE: &str = "POST /orgs/acme/service_accounts/robot/tokens";

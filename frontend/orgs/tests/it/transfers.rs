@@ -1,8 +1,8 @@
 use platform_testkit::git::git;
 use serde_json::json;
 
-use crate::harness::Harness;
-use crate::protocols::{download, upload};
+use crate::frontend_orgs::harness::Harness;
+use crate::frontend_orgs::protocols::{download, upload};
 
 #[tokio::test(flavor = "multi_thread")]
 #[expect(

@@ -6,9 +6,9 @@ use platform_testkit::{Browser, PASSWORD};
 use serde_json::Value::Null;
 use serde_json::json;
 
-use crate::harness::Harness;
-use crate::protocols::{ssh_setting, upload};
-use crate::service_accounts::{create_account, issue};
+use crate::frontend_orgs::harness::Harness;
+use crate::frontend_orgs::protocols::{ssh_setting, upload};
+use crate::frontend_orgs::service_accounts::{create_account, issue};
 
 const REASON: &str = "two-factor authentication is required";
 const OF_ACME: &str = "/org/acme/settings/two_factor";

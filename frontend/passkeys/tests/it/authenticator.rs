@@ -30,7 +30,7 @@ impl Authenticator {
             id: Sha256::digest(key.public_key()).to_vec(),
             key,
             user_handle: Value::Null,
-            origin: crate::ORIGIN,
+            origin: crate::frontend_passkeys::ORIGIN,
             flags: PRESENT | VERIFIED,
             counter: 0,
         }

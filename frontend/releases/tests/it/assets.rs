@@ -6,7 +6,7 @@ use platform_testkit::api::{call, request, send};
 use platform_testkit::{Request, Response, TestForge};
 use serde_json::{Value, json};
 
-use crate::{RELEASES, create, start};
+use crate::frontend_releases::{RELEASES, create, start};
 
 async fn upload(forge: &TestForge, assets: &str, name: &str, content: &[u8]) -> Response {
     let request = request("alice", &format!("POST {assets}?name={name}"));

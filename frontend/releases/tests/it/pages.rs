@@ -3,7 +3,7 @@
 use platform_testkit::Browser;
 use platform_testkit::api::call;
 
-use crate::{RELEASES, start};
+use crate::frontend_releases::{RELEASES, start};
 
 const LIST: &str = "/alice/project/releases";
 const NEW: &str = "/alice/project/releases/new";

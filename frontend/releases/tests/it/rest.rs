@@ -9,7 +9,7 @@ use platform_testkit::git::{commit, git};
 use platform_testkit::{TestForge, openapi};
 use serde_json::{Value, json};
 
-use crate::{RELEASES, create, push, start, start_on};
+use crate::frontend_releases::{RELEASES, create, push, start, start_on};
 
 async fn release_count(forge: &TestForge) -> Value {
     call(forge, "", "GET /repos/alice/project", 200)

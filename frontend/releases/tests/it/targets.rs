@@ -7,7 +7,7 @@ use platform_testkit::api::send;
 use platform_testkit::git::{commit, git};
 use serde_json::json;
 
-use crate::start;
+use crate::frontend_releases::start;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn without_the_right_to_push_only_commits_of_branches_and_tags_are_tagged() {

@@ -1,6 +1,6 @@
 use platform_testkit::Request;
 
-use crate::{assert_has, commit, start};
+use crate::frontend_rendered_diff::{assert_has, commit, start};
 
 /// The header of a GIF image of 3 × 2 pixels, and its SHA-256.
 const GIF: &str = "GIF89a\x03\0\x02\0\0\0\0;";

@@ -1,6 +1,6 @@
 use serde_json::{Value, json};
 
-use crate::{assert_has, commit, compare, start};
+use crate::frontend_rendered_diff::{assert_has, commit, compare, start};
 
 fn code(count: u64, source: &str, output: &str) -> Value {
     let output = json!({ "output_type": "execute_result", "data": { "text/plain": output } });

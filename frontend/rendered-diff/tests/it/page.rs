@@ -1,7 +1,7 @@
 use platform_testkit::Browser;
 use serde_json::json;
 
-use crate::{assert_has, commit, start, switches};
+use crate::frontend_rendered_diff::{assert_has, commit, start, switches};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_comparison_links_a_renamed_document_and_no_other_file() {

@@ -1,4 +1,4 @@
-use crate::{assert_has, commit, compare, start};
+use crate::frontend_rendered_diff::{assert_has, commit, compare, start};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn changed_words_are_marked_within_their_blocks() {

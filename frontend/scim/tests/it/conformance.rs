@@ -2,7 +2,7 @@
 
 use tokio::process::Command;
 
-use crate::Site;
+use crate::frontend_scim::Site;
 
 #[tokio::test]
 #[ignore = "long: needs scim2-tester; run `./dev clients scim`"]
@@ -13,6 +13,6 @@ async fn every_check_of_scim2_tester_passes() {
     let site = Site::start().await;
     let url = format!("http://{}/api/scim/v2", site.forge.address);
     let mut command = Command::new(python);
-    command.args(["tests/it/conformance.py", &url, &site.token]);
+    command.args(["../scim/tests/it/conformance.py", &url, &site.token]);
     assert!(command.status().await.unwrap().success());
 }

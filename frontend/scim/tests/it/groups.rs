@@ -5,7 +5,7 @@ use std::time::Duration;
 use platform_testkit::api;
 use serde_json::{Value, json};
 
-use crate::{ADMINS, Site, filtered, id, new_token};
+use crate::frontend_scim::{ADMINS, Site, filtered, id, new_token};
 
 /// Creates `acme/developers`, and returns the path of its members.
 async fn create_team(site: &Site) -> String {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::{Site, filtered};
+use crate::frontend_scim::{Site, filtered};
 
 const ENTERPRISE: &str = "urn:ietf:params:scim:schemas:extension:enterprise:2.0:User";
 

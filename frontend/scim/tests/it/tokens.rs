@@ -5,7 +5,7 @@ use std::time::Duration;
 use platform_testkit::{Browser, Request, api};
 use serde_json::{Value, json};
 
-use crate::{Site, assert_detail, new_token};
+use crate::frontend_scim::{Site, assert_detail, new_token};
 
 const PAGE: &str = "/-/admin/scim";
 

@@ -4,7 +4,7 @@ use platform_db::sql;
 use platform_testkit::{Browser, Request, api};
 use serde_json::{Value, json};
 
-use crate::{Site, assert_detail, new_token, person};
+use crate::frontend_scim::{Site, assert_detail, new_token, person};
 
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKI2QYz/uu/DzoHa54L+cam94Kx8im0ea7a3OcCskLl3";

@@ -9,8 +9,8 @@ use frontend_core::config::PasswordPolicy;
 use platform_testkit::{Browser, PASSWORD, api};
 use serde_json::json;
 
-use crate::issuer::{Issuer, START, person};
-use crate::{World, assert_refused, outcome};
+use crate::frontend_sso::issuer::{Issuer, START, person};
+use crate::frontend_sso::{World, assert_refused, outcome};
 
 const IDENTITIES: &str = "/user/settings/identities";
 const LINK: &str = "/user/settings/identities/corp/link";

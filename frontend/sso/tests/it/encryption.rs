@@ -13,8 +13,8 @@ use rsa::{Oaep, RsaPrivateKey};
 use rsa_rand::rngs::OsRng;
 use tokio::time::Instant;
 
-use crate::saml::{self, ACS, Attempt, FORGE, PROVIDER, Signer, assertion, between};
-use crate::{World, assert_refused, assert_shows};
+use crate::frontend_sso::saml::{self, ACS, Attempt, FORGE, PROVIDER, Signer, assertion, between};
+use crate::frontend_sso::{World, assert_refused, assert_shows};
 
 const XMLENC: &str = "http://www.w3.org/2001/04/xmlenc#";
 const DSIG: &str = "http://www.w3.org/2000/09/xmldsig#";

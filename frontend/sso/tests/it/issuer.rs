@@ -16,7 +16,7 @@ use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
 use serde_json::{Value, json};
 
-use crate::{PUBLIC_URL, World, merged, outcome, provider};
+use crate::frontend_sso::{PUBLIC_URL, World, merged, outcome, provider};
 
 pub(crate) const START: &str = "/user/sso/corp";
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
-use crate::{World, assert_refused, merged, outcome, provider};
+use crate::frontend_sso::{World, assert_refused, merged, outcome, provider};
 
 const SLAPD: &str = "/usr/sbin/slapd";
 const ALICE: &str = "uid=alice,dc=example";

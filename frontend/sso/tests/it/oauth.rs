@@ -5,8 +5,8 @@ use std::time::Duration;
 use platform_testkit::Browser;
 use serde_json::{Value, json};
 
-use crate::issuer::{Issuer, START, person};
-use crate::{assert_refused, outcome};
+use crate::frontend_sso::issuer::{Issuer, START, person};
+use crate::frontend_sso::{assert_refused, outcome};
 
 #[tokio::test]
 async fn a_sign_in_returns_to_its_page_through_any_frontend() {
@@ -91,7 +91,7 @@ async fn a_wrong_secret_and_a_wrong_address_are_named() {
         (format!("{}/realm", issuer.url), "status 404"),
         (issuer.url.replace("127.0.0.1", "localhost"), "calls itself"),
     ] {
-        let world = crate::World::start(issuer.settings(json!({ "url": url }))).await;
+        let world = crate::frontend_sso::World::start(issuer.settings(json!({ "url": url }))).await;
         let browser = Browser::new(&world.forge);
         assert_refused(outcome(&browser, &browser.get(START).await).await, reason);
         let root = Browser::sign_in(&world.forge, "root").await;
@@ -134,7 +134,7 @@ async fn googles_domain_is_that_of_the_workspace() {
         issuer.sign_in(&world, private.clone()).await,
         "only verified addresses at",
     );
-    let managed = crate::merged(private, &json!({ "hd": "example.org" }));
+    let managed = crate::frontend_sso::merged(private, &json!({ "hd": "example.org" }));
     assert_eq!(issuer.sign_in(&world, managed).await.unwrap(), "alice");
 }
 
@@ -180,7 +180,7 @@ async fn a_public_service_creates_and_links_no_accounts_by_default() {
         "no account is linked",
     );
     let settings = issuer.settings(json!({ "type": "github", "link_by_email": true }));
-    let world = crate::World::start(settings).await;
+    let world = crate::frontend_sso::World::start(settings).await;
     world.forge.user("alice").await;
     assert_eq!(issuer.sign_in(&world, json!({})).await.unwrap(), "alice");
 }

@@ -6,9 +6,9 @@ use platform_db::sql;
 use platform_testkit::Browser;
 use serde_json::{Value, json};
 
-use crate::issuer::{Issuer, START, person};
-use crate::saml::{self, Attempt, PROVIDER};
-use crate::{REPORTS, World, assert_refused, assert_shows};
+use crate::frontend_sso::issuer::{Issuer, START, person};
+use crate::frontend_sso::saml::{self, Attempt, PROVIDER};
+use crate::frontend_sso::{REPORTS, World, assert_refused, assert_shows};
 
 const TEST: &str = "/-/admin/sso/corp/test";
 

@@ -14,8 +14,8 @@ use saml_rs::crypto::construct_saml_signature;
 use saml_rs::crypto::keys::load_private_key;
 use serde_json::json;
 
-use crate::issuer::START;
-use crate::{PUBLIC_URL, World, assert_refused, assert_shows, outcome, provider};
+use crate::frontend_sso::issuer::START;
+use crate::frontend_sso::{PUBLIC_URL, World, assert_refused, assert_shows, outcome, provider};
 
 pub(crate) const ACS: &str = "/user/saml/corp/acs";
 

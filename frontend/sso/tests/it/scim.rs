@@ -3,8 +3,8 @@
 use platform_testkit::{Request, api};
 use serde_json::{Value, json};
 
-use crate::issuer::{Issuer, person};
-use crate::{World, assert_refused};
+use crate::frontend_sso::issuer::{Issuer, person};
+use crate::frontend_sso::{World, assert_refused};
 
 /// Sends a SCIM request that must succeed, and returns the resource's id.
 pub(crate) async fn scim(world: &World, line: &str, body: Value) -> String {

@@ -5,8 +5,8 @@ use frontend_sso::SsoModule;
 use platform_testkit::{Browser, TestForge};
 use serde_json::json;
 
-use crate::issuer::{Issuer, START};
-use crate::{assert_refused, http_client, merged, outcome, provider};
+use crate::frontend_sso::issuer::{Issuer, START};
+use crate::frontend_sso::{assert_refused, http_client, merged, outcome, provider};
 
 #[tokio::test]
 async fn a_faulty_provider_is_named_with_its_setting() {

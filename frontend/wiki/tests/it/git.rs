@@ -7,7 +7,7 @@ use platform_testkit::git::{commit, fails, git, run};
 use platform_testkit::{Request, TestForge};
 use serde_json::{Value, json};
 
-use crate::{WIKI, create, start};
+use crate::frontend_wiki::{WIKI, create, start};
 
 async fn can_fetch(forge: &TestForge, user: &str, path: &str) -> bool {
     let listing = run(forge.scratch.path(), &["ls-remote", &forge.url(user, path)]).await;

@@ -4,7 +4,7 @@ use platform_testkit::api::send;
 use platform_testkit::git::{commit, git};
 use platform_testkit::{Browser, TestForge};
 
-use crate::{WIKI, page, start};
+use crate::frontend_wiki::{WIKI, page, start};
 
 const ROOT: &str = "/alice/project/wiki";
 const NEW: &str = "/alice/project/wiki?action=_new";

@@ -4,7 +4,7 @@ use platform_testkit::api::{call, listed, send};
 use platform_testkit::{TestForge, openapi};
 use serde_json::{Value, json};
 
-use crate::{WIKI, create, page, start};
+use crate::frontend_wiki::{WIKI, create, page, start};
 
 #[tokio::test]
 async fn pages_are_created_edited_renamed_and_deleted() {

@@ -5,7 +5,7 @@ use domain::tokens::JobGrant;
 use github_testkit::pluck;
 use serde_json::json;
 
-use crate::support::{logins, start};
+use crate::github_accounts::support::{logins, start};
 
 #[tokio::test]
 async fn teams_pass_their_repositories_on_to_their_children() {

@@ -3,7 +3,7 @@ use github_testkit::pluck;
 use platform_testkit::api;
 use serde_json::json;
 
-use crate::support::{logins, start};
+use crate::github_accounts::support::{logins, start};
 
 #[tokio::test]
 async fn an_owner_changes_and_deletes_an_organization() {

@@ -2,7 +2,7 @@ use github_testkit::pluck;
 use platform_testkit::api;
 use serde_json::json;
 
-use crate::support::{logins, start};
+use crate::github_accounts::support::{logins, start};
 
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIE+6kNUGukKm0Gt2b0QHoKXWAqW4N2kLZ9Iy+HAeUkIF";

@@ -7,7 +7,7 @@ use ci_testkit::context;
 use platform_testkit::Request;
 use serde_json::json;
 
-use crate::site::{Site, path_of, workflow};
+use crate::github_actions::site::{Site, path_of, workflow};
 
 const ARTIFACT: [&str; 2] = [
     "ArtifactService/CreateArtifact",

@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use flate2::write::GzEncoder;
 use serde_json::json;
 
-use crate::site::Site;
+use crate::github_actions::site::Site;
 
 const PATH: &str = "/repos/alice/app/code-scanning";
 

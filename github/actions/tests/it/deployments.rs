@@ -3,7 +3,7 @@
 use ci_engine::{Conclusion, Progress};
 use platform_db::sql;
 
-use crate::site::{Site, workflow};
+use crate::github_actions::site::{Site, workflow};
 
 #[tokio::test]
 async fn a_client_creates_deployments_and_reports_on_them() {

@@ -7,7 +7,7 @@ use ci_engine::{Conclusion, NewRun, Progress, Step};
 use ci_logs::Row;
 use github_core::Time;
 
-use crate::site::{Site, logs, path_of, workflow};
+use crate::github_actions::site::{Site, logs, path_of, workflow};
 
 #[tokio::test]
 async fn every_filter_of_runs_is_obeyed() {

@@ -15,7 +15,7 @@ use platform_testkit::{Request, api};
 use prost::Message;
 use serde_json::{Value, json};
 
-use crate::site::{Site, workflow};
+use crate::github_actions::site::{Site, workflow};
 
 const REPOSITORY: &str = "/repos/acme/private/actions";
 const ORGANIZATION: &str = "/orgs/acme/actions";

@@ -1,6 +1,6 @@
 //! Workflows and dispatches.
 
-use crate::site::{Site, workflow};
+use crate::github_actions::site::{Site, workflow};
 
 #[tokio::test]
 async fn workflows_are_found_by_id_or_file_name_and_dispatched() {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::fixture::{Fixture, data, expect, in_project, leaves};
+use crate::github_graphql::fixture::{Fixture, data, expect, in_project, leaves};
 
 #[tokio::test]
 async fn queries_run_as_the_specification_and_gh_require() {

@@ -8,7 +8,7 @@ use reporting_monitoring::MeasuredStorage;
 use runtime::Runtime;
 use serde_json::{Value, json};
 
-use crate::fixture::{Fixture, data, in_project, leaves};
+use crate::github_graphql::fixture::{Fixture, data, in_project, leaves};
 
 /// Reads a connection to its end, and returns its pages. `PAGE` in the query stands for its selection.
 async fn pages(

@@ -1,7 +1,7 @@
 //! The effects of the mutations of repositories, refs and issues.
 
-use crate::fixture::Fixture;
-use crate::script::Script;
+use crate::github_graphql::fixture::Fixture;
+use crate::github_graphql::script::Script;
 
 #[tokio::test]
 async fn repositories_are_created_configured_and_archived() {

@@ -4,8 +4,8 @@ use domain::permissions::JobPermission;
 use domain::tokens::Level;
 use serde_json::json;
 
-use crate::fixture::{Fixture, data, expect, in_project, leaves};
-use crate::sample::sample;
+use crate::github_graphql::fixture::{Fixture, data, expect, in_project, leaves};
+use crate::github_graphql::sample::sample;
 
 const ACCOUNTS_AND_REPOSITORIES: &str = r#"
     { viewer { login organizations { nodes { login viewerIsAMember } } } } => alice acme true

@@ -3,8 +3,8 @@
 use domain::permissions::JobPermission;
 use domain::tokens::Level;
 
-use crate::fixture::Fixture;
-use crate::script::Script;
+use crate::github_graphql::fixture::Fixture;
+use crate::github_graphql::script::Script;
 
 #[tokio::test]
 async fn a_pull_request_is_opened_updated_merged_and_reverted() {

@@ -9,7 +9,7 @@ use domain::permissions::JobPermission;
 use domain::tokens::Level;
 use serde_json::json;
 
-use crate::fixture::Fixture;
+use crate::github_graphql::fixture::Fixture;
 
 const FILES: &[(&str, &str)] = &[
     ("secret.rs", "fn secret() {}\n"),

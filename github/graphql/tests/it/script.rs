@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use github_testkit::Client;
 use serde_json::{Value, json};
 
-use crate::fixture::{Fixture, in_project, leaves};
+use crate::github_graphql::fixture::{Fixture, in_project, leaves};
 
 pub(crate) struct Script {
     clients: BTreeMap<&'static str, Client>,

@@ -9,7 +9,7 @@ use platform_testkit::api;
 use platform_testkit::pulls::Project;
 use serde_json::json;
 
-use crate::{fields, start};
+use crate::github_issues::{fields, start};
 
 /// Returns the client of a job that has these permissions for writing.
 async fn start_job(project: &Project, permissions: &[JobPermission]) -> Client {

@@ -3,7 +3,7 @@
 use github_testkit::pluck;
 use serde_json::json;
 
-use crate::{assert_lists, fields, start};
+use crate::github_issues::{assert_lists, fields, start};
 
 #[tokio::test]
 async fn an_issue_is_edited_and_its_events_are_listed() {

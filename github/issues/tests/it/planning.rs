@@ -4,7 +4,7 @@ use github_testkit::pluck;
 use platform_db::sql;
 use serde_json::json;
 
-use crate::{assert_lists, fields, start};
+use crate::github_issues::{assert_lists, fields, start};
 
 #[tokio::test]
 async fn labels_are_addressed_by_name_and_created_when_added() {

@@ -3,7 +3,7 @@
 use github_testkit::pluck;
 use serde_json::json;
 
-use crate::{assert_lists, fields, start};
+use crate::github_issues::{assert_lists, fields, start};
 
 #[tokio::test]
 async fn opening_keeps_the_title_and_refuses_with_the_texts_that_bots_match() {

@@ -4,7 +4,7 @@ use github_testkit::pluck;
 use platform_testkit::pulls::Project;
 use serde_json::{Value, json};
 
-use crate::{assert_lists, fields, start};
+use crate::github_issues::{assert_lists, fields, start};
 
 /// Opens a pull request that changes the lines 2 and 18 of the file `f`, which makes two hunks.
 async fn open(project: &Project) -> String {

@@ -4,7 +4,7 @@ use github_core::encode_segment;
 use github_testkit::{Client, pluck};
 use serde_json::json;
 
-use crate::{fields, start};
+use crate::github_issues::{fields, start};
 
 fn path(query: &str) -> String {
     format!("/search/issues?q={}", encode_segment(query))

@@ -1,6 +1,6 @@
 //! Branches and their protection.
 
-use crate::fixture::Fixture;
+use crate::github_repositories::fixture::Fixture;
 
 #[tokio::test]
 async fn protection_is_enforced_as_it_is_described() {

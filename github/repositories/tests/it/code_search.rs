@@ -2,7 +2,7 @@
 
 use platform_testkit::{TestForge, manual_clock};
 
-use crate::fixture::{Fixture, modules_with_index};
+use crate::github_repositories::fixture::{Fixture, modules_with_index};
 
 #[tokio::test]
 async fn code_is_searched_across_repositories() {

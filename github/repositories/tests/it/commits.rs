@@ -1,6 +1,6 @@
 //! History, comparisons, merges, and searches in code and commits.
 
-use crate::fixture::Fixture;
+use crate::github_repositories::fixture::Fixture;
 
 #[tokio::test]
 async fn history_is_filtered_and_searched() {

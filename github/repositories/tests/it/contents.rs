@@ -1,6 +1,6 @@
 //! Files, READMEs, licences and archives.
 
-use crate::fixture::Fixture;
+use crate::github_repositories::fixture::Fixture;
 
 #[tokio::test]
 async fn paths_are_read_in_each_media_type() {

@@ -5,7 +5,7 @@ use platform_db::{Db, sql};
 use platform_testkit::{TestForge, manual_clock};
 use serde_json::json;
 
-use crate::fixture::{Fixture, modules};
+use crate::github_repositories::fixture::{Fixture, modules};
 
 #[tokio::test]
 async fn objects_are_readable_on_any_frontend_and_reach_git_with_a_ref() {

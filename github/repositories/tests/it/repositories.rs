@@ -1,6 +1,6 @@
 //! Repositories, their lists and their settings.
 
-use crate::fixture::Fixture;
+use crate::github_repositories::fixture::Fixture;
 
 #[tokio::test]
 async fn a_repository_is_created_edited_copied_and_deleted() {

@@ -6,7 +6,7 @@ use platform_db::sql;
 use platform_testkit::api;
 use serde_json::json;
 
-use crate::{World, config, pick, platform};
+use crate::integrations_devflow::{World, config, pick, platform};
 
 const HOUR: u64 = 60 * 60;
 

@@ -7,7 +7,7 @@ use platform_db::sql;
 use platform_testkit::api;
 use serde_json::{Value, json};
 
-use crate::{World, pick};
+use crate::integrations_devflow::{World, pick};
 
 pub(crate) const FILE: &str = ".devflow/deploy.yml";
 

@@ -9,8 +9,8 @@ use review_findings::{Findings, Report, Scope, Target};
 use scan_core::{Category, Finding, Severity};
 use serde_json::json;
 
-use crate::jobs::Job;
-use crate::{World, pick};
+use crate::integrations_devflow::jobs::Job;
+use crate::integrations_devflow::{World, pick};
 
 const TASK: [&str; 3] = ["/task/revision", "/task/title", "/task/state"];
 

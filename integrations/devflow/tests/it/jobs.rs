@@ -13,8 +13,8 @@ use platform_db::{Batch, sql};
 use platform_testkit::Request;
 use serde_json::json;
 
-use crate::deployments::FILE;
-use crate::{World, pick};
+use crate::integrations_devflow::deployments::FILE;
+use crate::integrations_devflow::{World, pick};
 
 const TARGET: &str = "deploy: {production: {branch: main, runtime_app: shop, auto_deploy: false}}";
 

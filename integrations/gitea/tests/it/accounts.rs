@@ -1,6 +1,6 @@
 use platform_db::sql;
 
-use crate::{run, start, token};
+use crate::integrations_gitea::{run, start, token};
 
 #[tokio::test]
 async fn a_token_describes_and_revokes_itself() {

@@ -1,4 +1,4 @@
-use crate::{run, start};
+use crate::integrations_gitea::{run, start};
 
 #[tokio::test]
 async fn a_branch_moves_forwards_or_by_force() {

@@ -3,7 +3,7 @@
 use domain::{AccountId, Accounts};
 use platform_testkit::pulls::Project;
 
-use crate::{run, start};
+use crate::integrations_gitea::{run, start};
 
 const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB";

@@ -1,6 +1,6 @@
 use serde_json::json;
 
-use crate::{run, start, token};
+use crate::integrations_gitea::{run, start, token};
 
 #[tokio::test]
 async fn contents_have_the_chosen_details() {

@@ -4,8 +4,8 @@ use platform_testkit::Browser;
 use platform_testkit::git::git;
 use serde_json::{Value, json};
 
-use crate::fake::{Commits, Fake};
-use crate::{World, counts, everything, fields, left_out, with};
+use crate::integrations_import::fake::{Commits, Fake};
+use crate::integrations_import::{World, counts, everything, fields, left_out, with};
 
 const API: &str = "/api/2.0/repositories/acme/project";
 const TIME: &str = "2020-01-01T10:00:00.123456+00:00";

@@ -3,9 +3,9 @@
 use platform_testkit::{Request, api};
 use serde_json::{Value, json};
 
-use crate::fake::{Fake, Fault};
-use crate::github::{API, source, user};
-use crate::{COPY, World, counts, everything, fields, left_out, with};
+use crate::integrations_import::fake::{Fake, Fault};
+use crate::integrations_import::github::{API, source, user};
+use crate::integrations_import::{COPY, World, counts, everything, fields, left_out, with};
 
 fn describe_issue(fake: &Fake, body: &str) {
     fake.edit(

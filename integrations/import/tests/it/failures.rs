@@ -4,9 +4,9 @@ use platform_db::sql;
 use platform_testkit::{Browser, api};
 use serde_json::{Value, json};
 
-use crate::fake::{Fault, TOKEN};
-use crate::github::{API, COUNTS, source};
-use crate::{COPY, World, counts, everything, fields, left_out, with};
+use crate::integrations_import::fake::{Fault, TOKEN};
+use crate::integrations_import::github::{API, COUNTS, source};
+use crate::integrations_import::{COPY, World, counts, everything, fields, left_out, with};
 
 fn status(code: u16) -> Fault {
     Fault::Respond(code, Vec::new(), "no")

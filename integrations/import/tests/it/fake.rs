@@ -176,7 +176,7 @@ impl Fake {
             .as_array_mut()
             .unwrap();
         let item = items.iter_mut().find(|it| it[field] == value).unwrap();
-        *item = crate::with(item.take(), changes);
+        *item = crate::integrations_import::with(item.take(), changes);
     }
 
     pub(crate) fn push(&self, path: &str, item: Value) {
@@ -395,7 +395,7 @@ async fn forward(url: String, parts: Parts, body: Bytes) -> Response {
     let mut request = HttpRequest::new(parts.method, url.parse().unwrap());
     (request.headers, request.body, request.max_redirects) = (parts.headers, body, 0);
     request.headers.remove(header::CONNECTION);
-    let response = crate::http_client("127.0.0.1/32")
+    let response = crate::integrations_import::http_client("127.0.0.1/32")
         .send(request)
         .await
         .unwrap();

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use platform_testkit::{Browser, Request, api};
 use serde_json::{Value, json};
 
-use crate::fake::{Commits, Fake};
-use crate::{COPY, World, counts, everything, fields, left_out, with};
+use crate::integrations_import::fake::{Commits, Fake};
+use crate::integrations_import::{COPY, World, counts, everything, fields, left_out, with};
 
 pub(crate) const API: &str = "/api/v3/repos/acme/project";
 

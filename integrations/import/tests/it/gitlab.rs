@@ -4,8 +4,8 @@ use platform_testkit::Browser;
 use platform_testkit::git::commit;
 use serde_json::{Value, json};
 
-use crate::fake::{Commits, Fake, TOKEN};
-use crate::{World, counts, everything, fields, left_out, with};
+use crate::integrations_import::fake::{Commits, Fake, TOKEN};
+use crate::integrations_import::{World, counts, everything, fields, left_out, with};
 
 pub(crate) const API: &str = "/api/v4/projects/acme%2Fproject";
 

@@ -11,8 +11,8 @@ use platform_testkit::Browser;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use crate::fake::{Fake, Fault, TOKEN};
-use crate::{World, counts, fields};
+use crate::integrations_import::fake::{Fake, Fault, TOKEN};
+use crate::integrations_import::{World, counts, fields};
 
 fn applications(settings: Value) -> Result<Vec<integrations_import::Application>, String> {
     let config: Config = serde_json::from_value(settings).unwrap();
@@ -122,7 +122,10 @@ async fn a_callback_works_only_for_its_session_service_and_time() {
 
 #[tokio::test]
 async fn the_token_stays_with_its_server_and_is_renewed_once_for_all_imports() {
-    let ((fake, _), elsewhere) = (crate::github::source().await, Fake::start().await);
+    let ((fake, _), elsewhere) = (
+        crate::integrations_import::github::source().await,
+        Fake::start().await,
+    );
     let world = world_with(&fake).await;
     let issue = |token: &str, refresh: &str| {
         let body = json!({"access_token": token, "refresh_token": refresh, "expires_in": 3600});

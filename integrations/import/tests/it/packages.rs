@@ -5,9 +5,9 @@ use std::sync::Arc;
 use platform_testkit::{Request, api};
 use serde_json::{Value, json};
 
-use crate::fake::{Fake, Fault, TOKEN};
-use crate::samples::{self, INDEX, MANIFEST, digest};
-use crate::{World, counts, fields, left_out, with};
+use crate::integrations_import::fake::{Fake, Fault, TOKEN};
+use crate::integrations_import::samples::{self, INDEX, MANIFEST, digest};
+use crate::integrations_import::{World, counts, fields, left_out, with};
 
 const BINARY: &str = "application/octet-stream";
 const GITLAB: &str = "/api/v4/projects/acme%2Fproject";
@@ -229,7 +229,10 @@ fn add_github_packages(fake: &Fake) {
 
 #[tokio::test]
 async fn github_packages_are_found_by_type_and_repository() {
-    let (world, (fake, _)) = (World::start().await, crate::github::source().await);
+    let (world, (fake, _)) = (
+        World::start().await,
+        crate::integrations_import::github::source().await,
+    );
     add_github_packages(&fake);
     fake.fail(
         "package_type=docker",

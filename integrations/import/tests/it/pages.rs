@@ -2,9 +2,9 @@
 
 use platform_testkit::Browser;
 
-use crate::fake::{Fault, TOKEN};
-use crate::github::source;
-use crate::{World, fields};
+use crate::integrations_import::fake::{Fault, TOKEN};
+use crate::integrations_import::github::source;
+use crate::integrations_import::{World, fields};
 
 /// Reads what an import left out, and brings it with the form on its page.
 async fn update_incomplete(world: &World, browser: &Browser, bob: &Browser, path: &str) {

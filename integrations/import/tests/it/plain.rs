@@ -5,8 +5,8 @@ use platform_testkit::git::{git, inventory, sample};
 use runtime::Runtime;
 use serde_json::json;
 
-use crate::fake::{Fake, TOKEN};
-use crate::{World, counts, fields, with};
+use crate::integrations_import::fake::{Fake, TOKEN};
+use crate::integrations_import::{World, counts, fields, with};
 
 #[tokio::test]
 async fn a_git_address_is_copied_with_its_default_branch() {

@@ -5,9 +5,9 @@ use platform_testkit::git::commit;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use crate::fake::{Fake, Fault, TOKEN};
-use crate::github::{API, COUNTS, source};
-use crate::{World, counts, everything, fields, left_out, with};
+use crate::integrations_import::fake::{Fake, Fault, TOKEN};
+use crate::integrations_import::github::{API, COUNTS, source};
+use crate::integrations_import::{World, counts, everything, fields, left_out, with};
 
 impl World {
     async fn import_patiently(&self, fake: &Fake) -> Value {

@@ -4,9 +4,9 @@ use platform_db::sql;
 use platform_testkit::api;
 use serde_json::{Value, json};
 
-use crate::fake::{Commits, Fake, Fault, TOKEN};
-use crate::github::{API, COUNTS, comment, issue, source, time, user};
-use crate::{COPY, World, counts, everything, fields, gitlab, left_out, with};
+use crate::integrations_import::fake::{Commits, Fake, Fault, TOKEN};
+use crate::integrations_import::github::{API, COUNTS, comment, issue, source, time, user};
+use crate::integrations_import::{COPY, World, counts, everything, fields, gitlab, left_out, with};
 
 fn edit(fake: &Fake, list: &str, number: u64, changes: Value) {
     let changes = with(changes, json!({"updated_at": time(30)}));

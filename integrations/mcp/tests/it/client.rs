@@ -2,7 +2,7 @@
 
 use tokio::process::Command;
 
-use crate::Site;
+use crate::integrations_mcp::Site;
 
 #[tokio::test]
 #[ignore = "long: needs the MCP SDK; run `./dev clients mcp`"]
@@ -17,7 +17,13 @@ async fn the_official_client_uses_every_tool() {
         site.fail_job(["error: no fuel".to_owned()]).await;
         let url = format!("http://{}/mcp", site.forge.address);
         let reading = site.forge.token(&site.alice, &["read:repository"]).await;
-        let arguments = ["tests/it/client.py", &url, mode, &site.token, &reading];
+        let arguments = [
+            "../mcp/tests/it/client.py",
+            &url,
+            mode,
+            &site.token,
+            &reading,
+        ];
         assert!(
             Command::new(&python)
                 .args(arguments)

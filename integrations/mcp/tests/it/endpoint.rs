@@ -3,7 +3,7 @@
 use platform_testkit::{Browser, Request};
 use serde_json::json;
 
-use crate::{Site, in_app, request};
+use crate::integrations_mcp::{Site, in_app, request};
 
 #[tokio::test]
 async fn any_frontend_answers_a_caller_with_a_token() {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::{SOURCE, Site};
+use crate::integrations_mcp::{SOURCE, Site};
 
 /// Returns the first item of a list, after checking that it has these fields.
 fn first(page: &Value, expected: &Value) -> Value {

@@ -6,7 +6,7 @@ use platform_testkit::api;
 use platform_testkit::automations::{all, assert_recovered, set_level, take_over};
 use serde_json::json;
 
-use crate::{PULL, PUSH, World, with};
+use crate::integrations_mirrors::{PULL, PUSH, World, with};
 
 #[tokio::test]
 async fn a_push_mirror_pauses_with_its_user_and_catches_up_when_taken_over() {

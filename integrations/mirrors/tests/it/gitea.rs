@@ -8,7 +8,7 @@ use platform_testkit::{PASSWORD, Request};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::{PULL, World, text};
+use crate::integrations_mirrors::{PULL, World, text};
 
 /// A Gitea with the account alice.
 struct Gitea(GiteaServer);

@@ -2,7 +2,7 @@
 
 use platform_testkit::{Browser, PASSWORD};
 
-use crate::{PULL, PUSH, World, text};
+use crate::integrations_mirrors::{PULL, PUSH, World, text};
 
 #[tokio::test]
 async fn a_pull_mirror_is_set_up_corrected_and_stopped() {

@@ -9,7 +9,7 @@ use runtime::Clock;
 use serde_json::json;
 use tokio::net::TcpListener;
 
-use crate::{PULL, World, text, with};
+use crate::integrations_mirrors::{PULL, World, text, with};
 
 const SYNC: &str = "POST /repos/alice/copy/mirror-sync";
 const EDIT: &str = "PATCH /repos/alice/copy";

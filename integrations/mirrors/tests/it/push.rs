@@ -4,7 +4,7 @@ use platform_testkit::git::git;
 use platform_testkit::{api, openapi};
 use serde_json::json;
 
-use crate::{PULL, PUSH, World, text, with};
+use crate::integrations_mirrors::{PULL, PUSH, World, text, with};
 
 #[tokio::test]
 async fn each_push_is_passed_on() {

@@ -6,7 +6,7 @@ use platform_testkit::Browser;
 use platform_testkit::automations::{all, assert_recovered, set_level, take_over};
 use serde_json::json;
 
-use crate::{HOOKS, World};
+use crate::integrations_webhooks::{HOOKS, World};
 
 #[tokio::test]
 async fn a_hook_pauses_with_the_user_who_chose_its_url_and_keeps_what_it_missed() {
@@ -70,7 +70,7 @@ async fn an_old_hook_of_unknown_origin_works_until_a_transfer() {
     let listed = world
         .api("GET /orgs/acme/automations", json!({}), 200)
         .await;
-    crate::assert_fields(
+    crate::integrations_webhooks::assert_fields(
         &listed,
         json!({ "/0/creator": null, "/0/paused_reason": "transferred" }),
     );

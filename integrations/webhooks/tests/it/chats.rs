@@ -4,7 +4,7 @@ use platform_db::sql;
 use platform_testkit::Browser;
 use serde_json::{Value, json};
 
-use crate::{HOOKS, World, assert_fields};
+use crate::integrations_webhooks::{HOOKS, World, assert_fields};
 
 const PAGE: &str = "http://forge.example/alice/project";
 const TELEGRAM: &str = "/telegram/bot1:key/sendMessage?chat_id=-100";

@@ -8,8 +8,8 @@ use platform_db::sql;
 use platform_testkit::api::send;
 use serde_json::{Value, json};
 
-use crate::sink::{Received, Sink};
-use crate::{assert_fields, modules};
+use crate::integrations_webhooks::sink::{Received, Sink};
+use crate::integrations_webhooks::{assert_fields, modules};
 
 const WORKFLOW: &str = "name: CI\non: push\njobs:\n  test:\n    runs-on: linux\n    \
     steps: [{run: 'true'}]\n  ship:\n    needs: test\n    runs-on: linux\n    steps: [{run: 'true'}]\n";

@@ -7,7 +7,7 @@ use std::time::Duration;
 use domain::secrets::{EncryptionKey, Keyring};
 use serde_json::json;
 
-use crate::{HOOKS, World, assert_fields};
+use crate::integrations_webhooks::{HOOKS, World, assert_fields};
 
 /// Computes an HMAC with OpenSSL.
 fn hmac(world: &World, digest: &str, message: &str) -> String {

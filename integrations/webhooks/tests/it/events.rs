@@ -6,7 +6,7 @@ use platform_testkit::api::send;
 use review_merge::{DestroyReason, MergeGroupAction, MergeGroupChanged};
 use serde_json::{Value, json};
 
-use crate::{HOOKS, World, assert_fields};
+use crate::integrations_webhooks::{HOOKS, World, assert_fields};
 
 #[tokio::test]
 async fn pushes_list_their_commits_and_files() {

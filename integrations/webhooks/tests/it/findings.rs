@@ -11,8 +11,8 @@ use scan_core::{Category, Finding, Severity};
 use serde_json::json;
 use tracker_core::Tracker;
 
-use crate::sink::Sink;
-use crate::{World, modules};
+use crate::integrations_webhooks::sink::Sink;
+use crate::integrations_webhooks::{World, modules};
 
 #[tokio::test]
 async fn new_findings_of_all_sources_are_delivered_together_and_once() {

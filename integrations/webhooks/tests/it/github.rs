@@ -6,7 +6,7 @@ use std::path::Path;
 use ring::hmac;
 use serde_json::{Value, json};
 
-use crate::{HOOKS, World, assert_fields};
+use crate::integrations_webhooks::{HOOKS, World, assert_fields};
 
 /// Starts a forge with a hook for all events, and takes its ping.
 async fn start() -> World {

@@ -6,7 +6,7 @@ use platform_db::sql;
 use platform_testkit::Browser;
 use serde_json::json;
 
-use crate::{HOOKS, World};
+use crate::integrations_webhooks::{HOOKS, World};
 
 /// Pushes a new commit on `main`, with `count` refs to it that are named `prefix` and a number.
 async fn push_refs(world: &World, prefix: &str, count: usize) {

@@ -6,7 +6,7 @@ use platform_testkit::api::{call, request, send};
 use platform_testkit::{Browser, openapi};
 use serde_json::json;
 
-use crate::{HOOKS, World, assert_fields};
+use crate::integrations_webhooks::{HOOKS, World, assert_fields};
 
 #[tokio::test]
 async fn every_scope_has_the_same_operations_and_only_its_own_hooks() {
@@ -297,7 +297,7 @@ async fn hooks_are_copied_from_templates_and_go_with_their_holders() {
         .unwrap()
         .unwrap();
     let template = world.repository().await;
-    let (webhooks, _) = crate::webhooks(world.forge.frontend().state(), "");
+    let (webhooks, _) = crate::integrations_webhooks::webhooks(world.forge.frontend().state(), "");
     webhooks.copy_from_template(&template, &copy).await.unwrap();
     forge.repositories.delete(&template).await.unwrap();
     world.take().await;

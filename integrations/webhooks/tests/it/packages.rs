@@ -3,7 +3,7 @@
 use platform_testkit::Request;
 use serde_json::json;
 
-use crate::{HOOKS, World, assert_fields};
+use crate::integrations_webhooks::{HOOKS, World, assert_fields};
 
 /// The digest of `{}`.
 const DIGEST: &str = "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";

@@ -5,7 +5,7 @@ use std::time::Duration;
 use registry_core::{NewTag, NewVersion};
 use serde_json::{Value, json};
 
-use crate::harness::{DAY, Harness, column, version};
+use crate::registry_core::harness::{DAY, Harness, column, version};
 
 #[tokio::test]
 async fn a_version_is_restorable_until_its_window_ends() {

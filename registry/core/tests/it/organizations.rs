@@ -10,7 +10,7 @@ use platform_testkit::two_factor::enroll;
 use platform_testkit::{Browser, PASSWORD};
 use registry_core::{PackageKey, RegistryError};
 
-use crate::harness::{Harness, key, version};
+use crate::registry_core::harness::{Harness, key, version};
 
 fn of_acme(name: &str) -> PackageKey {
     PackageKey {

@@ -3,7 +3,7 @@
 use registry_core::{Dependency, FileContent, NewTag, NewVersion, RegistryError};
 use serde_json::{Value, json};
 
-use crate::harness::{Harness, column, key, version};
+use crate::registry_core::harness::{Harness, column, key, version};
 
 #[tokio::test]
 async fn a_version_is_described_in_giteas_shape() {

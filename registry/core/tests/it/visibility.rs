@@ -4,7 +4,7 @@ use domain::Viewer;
 use platform_testkit::Request;
 use serde_json::{Value, json};
 
-use crate::harness::{DAY, Harness, column, key};
+use crate::registry_core::harness::{DAY, Harness, column, key};
 
 async fn with_each_visibility() -> Harness {
     let h = Harness::start().await;

@@ -10,7 +10,7 @@ use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removed_version_is_listed_on_request_until_its_file_expires() {
-    let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
+    let (h, clock) = Harness::start_with_manual_clock(crate::registry_languages::ALL).await;
     let upstream = StaticUpstream::start().await;
     let hash = Upload::from_bytes(b"crate".to_vec()).checksums().sha256;
     let entry = json!({"name": "c", "vers": "1.0.0", "deps": [], "features": {}, "cksum": hash, "yanked": false});

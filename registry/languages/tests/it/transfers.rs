@@ -28,7 +28,7 @@ struct Scene {
 
 impl Scene {
     async fn start(mut settings: RemoteSettings, password: Option<&str>) -> Self {
-        let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
+        let (h, clock) = Harness::start_with_manual_clock(crate::registry_languages::ALL).await;
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         settings.url = format!("http://{}", listener.local_addr().unwrap());
         let (upstreams, viewer) = (&h.server.upstreams, Viewer::with_password(h.alice.clone()));
@@ -305,7 +305,7 @@ async fn a_maintenance_page_is_not_cached_as_a_file_or_over_an_index() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_layer_survives_a_misbehaving_upstream() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     // An empty gzip file: only its digest shows that it must not be decoded.

@@ -66,7 +66,7 @@ async fn read(
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_reads_of_a_file_cause_one_download_that_is_verified() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let remote = save(&h, settings(&upstream.url), None).await.unwrap();
@@ -94,7 +94,7 @@ async fn concurrent_reads_of_a_file_cause_one_download_that_is_verified() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_index_is_revalidated_after_its_maximum_age_and_survives_an_outage() {
     let ((h, clock), upstream) = (
-        Harness::start_with_manual_clock(crate::ALL).await,
+        Harness::start_with_manual_clock(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let (remote, fetch) = (
@@ -144,7 +144,7 @@ async fn an_index_is_revalidated_after_its_maximum_age_and_survives_an_outage() 
 #[tokio::test(flavor = "multi_thread")]
 async fn unused_content_expires() {
     let ((h, clock), upstream) = (
-        Harness::start_with_manual_clock(crate::ALL).await,
+        Harness::start_with_manual_clock(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let remote = save(&h, settings(&upstream.url), None).await.unwrap();
@@ -173,7 +173,7 @@ async fn unused_content_expires() {
 #[tokio::test(flavor = "multi_thread")]
 async fn credentials_go_only_to_the_upstream_that_they_were_given_for() {
     let (h, upstream, other) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
         StaticUpstream::start().await,
     );
@@ -203,7 +203,7 @@ async fn credentials_go_only_to_the_upstream_that_they_were_given_for() {
 #[tokio::test(flavor = "multi_thread")]
 async fn addresses_outside_the_allowed_networks_are_refused() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     // The harness allows only 127.0.0.1, and the port is this test's own.
@@ -229,7 +229,7 @@ async fn addresses_outside_the_allowed_networks_are_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn withdrawn_content_does_not_come_back_during_an_outage() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let always_revalidate = RemoteSettings {
@@ -250,7 +250,7 @@ async fn withdrawn_content_does_not_come_back_during_an_outage() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_packages_of_a_disabled_owner_keep_their_names() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let (registry, viewer) = (&h.server.registry, Viewer::with_password(h.alice.clone()));
     let key = PackageKey {
         owner: "alice".to_owned(),
@@ -280,7 +280,11 @@ async fn the_packages_of_a_disabled_owner_keep_their_names() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_maven_artifact_comes_from_only_one_remote() {
-    let (h, mut remotes, mut servers) = (Harness::start(crate::ALL).await, Vec::new(), Vec::new());
+    let (h, mut remotes, mut servers) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        Vec::new(),
+        Vec::new(),
+    );
     for name in ["first", "second"] {
         let upstream = StaticUpstream::start().await;
         let remote = h.create_registry(name, "maven", Settings::Remote(settings(&upstream.url)));

@@ -4,7 +4,7 @@ use platform_testkit::api::{call, listed, send};
 use platform_testkit::{Browser, Request};
 use serde_json::{Value, json};
 
-use crate::harness::{DAY, Site};
+use crate::registry_lifecycle::harness::{DAY, Site};
 
 const SNAPSHOT: &str = "/api/packages/alice/maven/org/lib/1.0-SNAPSHOT";
 const PACKAGE: &str = "/packages/alice/maven/org:lib";

@@ -8,7 +8,7 @@ use platform_testkit::{Request, Response};
 use registry_core::{VersionState, VisibilitySetting};
 use serde_json::{Value, json};
 
-use crate::harness::{DAY, Site, digest};
+use crate::registry_lifecycle::harness::{DAY, Site, digest};
 
 async fn export(site: &Site, query: &str) -> Vec<u8> {
     let response = site

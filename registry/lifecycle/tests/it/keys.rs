@@ -3,7 +3,7 @@
 use platform_testkit::Browser;
 use serde_json::{Value, json};
 
-use crate::harness::Site;
+use crate::registry_lifecycle::harness::Site;
 
 const HEX: &str = "/api/packages/alice/hex";
 

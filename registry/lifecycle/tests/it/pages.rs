@@ -2,7 +2,7 @@
 
 use platform_testkit::{Browser, Response};
 
-use crate::harness::Site;
+use crate::registry_lifecycle::harness::Site;
 
 const RULES: &str = "/alice/-/package-rules";
 

@@ -8,7 +8,7 @@ use platform_testkit::{Browser, Request};
 use registry_core::VersionState;
 use serde_json::{Value, json};
 
-use crate::harness::{DAY, Site, digest};
+use crate::registry_lifecycle::harness::{DAY, Site, digest};
 
 async fn start() -> Site {
     let site = Site::start().await;

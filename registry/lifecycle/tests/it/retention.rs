@@ -9,7 +9,7 @@ use platform_testkit::api::call;
 use registry_core::{Rollout, TagPatterns, VersionState};
 use serde_json::{Value, json};
 
-use crate::harness::{DAY, Site};
+use crate::registry_lifecycle::harness::{DAY, Site};
 
 const RULES: &str = "/retention/alice";
 

@@ -3,7 +3,7 @@
 use platform_testkit::{Request, api};
 use serde_json::json;
 
-use crate::harness::{CONTENT, DAY, Harness};
+use crate::registry_management::harness::{CONTENT, DAY, Harness};
 
 const SHA256: &str = "84d89877f0d4041efb6bf91a16f0248f2fd573e6af05c19f96bedb9f882f7882";
 

@@ -5,7 +5,7 @@ use domain::permissions::AccessLevel;
 use platform_testkit::Browser;
 use serde_json::{Value, json};
 
-use crate::harness::Harness;
+use crate::registry_management::harness::Harness;
 
 fn from(url: &str) -> Value {
     json!({"details": {"repository_url": url}})

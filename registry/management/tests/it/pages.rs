@@ -3,7 +3,7 @@
 use platform_testkit::Browser;
 use serde_json::json;
 
-use crate::harness::{ALL, CONTENT, Harness};
+use crate::registry_management::harness::{ALL, CONTENT, Harness};
 
 const OWNER: &str = "/alice/-/packages";
 const LIB: &str = "/alice/-/packages/demo/%40team%2Flib";

@@ -8,7 +8,7 @@ use registry_core::Visibility;
 use registry_upstream::{Definition, Fetch, RemoteSettings, Settings};
 use serde_json::json;
 
-use crate::harness::{DAY, Harness};
+use crate::registry_management::harness::{DAY, Harness};
 
 const STATS: &str = "/registry/storage/stats";
 const COLLECT: &str = "POST /registry/storage/gc";

@@ -4,13 +4,13 @@ use platform_testkit::Request;
 use registry_testkit::harness::archive::multipart;
 use registry_testkit::harness::{Harness, base, expect};
 
-use crate::onnx::Onnx;
-use crate::support::{Model, details, form};
+use crate::registry_models::onnx::Onnx;
+use crate::registry_models::support::{Model, details, form};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_model_card_is_read_in_any_encoding() {
     let (h, model) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_models::ALL).await,
         Onnx::content("from the file"),
     );
     let card = "---\nlicense: mit\ntags: [caf\u{e9}, 3]\nlanguage:\n- en\n- de\nresults: {a: 1}\n---\n# Card\n";
@@ -54,7 +54,10 @@ async fn a_model_card_is_read_in_any_encoding() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_version_is_checked_whole_then_linked_and_deleted() {
-    let (h, model) = (Harness::start(crate::ALL).await, Onnx::content(""));
+    let (h, model) = (
+        Harness::start(crate::registry_models::ALL).await,
+        Onnx::content(""),
+    );
     let file = ("a.onnx", &model[..]);
     expect(201, h.send(form("onnx/demo/v1", &[file])).await);
     h.assert_refused(form("onnx/demo/1.0.0", &[file]), 409, "already exists")

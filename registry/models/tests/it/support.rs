@@ -161,7 +161,7 @@ impl Client {
             return None;
         };
         shell.set("PATH", &path);
-        let h = Harness::start(crate::ALL).await;
+        let h = Harness::start(crate::registry_models::ALL).await;
         let home = shell.path("").display().to_string();
         shell.set("TMPDIR", &home);
         shell.set("DEVFLOW_TOKEN", &h.token);
@@ -262,7 +262,7 @@ impl Client {
     pub(crate) async fn mirror(&self) -> (Harness, String) {
         self.h.publish_publicly().await;
         let (other, url) = (
-            Harness::start(crate::ALL).await,
+            Harness::start(crate::registry_models::ALL).await,
             self.h.url(&base(self.package_type)),
         );
         let path = other

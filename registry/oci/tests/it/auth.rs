@@ -6,8 +6,8 @@ use domain::two_factor::TotpSeed;
 use platform_testkit::{PASSWORD, Request};
 use serde_json::json;
 
-use crate::harness::{Expect, HOUR, Harness};
-use crate::image::Image;
+use crate::registry_oci::harness::{Expect, HOUR, Harness};
+use crate::registry_oci::image::Image;
 
 const APP: &str = "alice/app";
 
@@ -70,7 +70,7 @@ async fn a_hidden_image_looks_like_a_missing_one() {
     let image = Image::new("layer");
     h.alice.push(APP, "v1", &image).await;
     let guest = h.anonymous.login("").await;
-    let layer = crate::image::sha256("layer");
+    let layer = crate::registry_oci::image::sha256("layer");
     for path in [
         "manifests/v1",
         "manifests/v2",

@@ -6,8 +6,8 @@ use std::time::Duration;
 use platform_testkit::Request;
 use serde_json::json;
 
-use crate::harness::{Expect, Harness, MAX_FILE_BYTES};
-use crate::image::{Image, MANIFEST, sha256, sha512};
+use crate::registry_oci::harness::{Expect, Harness, MAX_FILE_BYTES};
+use crate::registry_oci::image::{Image, MANIFEST, sha256, sha512};
 
 const APP: &str = "alice/app";
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::harness::{Expect, HOUR, Harness};
-use crate::image::{Image, sha256};
+use crate::registry_oci::harness::{Expect, HOUR, Harness};
+use crate::registry_oci::image::{Image, sha256};
 
 const APP: &str = "alice/app";
 

@@ -16,8 +16,8 @@ use runtime::ManualClock;
 use serde_json::{Value, json};
 use storage_node_api::DedupDomain;
 
-use crate::image::{Image, sha256};
-use crate::storage::TestStorage;
+use crate::registry_oci::image::{Image, sha256};
+use crate::registry_oci::storage::TestStorage;
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
 pub(crate) const OCTETS: &str = "application/octet-stream";

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::harness::{Client, Expect, Harness};
-use crate::image::{INDEX, Image};
+use crate::registry_oci::harness::{Client, Expect, Harness};
+use crate::registry_oci::image::{INDEX, Image};
 
 /// Follows `Link` headers and returns `field` of each page.
 async fn pages(client: &Client, path: &str, field: &str) -> Value {

@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 use platform_testkit::Request;
 use serde_json::{Value, json};
 
-use crate::harness::{Expect, Harness};
-use crate::image::{Image, descriptor, sha256, sha512};
+use crate::registry_oci::harness::{Expect, Harness};
+use crate::registry_oci::image::{Image, descriptor, sha256, sha512};
 
 const APP: &str = "alice/app";
 
@@ -368,7 +368,7 @@ async fn a_build_cache_index_keeps_the_blobs_that_it_lists() {
     };
     h.alice.put_manifest(APP, "cache", &cache).await.ok(400);
     h.alice.push(APP, "cache", &cache).await;
-    let blob_as_image = descriptor(crate::image::MANIFEST, "layer");
+    let blob_as_image = descriptor(crate::registry_oci::image::MANIFEST, "layer");
     for entries in [json!([layer]), json!([blob_as_image, config])] {
         let index = cache.clone().with("manifests", entries);
         h.alice.put_manifest(APP, "other", &index).await.ok(400);

@@ -3,8 +3,8 @@
 use platform_testkit::{PASSWORD, Request, Response};
 use serde_json::json;
 
-use crate::harness::{Expect, Harness};
-use crate::image::{Image, sha256};
+use crate::registry_oci::harness::{Expect, Harness};
+use crate::registry_oci::image::{Image, sha256};
 
 const APP: &str = "alice/team/app";
 const PAGE: &str = "/alice/-/packages/container/team%2Fapp";

@@ -9,8 +9,8 @@ use runtime::{Random, SeededRandom};
 use serde_json::json;
 use tokio::process::Command;
 
-use crate::harness::{Expect, Harness};
-use crate::image::{Image, sha256};
+use crate::registry_oci::harness::{Expect, Harness};
+use crate::registry_oci::image::{Image, sha256};
 
 fn build_image(architecture: &str, seed: u64) -> Image {
     let mut content = vec![0; 1_500_000];

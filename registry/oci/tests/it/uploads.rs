@@ -2,8 +2,8 @@
 
 use platform_testkit::Request;
 
-use crate::harness::{BOBS_DOMAIN, Client, Expect, Harness};
-use crate::image::{Image, sha256, sha512};
+use crate::registry_oci::harness::{BOBS_DOMAIN, Client, Expect, Harness};
+use crate::registry_oci::image::{Image, sha256, sha512};
 
 #[tokio::test]
 async fn monolithic_uploads_accept_both_algorithms_and_empty_blobs() {

@@ -47,7 +47,7 @@ pub(crate) async fn in_front_of(
     upstream: &StaticUpstream,
     key: &str,
 ) -> Harness {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     h.virtual_registry_with_key(package_type, &upstream.url, key, VirtualSettings::default())
         .await;
     h
@@ -61,7 +61,7 @@ pub(crate) async fn assert_bad_gateway(h: &Harness, path: &str, cause: &str) {
 
 /// Asserts that each version comes before the next.
 pub(crate) fn assert_ascending(package_type: &str, versions: &str) {
-    let mut formats = crate::ALL.iter();
+    let mut formats = crate::registry_systems::ALL.iter();
     let format = formats.find(|it| it.name() == package_type).unwrap();
     let versions = Vec::from_iter(versions.split_whitespace());
     for (at, a) in versions.iter().enumerate() {

@@ -6,13 +6,13 @@ use registry_protocol::{KeyKind, RsaHash, RsaPublicKeys, split_keyring};
 use registry_testkit::harness::{Harness, expect};
 use registry_upstream::VirtualSettings;
 
-use crate::distro::{ALL, rotate};
+use crate::registry_systems::distro::{ALL, rotate};
 
 const BASE: &str = "/api/packages/alice";
 
 #[tokio::test]
 async fn the_next_key_is_published_at_once_and_signs_on_every_frontend_after_the_rotation() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let second = h.forge.add_frontend("second").await;
     let get = async |path: &str| {
         expect(
@@ -48,7 +48,7 @@ async fn the_next_key_is_published_at_once_and_signs_on_every_frontend_after_the
     );
 
     let (downstream, url) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         h.url(&format!("{BASE}/debian")),
     );
     downstream
@@ -93,7 +93,7 @@ async fn alpine_verifies(h: &Harness, keys: [&str; 2]) -> [bool; 2] {
 
 #[tokio::test]
 async fn both_keys_sign_an_alpine_index_during_a_rotation() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let key = async || h.get(&format!("{BASE}/alpine/key")).await.text();
     let old = key().await;
     assert_eq!(alpine_verifies(&h, [&old, &old]).await, [true, true]);

@@ -6,7 +6,7 @@ use ci_engine::Conclusion::{Failure, Success};
 use serde_json::json;
 use tokio::process::Command;
 
-use crate::{ALICE, DAY, HOUR, Site, functions};
+use crate::reporting_insights::{ALICE, DAY, HOUR, Site, functions};
 
 const AUTHORS: [&str; 4] = [
     ALICE,

@@ -3,7 +3,7 @@
 use platform_db::sql;
 use serde_json::{Value, json};
 
-use crate::{ALICE, Site, functions};
+use crate::reporting_insights::{ALICE, Site, functions};
 
 const GUEST: &str = "Guest <guest@example.net>";
 

@@ -5,7 +5,7 @@ use platform_db::sql;
 use platform_testkit::api;
 use serde_json::json;
 
-use crate::{ALICE, DAY, HOUR, Site};
+use crate::reporting_insights::{ALICE, DAY, HOUR, Site};
 
 async fn work_for_two_days(site: &Site) {
     site.commit(ALICE, 0, &[("README.md", "# App\n")]).await;

@@ -3,7 +3,7 @@
 use platform_testkit::{Browser, api};
 use serde_json::{Value, json};
 
-use crate::{ALICE, Site, functions};
+use crate::reporting_insights::{ALICE, Site, functions};
 
 /// Returns the commits, the complexity, the opened issues and the downloads.
 fn summary(report: &Value) -> Value {

@@ -3,7 +3,7 @@
 use frontend_markup::markdown::{Link, Options, linkable_text, render};
 use serde_json::json;
 
-use crate::{Config, STYLE, Site, fields};
+use crate::review_analysis::{Config, STYLE, Site, fields};
 
 /// Asserts that Markdown has no image, mention or reference, and only the bot's own links.
 fn assert_inert(text: &str) {

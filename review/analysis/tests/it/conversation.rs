@@ -11,7 +11,9 @@ use review_analysis::{BOT_ACCOUNT, Evaluation, Score};
 use serde_json::{Value, json};
 use tracker_core::NewIssue;
 
-use crate::{CONFIG, Config, HOSTILE, HttpClient, Model, OutboundConfig, Site, fields};
+use crate::review_analysis::{
+    CONFIG, Config, HOSTILE, HttpClient, Model, OutboundConfig, Site, fields,
+};
 
 const CHECKED: &str =
     "def delete(user, invoice):\n    require_owner(user, invoice)\n    invoice.delete()\n";

@@ -7,7 +7,7 @@ use platform_jobs::Progress;
 use platform_testkit::api::request;
 use serde_json::json;
 
-use crate::{Analyzer, Config, Duration, Reviews, Site, Suggestions, fields};
+use crate::review_analysis::{Analyzer, Config, Duration, Reviews, Site, Suggestions, fields};
 
 #[tokio::test]
 async fn reports_merge_refresh_the_review_and_expire() {

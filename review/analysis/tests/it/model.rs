@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use axum::{Json, Router, routing::post};
 use serde_json::{Value, json};
 
-use crate::{CONFIG, Config, Site, fields};
+use crate::review_analysis::{CONFIG, Config, Site, fields};
 
 /// Serves an endpoint that objects to the first nine lines of `many.py` and the first of other files, and
 /// fails to answer about `broken`. Returns its address and the requests.

@@ -3,7 +3,7 @@
 use review_reviews::Reviews;
 use serde_json::json;
 
-use crate::{CONFIG, Config, STYLE, Site, fields};
+use crate::review_analysis::{CONFIG, Config, STYLE, Site, fields};
 
 #[tokio::test]
 async fn a_library_gets_one_comment_on_breaking_changes_which_its_changelog_settles() {

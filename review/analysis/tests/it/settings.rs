@@ -3,7 +3,7 @@
 use review_findings::Scope;
 use serde_json::json;
 
-use crate::{CONFIG, Config, RUN, STYLE, Site, fields};
+use crate::review_analysis::{CONFIG, Config, RUN, STYLE, Site, fields};
 
 const EXAMPLE: &str = include_str!("code-review.yml");
 const MANUAL: &str = include_str!("../../../../docs/review.md");

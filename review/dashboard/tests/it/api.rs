@@ -11,7 +11,7 @@ use review_testkit::Harness;
 use scan_core::{Category, Severity};
 use serde_json::{Value, json};
 
-use crate::{finding, populate, record, start};
+use crate::review_dashboard::{finding, populate, record, start};
 
 #[tokio::test]
 async fn findings_are_filtered_dismissed_and_exported_by_those_who_may() {

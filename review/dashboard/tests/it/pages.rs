@@ -4,7 +4,7 @@ use platform_testkit::Browser;
 use review_findings::State;
 use serde_json::json;
 
-use crate::{populate, record, start};
+use crate::review_dashboard::{populate, record, start};
 
 const ROOT: &str = "/alice/project/security";
 

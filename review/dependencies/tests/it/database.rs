@@ -7,7 +7,7 @@ use scan_core::SkipReason;
 use scan_dependencies::Package;
 use serde_json::{Value, json};
 
-use crate::{archive, record, serve, start, wait_until};
+use crate::review_dependencies::{archive, record, serve, start, wait_until};
 
 const PAGE: &str = "/-/admin/advisories";
 

@@ -4,7 +4,7 @@ use review_findings::{Scope, State};
 use review_testkit::Harness;
 use serde_json::{Value, json};
 
-use crate::{record, start, wait_until};
+use crate::review_dependencies::{record, start, wait_until};
 
 async fn findings(harness: &Harness, scope: Scope) -> Vec<String> {
     let open = harness

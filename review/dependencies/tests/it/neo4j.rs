@@ -15,7 +15,7 @@ use review_testkit::Harness;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use crate::wait_until;
+use crate::review_dependencies::wait_until;
 
 const PASSWORD: &str = "a test password";
 const CREDENTIALS: &str = "Basic bmVvNGo6YSB0ZXN0IHBhc3N3b3Jk";
@@ -272,7 +272,7 @@ async fn a_real_server_follows_changes() {
     };
     let (directory, source) = (
         tempfile::tempdir().unwrap(),
-        std::fs::canonicalize("tests/neo4j/Server.java").unwrap(),
+        std::fs::canonicalize("../dependencies/tests/neo4j/Server.java").unwrap(),
     );
     let mut server = tokio::process::Command::new("java");
     server

@@ -9,7 +9,7 @@ use scan_dependencies::{Package, parse_lockfile};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::{archive, record, start};
+use crate::review_dependencies::{archive, record, start};
 
 const ARGUMENTS: &str = "scan source --offline --offline-vulnerabilities --no-resolve --no-call-analysis=all \
                          --no-ignore --all-packages --all-vulns --format=json --recursive";

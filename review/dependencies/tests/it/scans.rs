@@ -6,7 +6,7 @@ use review_findings::{Holder, Scan, Scope, Settings, State};
 use review_testkit::Harness;
 use serde_json::json;
 
-use crate::{record, serve, start, wait_until};
+use crate::review_dependencies::{record, serve, start, wait_until};
 
 const LOCK: &str = "package-lock.json";
 

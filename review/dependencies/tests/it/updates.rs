@@ -9,7 +9,7 @@ use review_findings::Scope;
 use review_testkit::Harness;
 use serde_json::json;
 
-use crate::{record, wait_until};
+use crate::review_dependencies::{record, wait_until};
 
 const FILE: &str = "requirements.txt";
 

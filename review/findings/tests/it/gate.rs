@@ -6,7 +6,7 @@ use platform_db::sql;
 use review_findings::{DismissReason, Scope};
 use serde_json::json;
 
-use crate::{MAIN, listed, start, until};
+use crate::review_findings::{MAIN, listed, start, until};
 
 #[tokio::test]
 async fn auto_merge_waits_for_a_dismissal_a_fix_or_a_scan_that_succeeds() {

@@ -11,7 +11,7 @@ use review_findings::{DismissReason, Holder, Report, ScanStatus, Settings, Targe
 use review_testkit::Harness;
 use scan_core::{Finding, Severity, TextFile};
 
-use crate::{MAIN, finding, listed, scan, start, until};
+use crate::review_findings::{MAIN, finding, listed, scan, start, until};
 
 async fn head_of_main(harness: &Harness) -> Target {
     let repository = harness.repository().await;

@@ -5,8 +5,8 @@ use base64::engine::general_purpose::STANDARD;
 use platform_testkit::Request;
 use serde_json::json;
 
-use crate::harness::{Test, layer, rows};
-use crate::upstream::{Upstream, gzip};
+use crate::review_images::harness::{Test, layer, rows};
+use crate::review_images::upstream::{Upstream, gzip};
 
 const BULK: &str = "/-/npm/v1/security/advisories/bulk";
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 use tokio::process::Command;
 
-use crate::harness::{POLICY, Test, debian, rows};
+use crate::review_images::harness::{POLICY, Test, debian, rows};
 
 #[tokio::test]
 async fn skopeo_prints_the_refusal_and_can_still_push() {

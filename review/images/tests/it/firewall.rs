@@ -6,8 +6,8 @@ use platform_testkit::Browser;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
-use crate::harness::{Test, debian, layer, rows};
-use crate::upstream::{Upstream, gzip};
+use crate::review_images::harness::{Test, debian, layer, rows};
+use crate::review_images::upstream::{Upstream, gzip};
 
 /// Asserts that a path is refused with a reason, or served if that is empty.
 pub(crate) async fn expect(t: &Test, path: &str, reason: &str) {

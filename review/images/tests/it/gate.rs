@@ -9,7 +9,7 @@ use registry_upstream::{Definition, Settings, VirtualSettings};
 use review_findings::Holder;
 use serde_json::json;
 
-use crate::harness::{POLICY, Test, debian};
+use crate::review_images::harness::{POLICY, Test, debian};
 
 impl Test {
     /// Returns the message that refuses `NAME:REFERENCE`, or nothing if the pull succeeds.

@@ -6,8 +6,8 @@ use review_dependencies::PomSource;
 use review_images::RegistryPoms;
 use serde_json::json;
 
-use crate::harness::{Test, rows};
-use crate::upstream::Upstream;
+use crate::review_images::harness::{Test, rows};
+use crate::review_images::upstream::Upstream;
 
 fn pom(name: &str, dependencies: &[&str]) -> String {
     let id =

@@ -7,7 +7,7 @@ use review_findings::{Scope, State};
 use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 use serde_json::json;
 
-use crate::harness::{LAYER, Test, debian, layer, rows};
+use crate::review_images::harness::{LAYER, Test, debian, layer, rows};
 
 fn jar(path: &str, content: &[u8]) -> Vec<u8> {
     let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));

@@ -8,7 +8,7 @@ use ring::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair, KeyPair};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::harness::{Test, debian};
+use crate::review_images::harness::{Test, debian};
 
 const POLICY: &str = "PUT /packages/alice/-/signature-policy";
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";

@@ -3,9 +3,9 @@
 use platform_testkit::{PASSWORD, Request};
 use serde_json::json;
 
-use crate::firewall::expect;
-use crate::harness::{Test, layer};
-use crate::upstream::{Upstream, gzip};
+use crate::review_images::firewall::expect;
+use crate::review_images::harness::{Test, layer};
+use crate::review_images::upstream::{Upstream, gzip};
 
 fn deb(fields: &str) -> Vec<u8> {
     let control = layer(&[("control", format!("Package: lib\n{fields}\n"))]);

@@ -7,7 +7,7 @@ use http::{StatusCode, Uri};
 use platform_testkit::{Request, Response};
 use serde_json::{Value, json};
 
-use crate::harness::Test;
+use crate::review_images::harness::Test;
 
 #[derive(Clone, Default)]
 pub(crate) struct Upstream {

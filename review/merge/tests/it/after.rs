@@ -4,7 +4,7 @@ use platform_testkit::api;
 use serde_json::json;
 use tracker_core::NewIssue;
 
-use crate::World;
+use crate::review_merge::World;
 
 #[tokio::test]
 async fn a_merge_closes_issues_deletes_the_branch_and_retargets_the_stack() {

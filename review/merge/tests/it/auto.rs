@@ -3,7 +3,7 @@
 use review_merge::limits::RECHECK_INTERVAL;
 use serde_json::{Value, json};
 
-use crate::World;
+use crate::review_merge::World;
 
 fn auto() -> Value {
     json!({"do": "squash", "merge_title_field": "Automatic", "merge_when_checks_succeed": true})

@@ -7,7 +7,7 @@ use domain::permissions::AccessLevel;
 use platform_testkit::PASSWORD;
 use serde_json::json;
 
-use crate::World;
+use crate::review_merge::World;
 
 /// Starts with the further writer dave, this CODEOWNERS, and bob's pull request 1 that adds `a`.
 async fn start(owners: &str) -> World {

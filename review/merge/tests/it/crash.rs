@@ -19,7 +19,7 @@ use storage_node_memory::MemoryStorage;
 use tokio::sync::Notify;
 use tracker_core::Change;
 
-use crate::World;
+use crate::review_merge::World;
 
 /// The text of a statement, and whether its batch commits before the frontend stops.
 type Step = (&'static str, bool);

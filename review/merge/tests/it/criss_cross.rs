@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::World;
+use crate::review_merge::World;
 
 /// Returns the commit of `main`, and two branches from it that change `v` and `w`.
 async fn two_branches(world: &World) -> [String; 3] {

@@ -3,7 +3,7 @@
 use platform_db::sql;
 use serde_json::json;
 
-use crate::World;
+use crate::review_merge::World;
 
 async fn start() -> World {
     let world = World::start().await;

@@ -3,7 +3,7 @@
 use platform_testkit::api::request;
 use serde_json::json;
 
-use crate::World;
+use crate::review_merge::World;
 
 #[tokio::test]
 async fn each_method_makes_its_history_and_can_be_reverted() {

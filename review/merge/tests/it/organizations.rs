@@ -5,7 +5,7 @@ use platform_db::sql;
 use platform_testkit::{Browser, api, git};
 use serde_json::{Value, json};
 
-use crate::World;
+use crate::review_merge::World;
 
 const RULES: &str = "POST /orgs/acme/branch_protections";
 

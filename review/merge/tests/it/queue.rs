@@ -6,7 +6,7 @@ use platform_testkit::git::fails;
 use review_merge::{DestroyReason, MergeGroupAction};
 use serde_json::{Value, json};
 
-use crate::World;
+use crate::review_merge::World;
 
 /// Starts with a queue on `main`, in which bob has put a pull request for each branch.
 async fn start(branches: &[&str]) -> World {

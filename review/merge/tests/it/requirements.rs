@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tracker_core::{NewIssue, Relation};
 
-use crate::World;
+use crate::review_merge::World;
 
 impl World {
     async fn requirements(&self, user: &str) -> Value {

@@ -5,7 +5,7 @@ use platform_testkit::gpg::Gpg;
 use platform_testkit::{TestForge, api};
 use serde_json::json;
 
-use crate::World;
+use crate::review_merge::World;
 
 impl World {
     /// Returns a keyring with only the key that the site serves.

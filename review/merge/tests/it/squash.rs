@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::World;
+use crate::review_merge::World;
 
 impl World {
     /// Commits a new file in the working copy under the name and address of a user.

@@ -7,7 +7,7 @@ use review_dashboard::DashboardModule;
 use review_findings::{Config, Findings, ScanModule};
 use review_suggestions::Suggestions;
 
-use crate::{PULL, assert_has, start_with};
+use crate::review_pages::{PULL, assert_has, start_with};
 
 async fn start() -> Project {
     Box::pin(start_with(|reviews, pages| {
@@ -87,7 +87,7 @@ async fn the_tab_shows_the_review_and_offers_what_the_visitor_may_do() {
         &bob.follow(&bob.submit(&tab, &tab, &[]).await).await,
         &["will run again"],
     );
-    crate::act(&bob, "request", &[("user", "alice")]).await;
+    crate::review_pages::act(&bob, "request", &[("user", "alice")]).await;
     assert_has(&bob.page(PULL).await, &["!(suggested)"]);
     let carol = Browser::sign_in(&project.forge, "carol").await;
     assert_has(

@@ -4,7 +4,7 @@ use platform_testkit::Browser;
 use platform_testkit::pulls::Project;
 use serde_json::json;
 
-use crate::{PULL, assert_has, start};
+use crate::review_pages::{PULL, assert_has, start};
 
 const PAGE: &str = "/alice/project/pulls/1/conflicts";
 

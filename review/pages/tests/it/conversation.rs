@@ -3,7 +3,7 @@
 use platform_testkit::{Browser, QueryLog, Request, TestForge};
 use serde_json::json;
 
-use crate::{PULL, act, assert_has, start, start_on, with_topic};
+use crate::review_pages::{PULL, act, assert_has, start, start_on, with_topic};
 
 #[tokio::test]
 async fn tabs_and_downloads_follow_the_permissions() {

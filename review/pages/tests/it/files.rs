@@ -4,7 +4,7 @@ use platform_testkit::Browser;
 use platform_testkit::pulls::Project;
 use serde_json::json;
 
-use crate::start;
+use crate::review_pages::start;
 
 const PULL: &str = "/alice/project/pulls/1";
 const FILES: &str = "/alice/project/pulls/1/files";

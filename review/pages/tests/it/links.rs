@@ -8,7 +8,7 @@ use platform_testkit::{Browser, api};
 use review_pages::cross_links;
 use serde_json::json;
 
-use crate::{PULL, assert_has, start_with, with_topic};
+use crate::review_pages::{PULL, assert_has, start_with, with_topic};
 
 const ROOT: &str = "/alice/project";
 const LINK: &str = "href=\"/alice/project/pulls/1\"";

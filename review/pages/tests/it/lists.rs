@@ -6,7 +6,7 @@ use platform_testkit::pulls::Project;
 use serde_json::json;
 use tracker_pages::open_work;
 
-use crate::{assert_has, start, start_with, with_topic};
+use crate::review_pages::{assert_has, start, start_with, with_topic};
 
 const LIST: &str = "/alice/project/pulls";
 

@@ -3,7 +3,7 @@
 use platform_testkit::{Browser, Response};
 use serde_json::json;
 
-use crate::{PULL, act, assert_has, start, with_topic};
+use crate::review_pages::{PULL, act, assert_has, start, with_topic};
 
 const MERGE: &str = "/alice/project/pulls/1/merge#merge";
 

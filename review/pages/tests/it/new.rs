@@ -2,7 +2,7 @@
 
 use platform_testkit::Browser;
 
-use crate::{PULL, assert_has, start};
+use crate::review_pages::{PULL, assert_has, start};
 
 const NEW: &str = "/alice/project/pulls/new";
 

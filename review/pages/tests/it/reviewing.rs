@@ -2,8 +2,8 @@
 
 use platform_testkit::Browser;
 
-use crate::files::{assert_in_order, comment, url, with_pull};
-use crate::{PULL, assert_has};
+use crate::review_pages::files::{assert_in_order, comment, url, with_pull};
+use crate::review_pages::{PULL, assert_has};
 
 #[tokio::test]
 async fn a_reply_is_sent_at_once_unless_a_review_is_under_way() {

@@ -4,7 +4,7 @@ use platform_testkit::Browser;
 use platform_testkit::api::send;
 use serde_json::json;
 
-use crate::{PULL, act, assert_has, start};
+use crate::review_pages::{PULL, act, assert_has, start};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stopped_pull_request_says_why_and_its_forks_writer_resumes_it() {

@@ -3,7 +3,7 @@
 use platform_testkit::Browser;
 use serde_json::json;
 
-use crate::{protect, start};
+use crate::review_protection::{protect, start};
 
 const BRANCHES: &str = "/alice/project/settings/branches";
 

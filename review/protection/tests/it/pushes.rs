@@ -13,7 +13,7 @@ use serde_json::json;
 use storage_node_memory::MemoryStorage;
 use storage_node_metadata::MemoryMetadata;
 
-use crate::{change, expect, protect, push, start, start_on};
+use crate::review_protection::{change, expect, protect, push, start, start_on};
 
 const MAIN: &str = "HEAD:refs/heads/main";
 const NO_PUSH: &str = "the branch rule \"main\" does not allow you to push";

@@ -4,7 +4,7 @@ use platform_db::sql;
 use platform_testkit::{api, openapi};
 use serde_json::{Value, json};
 
-use crate::{change, expect, protect, start};
+use crate::review_protection::{change, expect, protect, start};
 
 #[tokio::test]
 async fn a_rule_is_stored_shown_on_its_branch_and_audited() {

@@ -5,7 +5,7 @@ use platform_testkit::Browser;
 use platform_testkit::api::listed;
 use serde_json::json;
 
-use crate::{protect, start};
+use crate::review_protection::{protect, start};
 
 #[tokio::test]
 async fn the_latest_status_of_each_context_counts() {

@@ -5,7 +5,7 @@ use platform_testkit::Browser;
 use platform_testkit::api::{call, listed, send};
 use serde_json::{Value, json};
 
-use crate::Harness;
+use crate::review_pulls::Harness;
 
 const SYNC: &str = "POST /repos/bob/project/merge-upstream";
 

@@ -4,7 +4,7 @@ use platform_testkit::Request;
 use platform_testkit::api::{call, send};
 use serde_json::json;
 
-use crate::{Harness, assert_has, column};
+use crate::review_pulls::{Harness, assert_has, column};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reader_proposes_from_a_fork_that_may_be_deleted_later() {

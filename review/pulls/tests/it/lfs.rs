@@ -5,7 +5,7 @@ use platform_testkit::Request;
 use platform_testkit::api::call;
 use review_pulls::Merged;
 
-use crate::Harness;
+use crate::review_pulls::Harness;
 
 /// Contents and their ids. No commit of the pull request points to the last one.
 const OBJECTS: [(&str, &str); 3] = [

@@ -5,8 +5,8 @@ use platform_testkit::api::{call, send};
 use platform_testkit::git::fails;
 use serde_json::json;
 
-use crate::Harness;
-use crate::refs::ssh_setting;
+use crate::review_pulls::Harness;
+use crate::review_pulls::refs::ssh_setting;
 
 const FORK: &str = "/repos/carol/project";
 

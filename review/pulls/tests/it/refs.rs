@@ -8,7 +8,7 @@ use git_store::{Changes, PushOrigin, RefUpdate};
 use platform_testkit::git::{fails, run};
 use serde_json::json;
 
-use crate::{Harness, assert_has, column};
+use crate::review_pulls::{Harness, assert_has, column};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn refs_and_conflicts_follow_pushes_without_a_reader() {

@@ -4,7 +4,7 @@ use platform_testkit::api::send;
 use runtime::{Random, SeededRandom};
 use serde_json::json;
 
-use crate::{Harness, assert_has, column};
+use crate::review_pulls::{Harness, assert_has, column};
 
 async fn start() -> Harness {
     let h = Harness::start().await;

@@ -5,7 +5,7 @@ use platform_testkit::api::{call, send};
 use review_pulls::Merged;
 use serde_json::json;
 
-use crate::{Harness, assert_has, column};
+use crate::review_pulls::{Harness, assert_has, column};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pull_request_shows_its_commits_files_and_patches() {

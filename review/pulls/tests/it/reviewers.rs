@@ -3,7 +3,7 @@
 use platform_testkit::api::{call, send};
 use serde_json::json;
 
-use crate::{Harness, assert_has, column};
+use crate::review_pulls::{Harness, assert_has, column};
 
 async fn requested(h: &Harness, number: u64) -> String {
     let pull = h.get(&format!("/pulls/{number}")).await;

@@ -5,7 +5,7 @@ use platform_db::sql;
 use serde_json::json;
 use tracker_core::Verdict;
 
-use crate::{Harness, lines};
+use crate::review_reviews::{Harness, lines};
 
 #[tokio::test]
 async fn a_pending_review_exists_only_for_its_author() {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::{Harness, lines};
+use crate::review_reviews::{Harness, lines};
 
 const APPLY: &str = "POST /pulls/1/suggestions";
 

@@ -3,7 +3,7 @@
 use platform_db::sql;
 use serde_json::json;
 
-use crate::{Harness, lines};
+use crate::review_reviews::{Harness, lines};
 
 const PLACE: [&str; 5] = ["path", "side", "start_line", "line", "outdated"];
 

@@ -8,8 +8,8 @@ use platform_testkit::api;
 use review_sarif::Config;
 use serde_json::json;
 
-use crate::uploads::{BRANCH, POST, body};
-use crate::{MAIN, hit, log, start, summary};
+use crate::review_sarif::uploads::{BRANCH, POST, body};
+use crate::review_sarif::{MAIN, hit, log, start, summary};
 
 const UPLOAD: &str = "PUT /code-scanning/analysis";
 const STATUS: &str = "PUT /code-scanning/analysis/status";

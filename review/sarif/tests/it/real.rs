@@ -9,7 +9,7 @@ use review_sarif::{Config, ToolConfig, scanners};
 use review_security::SecurityModule;
 use review_testkit::Harness;
 
-use crate::MAIN;
+use crate::review_sarif::MAIN;
 
 const RULES: &str = "rules: [{id: sql, languages: [python], severity: ERROR, message: SQL is concatenated, \
     metadata: {cwe: 'CWE-89: SQL injection'}, pattern: '$C.execute($A + $B)'}]";

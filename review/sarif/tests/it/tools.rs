@@ -6,7 +6,7 @@ use std::time::Duration;
 use review_findings::{ScanStatus, Scope};
 use review_sarif::{Config, ToolConfig};
 
-use crate::{MAIN, hit, log, start, summary};
+use crate::review_sarif::{MAIN, hit, log, start, summary};
 
 /// Returns a tool that runs a shell script. The script is written by another process, because a file that
 /// this one has open for writing cannot be run.

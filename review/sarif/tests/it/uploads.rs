@@ -13,7 +13,7 @@ use review_testkit::Harness;
 use scan_core::{Category, Finding, Severity, TextFile};
 use serde_json::{Value, json};
 
-use crate::{MAIN, hit, log, start, summary};
+use crate::review_sarif::{MAIN, hit, log, start, summary};
 
 pub(crate) const POST: &str = "POST /code-scanning/sarifs";
 pub(crate) const BRANCH: &str = "refs/heads/main";

@@ -8,8 +8,8 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::import;
-use crate::samples::{SAMPLES, expand};
+use crate::review_security::import;
+use crate::review_security::samples::{SAMPLES, expand};
 
 /// Prints the places that only one tool reports. Returns how many we report.
 fn compare(repository: &Path) -> usize {

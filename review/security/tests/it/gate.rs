@@ -16,7 +16,7 @@ use review_pulls::Pulls;
 use review_security::{GateModule, SecurityModule};
 use tracker_core::Tracker;
 
-use crate::{UNSAFE, token};
+use crate::review_security::{UNSAFE, token};
 
 fn modules(engine: &Engine) -> Vec<Box<dyn Module>> {
     let findings = Findings::new(&engine.state, Config::default());

@@ -7,7 +7,7 @@ use review_security::local::{
     Error, LocalReport, install_hook, scan_history, scan_paths, scan_staged,
 };
 
-use crate::{UNSAFE, token};
+use crate::review_security::{UNSAFE, token};
 
 /// Returns the start of each line of a report, except the total.
 fn places(report: Result<LocalReport, Error>) -> String {

@@ -8,7 +8,7 @@ use review_findings::{DismissReason, PushProtection, Scope};
 use review_testkit::Harness;
 use serde_json::json;
 
-use crate::{set_mode, start, token};
+use crate::review_security::{set_mode, start, token};
 
 /// Pushes to a repository of alice, asserts whether that succeeds, and returns git's messages.
 pub(crate) async fn push(harness: &Harness, line: &str, is_accepted: bool) -> String {
@@ -66,7 +66,7 @@ async fn a_push_warns_only_of_the_secrets_that_it_adds() {
 async fn block_refuses_sure_secrets_unless_they_are_bypassed_or_dismissed() {
     let harness = start().await;
     set_mode(&harness, PushProtection::Block).await;
-    let generic = crate::samples::expand("password = '<h32>'\n", 1);
+    let generic = crate::review_security::samples::expand("password = '<h32>'\n", 1);
     harness.commit_here(&[("a.py", &generic)]).await;
     let text = push(&harness, "project HEAD:main", true).await;
     assert!(text.contains("Possible secret"), "{text}");

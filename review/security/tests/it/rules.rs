@@ -6,9 +6,9 @@ use review_findings::{Holder, Scope};
 use review_security::local::scan_paths;
 use serde_json::json;
 
-use crate::push::push;
-use crate::scans::wait_for;
-use crate::{start, token};
+use crate::review_security::push::push;
+use crate::review_security::scans::wait_for;
+use crate::review_security::{start, token};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn settings_apply_to_history_and_pushes_and_unpinned_actions_are_one_finding() {

@@ -5,8 +5,8 @@ use std::time::Duration;
 use review_findings::{PushProtection, Scope, State};
 use review_testkit::Harness;
 
-use crate::push::push;
-use crate::{UNSAFE, import, set_mode, start, token};
+use crate::review_security::push::push;
+use crate::review_security::{UNSAFE, import, set_mode, start, token};
 
 /// Waits until the open findings of a scope are those at these places.
 pub(crate) async fn wait_for(harness: &Harness, scope: Scope, expected: &[&str]) {

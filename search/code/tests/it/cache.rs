@@ -9,7 +9,7 @@ use platform_db::sql;
 use platform_testkit::{Request, api};
 use search_code::{CodeSearch, Config, Scope};
 
-use crate::{Site, files, metric};
+use crate::search_code::{Site, files, metric};
 
 #[tokio::test]
 async fn a_deleted_index_is_reported_as_incomplete_and_comes_back() {

@@ -4,7 +4,7 @@ use platform_testkit::api;
 use search_code::Config;
 use serde_json::json;
 
-use crate::{Site, files};
+use crate::search_code::{Site, files};
 
 #[tokio::test]
 async fn pushes_attributes_and_the_default_branch_are_followed_by_difference() {

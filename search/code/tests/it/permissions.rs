@@ -4,7 +4,7 @@ use domain::permissions::AccessLevel;
 use platform_testkit::{Request, api};
 use serde_json::json;
 
-use crate::{Site, files};
+use crate::search_code::{Site, files};
 
 #[tokio::test]
 async fn private_code_leaves_no_trace_and_revocation_counts_at_the_next_request() {

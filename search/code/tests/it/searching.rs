@@ -7,7 +7,7 @@ use platform_testkit::{api, openapi};
 use search_code::{Config, Scope};
 use serde_json::json;
 
-use crate::{Site, files, target};
+use crate::search_code::{Site, files, target};
 
 #[tokio::test]
 async fn a_definition_is_first_with_its_lines_and_is_found_as_a_symbol() {

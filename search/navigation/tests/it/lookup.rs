@@ -2,7 +2,7 @@ use platform_testkit::api::send;
 use platform_testkit::pulls::Project;
 use serde_json::json;
 
-use crate::{page, start, targets};
+use crate::search_navigation::{page, start, targets};
 
 async fn look_up(project: &Project, rest: &str) -> String {
     page(project, &format!("symbols/search/branch/main/{rest}"), 200).await

@@ -3,7 +3,7 @@ use platform_testkit::{Browser, Request};
 use search_symbols::Language;
 use serde_json::json;
 
-use crate::{REPO, page, start, targets};
+use crate::search_navigation::{REPO, page, start, targets};
 
 const TANK: &str =
     "struct Tank;\n\nimpl<T> From<T> for Tank {\n    fn from(_: T) -> Self { Tank }\n}\n";

@@ -3,7 +3,7 @@
 use platform_testkit::Browser;
 use serde_json::json;
 
-use crate::site::{Site, address, counts, labels, names, search, suggest};
+use crate::search_pages::site::{Site, address, counts, labels, names, search, suggest};
 
 const PUBLIC: &str =
     "Code 2, Files 1, Commits 1, Issues 1, Pull requests 1, Packages 1, Repositories 1, People 1";

@@ -3,7 +3,7 @@
 use platform_testkit::git::git;
 use serde_json::json;
 
-use crate::site::{Site, assert_has, counts, names, search};
+use crate::search_pages::site::{Site, assert_has, counts, names, search};
 
 const ZOO: &str = "acme/zoo";
 

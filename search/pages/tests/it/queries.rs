@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::site::{Site, address, assert_has, counts, search, suggest};
+use crate::search_pages::site::{Site, address, assert_has, counts, search, suggest};
 
 const ONE_REPOSITORY: &str =
     "Code 2, Files 1, Commits 1, Issues 1, Pull requests 1, Packages 1, Repositories 1";

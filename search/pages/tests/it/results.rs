@@ -4,7 +4,7 @@ use frontend_home::HomeModule;
 use platform_testkit::TestForge;
 use serde_json::json;
 
-use crate::site::{Site, assert_has, counts, labels, names, search, suggest, text};
+use crate::search_pages::site::{Site, assert_has, counts, labels, names, search, suggest, text};
 
 #[tokio::test]
 async fn the_box_searches_where_the_visitor_stands() {

@@ -4,7 +4,7 @@ use platform_testkit::api::request;
 use platform_testkit::script::Script;
 use platform_testkit::{Request, Response};
 
-use crate::{run, start};
+use crate::tracker_api::{run, start};
 
 #[tokio::test]
 async fn comments_are_edited_by_their_authors_and_by_writers() {

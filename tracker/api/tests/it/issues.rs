@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use platform_testkit::git::git;
 use runtime::Clock;
 
-use crate::{run, start, start_with_clock};
+use crate::tracker_api::{run, start, start_with_clock};
 
 #[tokio::test]
 async fn an_issue_is_opened_edited_closed_and_deleted() {

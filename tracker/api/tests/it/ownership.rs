@@ -6,7 +6,7 @@ use platform_testkit::script::Script;
 use platform_testkit::{Browser, PASSWORD};
 use tracker_core::limits::RELABELED_ISSUES;
 
-use crate::{start, start_with_clock};
+use crate::tracker_api::{start, start_with_clock};
 
 /// A time in which the periodic clean-ups run.
 const TWO_DAYS: Duration = Duration::from_secs(48 * 3600);

@@ -2,8 +2,8 @@
 
 use platform_testkit::api::request;
 
-use crate::comments::{download_path, upload};
-use crate::{run, start};
+use crate::tracker_api::comments::{download_path, upload};
+use crate::tracker_api::{run, start};
 
 #[tokio::test]
 async fn nothing_private_leaks_through_references_relations_mentions_or_search() {

@@ -1,6 +1,6 @@
 //! Labels, milestones, assignees, pins, relations and subscriptions.
 
-use crate::run;
+use crate::tracker_api::run;
 
 #[tokio::test]
 async fn labels_of_repositories_and_organizations_are_applied() {

@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 
-use crate::start;
+use crate::tracker_boards::start;
 
 #[tokio::test]
 async fn boards_are_created_edited_and_deleted() {

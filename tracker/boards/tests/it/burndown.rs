@@ -1,6 +1,6 @@
 //! The burndown of milestones.
 
-use crate::{World, start};
+use crate::tracker_boards::{World, start};
 
 impl World {
     /// Returns the values of one series, with `-` for none.

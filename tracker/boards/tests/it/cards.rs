@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 
-use crate::{World, start};
+use crate::tracker_boards::{World, start};
 
 async fn board() -> World {
     let mut world = start().await;

@@ -2,7 +2,7 @@
 
 use platform_testkit::{Browser, Response};
 
-use crate::{World, start};
+use crate::tracker_boards::{World, start};
 
 const BOARD: &str = "/alice/project/projects/1";
 const SCRIPT: &str = "\"><script>alert(1)</script>";

@@ -2,7 +2,7 @@
 
 use platform_testkit::Browser;
 
-use crate::{World, start};
+use crate::tracker_boards::{World, start};
 
 /// The organisation `team` has a board with a card from `site` and one from the private `vault`, of
 /// which bob's team has only `site`.

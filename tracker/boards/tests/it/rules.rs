@@ -4,7 +4,7 @@ use platform_db::{Batch, sql};
 use platform_jobs::Event;
 use tracker_core::{Change, EntryId, Issue, IssueChanged, Reviewer};
 
-use crate::{World, start};
+use crate::tracker_boards::{World, start};
 
 async fn kanban() -> World {
     let mut world = start().await;

@@ -10,7 +10,7 @@ use tracker_core::{
     Change, CloseReason, IssueEdit, MilestoneEdit, Period, Relation, Reviewer, State, TrackerError,
 };
 
-use crate::{ALL, QUOTA_BYTES, World, new_issue};
+use crate::tracker_core::{ALL, QUOTA_BYTES, World, new_issue};
 
 /// Creates acme/app and a team that reads only issues.
 async fn organization(world: &World, is_private: bool) -> TeamId {

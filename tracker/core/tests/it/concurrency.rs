@@ -8,7 +8,7 @@ use tracker_core::{
     TrackerError, set_pull_key,
 };
 
-use crate::{ALL, World, new_issue};
+use crate::tracker_core::{ALL, World, new_issue};
 
 #[tokio::test]
 async fn numbers_are_unique_and_skip_mirrored_pull_refs() {

@@ -4,7 +4,7 @@ use platform_db::{Batch, sql};
 use platform_jobs::Event;
 use tracker_core::{Change, EntryId, IssueChanged, IssueEdit};
 
-use crate::{Client, World};
+use crate::tracker_core::{Client, World};
 
 #[tokio::test]
 async fn a_change_enqueues_no_job_for_subscribers_that_ignore_it() {

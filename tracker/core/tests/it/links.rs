@@ -7,7 +7,7 @@ use platform_testkit::git::{git, sample};
 use serde_json::json;
 use tracker_core::{Change, IssueEdit, IssueFilter, Relation, Source, State, TrackerError};
 
-use crate::{ALL, World};
+use crate::tracker_core::{ALL, World};
 
 #[tokio::test]
 async fn references_and_relations_are_shown_only_to_readers_of_their_source() {

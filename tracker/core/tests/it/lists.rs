@@ -8,7 +8,7 @@ use tracker_core::{
     Post, Reviewer, Sort, State, Verdict,
 };
 
-use crate::{ALL, Client, World, containing, new_issue};
+use crate::tracker_core::{ALL, Client, World, containing, new_issue};
 
 fn filter(change: impl FnOnce(&mut IssueFilter)) -> IssueFilter {
     let mut filter = IssueFilter::default();

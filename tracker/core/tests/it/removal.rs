@@ -9,7 +9,7 @@ use serde_json::json;
 use tracker_core::limits::UPLOAD_LIFETIME;
 use tracker_core::{Issue, LabelOwner, MilestoneEdit, NewIssue, Post, Relation};
 
-use crate::{ALL, Client, World, new_issue};
+use crate::tracker_core::{ALL, Client, World, new_issue};
 
 const TABLES: [&str; 12] = [
     "issues",

@@ -7,7 +7,7 @@ use domain::{TeamId, Viewer};
 use platform_db::Batch;
 use tracker_core::{Change, NewIssue, Reviewer, Tracker};
 
-use crate::{start, start_with, stored};
+use crate::tracker_notifications::{start, start_with, stored};
 
 #[tokio::test]
 async fn watchers_participants_assignees_and_the_mentioned_are_notified_but_not_the_actor() {

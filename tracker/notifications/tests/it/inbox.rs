@@ -7,7 +7,7 @@ use platform_testkit::Browser;
 use platform_testkit::script::Script;
 use runtime::Clock;
 
-use crate::start_with;
+use crate::tracker_notifications::start_with;
 
 /// Gives alice two notifications, `$old` at the time `$early` and a later `$new` in `other`.
 async fn start() -> Script {

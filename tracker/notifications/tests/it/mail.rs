@@ -8,7 +8,7 @@ use platform_testkit::smtp::{PUBLIC_URL, Sink};
 use platform_testkit::{Browser, PASSWORD, Request};
 use runtime::ManualClock;
 
-use crate::start_with;
+use crate::tracker_notifications::start_with;
 
 const SETTINGS: &str = "/user/settings/notifications";
 

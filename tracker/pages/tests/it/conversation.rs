@@ -4,7 +4,7 @@ use platform_testkit::Browser;
 use platform_testkit::api::send;
 use serde_json::json;
 
-use crate::{
+use crate::tracker_pages::{
     FIRST, ISSUES, NEW, SCRIPT, Site, act, between, check, comment, create, follow, open, refused,
     start,
 };

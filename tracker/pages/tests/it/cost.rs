@@ -2,7 +2,7 @@
 
 use platform_testkit::{QueryLog, TestForge};
 
-use crate::{FIRST, check, comment, open, start_on};
+use crate::tracker_pages::{FIRST, check, comment, open, start_on};
 
 #[tokio::test]
 async fn an_issue_page_runs_few_queries_however_many_comments_it_has() {

@@ -2,7 +2,7 @@
 
 use platform_testkit::Browser;
 
-use crate::{FIRST, ISSUES, act, check, comment, create, open, refused, start};
+use crate::tracker_pages::{FIRST, ISSUES, act, check, comment, create, open, refused, start};
 
 async fn complete(browser: &Browser, word: &str) -> String {
     browser

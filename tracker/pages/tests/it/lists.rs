@@ -3,7 +3,9 @@
 use frontend_ui::format::encode_query;
 use platform_testkit::Browser;
 
-use crate::{ISSUES, SCRIPT, Site, act, between, check, comment, create, open, refused, start};
+use crate::tracker_pages::{
+    ISSUES, SCRIPT, Site, act, between, check, comment, create, open, refused, start,
+};
 
 /// Searches in the repository, with the titles that they list.
 const SEARCHES: &[(&str, &str)] = &[

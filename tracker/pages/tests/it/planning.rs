@@ -4,7 +4,7 @@ use domain::organizations::NewOrganization;
 use platform_testkit::api::send;
 use serde_json::json;
 
-use crate::{SCRIPT, Site, check, comment, create, open, refused, start};
+use crate::tracker_pages::{SCRIPT, Site, check, comment, create, open, refused, start};
 
 const LABELS: &str = "/alice/project/labels";
 const MILESTONES: &str = "/alice/project/milestones";

@@ -16,8 +16,8 @@ use tracker_pages::IssuePagesModule;
 use tracker_templates::PullTemplates;
 use tracker_ui::Conversation;
 
-use crate::templates::push;
-use crate::{FIRST, SCRIPT, check};
+use crate::tracker_pages::templates::push;
+use crate::tracker_pages::{FIRST, SCRIPT, check};
 
 const PULL: &str = "/alice/project/pulls/1";
 

@@ -3,7 +3,7 @@
 use platform_testkit::{Browser, Response};
 use tracker_core::limits::SUB_ISSUE_LEVELS;
 
-use crate::{FIRST, ISSUES, act, check, open, refused, start};
+use crate::tracker_pages::{FIRST, ISSUES, act, check, open, refused, start};
 
 async fn add(browser: &Browser, parent: usize, child: &str, replaces: &str) -> Response {
     let fields = [("other", child), ("replace_parent", replaces)];

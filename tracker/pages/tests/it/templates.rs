@@ -3,7 +3,7 @@
 use platform_testkit::TestForge;
 use platform_testkit::git::{commit, git};
 
-use crate::{NEW, SCRIPT, Site, check, create, refused, start};
+use crate::tracker_pages::{NEW, SCRIPT, Site, check, create, refused, start};
 
 const FORM: &str = "name: Bug <script>
 description: Report a bug

@@ -3,7 +3,9 @@
 use platform_testkit::api::send;
 use serde_json::json;
 
-use crate::{FIRST, ISSUES, Site, check, comment, create, follow, open, refused, start};
+use crate::tracker_pages::{
+    FIRST, ISSUES, Site, check, comment, create, follow, open, refused, start,
+};
 
 const MOVED: &str = "/alice/secret/issues/2";
 

@@ -10,8 +10,8 @@ use platform_testkit::{Browser, api};
 use serde_json::{Value, json};
 
 use self::fake::{Controller, Entry};
-use crate::ldap::sign_in;
-use crate::{REPORTS, World, assert_refused, assert_shows, merged, recipe};
+use crate::frontend_sso::ldap::sign_in;
+use crate::frontend_sso::{REPORTS, World, assert_refused, assert_shows, merged, recipe};
 
 const PAGE: &str = include_str!("../../../../../docs/sso/active-directory.md");
 const DOMAIN: &str = "DC=corp,DC=example";

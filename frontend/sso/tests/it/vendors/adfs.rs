@@ -4,9 +4,9 @@ use http::StatusCode;
 use serde_json::{Value, json};
 
 use super::{Fake, Grant, Person, Reply, Vendor, member, saml_recipe};
-use crate::encryption::{Layout, encrypt, with_key};
-use crate::saml::{Attempt, FORGE, PROVIDER};
-use crate::{World, assert_refused, merged};
+use crate::frontend_sso::encryption::{Layout, encrypt, with_key};
+use crate::frontend_sso::saml::{Attempt, FORGE, PROVIDER};
+use crate::frontend_sso::{World, assert_refused, merged};
 
 const PAGE: &str = include_str!("../../../../../docs/sso/adfs.md");
 

@@ -4,7 +4,7 @@ use http::StatusCode;
 use serde_json::{Value, json};
 
 use super::{Fake, Grant, Reply, Vendor, member, outsider};
-use crate::assert_refused;
+use crate::frontend_sso::assert_refused;
 
 const PAGE: &str = include_str!("../../../../../docs/sso/auth0.md");
 

@@ -6,9 +6,9 @@ use http::StatusCode;
 use serde_json::{Value, json};
 
 use super::{Fake, Grant, Person, Reply, Vendor, member, outsider, saml_recipe};
-use crate::encryption::{Layout, encrypt, with_key};
-use crate::saml::{Attempt, PROVIDER};
-use crate::{World, assert_refused, assert_shows, merged};
+use crate::frontend_sso::encryption::{Layout, encrypt, with_key};
+use crate::frontend_sso::saml::{Attempt, PROVIDER};
+use crate::frontend_sso::{World, assert_refused, assert_shows, merged};
 
 const PAGE: &str = include_str!("../../../../../docs/sso/entra.md");
 const TENANT: &str = "aaaabbbb-0000-cccc-1111-dddd2222eeee";
@@ -261,7 +261,7 @@ async fn a_guests_address_does_not_open_a_provisioned_account() {
     let settings = json!({ "create_accounts": false, "allowed_domains": [] });
     let (entra, world) = Fake::start(Entra::Unconfigured, PAGE, settings).await;
     let user = json!({ "userName": "kim@example.org" });
-    crate::scim::scim(&world, "POST /Users", user).await;
+    crate::frontend_sso::scim::scim(&world, "POST /Users", user).await;
     let guest = entra.sign_in(&world, outsider("kim")).await;
     assert_refused(guest, "no account is linked");
     let name = entra.sign_in(&world, member("kim", &[])).await;

@@ -4,8 +4,8 @@ use http::StatusCode;
 use serde_json::{Value, json};
 
 use super::{Fake, Grant, Reply, Vendor, member, outsider, saml_recipe};
-use crate::saml::{Attempt, PROVIDER};
-use crate::{World, assert_refused};
+use crate::frontend_sso::saml::{Attempt, PROVIDER};
+use crate::frontend_sso::{World, assert_refused};
 
 const PAGE: &str = include_str!("../../../../../docs/sso/google.md");
 

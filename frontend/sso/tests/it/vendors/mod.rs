@@ -23,9 +23,9 @@ use ring::rand::SystemRandom;
 use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair, RsaPublicKeyComponents};
 use serde_json::{Value, json};
 
-use crate::issuer::START;
-use crate::saml::{FORGE, PROVIDER};
-use crate::{PUBLIC_URL, World, merged, outcome, recipe};
+use crate::frontend_sso::issuer::START;
+use crate::frontend_sso::saml::{FORGE, PROVIDER};
+use crate::frontend_sso::{PUBLIC_URL, World, merged, outcome, recipe};
 
 type Fields = HashMap<String, String>;
 type Reply = (StatusCode, Value);

@@ -6,9 +6,9 @@ use http::StatusCode;
 use serde_json::{Value, json};
 
 use super::{Fake, Grant, Reply, Vendor, member, outsider, saml_recipe};
-use crate::encryption::{Layout, encrypt, with_key};
-use crate::saml::{Attempt, PROVIDER};
-use crate::{World, assert_refused, merged};
+use crate::frontend_sso::encryption::{Layout, encrypt, with_key};
+use crate::frontend_sso::saml::{Attempt, PROVIDER};
+use crate::frontend_sso::{World, assert_refused, merged};
 
 const PAGE: &str = include_str!("../../../../../docs/sso/okta.md");
 

@@ -12,8 +12,8 @@ use github_testkit::Client;
 use schema::{Schema, items, name};
 use serde_json::{Value, json};
 
-use crate::fixture::{Fixture, expect, leaves};
-use crate::sample::sample;
+use crate::github_graphql::fixture::{Fixture, expect, leaves};
+use crate::github_graphql::sample::sample;
 
 /// Members of unions that exist only so that clients' fragments are valid.
 const WITHOUT_INSTANCES: [&str; 4] = [

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use super::schema::{Schema, is_required, items, name};
 use super::{Crawl, outsiders};
-use crate::fixture::{data, in_project, leaves};
-use crate::sample::sample;
+use crate::github_graphql::fixture::{data, in_project, leaves};
+use crate::github_graphql::sample::sample;
 
 /// The mutations open to every reader of a repository, as far as it concerns their own contributions.
 const OPEN_TO_READERS: [&str; 9] = [

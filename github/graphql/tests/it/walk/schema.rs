@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use github_testkit::Client;
 use serde_json::Value;
 
-use crate::fixture::{Fixture, data};
+use crate::github_graphql::fixture::{Fixture, data};
 
 const INTROSPECTION: &str = "
     { __schema {

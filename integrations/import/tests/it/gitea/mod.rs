@@ -13,8 +13,10 @@ use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use self::source::{Gitea, git_url};
-use crate::fake::{Fake, Fault};
-use crate::{COPY, World, counts, everything, fields, left_out, samples, with};
+use crate::integrations_import::fake::{Fake, Fault};
+use crate::integrations_import::{
+    COPY, World, counts, everything, fields, left_out, samples, with,
+};
 
 /// The requests to the source during which the import is interrupted.
 const STOPS: [&str; 4] = [

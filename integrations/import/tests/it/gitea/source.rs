@@ -11,8 +11,8 @@ use platform_testkit::{PASSWORD, Request};
 use registry_testkit::harness::archive::multipart;
 use serde_json::{Value, json};
 
-use crate::fake::Fake;
-use crate::samples::{self, INDEX, MANIFEST, digest};
+use crate::integrations_import::fake::Fake;
+use crate::integrations_import::samples::{self, INDEX, MANIFEST, digest};
 
 const SOURCE: &str = "/repos/acme/project";
 

@@ -11,7 +11,7 @@ use http::{HeaderMap, StatusCode, header};
 use serde_json::{Value, json};
 use sha1::{Digest, Sha1};
 
-use crate::samples::{self, INDEX, MANIFEST, digest};
+use crate::integrations_import::samples::{self, INDEX, MANIFEST, digest};
 
 /// The user `u` with the password `p`.
 const BASIC: &str = "Basic dTpw";

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::fake::{Files, Server};
 use super::{IMPORTS, request};
-use crate::{World, fields, samples};
+use crate::integrations_import::{World, fields, samples};
 
 const CRATE_ENTRY: &str = r#"{"name": "demo", "vers": "1.0.0", "deps": [], "yanked": true}"#;
 

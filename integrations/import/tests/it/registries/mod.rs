@@ -11,8 +11,8 @@ use platform_testkit::{Browser, Request, api};
 use serde_json::{Value, json};
 
 use self::fake::{Files, Server, TIME};
-use crate::samples::{self, MANIFEST, digest};
-use crate::{World, fields, with};
+use crate::integrations_import::samples::{self, MANIFEST, digest};
+use crate::integrations_import::{World, fields, with};
 
 const IMPORTS: &str = "/registry/imports/alice";
 const START: &str = "POST /registry/imports/alice";

@@ -10,7 +10,7 @@ use platform_testkit::{PASSWORD, Request, api};
 use serde_json::json;
 use tokio::process::{Child, Command};
 
-use crate::samples::{self, MANIFEST, digest};
+use crate::integrations_import::samples::{self, MANIFEST, digest};
 
 fn shell(directory: &Path, line: &str) -> Command {
     let mut command = Command::new("sh");
@@ -86,7 +86,7 @@ async fn verdaccio(home: &Path, ours: SocketAddr, import: &str) {
     .await;
     let user = Request::new("PUT", "/-/user/org.couchdb.user:one")
         .json(&json!({"name": "one", "password": "secret"}));
-    let token = crate::fields(&user.send(address).await.json(), "/token");
+    let token = crate::integrations_import::fields(&user.send(address).await.json(), "/token");
     let npmrc = format!(
         "registry=http://{address}\n//{address}/:_authToken=\"{token}\"\nupdate-notifier=false\naudit=false\n"
     );

@@ -48,7 +48,7 @@ fn assert_has(output: &str, expected: &[&str]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn helm_searches_and_installs_a_private_chart_with_its_dependency() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let Some(shell) = start_shell(&h, &[]) else {
         return;
     };
@@ -95,8 +95,8 @@ async fn helm_searches_and_installs_a_private_chart_with_its_dependency() {
 #[tokio::test(flavor = "multi_thread")]
 async fn helm_verifies_and_resolves_through_a_virtual_registry() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_infrastructure::ALL).await,
+        Harness::start(crate::registry_infrastructure::ALL).await,
     );
     let Some(shell) = start_shell(&h, &["gpg"]) else {
         return;
@@ -144,7 +144,7 @@ async fn helm_verifies_and_resolves_through_a_virtual_registry() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn helm_pushes_pulls_and_resolves_over_oci() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let Some(mut shell) = start_shell(&h, &[]) else {
         return;
     };
@@ -195,7 +195,7 @@ const REAL_CHARTS: [&str; 12] = [
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: downloads Helm's Go module"]
 async fn real_charts_are_published_and_installed() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let Some(shell) = start_shell(&h, &["go"]) else {
         return;
     };

@@ -109,4 +109,4 @@ impl Fixture for Charts {
     }
 }
 
-shared_suite!(Charts, crate::ALL);
+shared_suite!(Charts, crate::registry_infrastructure::ALL);

@@ -11,7 +11,10 @@ use super::{
 
 #[test]
 fn versions_are_ordered_as_helm_orders_them() {
-    let helm = crate::ALL.iter().find(|it| it.name() == "helm").unwrap();
+    let helm = crate::registry_infrastructure::ALL
+        .iter()
+        .find(|it| it.name() == "helm")
+        .unwrap();
     let ordered =
         "junk 0.9 1.0.0-2 1.0.0-10 1-alpha v1.0.0-alpha.1 1.0.0 1.0.0+1 v1.9 1.10.0 2024.01.5";
     for (i, a) in ordered.split(' ').enumerate() {
@@ -25,7 +28,7 @@ fn versions_are_ordered_as_helm_orders_them() {
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_archives_are_refused() {
     let (h, good) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_infrastructure::ALL).await,
         manifest("demo", "1.0.0", ""),
     );
     let with = |path| tar_gz(&[("demo/Chart.yaml", good.as_bytes()), (path, b"")]);
@@ -58,7 +61,7 @@ async fn bad_archives_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_manifests_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let aliases =
         (1..12).map(|n| format!("a{n}: &a{n} [{}]\n", format!("*a{}, ", n - 1).repeat(9)));
     let yaml_bomb = format!("a0: &a0 [x]\n{}", String::from_iter(aliases));
@@ -121,7 +124,7 @@ async fn bad_manifests_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn manifests_are_read_as_people_save_them() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let yaml = |name| {
         manifest(
             name,
@@ -164,7 +167,7 @@ async fn manifests_are_read_as_people_save_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_entry_has_only_the_fields_that_helm_knows() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let manifest = r#"name: demo
 version: 1.0.0+build
 description: "a\"\n}]: \0\x85\u2028\U0001F600"
@@ -225,7 +228,7 @@ maintainers: [{name: alice, phone: 1}]
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_provenance_file_comes_with_its_chart_or_after_it() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let [one, two, three] = ["1", "2", "3"].map(|version| {
         let archive = chart("demo", version, "");
         (provenance("demo", version, &archive), archive)
@@ -278,7 +281,7 @@ async fn a_provenance_file_comes_with_its_chart_or_after_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn charts_are_listed_described_and_deleted() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     for (name, version) in [
         ("a", "1.0.0"),
         ("a", "2.0.0-rc1"),

@@ -14,7 +14,7 @@ fn entry(version: &str, url: &str, rest: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn charts_on_other_hosts_are_served_and_malformed_entries_are_skipped() {
     let (h, upstream, other) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_infrastructure::ALL).await,
         StaticUpstream::start().await,
         StaticUpstream::start().await,
     );
@@ -80,7 +80,7 @@ async fn charts_on_other_hosts_are_served_and_malformed_entries_are_skipped() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upstream_without_a_readable_index_is_reported() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_infrastructure::ALL).await,
         StaticUpstream::start().await,
     );
     let settings = RemoteSettings {
@@ -112,7 +112,7 @@ async fn an_upstream_without_a_readable_index_is_reported() {
 #[ignore = "long: reads an index of 35 MB"]
 async fn an_index_beyond_the_limits_of_a_manifest_is_read() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_infrastructure::ALL).await,
         StaticUpstream::start().await,
     );
     let rest = format!(
@@ -141,7 +141,7 @@ async fn an_index_beyond_the_limits_of_a_manifest_is_read() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn charts_at_oci_addresses_are_verified_and_cached() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let (upstream, registry) = (StaticUpstream::start().await, StaticUpstream::start().await);
     let layer = |kind: &str, content: &str| {
         let digest = format!("sha256:{}", sha256(content.as_bytes()));

@@ -59,12 +59,12 @@ pub(super) fn step(h: &Harness, url: &str, title: &str, name: &str) -> String {
         version: "1.0.0".to_owned(),
         ..Release::default()
     };
-    crate::step(h, ("terraform", url), title, (name, &release))
+    crate::registry_infrastructure::step(h, ("terraform", url), title, (name, &release))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tofu_discovers_the_registry_and_applies_a_private_module() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let Some((shell, origin)) = start_shell(&h).await else {
         return;
     };
@@ -100,7 +100,7 @@ async fn tofu_discovers_the_registry_and_applies_a_private_module() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tofu_gets_local_and_upstream_modules_from_a_virtual_registry() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let Some((shell, origin)) = start_shell(&h).await else {
         return;
     };

@@ -10,7 +10,7 @@ use registry_testkit::harness::archive::tar_gz;
 use registry_testkit::harness::{Harness, expect};
 use registry_testkit::suite::{Fixture, Sample, shared_suite};
 
-use crate::{put, versions};
+use crate::registry_infrastructure::{put, versions};
 
 const BASE: &str = "/api/packages/alice/terraform";
 
@@ -77,4 +77,4 @@ impl Fixture for Modules {
     }
 }
 
-shared_suite!(Modules, crate::ALL);
+shared_suite!(Modules, crate::registry_infrastructure::ALL);

@@ -8,13 +8,13 @@ use registry_testkit::harness::{Harness, expect};
 use serde_json::{Value, json};
 
 use super::{BASE, address, module, upload};
-use crate::{details, put, versions};
+use crate::registry_infrastructure::{details, put, versions};
 
 const NETWORK: &str = "/api/terraform/modules/alice/network/aws";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_hosts_registry_takes_the_namespace_for_the_owner() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     for (root, modules) in [("", "/api/terraform"), (BASE, BASE)] {
         let services = h
             .forge
@@ -63,7 +63,7 @@ async fn the_hosts_registry_takes_the_namespace_for_the_owner() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_signed_address_allows_reading_one_archive_for_ten_minutes() {
-    let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
+    let (h, clock) = Harness::start_with_manual_clock(crate::registry_infrastructure::ALL).await;
     upload(&h, "alice/network/aws/1.0.0", module("one")).await;
     upload(&h, "alice/network/aws/2.0.0", module("two")).await;
     let signed = address(&h, &format!("{NETWORK}/1.0.0")).await;
@@ -97,7 +97,7 @@ async fn a_signed_address_allows_reading_one_archive_for_ten_minutes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_signed_address_ends_with_its_token() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     upload(&h, "alice/network/aws/1.0.0", module("one")).await;
     let signed = address(&h, &format!("{NETWORK}/1.0.0")).await;
     expect(200, h.forge.get(&signed).await);
@@ -110,7 +110,7 @@ async fn a_signed_address_ends_with_its_token() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_uploads_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     for (path, cause) in [
         ("alice/network/AWS/1.0.0", "NAMESPACE/NAME/SYSTEM"),
         ("alice/net.work/aws/1.0.0", "NAMESPACE/NAME/SYSTEM"),
@@ -178,7 +178,7 @@ module "base" {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn inputs_outputs_and_dependencies_are_read_with_any_line_endings() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let windows = format!("\u{feff}{}", CONFIGURATION.replace('\n', "\r\n"));
     let files = |text| {
         [

@@ -7,7 +7,7 @@ use registry_upstream::VirtualSettings;
 use serde_json::json;
 
 use super::address;
-use crate::versions;
+use crate::registry_infrastructure::versions;
 
 /// The path of the upstream's response with the address of `acme/vpc/aws` 1.0.0.
 pub(super) const DOWNLOAD: &str = "/v1/modules/acme/vpc/aws/1.0.0/download";
@@ -30,7 +30,7 @@ pub(super) async fn connect(h: &Harness) -> (StaticUpstream, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn archives_are_cached_and_other_addresses_are_passed_on() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let (upstream, all) = connect(&h).await;
     let list = h
         .get(&format!("{all}/modules/acme/vpc/aws/versions"))
@@ -83,7 +83,7 @@ async fn archives_are_cached_and_other_addresses_are_passed_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upstream_that_breaks_the_protocol_is_reported() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let (upstream, all) = connect(&h).await;
     for (path, body, cause) in [
         (DOWNLOAD, "<html>", "no valid download address"),
@@ -115,7 +115,7 @@ async fn an_upstream_that_breaks_the_protocol_is_reported() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_archive_of_one_directory_is_served_unless_it_differs_from_a_clone() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let (upstream, all) = connect(&h).await;
     let version = format!("{all}/modules/acme/vpc/aws/1.0.0");
     let others = [

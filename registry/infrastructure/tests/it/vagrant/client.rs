@@ -22,7 +22,7 @@ fn start_shell(h: &Harness, base: &str) -> Option<Shell> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: Vagrant waits five seconds before it sends a token to a custom server"]
 async fn vagrant_adds_and_updates_a_private_box() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let Some(shell) = start_shell(&h, BASE) else {
         return;
     };
@@ -34,7 +34,14 @@ async fn vagrant_adds_and_updates_a_private_box() {
         }],
         ..Release::default()
     };
-    let step = |title| crate::step(&h, ("vagrant", &h.url(BASE)), title, ("base", &release));
+    let step = |title| {
+        crate::registry_infrastructure::step(
+            &h,
+            ("vagrant", &h.url(BASE)),
+            title,
+            ("base", &release),
+        )
+    };
     let signed_in = |script: &str| format!("{}\n{script}", step("Set up"));
     shell.write("package.box", libvirt_box("one "));
     shell.run(&step("Publish")).await;
@@ -54,8 +61,8 @@ async fn vagrant_adds_and_updates_a_private_box() {
 #[tokio::test(flavor = "multi_thread")]
 async fn vagrant_adds_an_upstreams_box_by_its_short_name() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_infrastructure::ALL).await,
+        Harness::start(crate::registry_infrastructure::ALL).await,
     );
     let all = h
         .virtual_registry("vagrant", &upstream.url(BASE), VirtualSettings::default())

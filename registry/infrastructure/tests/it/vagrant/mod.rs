@@ -9,7 +9,7 @@ use registry_testkit::harness::{Harness, expect};
 use registry_testkit::suite::{Fixture, Sample, shared_suite};
 use serde_json::{Value, json};
 
-use crate::{put, versions};
+use crate::registry_infrastructure::{put, versions};
 
 const BASE: &str = "/api/packages/alice/vagrant";
 
@@ -64,4 +64,4 @@ impl Fixture for Boxes {
     }
 }
 
-shared_suite!(Boxes, crate::ALL);
+shared_suite!(Boxes, crate::registry_infrastructure::ALL);

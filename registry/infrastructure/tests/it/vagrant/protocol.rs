@@ -11,7 +11,7 @@ use registry_upstream::VirtualSettings;
 use serde_json::{Value, json};
 
 use super::{BASE, box_with, libvirt_box, upload};
-use crate::{details, put, versions};
+use crate::registry_infrastructure::{details, put, versions};
 
 const METADATA: &[u8] = br#"{"provider": "libvirt"}"#;
 
@@ -29,7 +29,7 @@ fn files(catalog: &Value) -> Vec<(&str, bool)> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_version_has_several_providers_and_architectures() {
-    let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
+    let (h, clock) = Harness::start_with_manual_clock(crate::registry_infrastructure::ALL).await;
     let arm = box_with(
         &json!({"provider": "libvirt", "architecture": "arm64"}),
         "arm",
@@ -83,7 +83,7 @@ async fn a_version_has_several_providers_and_architectures() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn versions_are_ordered_and_told_apart_as_vagrant_does() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let ordered = [
         "0",
         "1.0.a",
@@ -116,7 +116,7 @@ async fn versions_are_ordered_and_told_apart_as_vagrant_does() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn info_json_describes_a_box_and_the_token_can_be_in_the_query() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let info = "\u{feff}{\r\n\"Description\": \"Caf\u{e9} <b>\", \"author\": \"alice\"}";
     let content = tar_gz(&[("metadata.json", METADATA), ("info.json", info.as_bytes())]);
     upload(&h, "base/1.0/libvirt.box", content).await;
@@ -137,7 +137,7 @@ async fn info_json_describes_a_box_and_the_token_can_be_in_the_query() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_uploads_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     for (path, cause) in [
         ("a%20b/1.0/libvirt.box", "is invalid"),
         ("a/b/c/1.0/libvirt.box", "ORGANIZATION/NAME"),
@@ -187,7 +187,7 @@ async fn bad_uploads_are_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upstreams_boxes_are_verified_and_its_malformed_entries_are_skipped() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_infrastructure::ALL).await,
         StaticUpstream::start().await,
     );
     let md5 = Upload::from_bytes("box").checksums().md5.to_uppercase();

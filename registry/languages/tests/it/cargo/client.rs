@@ -34,7 +34,7 @@ async fn cargo_publishes_installs_and_yanks_private_crates() {
     let Some(mut shell) = Shell::with(&["cargo"]) else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let step = |title| step(&h, BASE, "alice", title);
     shell.set("DEVFLOW_TOKEN", &h.token);
     shell.write(CONFIG, step("Set up with a token"));
@@ -108,7 +108,7 @@ async fn cargo_installs_public_crates_without_a_token() {
     let Some(shell) = Shell::with(&["cargo"]) else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     expect(
         200,
         h.send(crate_with(BASE, "secret", "1.0.0", "").request)
@@ -146,8 +146,8 @@ async fn cargo_uses_a_virtual_registry_as_an_alternative_and_in_place_of_crates_
     let Some(mut shell) = Shell::with(&["cargo"]) else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
-    let upstream = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
+    let upstream = Harness::start(crate::registry_languages::ALL).await;
     upstream.publish_publicly().await;
     let all = h
         .virtual_registry("cargo", &upstream.url(BASE), VirtualSettings::default())
@@ -231,7 +231,7 @@ async fn real_crates_resolve_as_on_crates_io() {
         return;
     }
     let (h, files) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         shell.run("ls public/registry/cache/*/*.crate").await,
     );
     assert!(files.lines().count() > 13);

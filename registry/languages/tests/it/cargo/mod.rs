@@ -78,4 +78,4 @@ impl Fixture for Cargo {
     }
 }
 
-shared_suite!(Cargo, crate::ALL);
+shared_suite!(Cargo, crate::registry_languages::ALL);

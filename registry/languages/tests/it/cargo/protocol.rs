@@ -26,7 +26,7 @@ fn demo(archive: &[u8]) -> Request {
 
 #[tokio::test]
 async fn the_index_describes_the_manifest() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let rest = r#"links = "z"
         rust-version = "1.70"
         description = "A demo"
@@ -77,7 +77,7 @@ async fn the_index_describes_the_manifest() {
 #[tokio::test]
 async fn dependencies_lead_to_their_registry_from_every_address() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let all = h
@@ -136,7 +136,7 @@ async fn dependencies_lead_to_their_registry_from_every_address() {
 
 #[tokio::test]
 async fn index_files_are_where_cargo_looks_and_in_order() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for (name, path) in [
         ("a", "1/a"),
         ("Ab", "2/ab"),
@@ -187,7 +187,7 @@ async fn index_files_are_where_cargo_looks_and_in_order() {
 
 #[tokio::test]
 async fn only_the_main_index_asks_for_a_token() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let (config, url) = (
         format!("{BASE}/config.json"),
         format!("http://forge.example{BASE}"),
@@ -232,7 +232,7 @@ async fn only_the_main_index_asks_for_a_token() {
 #[tokio::test]
 async fn search_pages_and_yanking_needs_write_access() {
     let (h, api) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         format!("{BASE}/api/v1/crates"),
     );
     h.publish_publicly().await;
@@ -281,7 +281,7 @@ async fn search_pages_and_yanking_needs_write_access() {
 
 #[tokio::test]
 async fn bad_crates_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let (path, good) = ("demo-1.0.0/Cargo.toml", manifest("demo", "1.0.0", ""));
     let with = |extra: &str| demo(&tar_gz(&[(path, good.as_bytes()), (extra, b"")]));
     let of = |text: &str| demo(&tar_gz(&[(path, text.as_bytes())]));
@@ -347,7 +347,7 @@ async fn bad_crates_are_refused() {
 
 #[tokio::test]
 async fn manifests_are_read_as_people_save_them() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let text = |name| manifest(name, "1.0.0", "description = 'Café crème für alle'");
     let utf16 = |text: String| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
     for (name, bytes) in [

@@ -11,7 +11,7 @@ use super::lines;
 #[tokio::test]
 async fn lines_are_kept_and_malformed_ones_skipped() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let rules = VirtualSettings {
@@ -77,7 +77,7 @@ async fn lines_are_kept_and_malformed_ones_skipped() {
 #[tokio::test]
 async fn downloads_follow_the_template_and_are_verified() {
     let (h, upstream, files) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
         StaticUpstream::start().await,
     );

@@ -6,8 +6,8 @@ use registry_testkit::harness::client::Shell;
 use registry_upstream::VirtualSettings;
 
 use super::{BASE, push};
-use crate::nuget::client::{restored, shell, write_project};
-use crate::nuget::nupkg;
+use crate::registry_languages::nuget::client::{restored, shell, write_project};
+use crate::registry_languages::nuget::nupkg;
 
 const DEPENDS_ON_BASE: &str = "<dependencies><dependency id='base' version='0.5'/></dependencies>";
 
@@ -15,8 +15,8 @@ const DEPENDS_ON_BASE: &str = "<dependencies><dependency id='base' version='0.5'
 async fn dotnet_pushes_and_restores_through_a_remote_of_a_v2_feed() {
     let Some(shell) = shell() else { return };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
     );
     upstream.publish_publicly().await;
     // Enough versions for two pages.
@@ -72,16 +72,19 @@ async fn powershell_finds_and_saves_private_packages_with_their_dependencies() {
     };
     shell.set("POWERSHELL_TELEMETRY_OPTOUT", "1");
     shell.set("POWERSHELL_UPDATECHECK", "Off");
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for (id, version, rest) in [
         ("base", "0.5.0", ""),
         ("demo", "1.9.0", DEPENDS_ON_BASE),
         ("demo", "1.10.0", DEPENDS_ON_BASE),
     ] {
         assert_eq!(
-            h.send(crate::nuget::push_to(BASE, &package(id, version, rest)))
-                .await
-                .status,
+            h.send(crate::registry_languages::nuget::push_to(
+                BASE,
+                &package(id, version, rest)
+            ))
+            .await
+            .status,
             201
         );
     }

@@ -7,7 +7,7 @@ use platform_testkit::{Request, Response};
 use registry_testkit::harness::{Harness, expect};
 use registry_testkit::suite::{Fixture, Sample, shared_suite};
 
-use crate::nuget::{nupkg, push_to};
+use crate::registry_languages::nuget::{nupkg, push_to};
 
 const BASE: &str = "/api/packages/alice/chocolatey";
 
@@ -47,7 +47,7 @@ impl Fixture for Chocolatey {
         index: &Response,
         _: impl AsyncFn(&str) -> Response,
     ) -> Vec<String> {
-        let entries = crate::nuget::v2::read(index).0;
+        let entries = crate::registry_languages::nuget::v2::read(index).0;
         entries
             .iter()
             .map(|it| it.split_once(' ').unwrap().1.to_owned())
@@ -55,4 +55,4 @@ impl Fixture for Chocolatey {
     }
 }
 
-shared_suite!(Chocolatey, crate::ALL);
+shared_suite!(Chocolatey, crate::registry_languages::ALL);

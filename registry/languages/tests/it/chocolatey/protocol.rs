@@ -9,8 +9,8 @@ use registry_upstream::VirtualSettings;
 use sha2::{Digest, Sha512};
 
 use super::{BASE, push};
-use crate::nuget::v2::read;
-use crate::nuget::{nupkg, push_to};
+use crate::registry_languages::nuget::v2::read;
+use crate::registry_languages::nuget::{nupkg, push_to};
 
 async fn get(h: &Harness, base: &str, path: &str) -> Response {
     h.get(&format!("{base}/{}", path.replace(' ', "%20"))).await
@@ -18,7 +18,7 @@ async fn get(h: &Harness, base: &str, path: &str) -> Response {
 
 #[tokio::test]
 async fn the_queries_of_choco_find_their_packages() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for version in ["1.9", "1.10", "2.0-beta"] {
         push(&h, "Demo", version, "<tags>admin</tags>").await;
     }
@@ -77,7 +77,7 @@ async fn the_queries_of_choco_find_their_packages() {
 
 #[tokio::test]
 async fn the_paths_of_the_community_repository_push_download_and_unlist() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     h.publish_publicly().await;
     let [old, new] = ["1.0", "2.0"].map(|it| {
         nupkg(
@@ -139,7 +139,7 @@ fn feed(url: &str, entries: &[(&str, &str)], rest: &str) -> String {
 #[tokio::test]
 async fn a_remote_keeps_moderation_results_and_verifies_files() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let entries = [
@@ -177,7 +177,7 @@ async fn a_remote_keeps_moderation_results_and_verifies_files() {
 #[tokio::test]
 async fn an_upstream_that_is_no_feed_or_never_ends_is_an_error() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let all = h

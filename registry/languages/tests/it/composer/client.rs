@@ -45,7 +45,10 @@ fn step(h: &Harness, base: &str, is_private: bool, title: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn composer_installs_private_packages_also_through_a_virtual_registry() {
-    let (h, [packagist, _host]) = (Harness::start(crate::ALL).await, start_packagist().await);
+    let (h, [packagist, _host]) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        start_packagist().await,
+    );
     let Some(shell) = start_shell(&h) else { return };
     let manifest = json!({"name": "acme/lib", "require": {"acme/base": "^1.0 || 2.*@dev"}, "autoload": {"files": ["lib.php"]}});
     shell.write("lib/composer.json", manifest.to_string());
@@ -139,7 +142,7 @@ async fn composer_installs_private_packages_also_through_a_virtual_registry() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn versions_are_normalised_and_ordered_as_composer_does() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = start_shell(&h) else { return };
     let versions = "1 v1.1 1.2.3.4 1.02.1 2.0-a 2.0.0b2 2.0_beta.10 2.0-RC1-dev 2.0-rc1 2.0-stable 2.0-pl3 2.0.0.p4.1 \
         2.1+build.5 2.2-dev 3.x-dev 3.1.Xdev dev-Feature/a 20240501 2024-05-02 2024.05.03.1200 20240504-1-b1 \

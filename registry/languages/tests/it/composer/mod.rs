@@ -105,4 +105,4 @@ impl Fixture for Packages {
     }
 }
 
-shared_suite!(Packages, crate::ALL);
+shared_suite!(Packages, crate::registry_languages::ALL);

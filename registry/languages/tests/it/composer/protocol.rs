@@ -14,7 +14,7 @@ async fn get(h: &Harness, path: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn metadata_lists_and_searches_follow_each_change() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let manifest = "\u{feff}{\r\n\"name\": \"acme/log\", \"version\": \"v1.0\", \"description\": \"Writes logs\", \
         \"license\": null, \"require\": [], \"extra\": {\"z\":1,\"a\":2}, \"dist\": 1, \"transport-options\": {}}";
     let nested = zip(&[
@@ -98,7 +98,7 @@ async fn metadata_lists_and_searches_follow_each_change() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn archives_that_composer_cannot_load_store_nothing() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let with = |field: &str, value: Value| {
         let mut manifest = json!({"name": "acme/log"});
         manifest[field] = value;
@@ -152,7 +152,10 @@ async fn archives_that_composer_cannot_load_store_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn packagist_is_expanded_and_its_archives_come_from_other_hosts() {
-    let (h, [packagist, host]) = (Harness::start(crate::ALL).await, start_packagist().await);
+    let (h, [packagist, host]) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        start_packagist().await,
+    );
     let all = h
         .virtual_registry("composer", &packagist.url, VirtualSettings::default())
         .await;

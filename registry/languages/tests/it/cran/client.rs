@@ -23,8 +23,8 @@ fn start_shell(h: &Harness) -> Option<Shell> {
 #[ignore = "long: R builds and installs several packages"]
 async fn r_installs_privately_and_through_a_virtual_registry() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
     );
     let Some(shell) = start_shell(&h) else {
         return;
@@ -111,7 +111,7 @@ stopifnot(nrow(available.packages(file.path(Sys.getenv("URL"), "bin/windows/cont
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: packs R's own packages"]
 async fn the_index_equals_that_of_write_packages() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = start_shell(&h) else {
         return;
     };

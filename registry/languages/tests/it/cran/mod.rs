@@ -70,4 +70,4 @@ impl Fixture for Cran {
     }
 }
 
-shared_suite!(Cran, crate::ALL);
+shared_suite!(Cran, crate::registry_languages::ALL);

@@ -23,7 +23,7 @@ fn windows(r_version: &str) -> Vec<u8> {
 
 #[tokio::test]
 async fn sources_and_binaries_share_a_version() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let latin1 = b"Package: demo\r\nVersion: 1.0-2\rTitle: Un caf\xe9 tr\xe8s\r\n\tserr\xe9\r\n\
         MD5sum: 0\r\nPath: ..\r\nImports:\r\n  cli (>=\r\n  3.0), utils,\r\n\r\n";
     let sources = tar_gz(&[("demo/DESCRIPTION", latin1), ("demo/src/a.c", b"")]);
@@ -72,7 +72,7 @@ async fn sources_and_binaries_share_a_version() {
 
 #[tokio::test]
 async fn bad_input_is_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let sources = source("demo", "1.0-2", "", "");
     expect(201, h.send(upload("src", &sources)).await);
     let elsewhere = tar_gz(&[("other/DESCRIPTION", built("").as_bytes())]);
@@ -127,7 +127,7 @@ async fn bad_input_is_refused() {
 #[tokio::test]
 async fn an_upstream_is_verified_and_its_archive_follows_the_rules() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     // The hash is that of no bytes.

@@ -8,7 +8,7 @@ use super::{BASE, archive, pubspec, upload};
 
 /// Starts an upstream whose package `base` is discontinued, with 1.0.0 and the retracted 1.1.0.
 async fn start_upstream() -> Harness {
-    let upstream = Harness::start(crate::ALL).await;
+    let upstream = Harness::start(crate::registry_languages::ALL).await;
     upstream.publish_publicly().await;
     for version in ["1.0.0", "1.1.0"] {
         let content = archive(
@@ -38,7 +38,10 @@ async fn dart_publishes_and_resolves_privately_and_through_a_virtual_registry() 
     let Some(mut shell) = start_shell() else {
         return;
     };
-    let (h, upstream) = (Harness::start(crate::ALL).await, start_upstream().await);
+    let (h, upstream) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        start_upstream().await,
+    );
     let all = h
         .virtual_registry("pub", &upstream.url(BASE), Default::default())
         .await;
@@ -98,7 +101,10 @@ async fn dart_reports_discontinued_and_retracted_packages_of_a_remote() {
     let Some(mut shell) = start_shell() else {
         return;
     };
-    let (h, upstream) = (Harness::start(crate::ALL).await, start_upstream().await);
+    let (h, upstream) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        start_upstream().await,
+    );
     h.virtual_registry("pub", &upstream.url(BASE), Default::default())
         .await;
     shell.set("PUB_HOSTED_URL", &h.url("/api/registries/alice/remote"));

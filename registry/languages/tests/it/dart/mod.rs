@@ -70,4 +70,4 @@ impl Fixture for Pub {
     }
 }
 
-shared_suite!(Pub, crate::ALL);
+shared_suite!(Pub, crate::registry_languages::ALL);

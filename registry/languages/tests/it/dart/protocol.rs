@@ -12,7 +12,7 @@ use super::{BASE, archive, pubspec, upload};
 
 #[tokio::test]
 async fn each_step_of_a_publish_works_on_another_frontend() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let other = h.forge.add_frontend("second").await;
     let from_other = async |url: &str| {
         let request = Request::get(&url[url.find(BASE).unwrap()..]);
@@ -87,7 +87,7 @@ async fn each_step_of_a_publish_works_on_another_frontend() {
 
 #[tokio::test]
 async fn bad_input_is_refused_and_a_valid_token_never_gets_401() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let with = |name, version, rest| archive(&pubspec(name, version, rest), "");
     expect(204, h.send(upload(BASE, &with("demo", "1.0.0", ""))).await);
     for (content, status, cause) in [
@@ -146,7 +146,7 @@ async fn bad_input_is_refused_and_a_valid_token_never_gets_401() {
 #[tokio::test]
 async fn an_upstream_keeps_its_states_and_advisories() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let entry = |name: &str, version: &str, content: &str| {

@@ -60,7 +60,7 @@ fn instruction(h: &Harness, url: &str, title: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn go_publishes_and_installs_private_modules_also_through_a_virtual_registry() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let Some(mut shell) = start_shell() else {
@@ -141,7 +141,7 @@ async fn go_publishes_and_installs_private_modules_also_through_a_virtual_regist
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tagged_modules_have_the_hashes_that_go_computes_from_git() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = start_shell() else { return };
     let history = r#"M='module 127.0.0.1/alice/lib.git'
         for file in LICENSE a.go ignored/a.go run.bat auto.txt sub/run.bat sub/ignored.go 'café/a b.go' .hg_archival.txt \
@@ -212,7 +212,7 @@ fn download(directory: &str) -> String {
 #[ignore = "long: downloads modules from the public proxy"]
 async fn real_modules_match_go_sum_when_published_again_and_through_a_remote() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let Some(shell) = start_shell() else { return };

@@ -101,7 +101,7 @@ impl Fixture for Modules {
 
 // The shared test of private packages expects 401, which would stop the go command, and the one of
 // deleted versions protects the pattern `2.*`, which lacks the `v`. `protocol` covers both subjects.
-shared_suite!(Modules, crate::ALL, local:
+shared_suite!(Modules, crate::registry_languages::ALL, local:
     versions_are_listed_in_order_and_fetched_whole_or_by_range
     yanked_versions_are_not_offered_but_stay_downloadable
     a_version_is_published_once
@@ -109,10 +109,10 @@ shared_suite!(Modules, crate::ALL, local:
     publishing_needs_the_right_token
     a_frontend_that_dies_while_publishing_leaves_all_or_nothing
 );
-shared_suite!(Modules, crate::ALL, fuzz: mutated_uploads_are_refused_or_served);
-shared_suite!(Modules, crate::ALL, mutated_upstreams);
-shared_suite!(Modules, crate::ALL, local_names);
-shared_suite!(Modules, crate::ALL, remote:
+shared_suite!(Modules, crate::registry_languages::ALL, fuzz: mutated_uploads_are_refused_or_served);
+shared_suite!(Modules, crate::registry_languages::ALL, mutated_upstreams);
+shared_suite!(Modules, crate::registry_languages::ALL, local_names);
+shared_suite!(Modules, crate::registry_languages::ALL, remote:
     a_remote_serves_from_its_cache_while_the_upstream_is_down
     a_virtual_registry_applies_patterns_and_the_minimum_age
 );

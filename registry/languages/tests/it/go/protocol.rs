@@ -16,7 +16,7 @@ const GO_MOD: &str = "// Comment\r\nmodule \"example.org/Lib/v2\"\r\ngo 1.22\r\n
 
 /// Starts with the private module `example.org/Lib/v2` and some public ones.
 async fn start_with_modules() -> Harness {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for version in [
         "v2.0.0",
         "v2.1.0-RC",
@@ -140,7 +140,7 @@ async fn hidden_and_deleted_modules_look_missing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn zips_that_the_go_command_would_refuse_store_nothing() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let long = format!("a.org/{}@v1.0.0", "b".repeat(250));
     let named = |id: &str| module(id, &[("a.go", "")]);
     let with = |files: &[(&str, &str)]| module("a.org/b@v1.0.0", files);
@@ -194,7 +194,7 @@ async fn zips_that_the_go_command_would_refuse_store_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upstream_resolves_branches_and_relays_its_checksum_database() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let (info, pseudo_zip) = (

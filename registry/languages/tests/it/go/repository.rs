@@ -40,7 +40,7 @@ pub(super) async fn push(h: &Harness, shell: &Shell, name: &str, is_private: boo
 /// Starts with the public repository `lib` and the private one `old`.
 async fn start_with_repositories() -> Option<(Harness, Shell)> {
     let shell = Shell::with(&["git"])?;
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let history = "add go.mod 'module forge.example/alice/lib'; add sub/go.mod 'module forge.example/alice/lib/sub'
         release v1.9.0 v1.10.0 v1.11.0-rc.1 v1.2 v1.3.0+build v2.0.0 sub/v0.1.0 other/v1.0.0
         git tag v1.0.0 HEAD^{tree}

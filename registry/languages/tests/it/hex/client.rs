@@ -83,7 +83,7 @@ async fn install(h: &Harness, shell: &Shell, registry: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: starts Erlang many times"]
 async fn clients_publish_install_retire_and_revert_private_packages() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = start_shell(&h) else {
         return;
     };
@@ -125,7 +125,7 @@ async fn clients_publish_install_retire_and_revert_private_packages() {
 #[ignore = "long: starts Erlang many times"]
 async fn clients_use_a_virtual_registry_and_a_remote_in_place_of_hexpm() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let Some(shell) = start_shell(&h) else {

@@ -121,4 +121,4 @@ impl Fixture for Packages {
     }
 }
 
-shared_suite!(Packages, crate::ALL);
+shared_suite!(Packages, crate::registry_languages::ALL);

@@ -21,7 +21,7 @@ fn requiring(name: &str, requirement: &str) -> Vec<u8> {
 
 #[tokio::test]
 async fn bad_tarballs_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let with_terms = |terms: &str| tarball("a", "1.0.0", terms);
     let with_contents = |contents: Vec<u8>| pack(config("a", "1.0.0", ""), &contents);
     let mut old = with_terms("");
@@ -64,7 +64,7 @@ async fn bad_tarballs_are_refused() {
 
 #[tokio::test]
 async fn metadata_is_read_in_every_spelling_and_signed_with_the_owners_key() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let descriptions: [&[u8]; 5] = [
         "<<\"Café \\\"x\\\"\"/utf8>>".as_bytes(),
         b"<<67,97,102,195,169,\r\n  32,34,120,34>>",
@@ -118,7 +118,7 @@ async fn metadata_is_read_in_every_spelling_and_signed_with_the_owners_key() {
 
 #[tokio::test]
 async fn the_api_retires_documents_and_reverts_in_json_and_erlang_terms() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let request =
         |method, rest: &str| Request::new(method, &format!("{BASE}/api/packages/a/releases{rest}"));
     for version in ["1.0.0", "2.0.0+b"] {

@@ -76,7 +76,7 @@ async fn a_virtual_registry_signs_only_what_it_has_verified() {
         return;
     };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let key = new_key(&shell).await;
@@ -150,7 +150,10 @@ async fn the_key_of_a_remote_must_be_public_and_strong() {
     let weak = shell
         .run("openssl genrsa 1024 2>log | openssl pkey -pubout")
         .await;
-    let format = crate::ALL.iter().find(|it| it.name() == "hex").unwrap();
+    let format = crate::registry_languages::ALL
+        .iter()
+        .find(|it| it.name() == "hex")
+        .unwrap();
     let check = |key: &str| format.check_upstream_key(key);
     check(&format!("\u{feff}{key}\n{old_form}").replace('\n', "\r\n")).unwrap();
     for bad in ["text", &weak, &key[..99], &shell.run("cat key").await] {
@@ -165,7 +168,7 @@ async fn real_indexes_are_verified_and_real_tarballs_are_published() {
         return println!("SKIPPED: DEVFLOW_HEX_MIRROR is not set");
     };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let key = std::fs::read_to_string(Path::new(&root).join("public_key")).unwrap();

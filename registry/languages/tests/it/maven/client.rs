@@ -36,7 +36,10 @@ fn instruction(title: &str, url: &str, version: &str) -> String {
         is_private: true,
         package: Some(("org.example:lib", &release)),
     };
-    let format = crate::ALL.iter().find(|it| it.name() == "maven").unwrap();
+    let format = crate::registry_languages::ALL
+        .iter()
+        .find(|it| it.name() == "maven")
+        .unwrap();
     format
         .instructions(&setup)
         .into_iter()
@@ -104,7 +107,7 @@ async fn start() -> Option<(Shell, Harness)> {
     let mut shell = Shell::with(&["mvn", "javac"])?;
     let (cache, h) = (
         cached_plugins(&shell).await?,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
     );
     configure(&mut shell, &h, &format!("file://{}", cache.display()));
     Some((shell, h))
@@ -180,7 +183,7 @@ async fn mvn_installs_the_last_snapshot_through_a_virtual_registry() {
     for _ in 0..2 {
         deploy(&shell, &upstream.url(BASE), "2.0-SNAPSHOT").await;
     }
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let all = h
         .virtual_registry("maven", &upstream.url(BASE), VirtualSettings::default())
         .await;
@@ -202,8 +205,8 @@ async fn real_plugins_are_published_and_run_through_a_virtual_registry() {
         return;
     };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
     );
     upstream.publish_publicly().await;
     let files = shell
@@ -242,7 +245,7 @@ async fn gradle_publishes_and_installs_releases_and_snapshots() {
     let Some(mut shell) = Shell::with(&["gradle", "javac"]) else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let url = h.url(BASE);
     shell.set("DEVFLOW_TOKEN", &h.token);
     shell.set(

@@ -85,4 +85,4 @@ impl Fixture for Maven {
     }
 }
 
-shared_suite!(Maven, crate::ALL);
+shared_suite!(Maven, crate::registry_languages::ALL);

@@ -12,7 +12,10 @@ use serde_json::{Value, json};
 use super::{BASE, deploy, plugin_jar, put, sha1, texts};
 
 fn format() -> &'static dyn Format {
-    *crate::ALL.iter().find(|it| it.name() == "maven").unwrap()
+    *crate::registry_languages::ALL
+        .iter()
+        .find(|it| it.name() == "maven")
+        .unwrap()
 }
 
 fn at(path: &str) -> String {
@@ -56,7 +59,7 @@ proptest! {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_release_takes_more_files_but_none_is_overwritten() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for suffix in [".jar", "-sources.jar", ".jar.asc", ".module", "-bin.tar.gz"] {
         let path = format!("lib/1.0/lib-1.0{suffix}");
         deploy(&h, &path, suffix).await;
@@ -88,7 +91,10 @@ async fn a_release_takes_more_files_but_none_is_overwritten() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn checksums_are_computed_and_uploaded_ones_are_verified() {
-    let (h, jar) = (Harness::start(crate::ALL).await, at("lib/1.0/lib-1.0.jar"));
+    let (h, jar) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        at("lib/1.0/lib-1.0.jar"),
+    );
     h.assert_refused(
         put(&format!("{jar}.sha1"), sha1("abc")),
         404,
@@ -123,7 +129,7 @@ async fn checksums_are_computed_and_uploaded_ones_are_verified() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_server_computes_the_metadata_whatever_clients_upload() {
     let (h, path) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         at("lib/maven-metadata.xml"),
     );
     for version in ["1.10", "2.0-SNAPSHOT", "1.9"] {
@@ -158,7 +164,7 @@ async fn the_server_computes_the_metadata_whatever_clients_upload() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_names_its_current_files() {
-    let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
+    let (h, clock) = Harness::start_with_manual_clock(crate::registry_languages::ALL).await;
     let file = |rest: &str| format!("lib/1.0-SNAPSHOT/lib-1.0-{rest}");
     for rest in [
         "20260102.030405-10.jar",
@@ -229,7 +235,7 @@ async fn a_snapshot_names_its_current_files() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_group_lists_the_plugins_that_the_viewer_sees() {
     let (h, path) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         at("tools/maven-metadata.xml"),
     );
     deploy(&h, "tools/secret/1/secret-1.jar", plugin_jar("hush")).await;
@@ -309,7 +315,7 @@ fn full_pom() -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn details_and_dependencies_come_from_the_pom() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     deploy(&h, "lib/1.0/lib-1.0.jar", "the jar comes first").await;
     deploy(&h, "lib/1.0/lib-1.0.pom", full_pom()).await;
     let details = &details(&h).await[0];
@@ -393,7 +399,10 @@ async fn poms_are_read_as_people_save_them() {
         )
         .into_bytes(),
     ];
-    let (h, count) = (Harness::start(crate::ALL).await, variants.len());
+    let (h, count) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        variants.len(),
+    );
     for (version, bytes) in variants.into_iter().enumerate() {
         let path = format!("lib/{version}/lib-{version}.pom");
         deploy(&h, &path, bytes.clone()).await;
@@ -409,13 +418,18 @@ async fn a_jar_entry_with_every_mode_bit_set_is_not_a_link() {
     let mut jar = zip(&[("META-INF/maven/", b"")]);
     let entry = jar.windows(4).position(|it| it == b"PK\x01\x02").unwrap();
     jar[entry + 40..entry + 42].fill(0xff);
-    deploy(&Harness::start(crate::ALL).await, "lib/1/lib-1.jar", jar).await;
+    deploy(
+        &Harness::start(crate::registry_languages::ALL).await,
+        "lib/1/lib-1.jar",
+        jar,
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_input_is_refused() {
     let (h, jar, pom_path) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         "lib/1/lib-1.jar",
         "lib/1/lib-1.pom",
     );

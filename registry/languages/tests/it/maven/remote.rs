@@ -8,7 +8,7 @@ use super::{deploy, plugin_jar, sha1, texts};
 
 async fn start(rules: VirtualSettings) -> (Harness, StaticUpstream, String) {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let all = h
@@ -140,7 +140,7 @@ async fn a_group_has_local_plugins_first_and_obeys_patterns() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_merged_artifact_has_the_versions_of_all_sources() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let (central, vendor) = (StaticUpstream::start().await, StaticUpstream::start().await);
     let mut settings = VirtualSettings {
         owners: vec![h.alice.id],

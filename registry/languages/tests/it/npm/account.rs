@@ -59,7 +59,7 @@ async fn create(h: &Harness, token: &str, mut body: Value) -> Response {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_login_gives_a_token_for_npm_and_a_logout_revokes_it() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     expect(
         405,
         h.forge
@@ -119,7 +119,7 @@ async fn a_login_gives_a_token_for_npm_and_a_logout_revokes_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_factor_accounts_need_a_code() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let forge = h.forge.frontend().forge();
     let seed = TotpSeed::generate(&*forge.db.runtime().random);
     let code = seed.code_at(forge.db.now());
@@ -144,7 +144,7 @@ async fn two_factor_accounts_need_a_code() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_token_never_creates_a_wider_one() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let write = json!({"packages_and_scopes_permission": "read-write"});
     let ui = "write:package package-only:npm/alice/@ui/*";
     for (held, body, outcome) in [
@@ -201,7 +201,7 @@ async fn a_token_never_creates_a_wider_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_token_lists_and_revokes_only_tokens_for_npm() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let list = async |token: &str| {
         let response = h
             .forge

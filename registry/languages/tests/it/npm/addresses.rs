@@ -8,7 +8,7 @@ use super::{BASE, minimal, publish, read};
 
 #[tokio::test]
 async fn without_a_default_registry_the_scope_or_the_viewer_is_the_owner() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     h.publish_publicly().await;
     let put = |name: &str| {
         Request::new("PUT", &format!("/registry/npm/{name}")).json(&minimal(name, "1.0.0"))
@@ -30,8 +30,8 @@ async fn without_a_default_registry_the_scope_or_the_viewer_is_the_owner() {
 #[tokio::test]
 async fn a_search_lists_local_packages_and_then_the_allowed_ones_of_the_upstream() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
     );
     upstream.publish_publicly().await;
     for name in ["pad-own", "pad-denied", "pad-public"] {

@@ -56,7 +56,7 @@ fn instruction(h: &Harness, name: &str, title: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn npm_publishes_workspaces_and_installs_private_packages() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = shell(&h, BASE, &["npm", "node"]) else {
         return;
     };
@@ -112,7 +112,7 @@ async fn npm_publishes_workspaces_and_installs_private_packages() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn npm_tags_deprecates_searches_and_unpublishes() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = signed_in(&h, BASE, &["npm"]) else {
         return;
     };
@@ -152,7 +152,7 @@ npm.on('close', (code) => { process.exitCode = code })";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn npm_logs_in_and_manages_tokens() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = shell(&h, BASE, &["npm", "node"]) else {
         return;
     };
@@ -175,8 +175,8 @@ async fn npm_logs_in_and_manages_tokens() {
 /// Starts a forge whose virtual registry has the upstream package `foreign`.
 async fn with_upstream() -> (Harness, Harness, String) {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
     );
     upstream.publish_publicly().await;
     publish(&upstream, "foreign", &["1.0.0", "1.5.0"]).await;
@@ -266,7 +266,7 @@ async fn real_packages_are_published_and_installed() {
         @types/ms@0.7.34 @sindresorhus/is@4.6.0 commander@12.1.0";
     const INDIRECT: &str = "ansi-styles@4.3.0 color-convert@2.0.1 color-name@1.1.4 \
         supports-color@7.2.0 has-flag@4.0.0 ms@2.1.3 jsonparse@1.3.1 through@2.3.8";
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = signed_in(&h, BASE, &["npm", "node"]) else {
         return;
     };

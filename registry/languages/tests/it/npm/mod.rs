@@ -130,4 +130,4 @@ impl Fixture for Npm {
     }
 }
 
-shared_suite!(Npm, crate::ALL);
+shared_suite!(Npm, crate::registry_languages::ALL);

@@ -12,7 +12,7 @@ const TAGS: &str = "-/package/@acme%2flib/dist-tags";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn packuments_and_tarballs_have_several_forms() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let manifest = json!({
         "name": "@acme/Lib", "version": "1.0.0", "description": "A library", "os": ["linux"],
         "scripts": {"postinstall": "true"},
@@ -67,7 +67,7 @@ async fn packuments_and_tarballs_have_several_forms() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn versions_are_in_semantic_order() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let mut ordered = [
         "1.0.0-2",
         "1.0.0-10",
@@ -85,7 +85,7 @@ async fn versions_are_in_semantic_order() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn dist_tags_move_and_latest_falls_back() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     publish(&h, "@acme/lib", &["1.0.0", "1.1.0", "3.0.0-rc.1", "2.0.0"]).await;
     for (method, tag, version, status) in [
         ("PUT", "next", "3.0.0-rc.1", 200),
@@ -123,7 +123,7 @@ async fn dist_tags_move_and_latest_falls_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_edited_packument_deprecates_but_never_revives_or_deletes() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     publish(&h, "demo", &["1.0.0", "2.0.0", "3.0.0"]).await;
     h.yank(("npm", "demo"), "3.0.0", "broken").await;
     for message in ["use <other>", ""] {
@@ -150,7 +150,7 @@ async fn an_edited_packument_deprecates_but_never_revives_or_deletes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unpublishing_spares_a_version_that_was_published_meanwhile() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     publish(&h, "demo", &["1.0.0", "2.0.0"]).await;
     let without_first = async || {
         let mut document = read(&h, "demo?write=true").await;
@@ -185,7 +185,7 @@ async fn unpublishing_spares_a_version_that_was_published_meanwhile() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn search_is_paged_and_hides_private_packages() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     publish(&h, "lib-private", &["1.0.0"]).await;
     h.publish_publicly().await;
     publish(&h, "lib-public", &["1.0.0", "2.0.0"]).await;

@@ -20,7 +20,7 @@ fn with(field: &str, value: Value) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_manifest_comes_from_the_tarball() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let manifest = br#"{
         "name": "@acme/tool", "version": "v1.0.0+build", "description": "A \"tool\"  \\",
         "bin": "cli.js", "exports": {"import": "./a.mjs", "default": "./a.js"},
@@ -81,7 +81,7 @@ async fn the_manifest_comes_from_the_tarball() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn manifests_are_accepted_as_people_save_them() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let text = |name: &str| {
         format!(
             "{{\r\n\t\"name\": \"{name}\",\r\n\t\"version\": \"1.0.0\",\r\n\t\"dependencies\": [],\r\n\t\
@@ -110,7 +110,7 @@ async fn manifests_are_accepted_as_people_save_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_tarballs_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let beside = |path| tar_gz(&[("package/package.json", MANIFEST), (path, b"")]);
     let of = |name, version| tarball(&json!({"name": name, "version": version}), &[]);
     let huge = json!({"name": "demo", "version": "1.0.0", "notes": "x".repeat(300_000)});
@@ -138,7 +138,7 @@ async fn bad_tarballs_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_requests_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let long = "a".repeat(215);
     for name in [
         ".a",
@@ -198,7 +198,7 @@ async fn bad_requests_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn access_is_obeyed_or_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     super::set_policy(&h, json!({"allow_public_publish": true})).await;
     let put = |name: &str, version: &str, access: &str| {
         let mut body = minimal(name, version);
@@ -236,7 +236,7 @@ async fn access_is_obeyed_or_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn provenance_is_stored_beside_the_tarball() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let (mut body, bundle) = (minimal("demo", "1.0.0"), r#"{"mediaType": "sigstore"}"#);
     body["_attachments"]["demo-1.0.0.sigstore"] = json!({"data": bundle});
     expect(201, h.send(request("PUT", "demo", &body)).await);
@@ -248,7 +248,7 @@ async fn provenance_is_stored_beside_the_tarball() {
 
 #[tokio::test]
 async fn access_is_never_wider_than_the_owners_default() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for (default, access, expected) in [
         ("inherit", "public", "private"),
         ("inherit", "restricted", "private"),
@@ -280,7 +280,7 @@ async fn access_is_never_wider_than_the_owners_default() {
 
 #[tokio::test]
 async fn names_that_differ_in_punctuation_and_symbolic_links_are_accepted() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let names = ["object.assign", "object-assign", "object_assign"];
     for name in names {
         let manifest = json!({"name": name, "version": "1.0.0"});

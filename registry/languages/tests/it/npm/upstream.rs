@@ -15,7 +15,7 @@ const REMOTE: &str = "/api/registries/alice/remote";
 
 async fn start() -> (Harness, StaticUpstream, String) {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let url = |file: &str| format!("{}/files/{file}.tgz", upstream.url);

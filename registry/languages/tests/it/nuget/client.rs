@@ -36,7 +36,10 @@ fn instruction(title: &str, url: &str) -> String {
         is_private: true,
         package: Some(("Demo.Lib", &release)),
     };
-    let format = crate::ALL.iter().find(|it| it.name() == "nuget").unwrap();
+    let format = crate::registry_languages::ALL
+        .iter()
+        .find(|it| it.name() == "nuget")
+        .unwrap();
     format
         .instructions(&setup)
         .into_iter()
@@ -100,7 +103,7 @@ const DEPENDS_ON_BASE: &str =
 #[tokio::test(flavor = "multi_thread")]
 async fn dotnet_pushes_a_private_package_with_symbols_and_installs_it() {
     let Some(mut shell) = shell() else { return };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     use_feed(&mut shell, &h, BASE, false).await;
     push(&h, "Demo.Base", "0.5", "").await;
     let symbols =
@@ -159,7 +162,7 @@ async fn dotnet_pushes_a_private_package_with_symbols_and_installs_it() {
 async fn dotnet_unlists_and_installs_with_both_protocols() {
     let Some(mut shell) = shell() else { return };
     for is_v2 in [false, true] {
-        let h = Harness::start(crate::ALL).await;
+        let h = Harness::start(crate::registry_languages::ALL).await;
         use_feed(&mut shell, &h, BASE, is_v2).await;
         push(&h, "Demo.Base", "0.5", "").await;
         for version in ["1.0.0", "2.0.0"] {
@@ -196,8 +199,8 @@ async fn dotnet_unlists_and_installs_with_both_protocols() {
 async fn dotnet_restores_through_a_virtual_registry() {
     let Some(mut shell) = shell() else { return };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
     );
     upstream.publish_publicly().await;
     // Enough versions for several pages in both protocols.
@@ -231,7 +234,7 @@ async fn real_packages_are_published_and_restored() {
     if !shell.download(PublicRegistry::DEBIAN, download).await {
         return;
     }
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     use_feed(&mut shell, &h, BASE, false).await;
     let publish = "mkdir real; find debian \"$(dirname \"$(realpath \"$(command -v dotnet)\")\")\" -name '*.nupkg' -exec cp {} real ';'
         dotnet nuget push 'real/*.nupkg' --source forge --api-key \"$DEVFLOW_TOKEN\"";

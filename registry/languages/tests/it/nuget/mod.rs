@@ -106,4 +106,4 @@ impl Fixture for NuGet {
     }
 }
 
-shared_suite!(NuGet, crate::ALL);
+shared_suite!(NuGet, crate::registry_languages::ALL);

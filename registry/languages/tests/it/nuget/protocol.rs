@@ -13,7 +13,10 @@ const SYMBOLS: &str = "<packageTypes><packageType name='SymbolsPackage'/></packa
 fn versions_are_in_nugets_order() {
     const ASCENDING: &str = "1.x x 0.9 1.0.0-2 1.0.0-10 1.0.0-alpha 1.0.0-alpha.1 1.0.0-Beta 1.0.0-beta.2 1.0.0-BETA.11 \
         1.0.0-beta10 1.0.0-beta9 1 1.0.0.1-rc 1.0.0.1 1.0.1+build 1.9 1.10";
-    let format = crate::ALL.iter().find(|it| it.name() == "nuget").unwrap();
+    let format = crate::registry_languages::ALL
+        .iter()
+        .find(|it| it.name() == "nuget")
+        .unwrap();
     let versions = Vec::from_iter(ASCENDING.split_whitespace());
     for (at, lower) in versions.iter().enumerate() {
         for higher in &versions[at + 1..] {
@@ -27,7 +30,7 @@ fn versions_are_in_nugets_order() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ids_ignore_case_and_versions_are_normalised() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for (id, version) in [
         ("Demo.Lib", "1.00"),
         ("DEMO.LIB", "01.2.3.4"),
@@ -80,7 +83,7 @@ async fn ids_ignore_case_and_versions_are_normalised() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_manifest_gives_the_registration_and_the_details() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let rest = "<authors>alice, bob</authors><description>Smørrebrød à la crème</description><tags>a b</tags><readme>docs\\Read Me.md</readme>
         <license type='expression'>MIT</license><dependencies><group targetFramework='net8.0'><dependency id='A' version='[1.0, 2.0)'/>
         <dependency id='B'/></group><group targetFramework='net48'><dependency id='B'/></group></dependencies>";
@@ -152,7 +155,7 @@ async fn the_manifest_gives_the_registration_and_the_details() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn many_versions_are_paged() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     h.publish_publicly().await;
     for minor in 0..130 {
         push(&h, "Lib", &format!("1.{minor}"), "").await;
@@ -188,7 +191,10 @@ async fn many_versions_are_paged() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn delete_unlists_and_post_relists() {
-    let (h, path) = (Harness::start(crate::ALL).await, format!("{BASE}/LIB/1.0"));
+    let (h, path) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        format!("{BASE}/LIB/1.0"),
+    );
     push(&h, "Lib", "1.0.0", "").await;
     for (method, status, hits) in [("DELETE", 204, 0), ("DELETE", 204, 0), ("POST", 200, 1)] {
         expect(401, h.forge.send(Request::new(method, &path)).await);
@@ -215,7 +221,7 @@ async fn delete_unlists_and_post_relists() {
 }
 
 async fn searchable_feed() -> Harness {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     push(&h, "A.Preview", "1.0.0-beta", "").await;
     push(&h, "B.Lib", "1.0.0", "").await;
     push(
@@ -311,7 +317,7 @@ fn portable_pdb() -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread")]
 async fn symbols_are_found_by_the_id_of_their_pdb() {
     let (h, path, pdb) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         format!("{BASE}/symbolpackage"),
         portable_pdb(),
     );
@@ -360,7 +366,10 @@ async fn symbols_are_found_by_the_id_of_their_pdb() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_input_is_refused() {
-    let (h, manifest) = (Harness::start(crate::ALL).await, nuspec("Lib", "1.0", ""));
+    let (h, manifest) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        nuspec("Lib", "1.0", ""),
+    );
     let with = |path: &str| zip(&[("Lib.nuspec", manifest.as_bytes()), (path, b"<a/>")]);
     let only = |text: String| zip(&[("Lib.nuspec", text.as_bytes())]);
     let depending = |attributes: &str| {

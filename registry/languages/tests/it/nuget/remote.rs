@@ -50,7 +50,10 @@ async fn start_upstream() -> StaticUpstream {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_remote_reads_gzipped_and_paged_registrations() {
-    let (h, upstream) = (Harness::start(crate::ALL).await, start_upstream().await);
+    let (h, upstream) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        start_upstream().await,
+    );
     let url = &upstream.url;
     let all = h
         .virtual_registry(

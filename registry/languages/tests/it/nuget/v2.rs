@@ -31,7 +31,7 @@ pub(crate) fn read(feed: &Response) -> (Vec<String>, Option<String>) {
 }
 
 async fn start() -> Harness {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for version in ["1.0", "2.0", "3.0-beta", "4.0-rc.1"] {
         push(&h, "Lib", version, "").await;
     }

@@ -65,7 +65,7 @@ fn write_distributions(shell: &Shell) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pip_installs_private_packages_with_extras_and_obeys_yanks() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = shell(&["pip"], &h, BASE) else {
         return;
     };
@@ -95,8 +95,8 @@ async fn pip_installs_private_packages_with_extras_and_obeys_yanks() {
 #[tokio::test(flavor = "multi_thread")]
 async fn pip_installs_through_a_virtual_registry() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
     );
     let url = upstream.url(&format!("{BASE}/simple"));
     let all = h
@@ -121,7 +121,7 @@ async fn pip_installs_through_a_virtual_registry() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn twine_uploads_and_prints_errors() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = shell(&["twine"], &h, BASE) else {
         return;
     };
@@ -145,7 +145,7 @@ async fn twine_uploads_and_prints_errors() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn uv_publishes_and_installs() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = shell(&["uv", "python3"], &h, BASE) else {
         return;
     };
@@ -185,7 +185,7 @@ async fn real_packages_are_published_and_installed() {
                           'requests[socks]' rich zope.interface";
     const IMPORT: &str =
         "import attrs, flask, httpx, numpy, pydantic, pytest, dateutil, yaml, socks, rich";
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = shell(&["pip", "twine", "uv", "python3"], &h, BASE) else {
         return;
     };

@@ -163,4 +163,4 @@ impl Fixture for PyPi {
     }
 }
 
-shared_suite!(PyPi, crate::ALL);
+shared_suite!(PyPi, crate::registry_languages::ALL);

@@ -33,7 +33,7 @@ fn sha256(bytes: impl AsRef<[u8]>) -> String {
 
 #[tokio::test]
 async fn the_indexes_describe_the_files() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let (wheel, sdist) = (
         wheel("Demo.Lib", "1.0", FIELDS),
         sdist("demo-lib", "1.0.0", ""),
@@ -103,7 +103,7 @@ async fn the_indexes_describe_the_files() {
 
 #[tokio::test]
 async fn the_json_api_and_the_pages_get_the_metadata() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for (version, rest) in [("1.0", FIELDS), ("1.1", ""), ("2.0rc1", "")] {
         wheel("demo", version, rest).publish(&h).await;
     }
@@ -143,7 +143,7 @@ async fn the_json_api_and_the_pages_get_the_metadata() {
 async fn the_client_chooses_the_form_of_the_index() {
     const HTML: &str = "application/vnd.pypi.simple.v1+html";
     const TEXT: &str = "text/html; charset=utf-8";
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     wheel("secret", "1", "").publish(&h).await;
     h.publish_publicly().await;
     wheel("demo", "1", "").publish(&h).await;
@@ -187,7 +187,7 @@ async fn the_client_chooses_the_form_of_the_index() {
 
 #[tokio::test]
 async fn versions_follow_pep_440_and_files_cannot_be_respelled() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let order = [
         "1.0.dev1",
         "1.0a2",
@@ -238,7 +238,10 @@ async fn versions_follow_pep_440_and_files_cannot_be_respelled() {
 
 #[tokio::test]
 async fn every_announced_digest_is_verified() {
-    let (h, wheel) = (Harness::start(crate::ALL).await, wheel("demo", "1.0", ""));
+    let (h, wheel) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        wheel("demo", "1.0", ""),
+    );
     let blake2 = blake2::Blake2b::<U32>::digest(&wheel.content);
     let digests = [
         ("md5_digest", hex::encode(md5::Md5::digest(&wheel.content))),
@@ -261,7 +264,10 @@ async fn every_announced_digest_is_verified() {
 
 #[tokio::test]
 async fn bad_forms_are_refused() {
-    let (h, good) = (Harness::start(crate::ALL).await, wheel("demo", "1.0", ""));
+    let (h, good) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        wheel("demo", "1.0", ""),
+    );
     let post = || Request::new("POST", BASE);
     let named = |file| upload_file(file, good.content.clone());
     let field = |name, value| good.upload(BASE, &[(name, value)]);
@@ -292,7 +298,7 @@ async fn bad_forms_are_refused() {
 #[tokio::test]
 async fn bad_archives_are_refused() {
     let (h, text) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         metadata("demo", "1.0", ""),
     );
     let in_wheel = ("demo-1.0.dist-info/METADATA", text.as_bytes());
@@ -322,7 +328,7 @@ async fn bad_archives_are_refused() {
 
 #[tokio::test]
 async fn metadata_is_read_as_people_save_it() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let text = |name| {
         metadata(
             name,
@@ -364,7 +370,10 @@ async fn metadata_is_read_as_people_save_it() {
 
 #[tokio::test]
 async fn the_same_file_can_be_sent_again_and_with_a_signature() {
-    let (h, first) = (Harness::start(crate::ALL).await, wheel("demo", "1.0", ""));
+    let (h, first) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        wheel("demo", "1.0", ""),
+    );
     first.publish(&h).await;
     expect(200, h.send(first.upload(BASE, &[])).await);
     let fields = [("name", "demo"), ("version", "1.0")];

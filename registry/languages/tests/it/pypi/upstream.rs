@@ -13,7 +13,7 @@ const WHEEL: &str = "Demo_Lib-1.0-py3-none-any.whl";
 /// Returns a forge, the path of its virtual registry, the upstream index and a host of files.
 async fn start(rules: VirtualSettings) -> (Harness, String, StaticUpstream, StaticUpstream) {
     let (h, index, files) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
         StaticUpstream::start().await,
     );

@@ -71,7 +71,7 @@ fn assert_has(output: &str, expected: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn gem_pushes_searches_installs_and_yanks() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = start_shell(&h) else { return };
     let platform = shell.run("ruby -e 'print Gem::Platform.local'").await;
     let native = format!("1.0.0-{platform}");
@@ -114,7 +114,7 @@ async fn gem_pushes_searches_installs_and_yanks() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bundler_keeps_its_cache_equal_to_the_index() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = start_shell(&h) else { return };
     publish(&shell, &h, ("demo-lib", "1.0.0"), "").await;
     shell.write(
@@ -163,8 +163,8 @@ async fn bundler_keeps_its_cache_equal_to_the_index() {
 #[tokio::test(flavor = "multi_thread")]
 async fn both_clients_install_through_a_virtual_registry() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
     );
     let Some(shell) = start_shell(&h) else { return };
     upstream.publish_publicly().await;
@@ -221,7 +221,7 @@ end
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ruby_agrees_with_the_marshal_writer_and_the_order_of_versions() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(shell) = start_shell(&h) else { return };
     h.publish_publicly().await;
     // The lengths need one, two and three bytes.
@@ -243,7 +243,7 @@ async fn ruby_agrees_with_the_marshal_writer_and_the_order_of_versions() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long: publishes the gems from rubygems.org that come with Ruby"]
 async fn real_gems_are_published_and_installed() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let Some(mut shell) = start_shell(&h) else {
         return;
     };

@@ -17,7 +17,7 @@ pub(super) const ORDERED: &str = "0.9 1.0.A 1.0.a 1.0.a.2 1.0.0.a10 1.0.b1 1.0.0
     1.0 1.0.1.a 1.0.1 1.9 1.10 1.99999999999999999999998 1.99999999999999999999999 02";
 
 fn format() -> &'static dyn Format {
-    *crate::ALL
+    *crate::registry_languages::ALL
         .iter()
         .find(|it| it.name() == "rubygems")
         .unwrap()
@@ -51,7 +51,7 @@ proptest! {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_compact_index_can_be_verified_whole_or_by_range() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let ruby = "required_ruby_version:\n  requirements:\n  - ['>=', {version: '3.1'}]\n";
     let first = gem("demo", "2.0.0", &(depends_on("rack", "~>", "3.0") + ruby));
     push(&h, first.clone()).await;
@@ -95,7 +95,7 @@ async fn the_compact_index_can_be_verified_whole_or_by_range() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gem_without_offered_versions_still_tells_clients_to_update() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     push(&h, gem("demo", "1.0.0", "")).await;
     h.yank(("rubygems", "demo"), "1.0.0", "").await;
     let line = format!("\ndemo -1.0.0 {}\n", hex::encode(Md5::digest("---\n")));
@@ -120,7 +120,7 @@ pub(super) async fn marshalled(h: &Harness, base: &str, list: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_marshal_lists_select_versions() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for version in ["1.10", "1.9", "1.9-java", "2.0.rc1"] {
         push(&h, gem("a", version, "")).await;
     }

@@ -140,4 +140,4 @@ impl Fixture for Gems {
     }
 }
 
-shared_suite!(Gems, crate::ALL);
+shared_suite!(Gems, crate::registry_languages::ALL);

@@ -13,7 +13,7 @@ use super::{BASE, data, depends_on, gem, listed, manifest, pack, push, push_requ
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_archives_are_refused() {
     let (h, good) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         manifest("demo", "1.0.0", ""),
     );
     let (metadata, files) = (gzip(good.as_bytes()), data(""));
@@ -69,7 +69,10 @@ async fn bad_archives_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_specifications_are_refused() {
-    let (h, files) = (Harness::start(crate::ALL).await, data(""));
+    let (h, files) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        data(""),
+    );
     let aliases =
         (1..12).map(|n| format!("a{n}: &a{n} [{}]\n", format!("*a{}, ", n - 1).repeat(9)));
     let yaml_bomb = format!("a0: &a0 [x]\n{}", String::from_iter(aliases));
@@ -117,7 +120,7 @@ async fn bad_specifications_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_version_or_file_name_is_published_once() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     push(&h, gem("demo", "1.0", "")).await;
     let ambiguous = gem("lib-2-core", "1.0", "");
     push(&h, ambiguous.clone()).await;
@@ -139,7 +142,7 @@ async fn one_version_or_file_name_is_published_once() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn specifications_are_read_in_any_encoding() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let yaml = |name| {
         manifest(
             name,
@@ -212,7 +215,7 @@ summary:
 #[tokio::test(flavor = "multi_thread")]
 async fn gems_of_old_versions_of_rubygems_are_read() {
     let (h, metadata) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         gzip(OLD_MANIFEST.as_bytes()),
     );
     let files = tar_gz(&[
@@ -264,7 +267,7 @@ async fn gems_of_old_versions_of_rubygems_are_read() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_platform_is_yanked_on_its_own() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     for version in ["1.0.0", "1.0.0-java", "1.0.0-x86_64-linux"] {
         push(&h, gem("demo", version, "")).await;
     }

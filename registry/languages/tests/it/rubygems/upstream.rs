@@ -13,7 +13,7 @@ const MD5: &str = "0123456789abcdef0123456789abcdef";
 
 async fn start(rules: VirtualSettings) -> (Harness, StaticUpstream, String) {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_languages::ALL).await,
         StaticUpstream::start().await,
     );
     let all = h.virtual_registry("rubygems", &upstream.url, rules).await;
@@ -166,7 +166,7 @@ async fn an_upstream_as_large_as_the_public_one_is_served() {
 
 #[tokio::test]
 async fn a_merged_version_has_no_other_spelling_or_platform_from_the_upstream() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_languages::ALL).await;
     let upstream = StaticUpstream::start().await;
     let lines = ["1.0.0", "1.0-x86_64-linux", "2.0", "2.0-java"]
         .map(|version| format!("{version} |checksum:{}\n", sha256(b"")));

@@ -22,7 +22,7 @@ async fn start() -> (Script, Arc<Upstreams>) {
         let registry = Registry::new(state, Config::default());
         let http = HttpClient::new(&OutboundConfig::default()).unwrap();
         let upstreams = Upstreams::new(&registry, http);
-        let server = PackageServer::new(&upstreams, &crate::harness::ALL);
+        let server = PackageServer::new(&upstreams, &crate::registry_management::harness::ALL);
         slot.get_or_init(|| Arc::clone(&upstreams));
         vec![
             Box::new(frontend_orgs::OrgsModule::new(state)),

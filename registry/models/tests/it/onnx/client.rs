@@ -4,7 +4,7 @@ use registry_testkit::harness::base;
 use registry_testkit::harness::client::Shell;
 use registry_testkit::harness::public::PublicRegistry;
 
-use crate::support::{Client, assert_lists};
+use crate::registry_models::support::{Client, assert_lists};
 
 const SAVE: &str = r#"
 import numpy, onnx

@@ -8,7 +8,9 @@ use registry_testkit::shared_suite;
 use registry_upstream::VirtualSettings;
 use serde_json::json;
 
-use crate::support::{Model, Suite, assert_lists, details, form, integer, message, text};
+use crate::registry_models::support::{
+    Model, Suite, assert_lists, details, form, integer, message, text,
+};
 
 pub(crate) struct Onnx;
 
@@ -21,7 +23,7 @@ impl Model for Onnx {
     }
 }
 
-shared_suite!(Suite<Onnx>, crate::ALL);
+shared_suite!(Suite<Onnx>, crate::registry_models::ALL);
 
 fn port(number: u64, name: &str) -> Vec<u8> {
     let sizes = [text(2, "batch"), integer(1, 3), Vec::new()].map(|it| message(1, &[it]));
@@ -47,7 +49,7 @@ fn external(file: &str) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_model_is_described_and_bad_ones_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_models::ALL).await;
     let weight = message(5, &[text(8, "w"), message(9, &[vec![0xff; 2 << 20]])]);
     let inputs = Vec::from_iter((0..40).map(|it| port(11, &format!("x{it}")))).concat();
     let good = model(&[weight, port(11, "w"), inputs, external("./data")]);
@@ -93,7 +95,7 @@ async fn a_model_is_described_and_bad_ones_are_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_manifest_lists_local_models_and_those_of_a_zoo() {
     let (h, zoo) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_models::ALL).await,
         StaticUpstream::start().await,
     );
     let content = Onnx::content("");

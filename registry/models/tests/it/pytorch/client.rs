@@ -2,7 +2,7 @@
 
 use registry_testkit::harness::base;
 
-use crate::support::{Client, details};
+use crate::registry_models::support::{Client, details};
 
 const SAVE: &str = r#"
 import safetensors.torch, tarfile, torch

@@ -8,7 +8,7 @@ use registry_testkit::harness::{Harness, base, expect};
 use registry_testkit::shared_suite;
 use registry_upstream::VirtualSettings;
 
-use crate::support::{Model, Suite, details, form};
+use crate::registry_models::support::{Model, Suite, details, form};
 
 struct PyTorch;
 
@@ -21,7 +21,7 @@ impl Model for PyTorch {
     }
 }
 
-shared_suite!(Suite<PyTorch>, crate::ALL);
+shared_suite!(Suite<PyTorch>, crate::registry_models::ALL);
 
 fn checkpoint(pickle: &[u8]) -> Vec<u8> {
     zip(&[("archive/data.pkl", pickle), ("archive/version", b"3")])
@@ -39,7 +39,7 @@ fn safetensors(end: u64) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn imports_outside_the_safe_list_are_warned_about() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_models::ALL).await;
     let legacy =
         b"\x80\x02\x8a\x0a\x6c\xfc\x9c\x46\xf9\x20\x6a\xa8\x50\x19.N.N.N.cdemo\nLast\n.data";
     let cases = [
@@ -90,7 +90,7 @@ async fn imports_outside_the_safe_list_are_warned_about() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_files_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_models::ALL).await;
     for (name, content, cause) in [
         ("a.pt", b"<html>".into(), "not written by torch.save"),
         ("a.pt", checkpoint(b"N.")[..60].into(), "not a valid zip"),
@@ -127,7 +127,7 @@ async fn bad_files_are_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn files_are_served_under_names_with_their_hash() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_models::ALL).await,
         StaticUpstream::start().await,
     );
     let content = safetensors(12);

@@ -2,7 +2,7 @@
 
 use registry_testkit::harness::base;
 
-use crate::support::{Client, assert_lists};
+use crate::registry_models::support::{Client, assert_lists};
 
 const SAVE: &str = r#"
 import tensorflow as tf

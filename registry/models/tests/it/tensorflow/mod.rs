@@ -6,7 +6,9 @@ use registry_testkit::harness::archive::{tar, tar_gz, tar_gz_bomb};
 use registry_testkit::harness::{Harness, base, expect};
 use registry_testkit::shared_suite;
 
-use crate::support::{Model, Suite, assert_lists, details, form, integer, message, text};
+use crate::registry_models::support::{
+    Model, Suite, assert_lists, details, form, integer, message, text,
+};
 
 struct TensorFlow;
 
@@ -19,7 +21,7 @@ impl Model for TensorFlow {
     }
 }
 
-shared_suite!(Suite<TensorFlow>, crate::ALL);
+shared_suite!(Suite<TensorFlow>, crate::registry_models::ALL);
 
 fn saved_model(graph: &str) -> Vec<u8> {
     let shape = message(3, &[-1, 3].map(|size| message(2, &[integer(1, size)])));
@@ -37,7 +39,7 @@ fn saved_model(graph: &str) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_hosting_protocol_is_served() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_models::ALL).await;
     let archive = tar(&[
         ("./README.md", b"# Card"),
         ("./saved_model.pb", &saved_model("graph")),
@@ -76,7 +78,7 @@ async fn the_hosting_protocol_is_served() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_files_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_models::ALL).await;
     for (name, content, status, cause) in [
         (
             "a.tgz",

@@ -10,7 +10,7 @@ use http::{StatusCode, header};
 use serde_json::json;
 use tokio::net::TcpListener;
 
-use crate::image::{Image, sha256};
+use crate::registry_oci::image::{Image, sha256};
 
 #[derive(Default)]
 pub(super) struct Content {

@@ -9,7 +9,7 @@ use domain::Viewer;
 use registry_core::Visibility;
 use registry_upstream::{Definition, NamedRegistry, RemoteSettings, Settings, VirtualSettings};
 
-use crate::harness::Harness;
+use crate::registry_oci::harness::Harness;
 
 impl Harness {
     /// Creates a public registry of alice. A password makes it private.

@@ -5,8 +5,8 @@ use registry_upstream::VirtualSettings;
 use serde_json::json;
 
 use super::hub::Hub;
-use crate::harness::{Expect, Harness};
-use crate::image::Image;
+use crate::registry_oci::harness::{Expect, Harness};
+use crate::registry_oci::image::Image;
 
 /// Starts a forge, and an upstream that has an image with the tags `v1` and `v2` under each name.
 async fn start(names: &[&str]) -> (Harness, Hub, Image, Image) {

@@ -4,8 +4,8 @@ use registry_upstream::VirtualSettings;
 use serde_json::json;
 
 use super::hub::Hub;
-use crate::harness::{Expect, HOUR, Harness};
-use crate::image::{Image, sha256};
+use crate::registry_oci::harness::{Expect, HOUR, Harness};
+use crate::registry_oci::image::{Image, sha256};
 
 const NAME: &str = "alice/hub/team/app";
 const TOKEN: &str = "Bearer hub/repository:team/app:pull";

@@ -4,8 +4,8 @@ use registry_upstream::{REMOVED_HEADER, RemoteSettings, Settings, VirtualSetting
 use serde_json::json;
 
 use super::hub::Hub;
-use crate::harness::{Expect, Harness};
-use crate::image::Image;
+use crate::registry_oci::harness::{Expect, Harness};
+use crate::registry_oci::image::Image;
 
 #[tokio::test]
 async fn a_removed_tag_is_served_until_it_is_denied_or_purged() {

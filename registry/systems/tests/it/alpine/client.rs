@@ -36,7 +36,7 @@ async fn apk_installs_from_private_virtual_and_remote_registries() {
         return;
     };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         StaticUpstream::start().await,
     );
     let (key, all_steps) = (new_key(&shell).await, ["Trust", "Set up", "Install"]);

@@ -116,4 +116,4 @@ impl Fixture for Packages {
     }
 }
 
-shared_suite!(Packages, crate::ALL);
+shared_suite!(Packages, crate::registry_systems::ALL);

@@ -17,7 +17,10 @@ pub(super) const VERSIONS: &str = "0.9 1 1.0_alpha 1.0_alpha2 1.0_alpha10 1.0_be
 
 #[test]
 fn versions_are_in_apks_order() {
-    let format = crate::ALL.iter().find(|it| it.name() == "alpine").unwrap();
+    let format = crate::registry_systems::ALL
+        .iter()
+        .find(|it| it.name() == "alpine")
+        .unwrap();
     let versions = Vec::from_iter(["1.é", "v9"].into_iter().chain(VERSIONS.split_whitespace()));
     for (at, a) in versions.iter().enumerate() {
         for (other, b) in versions.iter().enumerate() {
@@ -30,7 +33,7 @@ fn versions_are_in_apks_order() {
 
 #[tokio::test]
 async fn bad_packages_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let with = |rest: &str| package("a", "1-r0", rest);
     let (good, info) = (with(""), b"pkgname = a\npkgver = 1\narch = x86\n");
     for (body, status, cause) in [
@@ -76,7 +79,7 @@ async fn bad_packages_are_refused() {
 
 #[tokio::test]
 async fn the_index_describes_a_package_and_is_signed_under_the_name_of_the_key() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let rest = "pkgdesc = Café = good\nurl = \ndepend = b>=1.2\ndepend = !c so:libc.so.1\n\
         provides = cmd:a=1\nbuilddate = 1700000000\npackager = bob";
     let [control, data] = streams("a++", "1.0-r1", rest);
@@ -122,7 +125,7 @@ async fn the_index_describes_a_package_and_is_signed_under_the_name_of_the_key()
 
 #[tokio::test]
 async fn each_branch_has_its_own_build_and_every_architecture_lists_noarch() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let build = |rest: &str| package("a-1", "2-r0", rest);
     let (old, new, all) = (
         build("commit = 1"),

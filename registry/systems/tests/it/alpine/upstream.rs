@@ -29,7 +29,7 @@ async fn a_virtual_registry_signs_only_what_it_has_verified() {
         return;
     };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         StaticUpstream::start().await,
     );
     let entry = |name: &str, architecture: &str| {
@@ -82,7 +82,7 @@ async fn a_virtual_registry_signs_only_what_it_has_verified() {
         assert!(text.contains(cause), "{text}");
     }
 
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     h.virtual_registry("alpine", &upstream.url, <_>::default())
         .await;
     let text = expect(502, h.get(&format!("{all}/{INDEX}")).await).text();
@@ -103,7 +103,7 @@ async fn a_real_index_is_verified_and_real_packages_get_its_entries() {
         Vec::from_iter(paths.map(|it| std::fs::read(it).unwrap()))
     };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         StaticUpstream::start().await,
     );
     let (index, keys) = (

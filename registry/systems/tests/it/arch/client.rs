@@ -56,8 +56,8 @@ async fn pacman_verifies_and_installs_what_repo_add_would_list() {
         return;
     };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
     );
     shell.set("DEVFLOW_TOKEN", &h.token);
     let run = async |script: &str| shell.run(&format!("{PROFILE}{script}")).await;
@@ -133,7 +133,7 @@ async fn versions_are_ordered_as_by_vercmp() {
             versions.extend(["1", "1a", "0:1"].map(|start| format!("{start}{separator}{part}-1")));
         }
     }
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let format = h.server.format("arch").unwrap();
     versions.sort_by(|a, b| format.compare_versions(a, b));
     let pairs = versions

@@ -92,11 +92,11 @@ impl Fixture for Arch {
     }
 }
 
-shared_suite!(Arch, crate::ALL, local);
-shared_suite!(Arch, crate::ALL, local_names);
-shared_suite!(Arch, crate::ALL, mutated_upstreams);
+shared_suite!(Arch, crate::registry_systems::ALL, local);
+shared_suite!(Arch, crate::registry_systems::ALL, local_names);
+shared_suite!(Arch, crate::registry_systems::ALL, mutated_upstreams);
 // The test of the minimum age expects an upstream to keep listing a superseded version, which a
 // database never does. `protocol` tests the rules instead.
-shared_suite!(Arch, crate::ALL, remote:
+shared_suite!(Arch, crate::registry_systems::ALL, remote:
     a_remote_serves_from_its_cache_while_the_upstream_is_down
 );

@@ -33,7 +33,7 @@ async fn get_signed(h: &Harness, base: &str, path: &str) -> Vec<u8> {
 
 #[tokio::test]
 async fn databases_merge_architectures_and_always_match_their_signatures() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let publish = async |repository: &str, version, architecture| {
         let content = package(&info("c++", version, architecture), "");
         expect(
@@ -77,7 +77,7 @@ async fn databases_merge_architectures_and_always_match_their_signatures() {
 
 #[tokio::test]
 async fn a_package_of_another_owner_is_signed_with_the_key_of_the_virtual_registry() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let carol = h.forge.user("carol").await;
     let request = put(
         "/api/packages/carol/arch/core",
@@ -101,7 +101,7 @@ async fn a_package_of_another_owner_is_signed_with_the_key_of_the_virtual_regist
 
 #[tokio::test]
 async fn a_package_is_described_and_bad_input_is_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let upload = |content: &[u8]| put(&format!("{BASE}/core"), content);
     let rest = "pkgdesc = a\npkgdesc = %URL%\nurl = \ndepend = b>=1:2\noptdepend = c: for  more\n";
     let text = info("demo", "1.0-1", "any") + rest;
@@ -156,7 +156,7 @@ fn desc(name: &str, file: &str, rest: &str) -> String {
 
 #[tokio::test]
 async fn a_virtual_registry_signs_the_verified_entries_that_its_rules_allow() {
-    let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
+    let (h, clock) = Harness::start_with_manual_clock(crate::registry_systems::ALL).await;
     let (upstream, now) = (
         StaticUpstream::start().await,
         h.forge.forge.db.now().seconds(),
@@ -230,7 +230,7 @@ async fn a_virtual_registry_signs_the_verified_entries_that_its_rules_allow() {
 
 #[tokio::test]
 async fn the_private_address_challenges_even_if_some_packages_are_public() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let upload = |name| {
         put(
             &format!("{BASE}/core"),

@@ -61,7 +61,7 @@ async fn install(shell: &Shell, arguments: &str, text: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn conan_uploads_installs_lists_and_removes_revisions() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let Some(shell) = start_shell(&h, BASE).await else {
         return;
     };
@@ -117,13 +117,13 @@ async fn conan_uploads_installs_lists_and_removes_revisions() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn conan_installs_through_a_virtual_registry_and_a_remote_whose_upstream_is_gone() {
-    let mut upstream = Harness::start(crate::ALL).await;
+    let mut upstream = Harness::start(crate::registry_systems::ALL).await;
     let Some(publisher) = start_shell(&upstream, BASE).await else {
         return;
     };
     upstream.publish_publicly().await;
     publish(&publisher, "--name zlib --version 1.3", "public").await;
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let all = h
         .virtual_registry("conan", &upstream.url(BASE), VirtualSettings::default())
         .await;

@@ -65,17 +65,17 @@ impl Fixture for Recipes {
 }
 
 // A revision can be uploaded again, also after its removal, so `protocol` tests those cases.
-shared_suite!(Recipes, crate::ALL, local:
+shared_suite!(Recipes, crate::registry_systems::ALL, local:
     versions_are_listed_in_order_and_fetched_whole_or_by_range
     yanked_versions_are_not_offered_but_stay_downloadable
     a_wrong_hash_or_a_similar_name_stores_nothing
     publishing_needs_the_right_token
     private_packages_are_hidden_and_public_files_are_cacheable
 );
-shared_suite!(Recipes, crate::ALL, fuzz: mutated_uploads_are_refused_or_served);
-shared_suite!(Recipes, crate::ALL, remote:
+shared_suite!(Recipes, crate::registry_systems::ALL, fuzz: mutated_uploads_are_refused_or_served);
+shared_suite!(Recipes, crate::registry_systems::ALL, remote:
     a_remote_serves_from_its_cache_while_the_upstream_is_down
     a_virtual_registry_applies_patterns_and_the_minimum_age
 );
-shared_suite!(Recipes, crate::ALL, local_names);
-shared_suite!(Recipes, crate::ALL, mutated_upstreams);
+shared_suite!(Recipes, crate::registry_systems::ALL, local_names);
+shared_suite!(Recipes, crate::registry_systems::ALL, mutated_upstreams);

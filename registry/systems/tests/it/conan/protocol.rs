@@ -88,7 +88,7 @@ async fn assert_bad_files_are_refused(h: &Harness, revision: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revision_is_offered_once_it_is_complete_and_then_keeps_its_content() {
-    let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
+    let (h, clock) = Harness::start_with_manual_clock(crate::registry_systems::ALL).await;
     let first = format!("{ZLIB}/revisions/r1");
     expect(201, h.send(file(&first, "conanfile.py", RECIPE)).await);
     assert_bad_files_are_refused(&h, &first).await;
@@ -146,7 +146,7 @@ async fn a_revision_is_offered_once_it_is_complete_and_then_keeps_its_content() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn recipes_and_binaries_are_found_removed_and_uploaded_again() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let recipe = format!("{ZLIB}/revisions/r1");
     tokio::join!(upload(&h, &recipe, "linux"), upload(&h, &recipe, "macos"));
     upload(&h, &recipe.replace("_/_", "acme/stable"), "scoped").await;
@@ -209,7 +209,7 @@ async fn recipes_and_binaries_are_found_removed_and_uploaded_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_password_gives_a_token_for_one_registry_that_expires() {
-    let (h, clock) = Harness::start_with_manual_clock(crate::ALL).await;
+    let (h, clock) = Harness::start_with_manual_clock(crate::registry_systems::ALL).await;
     let [log_in, check] =
         ["authenticate", "check_credentials"].map(|it| format!("{BASE}/v2/users/{it}"));
     expect(401, h.forge.get(&log_in).await);
@@ -233,7 +233,7 @@ async fn a_password_gives_a_token_for_one_registry_that_expires() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn uploading_a_removed_revision_neither_offers_nor_destroys_its_binaries() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let recipe = format!("{ZLIB}/revisions/r1");
     upload(&h, &recipe, "old").await;
     upload(&h, &format!("{recipe}/packages/a/revisions/p1"), "old").await;

@@ -18,7 +18,7 @@ const ZLIB: &str = "/v2/conans/zlib/1.3/_/_";
 )]
 async fn new_revisions_wait_for_the_minimum_age_and_downloaded_ones_stay() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         StaticUpstream::start().await,
     );
     let search = |results: &[&str]| {

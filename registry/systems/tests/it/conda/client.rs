@@ -55,7 +55,7 @@ async fn install_with_both_clients(other_records: u32) {
         return;
     };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         StaticUpstream::start().await,
     );
     let lib = package("lib", &[]);

@@ -85,4 +85,4 @@ impl Fixture for Conda {
     }
 }
 
-shared_suite!(Conda, crate::ALL);
+shared_suite!(Conda, crate::registry_systems::ALL);

@@ -17,7 +17,7 @@ async fn index(h: &Harness, path: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_channel_lists_its_own_valid_packages_in_every_encoding() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let order = "0.5a1 0.5C1 0.5 1.1dev1 1.1_ 1.1a1 1.1.dev1 1.1.0rc1 1.1 1.1+2 1.1.post1 1.1post1 1.10 1!0.4";
     assert_ascending(h.server.format("conda").unwrap(), order);
     let (valid, at) = (manifest("lib", "1.0"), |path: &str| {
@@ -83,7 +83,7 @@ async fn each_channel_lists_its_own_valid_packages_in_every_encoding() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn names_that_differ_in_punctuation_are_different_packages() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     for name in ["typing_extensions", "typing-extensions"] {
         let (path, content) = (
             format!("{BASE}/noarch/{name}-1-0.conda"),
@@ -97,7 +97,7 @@ async fn names_that_differ_in_punctuation_are_different_packages() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upstream_index_is_filtered_by_build_and_leads_to_no_other_host() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         StaticUpstream::start().await,
     );
     let kept = json!({"name": "lib", "timestamp": 1_500_000_000, "purls": ["pkg:pypi/lib"]});

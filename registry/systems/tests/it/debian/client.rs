@@ -9,7 +9,9 @@ use registry_testkit::suite::remote::connect;
 use registry_upstream::VirtualSettings;
 
 use super::{BASE, Debian, index, paragraphs};
-use crate::distro::{ALL, Commands, REAL_PACKAGES, REMOTE, in_front_of, rotate, upload_all};
+use crate::registry_systems::distro::{
+    ALL, Commands, REAL_PACKAGES, REMOTE, in_front_of, rotate, upload_all,
+};
 
 /// `APT_CONFIG` is read before the machine's own configuration, which `Dir` then hides.
 const PROFILE: &str = r#"
@@ -73,7 +75,7 @@ async fn apt_installs_private_packages_and_their_sources() {
     let Some(shell) = start_shell().await else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let commands = Commands::new(&h, ("debian", BASE), true, Some(("demo-app", "1:2.0-1")));
     let output = shell.run(&commands.set_up).await;
     assert!(!output.contains("W:"), "an empty suite: {output}");
@@ -117,8 +119,8 @@ async fn apt_installs_through_a_remote_and_a_virtual_registry() {
             return;
         };
         let (h, upstream) = (
-            Harness::start(crate::ALL).await,
-            Harness::start(crate::ALL).await,
+            Harness::start(crate::registry_systems::ALL).await,
+            Harness::start(crate::registry_systems::ALL).await,
         );
         upstream.publish_publicly().await;
         h.publish_publicly().await;
@@ -159,7 +161,7 @@ async fn apt_keeps_working_while_the_key_is_rotated() {
     let Some(shell) = start_shell().await else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     run(&shell, "build demo 1.0 all gzip ''").await;
     upload_all(&h, &shell, "debs/*", UPLOAD).await;
     let commands = Commands::new(&h, ("debian", BASE), true, Some(("demo", "1.0")));
@@ -207,7 +209,7 @@ async fn indexes_equal_those_of_apt_ftparchive() {
     let Some(shell) = start_shell().await else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     run(
         &shell,
         "build a 1:1~b amd64 xz 'b | c (>> 1)'; build b 2 all gzip c",
@@ -234,7 +236,7 @@ async fn real_packages_are_installed_with_their_dependencies() {
     {
         return;
     }
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     // The real libc6 has maintainer scripts, which need a whole system.
     run(&shell, "build libc6 99 amd64 xz ''").await;
     upload_all(&h, &shell, "debs/*", UPLOAD).await;

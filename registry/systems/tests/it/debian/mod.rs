@@ -11,7 +11,7 @@ use registry_testkit::harness::archive::{gunzip, multipart, tar_gz};
 use registry_testkit::harness::{Harness, expect};
 use registry_testkit::suite::{Fixture, Sample, shared_suite};
 
-use crate::distro::{put, sha256};
+use crate::registry_systems::distro::{put, sha256};
 
 const BASE: &str = "/api/packages/alice/debian";
 
@@ -144,4 +144,4 @@ impl Fixture for Debian {
     }
 }
 
-shared_suite!(Debian, crate::ALL);
+shared_suite!(Debian, crate::registry_systems::ALL);

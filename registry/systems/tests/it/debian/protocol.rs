@@ -7,7 +7,7 @@ use registry_testkit::harness::{Harness, expect};
 use serde_json::Value;
 
 use super::{BASE, ar, by_hash, control, deb, deb_with_archive, dsc, index, upload, upload_source};
-use crate::distro::{assert_ascending, new_key, sha256, shown_commands};
+use crate::registry_systems::distro::{assert_ascending, new_key, sha256, shown_commands};
 
 #[test]
 fn versions_are_in_the_order_of_dpkg() {
@@ -20,7 +20,7 @@ fn versions_are_in_the_order_of_dpkg() {
 
 #[tokio::test]
 async fn a_version_has_one_content_per_architecture_in_each_suite() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let package = |version, architecture| deb(control("demo", version, architecture));
     let places = ["stable/main", "testing/contrib", "sid/main"];
     let uploads = places.map(|place| h.send(upload(place, package("1:2.0", "amd64"))));
@@ -95,7 +95,7 @@ async fn a_version_has_one_content_per_architecture_in_each_suite() {
 
 #[tokio::test]
 async fn of_several_contents_for_one_suite_one_wins() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let request = |section: &str| {
         let content = deb(control("demo", "1.0", "amd64") + &format!("Section: {section}\n"));
         h.send(upload("sid/main", content))
@@ -116,7 +116,7 @@ async fn of_several_contents_for_one_suite_one_wins() {
 
 #[tokio::test]
 async fn each_suite_keeps_its_own_build_of_a_version() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let build = |suite: &str| deb(control("demo", "1.0", "amd64") + &format!("Section: {suite}\n"));
     let request = |suite: &str, built_for: &str| upload(&format!("{suite}/main"), build(built_for));
     let suites = ["a", "b", "c"];
@@ -160,7 +160,7 @@ async fn each_suite_keeps_its_own_build_of_a_version() {
 
 #[tokio::test]
 async fn files_of_an_earlier_release_stay_available_on_every_frontend() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let suite = format!("{BASE}/dists/stable");
     let mut releases = Vec::new();
     for version in ["1", "2", "3"] {
@@ -200,7 +200,7 @@ async fn files_of_an_earlier_release_stay_available_on_every_frontend() {
 
 #[tokio::test]
 async fn control_fields_cannot_change_what_the_registry_states() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let fields = "filename: pool/other.deb\nSIZE : 1\nSHA256: 00\nMD5sum: 00\nStatus: install ok\n\
          X-Note: a\rFilename: b\nDescription: short\n .\n Package: other\n \x01\n end\n";
     let content = deb(control("demo", "1.0", "amd64") + fields);
@@ -233,7 +233,7 @@ async fn control_fields_cannot_change_what_the_registry_states() {
 
 #[tokio::test]
 async fn control_files_are_read_as_people_save_them() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let text = |version: &str| {
         control("demo", version, "all")
             + "# A comment\nMaintainer: Zoé Müller <zoe@example.org>\n\
@@ -266,7 +266,7 @@ async fn control_files_are_read_as_people_save_them() {
 
 #[tokio::test]
 async fn bad_packages_store_nothing() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let good = control("demo", "1.0", "amd64");
     let archive = tar_gz(&[("control", good.as_bytes())]);
     let with = |path: &str| deb_with_archive(&tar_gz(&[("control", good.as_bytes()), (path, b"")]));
@@ -322,7 +322,7 @@ async fn bad_packages_store_nothing() {
 #[tokio::test]
 async fn bad_names_store_nothing() {
     let (h, good) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         control("demo", "1.0", "amd64"),
     );
     for (name, version, architecture, cause) in [
@@ -345,7 +345,7 @@ async fn bad_names_store_nothing() {
 
 #[tokio::test]
 async fn a_source_package_is_published_with_exactly_its_files() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let (file, good) = (
         ("demo.tar.xz", &b"source"[..]),
         dsc("demo.tar.xz", b"source"),

@@ -8,7 +8,9 @@ use registry_testkit::harness::public::PublicRegistry;
 use registry_testkit::harness::upstream::StaticUpstream;
 
 use super::{by_hash, control, index};
-use crate::distro::{ALL, REMOTE, SIGNED_AT, assert_bad_gateway, in_front_of, new_key, sha256};
+use crate::registry_systems::distro::{
+    ALL, REMOTE, SIGNED_AT, assert_bad_gateway, in_front_of, new_key, sha256,
+};
 
 const IN_RELEASE: &str = "/dists/stable/InRelease";
 

@@ -32,8 +32,8 @@ async fn gradle_publishes_an_ivy_layout_and_resolves_a_range_through_a_remote() 
         return;
     };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
     );
     upstream.publish_publicly().await;
     let all = h

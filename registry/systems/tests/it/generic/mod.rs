@@ -65,7 +65,7 @@ impl Fixture for Generic {
 }
 
 // Listings have no dates, so `protocol` tests the minimum age on files alone.
-shared_suite!(Generic, crate::ALL, local);
-shared_suite!(Generic, crate::ALL, local_names);
-shared_suite!(Generic, crate::ALL, mutated_upstreams);
-shared_suite!(Generic, crate::ALL, remote: a_remote_serves_from_its_cache_while_the_upstream_is_down);
+shared_suite!(Generic, crate::registry_systems::ALL, local);
+shared_suite!(Generic, crate::registry_systems::ALL, local_names);
+shared_suite!(Generic, crate::registry_systems::ALL, mutated_upstreams);
+shared_suite!(Generic, crate::registry_systems::ALL, remote: a_remote_serves_from_its_cache_while_the_upstream_is_down);

@@ -15,7 +15,7 @@ fn at(path: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn files_at_any_depth_are_served_and_listed_to_those_who_may_read_them() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     assert_ascending(h.server.format("raw").unwrap(), "1.9 1.10-rc1 1.10 1.10.1");
     expect(201, h.send(put(&at("a/secret/1/empty"), "")).await);
     assert!(
@@ -70,7 +70,7 @@ async fn files_at_any_depth_are_served_and_listed_to_those_who_may_read_them() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_is_replaced_on_request_or_after_its_deletion() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let (file, delete) = (at("app/latest/x"), |path: &str| {
         Request::new("DELETE", &at(path))
     });
@@ -116,7 +116,7 @@ async fn a_file_is_replaced_on_request_or_after_its_deletion() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_web_server_is_proxied_under_the_rules_and_its_pages_are_reduced_to_names() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         StaticUpstream::start().await,
     );
     upstream.put(

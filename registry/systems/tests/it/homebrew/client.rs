@@ -22,7 +22,7 @@ fn instruction(h: &Harness, title: &str) -> String {
         is_private: true,
         package: Some(("demo", &Release::default())),
     };
-    let format = crate::ALL
+    let format = crate::registry_systems::ALL
         .iter()
         .find(|it| it.name() == "homebrew")
         .unwrap();
@@ -44,7 +44,7 @@ async fn git_clones_and_updates_a_private_tap_whose_bottles_curl_fetches() {
     let Some(mut shell) = Shell::with(&["git", "curl", "ruby"]) else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     shell.set("DEVFLOW_TOKEN", &h.token);
     shell.write(
         "demo.rb",
@@ -83,8 +83,8 @@ async fn git_clones_a_tap_through_a_remote() {
         return;
     };
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
     );
     upstream.publish_publicly().await;
     publish(&upstream, "1.0").await;
@@ -135,7 +135,7 @@ async fn bottles_that_skopeo_pushes_are_served_by_their_file_names() {
     let Some(shell) = Shell::with(&["skopeo"]) else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let [linux, mac] = ["linux", "mac"].map(|it| tar_gz(&[("bin/demo", it.as_bytes())]));
     write_layout(
         &shell,

@@ -147,4 +147,4 @@ impl Fixture for Homebrew {
     }
 }
 
-shared_suite!(Homebrew, crate::ALL, local);
+shared_suite!(Homebrew, crate::registry_systems::ALL, local);

@@ -27,7 +27,7 @@ async fn versions(h: &Harness, name: &str) -> Vec<String> {
 
 #[tokio::test]
 async fn versions_are_read_and_ordered_and_the_tap_has_the_highest_stable_one() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let stanzas = [
         "url \"https://example.org/7zip-0.9.7z\"",
         "url \"https://example.org/v1.0-rc1/demo-linux-64.tar.gz\"",
@@ -61,7 +61,7 @@ async fn versions_are_read_and_ordered_and_the_tap_has_the_highest_stable_one() 
 
 #[tokio::test]
 async fn a_cask_is_published_with_its_download() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let cask = format!(
         "cask \"demo-app\" do\n  version :latest\n  sha256 \"{}\"\nend\n",
         sha256(b"image")
@@ -84,7 +84,7 @@ async fn a_cask_is_published_with_its_download() {
 
 #[tokio::test]
 async fn bottles_are_added_to_a_version_whose_formula_is_otherwise_the_same() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     expect(201, h.send(demo(formula("Demo", "1.0", ""))).await);
     h.assert_refused(demo(formula("Demo", "1.0", "")), 409, "already exists")
         .await;
@@ -139,7 +139,7 @@ async fn bottles_are_added_to_a_version_whose_formula_is_otherwise_the_same() {
 
 #[tokio::test]
 async fn formulae_in_other_encodings_reach_the_tap_as_utf8() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let text = |version| formula("Demo", version, "");
     let utf16 = format!("\u{feff}{}", text("2.0"))
         .encode_utf16()
@@ -163,7 +163,7 @@ async fn formulae_in_other_encodings_reach_the_tap_as_utf8() {
 
 #[tokio::test]
 async fn invalid_uploads_are_refused_with_their_cause() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let text = formula("Demo", "1.0", &bottle_block(&[("all", b"bottle")]));
     let ruby = ("demo.rb", text.as_bytes());
     for (request, cause) in [
@@ -214,7 +214,7 @@ async fn invalid_uploads_are_refused_with_their_cause() {
 
 #[tokio::test]
 async fn a_tap_has_only_what_its_viewer_may_read() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     expect(201, h.send(demo(formula("Demo", "1.0", ""))).await);
     h.publish_publicly().await;
     let open = formula("OpenxxAT12", "1.2", "");
@@ -239,7 +239,7 @@ async fn a_tap_has_only_what_its_viewer_may_read() {
 #[tokio::test]
 async fn a_remote_mirrors_signed_files_and_a_virtual_registry_is_a_tap_of_its_owners() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         StaticUpstream::start().await,
     );
     upstream.put("/api/formula.jws.json", "{ \"payload\": \"signed\" }");

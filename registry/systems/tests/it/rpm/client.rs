@@ -11,7 +11,9 @@ use registry_upstream::VirtualSettings;
 use roxmltree::{Document, Node};
 
 use super::{BASE, Rpm, list, upload};
-use crate::distro::{ALL, Commands, REAL_PACKAGES, REMOTE, in_front_of, upload_all};
+use crate::registry_systems::distro::{
+    ALL, Commands, REAL_PACKAGES, REMOTE, in_front_of, upload_all,
+};
 
 const PROFILE: &str = r#"
 mkdir -p root/etc/yum.repos.d rpms
@@ -80,7 +82,7 @@ async fn dnf_installs_private_packages() {
     let Some(shell) = start_shell() else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let commands = Commands::new(&h, ("rpm", BASE), true, INSTALLED);
     shell
         .run(&format!("{}\ndnf makecache", commands.set_up))
@@ -112,8 +114,8 @@ async fn dnf_installs_through_a_remote_and_a_virtual_registry() {
             return;
         };
         let (h, upstream) = (
-            Harness::start(crate::ALL).await,
-            Harness::start(crate::ALL).await,
+            Harness::start(crate::registry_systems::ALL).await,
+            Harness::start(crate::registry_systems::ALL).await,
         );
         upstream.publish_publicly().await;
         h.publish_publicly().await;
@@ -183,7 +185,7 @@ async fn lists_equal_those_of_createrepo_for_local_and_upstream_packages() {
     let Some(shell) = start_shell() else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let sign = "gpg --batch --passphrase '' --quick-generate-key upstream@example.org rsa2048
         gpg --armor --export > key; gpg --armor --detach-sign rpms/repodata/repomd.xml; gpgconf --kill all";
     run(
@@ -239,7 +241,7 @@ async fn real_programs_are_installed_with_their_libraries() {
     {
         return;
     }
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     run(&shell, &format!("{CONVERT}\n{CREATEREPO}")).await;
     upload_all(&h, &shell, "rpms/*.rpm", UPLOAD).await;
     assert_like_createrepo(&h, &shell, BASE, &["primary", "filelists", "other"]).await;
@@ -262,7 +264,7 @@ async fn signed_packages_and_the_v6_format_are_accepted() {
     let script =
         "set -- ${CARGO_HOME:-$HOME/.cargo}/registry/src/*/rpm-[0-9]*/tests/assets; cp -r $1 .";
     shell.run_with_user_settings(script).await;
-    let (h, mut published) = (Harness::start(crate::ALL).await, 0);
+    let (h, mut published) = (Harness::start(crate::registry_systems::ALL).await, 0);
     for file in shell.run("find assets -name '*.rpm'").await.lines() {
         // Several files are variants of one package, which is found out after they are read.
         let response = h.send(upload("", shell.read(file))).await;

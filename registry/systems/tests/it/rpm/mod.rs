@@ -9,7 +9,7 @@ use registry_testkit::harness::archive::gunzip;
 use registry_testkit::harness::{Harness, expect};
 use registry_testkit::suite::{Fixture, Sample, shared_suite};
 
-use crate::distro::{put, sha256};
+use crate::registry_systems::distro::{put, sha256};
 
 const BASE: &str = "/api/packages/alice/rpm";
 
@@ -134,4 +134,4 @@ impl Fixture for Rpm {
     }
 }
 
-shared_suite!(Rpm, crate::ALL);
+shared_suite!(Rpm, crate::registry_systems::ALL);

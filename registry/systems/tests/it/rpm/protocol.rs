@@ -4,7 +4,7 @@ use platform_testkit::Request;
 use registry_testkit::harness::{Harness, expect};
 
 use super::{BASE, Tag, list, location, locations, numbers, package, text, texts, upload};
-use crate::distro::{assert_ascending, put, sha256, shown_commands};
+use crate::registry_systems::distro::{assert_ascending, put, sha256, shown_commands};
 
 const DEMO: [&str; 4] = ["demo", "1.0", "1", "x86_64"];
 
@@ -29,7 +29,7 @@ fn versions_are_in_the_order_of_rpm() {
 
 #[tokio::test]
 async fn groups_are_separate_repositories_that_can_share_content() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let build = |payload| package(DEMO, &[numbers(1003, &[2])], payload);
     for group in ["", "/rocky/el9"] {
         expect(201, h.send(upload(group, build("one"))).await);
@@ -69,7 +69,7 @@ async fn groups_are_separate_repositories_that_can_share_content() {
 
 #[tokio::test]
 async fn repo_files_check_the_signature_of_the_index() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     for (path, id, group) in [(".repo", "", ""), ("/a/el9.repo", "-a-el9", "/a/el9")] {
         let file = expect(200, h.get(&format!("{BASE}{path}")).await).text();
         let url = format!("http://forge.example{BASE}");
@@ -88,7 +88,7 @@ async fn repo_files_check_the_signature_of_the_index() {
 
 #[tokio::test]
 async fn texts_in_any_encoding_stay_text() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let markup = "</summary><location href=\"x\"/>\x01&";
     let tags = [text(1004, markup), text(1005, b"Caf\xe9")];
     expect(201, h.send(upload("", package(DEMO, &tags, ""))).await);
@@ -99,7 +99,7 @@ async fn texts_in_any_encoding_stay_text() {
 
 #[tokio::test]
 async fn a_file_list_beyond_the_limit_is_cut_to_the_primary_files() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let directories = ["/usr/share/demo/", "/usr/bin/"];
     let plain = Vec::from_iter((0..30_000).map(|it| (0, format!("module-{it}.py"))));
     let long = package(
@@ -131,7 +131,7 @@ async fn a_file_list_beyond_the_limit_is_cut_to_the_primary_files() {
 
 #[tokio::test]
 async fn bad_packages_store_nothing() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let good = package(DEMO, &[], "payload");
     let patched = |at: usize, value: u32| {
         let mut bytes = good.clone();
@@ -206,7 +206,7 @@ async fn bad_packages_store_nothing() {
 
 #[tokio::test]
 async fn a_version_is_built_once_for_each_group() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let groups = ["/el8", "/el9"];
     for group in groups {
         expect(201, h.send(upload(group, package(DEMO, &[], group))).await);

@@ -5,7 +5,9 @@ use registry_testkit::harness::expect;
 use registry_testkit::harness::upstream::StaticUpstream;
 
 use super::{list, locations};
-use crate::distro::{ALL, REMOTE, SIGNED_AT, assert_bad_gateway, in_front_of, new_key, sha256};
+use crate::registry_systems::distro::{
+    ALL, REMOTE, SIGNED_AT, assert_bad_gateway, in_front_of, new_key, sha256,
+};
 
 const REPOMD: &str = "/9/os/repodata/repomd.xml";
 

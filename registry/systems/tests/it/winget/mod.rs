@@ -144,4 +144,4 @@ impl Fixture for Winget {
     }
 }
 
-shared_suite!(Winget, crate::ALL);
+shared_suite!(Winget, crate::registry_systems::ALL);

@@ -16,7 +16,7 @@ async fn responses_match_the_published_schemas() {
     let Some(shell) = Shell::with(&["python3"]) else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     assert_eq!(
         h.send(form(BASE, &manifests(), &[b"setup"])).await.status,
         201

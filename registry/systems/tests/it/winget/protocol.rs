@@ -19,7 +19,7 @@ fn installer_path(package: &Value) -> &str {
 
 #[tokio::test]
 async fn manifests_are_merged_and_installers_inherit_what_applies_to_them() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     expect(201, h.send(form(BASE, &manifests(), &[b"setup"])).await);
     let package = data(&h, "acme.demo").await;
     let version = &package["Versions"][0];
@@ -66,7 +66,7 @@ async fn manifests_are_merged_and_installers_inherit_what_applies_to_them() {
 
 #[tokio::test]
 async fn versions_are_ordered_selected_and_deleted() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let ordered = [
         "Latest", "v2", "1.10", "1.9.1", "1.0", "1.0-beta", "Unknown",
     ];
@@ -105,7 +105,7 @@ async fn versions_are_ordered_selected_and_deleted() {
 
 #[tokio::test]
 async fn the_custom_header_signs_in_and_gives_installer_addresses_that_need_no_token() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     expect(201, h.send(form(BASE, &manifests(), &[b"setup"])).await);
     let request = || Request::get(&format!("{BASE}/packageManifests/Acme.Demo"));
     assert_eq!(
@@ -125,7 +125,7 @@ async fn the_custom_header_signs_in_and_gives_installer_addresses_that_need_no_t
 
 #[tokio::test]
 async fn manifests_are_read_as_windows_saves_them() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let text = |version| singleton("Acme.Demo", version, "").replace('\n', "\r\n");
     let utf16 = format!("\u{feff}{}", text("2"))
         .encode_utf16()
@@ -149,7 +149,7 @@ async fn manifests_are_read_as_windows_saves_them() {
 
 #[tokio::test]
 async fn invalid_manifests_are_refused_with_their_cause() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     let with = |rest: &str| singleton("Acme.Demo", "1.0", rest);
     let zip = "  InstallerType: zip\n  NestedInstallerType: exe\n";
     for (text, cause) in [
@@ -205,7 +205,7 @@ async fn invalid_manifests_are_refused_with_their_cause() {
 
 #[tokio::test]
 async fn manifests_that_do_not_fit_together_are_refused() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     for (at, from, to, cause) in [
         (0, "en-US", "fr-FR", "no defaultLocale manifest"),
         (1, "Scope:", "Moniker:", "Moniker does not belong"),
@@ -231,7 +231,7 @@ async fn manifests_that_do_not_fit_together_are_refused() {
 #[tokio::test]
 async fn a_remote_verifies_installers_and_leaves_out_invalid_versions() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_systems::ALL).await,
         StaticUpstream::start().await,
     );
     let version = |number: &str, architecture: &str| {
@@ -277,7 +277,7 @@ async fn powershell_publishes_with_the_instructions() {
     let Some(mut shell) = Shell::with(&["pwsh", "curl"]) else {
         return;
     };
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     shell.set("DEVFLOW_TOKEN", &h.token);
     shell.set("POWERSHELL_TELEMETRY_OPTOUT", "1");
     shell.set("POWERSHELL_UPDATECHECK", "Off");
@@ -290,7 +290,10 @@ async fn powershell_publishes_with_the_instructions() {
         is_private: true,
         package: None,
     };
-    let format = crate::ALL.iter().find(|it| it.name() == "winget").unwrap();
+    let format = crate::registry_systems::ALL
+        .iter()
+        .find(|it| it.name() == "winget")
+        .unwrap();
     let publish = format.instructions(&setup).pop().unwrap();
     shell.write("publish.ps1", publish.text.replace("curl.exe", "curl"));
     shell.run("pwsh -NoProfile publish.ps1").await;

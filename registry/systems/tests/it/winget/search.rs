@@ -10,7 +10,7 @@ fn condition(field: &str, kind: &str, word: &str) -> Value {
 }
 
 async fn start() -> Harness {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_systems::ALL).await;
     expect(201, h.send(form(BASE, &manifests(), &[])).await);
     for (version, rest) in [("1", "ProductCode: OLD\n"), ("2", "Tags: [gui]\n")] {
         expect(

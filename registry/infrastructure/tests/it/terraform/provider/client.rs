@@ -6,8 +6,8 @@ use registry_testkit::harness::archive::zip;
 use registry_testkit::harness::client::Shell;
 use registry_upstream::VirtualSettings;
 
-use crate::terraform::BASE;
-use crate::terraform::client::{start_shell, step};
+use crate::registry_infrastructure::terraform::BASE;
+use crate::registry_infrastructure::terraform::client::{start_shell, step};
 
 /// Installs the provider of `main.tf` and prints its executable.
 const INIT: &str = "rm -rf .terraform
@@ -47,7 +47,7 @@ async fn assert_signed_by(h: &Harness, shell: &Shell, name: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tofu_discovers_the_registry_and_verifies_a_private_provider() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let Some((shell, origin)) = start_shell(&h).await else {
         return;
     };
@@ -65,13 +65,13 @@ async fn tofu_discovers_the_registry_and_verifies_a_private_provider() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tofu_uses_a_virtual_registry_and_a_remote_as_registry_and_mirror() {
-    let mut upstream = Harness::start(crate::ALL).await;
+    let mut upstream = Harness::start(crate::registry_infrastructure::ALL).await;
     let Some((publisher, _)) = start_shell(&upstream).await else {
         return;
     };
     upstream.publish_publicly().await;
     publish(&upstream, &publisher, &upstream.url(BASE), "acme/dns").await;
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let (shell, origin) = start_shell(&h).await.unwrap();
     let all = h
         .virtual_registry("terraform", &upstream.url(BASE), VirtualSettings::default())

@@ -7,7 +7,7 @@ use platform_testkit::{Request, Response};
 use registry_testkit::harness::archive::zip;
 use registry_testkit::suite::{Fixture, Sample, shared_suite};
 
-use crate::{put, versions};
+use crate::registry_infrastructure::{put, versions};
 
 struct Providers;
 
@@ -52,4 +52,4 @@ impl Fixture for Providers {
     }
 }
 
-shared_suite!(Providers, crate::ALL);
+shared_suite!(Providers, crate::registry_infrastructure::ALL);

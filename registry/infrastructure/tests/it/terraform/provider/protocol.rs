@@ -7,7 +7,7 @@ use registry_upstream::VirtualSettings;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use crate::put;
+use crate::registry_infrastructure::put;
 
 const FILE: &str = "terraform-provider-dns_1.0.0_linux_amd64.zip";
 
@@ -18,7 +18,7 @@ async fn follow(h: &Harness, url: &Value) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn archives_are_checked_and_listed_with_their_checksums() {
-    let h = Harness::start(crate::ALL).await;
+    let h = Harness::start(crate::registry_infrastructure::ALL).await;
     let version = "/api/terraform/providers/alice/dns/1.0.0";
     let (path, archive) = (
         format!("{version}/{FILE}"),
@@ -66,7 +66,7 @@ async fn archives_are_checked_and_listed_with_their_checksums() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upstreams_signature_is_passed_on_and_its_archive_is_verified_and_kept() {
     let (h, upstream) = (
-        Harness::start(crate::ALL).await,
+        Harness::start(crate::registry_infrastructure::ALL).await,
         StaticUpstream::start().await,
     );
     let sum = hex::encode(Sha256::digest(b"archive"));

@@ -1,0 +1,9 @@
+//! Integration tests.
+
+mod actions;
+mod artifacts;
+mod caches;
+mod clients;
+mod quota;
+mod runner;
+mod support;

@@ -1,0 +1,13 @@
+//! Administration, the audit log and quotas, tested over HTTP on in-memory storage.
+
+mod audit;
+mod events;
+mod git_events;
+mod harness;
+mod large_accounts;
+mod membership;
+mod pages;
+mod policies;
+mod quotas;
+mod reserved_names;
+mod rest;

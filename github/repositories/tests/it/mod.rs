@@ -1,0 +1,10 @@
+//! Tests of the routes through HTTP and real git.
+
+mod branches;
+mod code_search;
+mod commits;
+mod contents;
+mod fixture;
+mod git;
+mod releases;
+mod repositories;

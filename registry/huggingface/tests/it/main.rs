@@ -1,5 +1,0 @@
-//! The types through their HTTP interfaces and with their real clients.
-
-#![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
-
-mod huggingface;

@@ -1,0 +1,10 @@
+//! Tests of retention, export, import and replication, on forges in memory.
+
+mod builds;
+mod bundles;
+mod harness;
+mod keys;
+mod pages;
+mod promotion;
+mod replication;
+mod retention;

@@ -1,0 +1,12 @@
+//! Tests of image scans, on images that are built in code.
+
+mod audits;
+mod clients;
+mod firewall;
+mod gate;
+mod harness;
+mod poms;
+mod scans;
+mod signatures;
+mod system_packages;
+mod upstream;

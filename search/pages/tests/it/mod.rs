@@ -1,0 +1,6 @@
+//! Tests of the site's search, with a browser that runs no scripts.
+mod access;
+mod commits;
+mod queries;
+mod results;
+mod site;
