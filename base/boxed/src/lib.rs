@@ -9,7 +9,7 @@ use proc_macro::TokenStream;
 use quote::{ToTokens, quote};
 use syn::spanned::Spanned;
 use syn::visit_mut::{self, VisitMut};
-use syn::{FnArg, ItemFn, Lifetime, Pat, ReceiverKind, ReturnType, Signature, parse_quote};
+use syn::{FnArg, ItemFn, Lifetime, Pat, ReceiverKind, ReturnType, Signature, Type, parse_quote};
 
 /// Makes an `async fn` return `Pin<Box<dyn Future + Send>>`, at the cost of one allocation per call.
 #[proc_macro_attribute]
@@ -23,13 +23,19 @@ pub fn future(arguments: TokenStream, item: TokenStream) -> TokenStream {
             .into_compile_error()
             .into();
     }
-    bound_lifetimes(signature);
+    let borrows = name_lifetimes(signature);
     let output = match &signature.output {
         ReturnType::Default => quote!(()),
         ReturnType::Type(_, output) => quote!(#output),
     };
+    let future = quote! {
+        ::std::pin::Pin<Box<dyn ::std::future::Future<Output = #output> + Send + 'future>>
+    };
+    // This type is `future` itself. Its reference implies that the parameters outlive `'future`. Written as a `where`
+    // clause, that would turn off rustc's cache of trait proofs, and each function would prove again that the whole
+    // application's state is `Send`, which takes longer than all the rest of its compilation.
     signature.output = parse_quote! {
-        -> ::std::pin::Pin<Box<dyn ::std::future::Future<Output = #output> + Send + 'future>>
+        -> <::std::result::Result<#future, &'future (#(#borrows,)*)> as IntoIterator>::Item
     };
     // As in an `async fn`, the future owns even unused parameters, such as guards, and drops the last one first.
     let parameters = signature
@@ -58,8 +64,8 @@ pub fn future(arguments: TokenStream, item: TokenStream) -> TokenStream {
     function.into_token_stream().into()
 }
 
-/// Declares the lifetime `'future`, which every parameter outlives.
-fn bound_lifetimes(signature: &mut Signature) {
+/// Declares the elided lifetimes and `'future`. Returns the types that must outlive the future.
+fn name_lifetimes(signature: &mut Signature) -> Vec<Type> {
     let mut lifetimes = Lifetimes::default();
     for input in &mut signature.inputs {
         lifetimes.visit_fn_arg_mut(input);
@@ -69,16 +75,14 @@ fn bound_lifetimes(signature: &mut Signature) {
     let has_receiver = signature.receiver().is_some();
     let generics = &mut signature.generics;
     for lifetime in &lifetimes.elided {
-        generics.params.push(parse_quote!(#lifetime: 'future));
+        generics.params.push(parse_quote!(#lifetime));
     }
     generics.params.push(parse_quote!('future));
-    let bounds = &mut generics.make_where_clause().predicates;
-    for lifetime in &lifetimes.named {
-        bounds.push(parse_quote!(#lifetime: 'future));
-    }
-    if has_receiver {
-        bounds.push(parse_quote!(Self: 'future));
-    }
+    let all = lifetimes.elided.iter().chain(&lifetimes.named);
+    let borrows = all.map(|lifetime| parse_quote!(&#lifetime ()));
+    borrows
+        .chain(has_receiver.then(|| parse_quote!(Self)))
+        .collect()
 }
 
 /// Collects the lifetimes of parameters, and names the elided ones.
