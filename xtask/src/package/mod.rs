@@ -16,6 +16,8 @@ use crate::setup;
 
 const USAGE: &str = "usage: ./dev package [--out DIR] [--binary PATH] [--lto] [--bundled-rocksdb]";
 
+const GZIP_LEVEL: u8 = 6;
+
 /// Builds the binary, unless `--binary` names one, and writes the packages and their checksums to `--out`.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let (mut out, mut binary) = (PathBuf::from("dist"), None);
@@ -31,14 +33,19 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     }
     setup::for_building()?;
     let binary = binary.map_or_else(|| Binary::build(options), Ok)?;
-    for package in assemble(Path::new("."), &binary, &out)? {
+    for package in assemble(Path::new("."), &binary, &out, GZIP_LEVEL)? {
         println!("dev: wrote {}", package.display());
     }
     Ok(())
 }
 
 /// Packs `binary` with the files of the checkout at `source`, and returns the paths of the packages.
-fn assemble(source: &Path, binary: &Binary, out: &Path) -> Result<Vec<PathBuf>, String> {
+fn assemble(
+    source: &Path,
+    binary: &Binary,
+    out: &Path,
+    gzip_level: u8,
+) -> Result<Vec<PathBuf>, String> {
     let version = execute(Command::new(&binary.path).arg("--version"))?;
     let version = version.trim().strip_prefix("devflow ");
     let version = version.ok_or(format!("{} is not devflow", binary.path.display()))?;
@@ -54,13 +61,8 @@ fn assemble(source: &Path, binary: &Binary, out: &Path) -> Result<Vec<PathBuf>, 
     let mut packages = vec![format!("{name}.tar.gz")];
     execute(
         Command::new("tar")
-            .args([
-                "--create",
-                "--gzip",
-                "--sort=name",
-                "--owner=0",
-                "--group=0",
-            ])
+            .args(["--create", "--sort=name", "--owner=0", "--group=0"])
+            .arg(format!("--use-compress-program=gzip -{gzip_level}"))
             .arg("--file")
             .arg(out.join(&packages[0]))
             .arg("--directory")
@@ -68,7 +70,7 @@ fn assemble(source: &Path, binary: &Binary, out: &Path) -> Result<Vec<PathBuf>, 
             .arg(&name),
     )?;
     if debian::is_available() {
-        packages.push(debian::build(source, &prefix, version, out)?);
+        packages.push(debian::build(source, &prefix, version, out, gzip_level)?);
     } else {
         eprintln!("dev: dpkg-deb is not installed, so no .deb is built");
     }

@@ -25,7 +25,6 @@ fn shell(directory: &Path, script: &str) -> String {
 fn the_packages_hold_a_binary_that_serves_with_the_sample_configuration() {
     let this = std::env::current_exe().unwrap();
     let profile = this.ancestors().nth(2).unwrap();
-    let binary = profile.join("devflow");
     if Command::new("dpkg-shlibdeps")
         .arg("--version")
         .output()
@@ -34,7 +33,10 @@ fn the_packages_hold_a_binary_that_serves_with_the_sample_configuration() {
         return println!("SKIPPED: needs dpkg-dev");
     }
     let out = profile.join(format!("package-test-{}", std::process::id()));
-    assemble(Path::new(".."), &Binary::at(binary), &out).unwrap();
+    // Compression takes most of the time, and symbols are a third of the quick binary.
+    fs::create_dir_all(&out).unwrap();
+    shell(&out, "strip -o devflow ../devflow");
+    assemble(Path::new(".."), &Binary::at(out.join("devflow")), &out, 1).unwrap();
     shell(
         &out,
         "sha256sum --check SHA256SUMS; dpkg-deb --raw-extract *.deb deb; mkdir tar; tar -xf *.tar.gz -C tar --strip-components=1",
