@@ -11,9 +11,9 @@ use frontend::{AppState, Config, Frontend, Module, ServerCertificate};
 use runtime::{ManualClock, Runtime};
 use storage_node_api::Storage;
 use storage_node_memory::MemoryStorage;
-use storage_node_metadata::MemoryMetadata;
 use tempfile::TempDir;
 
+use crate::database::NewDatabase;
 use crate::http::{Request, Response};
 pub use crate::server::Server;
 use crate::server::Setup;
@@ -76,11 +76,16 @@ impl Builder {
     }
 
     /// Starts the first frontend with changed settings.
-    pub async fn start_with(mut self, change: impl FnOnce(&mut Config)) -> TestForge {
-        let storage = Arc::clone(&self.0.storage);
+    pub async fn start_with(self, change: impl FnOnce(&mut Config)) -> TestForge {
         let caches = TempDir::new().unwrap();
         let mut config = Config::for_testing(caches.path().join("first"));
         change(&mut config);
+        self.launch(caches, config).await
+    }
+
+    #[boxed::future]
+    async fn launch(mut self, caches: TempDir, config: Config) -> TestForge {
+        let storage = Arc::clone(&self.0.storage);
         let server = Server::start(&self.0, config, None).await;
         self.0.new_database = None;
         TestForge {
@@ -110,14 +115,10 @@ pub fn manual_clock() -> (Runtime, ManualClock) {
 impl TestForge {
     /// Returns the default options: fresh [`storage`](crate::storage), the real clock and no feature modules.
     pub fn builder() -> Builder {
-        let uses_sqlite = !platform_postgres::testing::is_selected();
-        let new_database = uses_sqlite.then(|| MemoryMetadata::new(Runtime::real()));
+        let database = NewDatabase::new();
         Builder(Setup {
-            storage: Arc::new(match &new_database {
-                Some(database) => MemoryStorage::with_metadata(Arc::new(database.clone())),
-                None => crate::storage(Runtime::real()),
-            }),
-            new_database,
+            storage: Arc::new(MemoryStorage::with_metadata(database.metadata())),
+            new_database: Some(database),
             runtime: Runtime::real(),
             modules: Arc::new(|_| Vec::new()),
         })

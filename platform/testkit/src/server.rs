@@ -7,10 +7,11 @@ use git_store::CacheError;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::Storage;
-use storage_node_metadata::MemoryMetadata;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
+
+use crate::database::NewDatabase;
 
 type ModuleFactory = dyn Fn(&Arc<AppState>) -> Vec<Box<dyn Module>> + Send + Sync;
 
@@ -18,7 +19,7 @@ type ModuleFactory = dyn Fn(&Arc<AppState>) -> Vec<Box<dyn Module>> + Send + Syn
 pub(crate) struct Setup {
     pub(crate) storage: Arc<dyn Storage>,
     /// The database of `storage`, while it is new and can be replaced by a migrated copy.
-    pub(crate) new_database: Option<MemoryMetadata>,
+    pub(crate) new_database: Option<NewDatabase>,
     pub(crate) runtime: Runtime,
     pub(crate) modules: Arc<ModuleFactory>,
 }
@@ -44,7 +45,7 @@ impl Server {
     ) -> Self {
         let frontend = open(setup, config).await;
         if let Some(database) = &setup.new_database {
-            crate::database::fill(database, frontend.schemas()).await;
+            database.fill(frontend.schemas()).await;
         }
         frontend.migrate().await.unwrap();
         // Cron jobs must exist before a test advances the clock. At machine version 13 they cannot.

@@ -4,7 +4,7 @@
 
 mod server;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -29,13 +29,7 @@ pub fn storage(runtime: Runtime) -> MemoryStorage {
     if !is_selected() {
         return MemoryStorage::new(runtime);
     }
-    let server = TestServer::shared().expect("TEST_DATABASE=postgres needs PostgreSQL");
-    MemoryStorage::with_metadata(Arc::new(TestDatabase {
-        server,
-        name: server.create_database(""),
-        postgres: OnceCell::new(),
-        runtime,
-    }))
+    MemoryStorage::with_metadata(Arc::new(TestDatabase::new(runtime)))
 }
 
 /// Returns whether [`storage`] uses PostgreSQL.
@@ -48,20 +42,55 @@ pub fn is_selected() -> bool {
     }
 }
 
-/// A database that is connected on first use and deleted on drop. It prints refused statements,
+/// A database that is created on first use and deleted on drop. It prints refused statements,
 /// which a test would otherwise see only as a status of 500.
 #[derive(Debug)]
-struct TestDatabase {
+pub struct TestDatabase {
     server: &'static TestServer,
-    name: String,
+    name: OnceLock<String>,
     postgres: OnceCell<Postgres>,
     runtime: Runtime,
 }
 
 impl TestDatabase {
+    /// Returns an empty database of the [shared server](TestServer::shared), which must be installed.
+    pub fn new(runtime: Runtime) -> Self {
+        Self {
+            server: TestServer::shared().expect("TEST_DATABASE=postgres needs PostgreSQL"),
+            name: OnceLock::new(),
+            postgres: OnceCell::new(),
+            runtime,
+        }
+    }
+
+    /// Ends all connections and refuses new ones, so that the database can be copied.
+    pub fn close(&mut self) {
+        self.postgres.take();
+        let name = self.name();
+        for sql in [
+            format!("ALTER DATABASE {name} ALLOW_CONNECTIONS false"),
+            format!(
+                "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{name}'"
+            ),
+        ] {
+            self.server.sql("postgres", &sql);
+        }
+    }
+
+    /// Creates the database as a copy of a [closed](Self::close) one, unless it is in use already.
+    pub fn create_from(&self, template: &Self) {
+        let options = format!("TEMPLATE {}", template.name());
+        self.name
+            .get_or_init(|| self.server.create_database(&options));
+    }
+
+    fn name(&self) -> &str {
+        self.name.get_or_init(|| self.server.create_database(""))
+    }
+
     async fn postgres(&self) -> &Postgres {
         let connect = async || {
-            let url = self.server.url(&self.name).parse().unwrap();
+            let url = self.server.url(self.name()).parse().unwrap();
             Postgres::connect(&url, 4, self.runtime.clone())
                 .await
                 .unwrap()
@@ -104,7 +133,9 @@ impl Metadata for TestDatabase {
 
 impl Drop for TestDatabase {
     fn drop(&mut self) {
-        let (server, name) = (self.server, &self.name);
+        let (server, Some(name)) = (self.server, self.name.get()) else {
+            return;
+        };
         let delete = format!("DROP DATABASE {name} WITH (FORCE)");
         std::thread::spawn(move || server.sql("postgres", &delete));
     }
