@@ -10,6 +10,7 @@
 
 pub mod suite;
 
+mod any_value;
 mod background;
 mod clock;
 mod faults;
@@ -20,6 +21,7 @@ mod recent;
 mod simulated;
 mod tasks;
 
+pub use any_value::AnyValue;
 pub use background::is_background;
 pub use clock::{BoxFuture, Clock, Timestamp};
 pub use faults::{Faults, Survives};

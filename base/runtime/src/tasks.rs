@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use tokio::task::{AbortHandle, JoinHandle};
 
-use crate::BoxFuture;
+use crate::{AnyValue, BoxFuture};
 
 /// Where work runs.
 pub trait Tasks: Send + Sync + fmt::Debug {
@@ -150,6 +150,15 @@ pub async fn run_blocking<T: Send + 'static>(
     name: &'static str,
     call: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, TaskFailed> {
+    let call = Box::new(move || AnyValue::new(call()));
+    AnyValue::restore(run_boxed(tasks, name, call).await)
+}
+
+fn run_boxed<'a>(
+    tasks: &'a dyn Tasks,
+    name: &'static str,
+    call: Box<dyn FnOnce() -> AnyValue + Send>,
+) -> BoxFuture<'a, Result<AnyValue, TaskFailed>> {
     let (sender, receiver) = tokio::sync::oneshot::channel();
     let handle = tasks.blocking(
         name,
@@ -158,11 +167,10 @@ pub async fn run_blocking<T: Send + 'static>(
             let _ = sender.send(call());
         }),
     );
-    match receiver.await {
-        Ok(value) => Ok(value),
-        Err(_) => match handle.join().await {
-            Err(failed) => Err(failed),
-            Ok(()) => Err(TaskFailed::Aborted { name }),
-        },
-    }
+    Box::pin(async move {
+        match receiver.await {
+            Ok(value) => Ok(value),
+            Err(_) => handle.join().await.and(Err(TaskFailed::Aborted { name })),
+        }
+    })
 }

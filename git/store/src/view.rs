@@ -8,7 +8,7 @@ use futures_util::future::{Either, select};
 use git_pack::{Objects, ReadError};
 use git_serve::RefSnapshot;
 use git_services::{ArchiveError, CachedServices};
-use runtime::{Runtime, run_blocking};
+use runtime::{AnyValue, Runtime, run_blocking};
 
 use crate::cache::{CacheError, Entry};
 use crate::limits::READ_TIMEOUT;
@@ -94,19 +94,19 @@ impl View {
     }
 
     /// Reads objects on a blocking thread.
-    pub async fn read<T: Send + 'static>(
+    pub fn read<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Objects) -> Result<T, ReadError> + Send + 'static,
-    ) -> Result<T, ViewError> {
-        self.run(move |services| work(services.objects)).await
+    ) -> impl Future<Output = Result<T, ViewError>> + Send {
+        self.run(move |services| work(services.objects))
     }
 
     /// Like [`View::read`], with the git services. They are cancelled if the future is dropped.
-    pub async fn run<T: Send + 'static>(
+    pub fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce(&CachedServices<'_>) -> Result<T, ReadError> + Send + 'static,
-    ) -> Result<T, ViewError> {
-        self.run_with_timeout(READ_TIMEOUT, work).await
+    ) -> impl Future<Output = Result<T, ViewError>> + Send {
+        self.run_with_timeout(READ_TIMEOUT, work)
     }
 
     /// Makes the view read objects on other threads, such as those of [`Runtime::in_background`].
@@ -116,11 +116,23 @@ impl View {
     }
 
     /// Like [`View::run`], with a custom time limit.
-    pub async fn run_with_timeout<T: Send + 'static>(
+    pub fn run_with_timeout<T: Send + 'static>(
         &self,
         timeout: Duration,
         work: impl FnOnce(&CachedServices<'_>) -> Result<T, ReadError> + Send + 'static,
-    ) -> Result<T, ViewError> {
+    ) -> impl Future<Output = Result<T, ViewError>> + Send {
+        self.run_typed(
+            timeout,
+            Box::new(move |services| AnyValue::erase(work(services))),
+        )
+    }
+
+    async fn run_typed<T: 'static>(&self, timeout: Duration, work: Work) -> Result<T, ViewError> {
+        AnyValue::restore(self.run_boxed(timeout, work).await)
+    }
+
+    #[boxed::future]
+    async fn run_boxed(&self, timeout: Duration, work: Work) -> Result<AnyValue, ViewError> {
         let objects = self.objects().await?;
         let guard = CancelOnDrop::default();
         let cancel = Arc::clone(&guard.cancel);
@@ -155,6 +167,8 @@ impl View {
         })
     }
 }
+
+type Work = Box<dyn FnOnce(&CachedServices<'_>) -> Result<AnyValue, ReadError> + Send>;
 
 /// Sets the cancellation flag when dropped.
 #[derive(Debug, Default)]

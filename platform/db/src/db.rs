@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use runtime::{Runtime, Timestamp};
+use runtime::{BoxFuture, Runtime, Timestamp};
 use serde::de::DeserializeOwned;
 use storage_node_api::metadata::{self, ExecuteError, MigrateError, Rows, Statement, Value};
 use storage_node_api::{Effect, ReadPoint, RequestId, Retry, Storage};
@@ -79,9 +79,15 @@ impl Db {
         &self,
         statement: Statement,
     ) -> Result<Vec<T>, DbError> {
+        let (sql, rows) = self.fetch_rows(statement).await?;
+        decode_rows(&sql, rows)
+    }
+
+    /// Returns a statement's text and its rows.
+    #[boxed::future]
+    async fn fetch_rows(&self, statement: Statement) -> Result<(String, Vec<Vec<Value>>), DbError> {
         let sql = statement.sql.clone();
-        let result = self.storage.query(self.point, statement).await?;
-        decode_rows(&sql, result.rows)
+        Ok((sql, self.storage.query(self.point, statement).await?.rows))
     }
 
     /// Runs a `SELECT` that returns at most one row.
@@ -140,8 +146,12 @@ impl Db {
 
     /// Commits a batch or a single statement. Temporary failures are retried for [`WRITE_TIMEOUT`]
     /// under one request id, so the batch cannot apply twice.
-    pub async fn execute(&self, batch: impl Into<Batch>) -> Result<BatchResults, DbError> {
-        let batch = batch.into();
+    pub fn execute(&self, batch: impl Into<Batch>) -> BoxFuture<'_, Result<BatchResults, DbError>> {
+        self.execute_batch(batch.into())
+    }
+
+    #[boxed::future]
+    async fn execute_batch(&self, batch: Batch) -> Result<BatchResults, DbError> {
         let sql = batch.statements.iter().map(|s| s.sql.clone()).collect();
         let results = self.execute_raw(batch).await?;
         Ok(BatchResults { sql, results })

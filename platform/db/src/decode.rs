@@ -18,18 +18,33 @@ pub(crate) fn decode_rows<T: DeserializeOwned>(
     sql: &str,
     rows: Vec<Vec<Value>>,
 ) -> Result<Vec<T>, DbError> {
+    let mut decoded = Vec::with_capacity(rows.len());
+    for_each_row(sql, rows, &mut |row| match T::deserialize(row) {
+        Ok(value) => {
+            decoded.push(value);
+            Ok(())
+        }
+        Err(error) => Err(error),
+    })?;
+    Ok(decoded)
+}
+
+fn for_each_row(
+    sql: &str,
+    rows: Vec<Vec<Value>>,
+    decode: &mut dyn FnMut(Row<'_>) -> Result<(), DbError>,
+) -> Result<(), DbError> {
     let names = &column_names(sql)?;
-    rows.into_iter()
-        .map(|values| {
-            if values.len() != names.len() {
-                let (found, listed) = (values.len(), names.len());
-                return Err(DbError::custom(format!(
-                    "the row has {found} columns, but the statement lists {listed}"
-                )));
-            }
-            T::deserialize(Row { names, values })
-        })
-        .collect()
+    for values in rows {
+        if values.len() != names.len() {
+            let (found, listed) = (values.len(), names.len());
+            return Err(DbError::custom(format!(
+                "the row has {found} columns, but the statement lists {listed}"
+            )));
+        }
+        decode(Row { names, values })?;
+    }
+    Ok(())
 }
 
 /// Returns the only row, if any. More than one is an error.
@@ -131,24 +146,48 @@ impl<'de> MapAccess<'de> for Fields<'_> {
         &mut self,
         seed: K,
     ) -> Result<Option<K::Value>, DbError> {
-        match self.names.get(self.next) {
+        match self.next_name()? {
+            Some(name) => seed.deserialize(name.into_deserializer()).map(Some),
             None => Ok(None),
-            Some(Some(name)) => seed.deserialize(name.into_deserializer()).map(Some),
-            Some(None) => Err(DbError::custom(format!(
-                "column {} is an expression without a name: add `AS name`",
-                self.next + 1
-            ))),
         }
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, DbError> {
-        let name = self.names.get(self.next).copied().flatten().unwrap_or("?");
+        match seed.deserialize(self.next_cell()) {
+            Err(error) => Err(self.name_column(error)),
+            value => value,
+        }
+    }
+}
+
+impl Fields<'_> {
+    fn next_name(&self) -> Result<Option<&str>, DbError> {
+        match self.names.get(self.next) {
+            Some(None) => Err(DbError::custom(format!(
+                "column {} is an expression without a name: add `AS name`",
+                self.next + 1
+            ))),
+            name => Ok(name.copied().flatten()),
+        }
+    }
+
+    fn next_cell(&mut self) -> Cell {
         self.next += 1;
-        let value = self.values.next().unwrap_or(Value::Null);
-        seed.deserialize(Cell(value)).map_err(|error| match error {
+        Cell(self.values.next().unwrap_or(Value::Null))
+    }
+
+    /// Adds the name of the column that was read last to its error.
+    fn name_column(&self, error: DbError) -> DbError {
+        let name = self
+            .names
+            .get(self.next - 1)
+            .copied()
+            .flatten()
+            .unwrap_or("?");
+        match error {
             DbError::Decode(message) => DbError::Decode(format!("column `{name}`: {message}")),
             other => other,
-        })
+        }
     }
 }
 

@@ -116,26 +116,32 @@ impl<P: Permission, U: RepoUnit> FromRequestParts<Arc<AppState>> for Repo<P, U> 
         parts: &mut Parts,
         state: &Arc<AppState>,
     ) -> Result<Self, ApiError> {
-        let RepoPath { owner, repo } = path_parameters(parts).await?;
-        let viewer: &Viewer = parts.extensions.get().unwrap_or(&Viewer::Anonymous);
-        let repositories = &state.forge.repositories;
-        let repository = repositories.find_as(viewer, &owner, &repo).await?;
-        ApiError::require(authorize_unit(
-            viewer,
-            P::ACTION,
-            U::UNIT,
-            repository.as_ref(),
-        ))?;
-        let repository = repository.ok_or_else(ApiError::not_found)?;
-        if !repository.is_at(&owner, &repo) {
-            let present = [repository.owner.name.as_str(), &repository.name];
-            return Err(redirect(parts, "repository", &[&owner, &repo], &present));
-        }
+        let repository = find_permitted(parts, state, P::ACTION, U::UNIT).await?;
         Ok(Self {
             repository,
             permission: PhantomData,
         })
     }
+}
+
+#[boxed::future]
+async fn find_permitted(
+    parts: &mut Parts,
+    state: &AppState,
+    action: Action,
+    unit: Option<Unit>,
+) -> Result<Repository, ApiError> {
+    let RepoPath { owner, repo } = path_parameters(parts).await?;
+    let viewer: &Viewer = parts.extensions.get().unwrap_or(&Viewer::Anonymous);
+    let repositories = &state.forge.repositories;
+    let repository = repositories.find_as(viewer, &owner, &repo).await?;
+    ApiError::require(authorize_unit(viewer, action, unit, repository.as_ref()))?;
+    let repository = repository.ok_or_else(ApiError::not_found)?;
+    if !repository.is_at(&owner, &repo) {
+        let present = [repository.owner.name.as_str(), &repository.name];
+        return Err(redirect(parts, "repository", &[&owner, &repo], &present));
+    }
+    Ok(repository)
 }
 
 /// Extracts path parameters by name, for use in an extractor.

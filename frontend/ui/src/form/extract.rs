@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::Form;
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::extract::{FromRequest, Request};
 use http::StatusCode;
 use serde::Deserialize;
@@ -32,27 +32,44 @@ impl<T: DeserializeOwned, const LIMIT: usize> FromRequest<Arc<AppState>> for Csr
     type Rejection = PageError;
 
     async fn from_request(request: Request, state: &Arc<AppState>) -> Result<Self, PageError> {
-        let (parts, body) = request.into_parts();
-        let body = read_body(body, &state.runtime, LIMIT).await?;
-        let token = form_urlencoded::parse(&body).find(|(name, _)| name == TOKEN_FIELD);
-        let token = token.map(|(_, token)| token).unwrap_or_default();
-        let visitor = Visitor::of(&parts.extensions)?;
-        visitor.check_csrf_token(&token)?;
-        Box::pin(submission::claim(visitor, &body)).await?;
-        decode(&body).map(Self)
+        decode(&read_checked(request, state, LIMIT).await?).map(Self)
     }
+}
+
+/// Reads a form's body, checks its CSRF token, and records its submission.
+#[boxed::future]
+async fn read_checked(
+    request: Request,
+    state: &AppState,
+    limit: usize,
+) -> Result<Bytes, PageError> {
+    let (parts, body) = request.into_parts();
+    let body = read_body(body, &state.runtime, limit).await?;
+    let token = form_urlencoded::parse(&body).find(|(name, _)| name == TOKEN_FIELD);
+    let token = token.map(|(_, token)| token).unwrap_or_default();
+    let visitor = Visitor::of(&parts.extensions)?;
+    visitor.check_csrf_token(&token)?;
+    submission::claim(visitor, &body).await?;
+    Ok(body)
 }
 
 /// Decodes URL-encoded fields.
 pub(super) fn decode<T: DeserializeOwned>(fields: &[u8]) -> Result<T, PageError> {
+    refuse_nul(fields)?;
+    serde_html_form::from_bytes(fields).map_err(invalid)
+}
+
+fn refuse_nul(fields: &[u8]) -> Result<(), PageError> {
     if let Some((name, _)) = form_urlencoded::parse(fields).find(|(_, text)| text.contains('\0')) {
         let message = format!("The field \"{name}\" must not contain a NUL character.");
         return Err(PageError::new(StatusCode::UNPROCESSABLE_ENTITY, message));
     }
-    serde_html_form::from_bytes(fields).map_err(|error| {
-        let message = format!("The form is incomplete or invalid: {error}.");
-        PageError::new(StatusCode::BAD_REQUEST, message)
-    })
+    Ok(())
+}
+
+fn invalid(error: serde_html_form::de::Error) -> PageError {
+    let message = format!("The form is incomplete or invalid: {error}.");
+    PageError::new(StatusCode::BAD_REQUEST, message)
 }
 
 /// Reads a submitted form without checking its CSRF token. Prefer [`CsrfForm`].
