@@ -51,3 +51,30 @@ pub(crate) fn has_subcommand(name: &str) -> bool {
     let output = Command::new("cargo").args([name, "--version"]).output();
     output.is_ok_and(|output| output.status.success())
 }
+
+/// Copies a cargo command, optionally with another subcommand, and inserts flags before any `--`.
+pub(crate) fn with_flags(command: &Command, subcommand: Option<&str>, flags: &[&str]) -> Command {
+    let (mut copy, mut arguments) = (Command::new(command.get_program()), command.get_args());
+    copy.args(subcommand.map(AsRef::as_ref).or(arguments.next()))
+        .args(flags);
+    // What follows `--` belongs to the original subcommand.
+    copy.args(arguments.take_while(|it| subcommand.is_none() || *it != "--"));
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => copy.env(name, value),
+            None => copy.env_remove(name),
+        };
+    }
+    if let Some(directory) = command.get_current_dir() {
+        copy.current_dir(directory);
+    }
+    copy
+}
+
+/// Returns the first string with this key in cargo's JSON, or an empty one.
+pub(crate) fn json_string<'a>(json: &'a str, key: &str) -> &'a str {
+    let value = json.split_once(&format!("\"{key}\":"));
+    value
+        .and_then(|(_, rest)| rest.split('"').nth(1))
+        .unwrap_or_default()
+}

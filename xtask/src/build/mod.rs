@@ -4,8 +4,12 @@
 //! everything, and an old one could be given another's binaries. So cargo compiles a [copy](sources) of the sources at
 //! a fixed path, and one checkout at a time [holds](lock) the directory.
 
+mod code_size;
+mod cost;
 mod lock;
+mod plan;
 mod progress;
+mod resources;
 mod sources;
 #[cfg(test)]
 mod tests;
@@ -18,7 +22,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-pub(crate) use self::progress::Cost;
+pub(crate) use self::cost::Cost;
 use crate::files::failed;
 use crate::{cargo, tidy};
 

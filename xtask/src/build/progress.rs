@@ -1,106 +1,88 @@
-//! Says how long a build will take, and how far it is.
+//! Says how much of a build is finished, and estimates the rest from its pace so far.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io::IsTerminal;
-use std::process::{Command, Stdio};
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
-use std::{fs, thread};
 
-use crate::cargo;
-use crate::files::{self, failed};
+use super::plan::Unit;
+use crate::cargo::json_string;
 
-/// More cores than this save little, because crates wait for their dependencies.
-const USEFUL_CORES: usize = 8;
+/// The fewest compiled units from which a pace is derived.
+const MIN_UNITS: usize = 3;
 
-/// A kind of build, with its cost from an empty cache as CONTRIBUTING.md states it.
-pub(crate) struct Cost {
-    name: &'static str,
-    cpu_minutes: usize,
-}
-
-impl Cost {
-    pub(crate) const QUICK: Self = Self::new("quick build", 38);
-    pub(crate) const TESTS: Self = Self::new("build of all tests", 60);
-    pub(crate) const CRATE_TESTS: Self = Self::new("build of one crate's tests", 34);
-    pub(crate) const CLIPPY: Self = Self::new("run of clippy", 24);
-    pub(crate) const RELEASE: Self = Self::new("release build", 65);
-    pub(crate) const BUNDLED_RELEASE: Self = Self::new("release build with RocksDB", 125);
-    pub(crate) const SIMULATION: Self = Self::new("build of the simulation", 30);
-
-    const fn new(name: &'static str, cpu_minutes: usize) -> Self {
-        Self { name, cpu_minutes }
+/// Describes a build by the messages that cargo has printed. Units that were up to date are not work.
+pub(super) fn describe(units: &[Unit], messages: &str, elapsed: Duration) -> String {
+    let mut pending: Vec<&Unit> = units.iter().collect();
+    let (mut compiled, mut count) = (Vec::<&Unit>::new(), 0);
+    for message in messages.lines() {
+        let package = json_string(message, "package_id");
+        let (source, is_work) = match json_string(message, "reason") {
+            "compiler-artifact" => (
+                json_string(message, "src_path"),
+                message.contains("\"fresh\":false"),
+            ),
+            // Cargo also sends this for a script that it did not have to run.
+            "build-script-executed" => ("", compiled.iter().any(|it| it.package == package)),
+            _ => continue,
+        };
+        count += usize::from(is_work);
+        let position = pending
+            .iter()
+            .position(|it| it.package == package && it.source == source);
+        compiled.extend(position.map(|at| pending.remove(at)).filter(|_| is_work));
     }
-
-    /// Runs a build, which must succeed, and returns its standard output.
-    pub(crate) fn run(&self, build: &mut Command) -> Result<String, String> {
-        let stamp = cargo::target_directory()?.join("built").join(self.name);
-        let inputs = dependency_inputs();
-        let is_first = !fs::read_to_string(&stamp).is_ok_and(|recorded| recorded == inputs);
-        let cores = thread::available_parallelism().map_or(1, usize::from);
-        println!("dev: {}", self.forecast(is_first, cores));
-        let output = thread::scope(|scope| {
-            let (_running, ended) = mpsc::sync_channel(0);
-            // In a terminal, cargo draws a progress bar.
-            if !std::io::stderr().is_terminal() {
-                scope.spawn(move || self.report_minutes(&ended, cores));
-            }
-            build.stderr(Stdio::inherit()).output()
-        });
-        let output = output.map_err(|error| format!("run cargo: {error}"))?;
-        if !output.status.success() {
-            return Err(format!("the {} ended with {}", self.name, output.status));
-        }
-        files::write(&stamp, inputs).map_err(failed("write", &stamp))?;
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    // Cargo reports some units as up to date only late. Dependencies rarely change, so they count once one has.
+    if !compiled.iter().any(|it| it.is_dependency()) {
+        pending.retain(|it| !it.is_dependency());
     }
-
-    fn minutes(&self, cores: usize) -> usize {
-        self.cpu_minutes.div_ceil(cores.min(USEFUL_CORES))
+    let minutes = elapsed.as_secs_f64() / 60.0;
+    if compiled.is_empty() || (compiled.len() < MIN_UNITS && !pending.is_empty()) {
+        return format!("no estimate after {minutes:.0} min (units compiled: {count})");
     }
-
-    fn forecast(&self, is_first: bool, cores: usize) -> String {
-        let (name, minutes) = (self.name, self.minutes(cores));
-        match is_first {
-            true => format!("the first {name} takes about {minutes} minutes on this machine"),
-            false => format!("{name}: only what has changed (everything takes {minutes} minutes)"),
-        }
-    }
-
-    fn report_minutes(&self, ended: &Receiver<()>, cores: usize) {
-        let (name, minutes) = (self.name, self.minutes(cores));
-        let mut elapsed = 0;
-        while ended.recv_timeout(Duration::from_secs(60)) == Err(RecvTimeoutError::Timeout) {
-            elapsed += 1;
-            eprintln!("dev: {name}: minute {elapsed} of up to about {minutes}");
-        }
-    }
-}
-
-/// Returns a hash of the compiler's version and the profiles, a change of which rebuilds the dependencies too.
-fn dependency_inputs() -> String {
-    let mut hasher = DefaultHasher::new();
-    let compiler = Command::new("rustc").arg("--version").output();
-    compiler.ok().map(|it| it.stdout).hash(&mut hasher);
-    let manifest = fs::read_to_string("Cargo.toml").unwrap_or_default();
-    for profile in manifest
-        .split("\n[")
-        .filter(|it| it.starts_with("profile."))
-    {
-        profile.hash(&mut hasher);
-    }
-    format!("{:x}", hasher.finish())
+    let [done, left] =
+        [&compiled, &pending].map(|units| units.iter().map(|it| it.weight).sum::<f64>());
+    format!(
+        "{}% after {minutes:.0} min ({count} of {} units), about {} min left at this pace",
+        (done / (done + left) * 100.0).floor(),
+        count + pending.len(),
+        (minutes * left / done).ceil().max(1.0),
+    )
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Cost;
+    use super::{Duration, Unit, describe};
+
+    /// Describes a build in which the first unit was up to date and the next three are compiled.
+    fn after(minutes: u64, plan: &[(&str, f64)]) -> String {
+        let unit = |&(package, weight): &(&str, f64)| Unit {
+            package: package.to_owned(),
+            source: "s".to_owned(),
+            weight,
+        };
+        let messages = [true, false, false, false].map(|fresh| {
+            format!(r#"{{"reason":"compiler-artifact","package_id":"path+a","src_path":"s","fresh":{fresh}}}"#)
+        });
+        describe(
+            &Vec::from_iter(plan.iter().map(unit)),
+            &messages.join("\n"),
+            Duration::from_secs(60 * minutes),
+        )
+    }
 
     #[test]
-    fn the_forecast_follows_the_cores_that_a_build_can_use() {
-        let cost = Cost::new("build", 40);
-        assert!(cost.forecast(true, 2).contains("about 20 minutes"));
-        assert!(cost.forecast(true, 64).contains("about 5 minutes"));
-        assert!(cost.forecast(false, 2).contains("only what has changed"));
+    fn the_estimate_follows_weights_and_pace_and_ignores_what_is_up_to_date() {
+        let mut plan = [500.0, 1.0, 1.0, 1.0, 9.0]
+            .map(|it| ("path+a", it))
+            .to_vec();
+        plan.push(("registry+b", 500.0));
+        assert_eq!(
+            after(2, &plan),
+            "25% after 2 min (3 of 4 units), about 6 min left at this pace"
+        );
+        assert!(after(40, &plan).contains("about 120 min left"));
+    }
+
+    #[test]
+    fn without_a_plan_units_are_only_counted() {
+        assert_eq!(after(2, &[]), "no estimate after 2 min (units compiled: 3)");
     }
 }
