@@ -37,6 +37,7 @@ mod rocksdb;
 mod s3;
 mod setup;
 mod skips;
+mod sudo;
 mod tables;
 mod test;
 mod tidy;

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::{cargo, rocksdb};
+use crate::{cargo, rocksdb, sudo};
 
 /// Debian packages and the file by which each is known to be there.
 const PACKAGES: &[(&str, &str)] = &[
@@ -30,15 +30,21 @@ const PACKAGES: &[(&str, &str)] = &[
     ("librocksdb-dev", "/usr/include/rocksdb/c.h"),
 ];
 
+/// The packages without which nothing can be built.
+const REQUIRED: [&str; 2] = ["g++", "libclang-dev"];
+
 /// Debian's PgBouncer, and the copy of it that the tests of `platform/postgres` also accept.
 const PGBOUNCER: [&str; 2] = ["/usr/sbin/pgbouncer", "/usr/local/lib/devflow/pgbouncer"];
+
+/// With a pseudo-terminal, dpkg would stop a background job.
+const APT_OPTIONS: &str = "-y -qq --no-install-recommends -o Dpkg::Use-Pty=0";
 
 const MARK: &str = "# Written by `./dev setup`; delete it to have it written again.";
 
 /// Installs packages where apt is, says what to install elsewhere, and writes
 /// cargo's configuration.
 pub(crate) fn for_building() -> Result<(), String> {
-    packages(PACKAGES)?;
+    available_packages(PACKAGES)?;
     crates()?;
     cargo_configuration()
 }
@@ -71,8 +77,10 @@ pub(crate) fn for_testing() -> Result<(), String> {
             wanted.push((package, file));
         }
     }
-    packages(&wanted)?;
-    pgbouncer()?;
+    available_packages(&wanted)?;
+    if let Err(error) = pgbouncer() {
+        eprintln!("dev: continuing without PgBouncer, whose tests are skipped: {error}");
+    }
     crates()?;
     cargo_configuration()
 }
@@ -83,15 +91,29 @@ fn pgbouncer() -> Result<(), String> {
     if PGBOUNCER.into_iter().any(exists) || !exists("/usr/bin/apt-get") {
         return Ok(());
     }
-    apt(&["update", "-qq"])?;
-    shell(&format!(
-        r#"set -e; sudo=sudo; [ "$(id -u)" != 0 ] || sudo=
-        work=$(mktemp -d); trap 'rm -rf "$work"' EXIT; cd "$work"
-        apt-get download -qq pgbouncer; dpkg-deb -x ./*.deb .
-        $sudo apt-get satisfy -y -qq --no-install-recommends "$(dpkg-deb -f ./*.deb Depends)"
-        $sudo install -D usr/sbin/pgbouncer {}"#,
+    println!("dev: installing PgBouncer");
+    sudo::run(&format!(
+        r#"work=$(mktemp -d); trap 'rm -rf "$work"' EXIT; cd "$work"
+        apt-get update -qq; apt-get download -qq pgbouncer; dpkg-deb -x ./*.deb .
+        apt-get satisfy {APT_OPTIONS} "$(dpkg-deb -f ./*.deb Depends)"
+        install -D usr/sbin/pgbouncer {}"#,
         PGBOUNCER[1]
     ))
+}
+
+/// Like [`packages`], but only warns unless a [required](REQUIRED) one stays missing.
+fn available_packages(wanted: &[(&str, &str)]) -> Result<(), String> {
+    let Err(error) = packages(wanted) else {
+        return Ok(());
+    };
+    if wanted
+        .iter()
+        .any(|(name, file)| REQUIRED.contains(name) && !Path::new(file).exists())
+    {
+        return Err(error);
+    }
+    eprintln!("dev: {error}\ndev: continuing, but tests that need these packages cannot pass");
+    Ok(())
 }
 
 /// Installs the Debian packages whose files are missing.
@@ -112,13 +134,12 @@ pub(crate) fn packages(wanted: &[(&str, &str)]) -> Result<(), String> {
         );
         return Ok(());
     }
-    println!("dev: installing {}", missing.join(" "));
-    apt(&["update", "-qq"])?;
-    apt(&[
-        &["install", "-y", "-qq", "--no-install-recommends"],
-        missing.as_slice(),
-    ]
-    .concat())
+    let names = missing.join(" ");
+    println!("dev: installing {names}");
+    sudo::run(&format!(
+        "apt-get update -qq; apt-get install {APT_OPTIONS} {names}"
+    ))
+    .map_err(|error| format!("{error}: run `apt-get install {names}` as root"))
 }
 
 /// Runs a shell command, which must succeed.
@@ -128,32 +149,6 @@ pub(crate) fn shell(command: &str) -> Result<(), String> {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(format!("`{command}` ended with {status}")),
         Err(error) => Err(format!("run sh: {error}")),
-    }
-}
-
-fn apt(arguments: &[&str]) -> Result<(), String> {
-    let root = Command::new("id")
-        .arg("-u")
-        .output()
-        .is_ok_and(|id| id.stdout == b"0\n");
-    let mut command = if root {
-        Command::new("apt-get")
-    } else {
-        let mut sudo = Command::new("sudo");
-        sudo.arg("apt-get");
-        sudo
-    };
-    let status = command
-        .args(arguments)
-        .env("DEBIAN_FRONTEND", "noninteractive")
-        .stdout(std::process::Stdio::null())
-        .status();
-    match status {
-        Ok(status) if status.success() => Ok(()),
-        _ => Err(format!(
-            "`apt-get {}` failed: run it as root, or let this user use sudo",
-            arguments.join(" ")
-        )),
     }
 }
 
