@@ -44,10 +44,7 @@ pub(crate) fn peers() -> Result<Vec<String>, String> {
 }
 
 /// Runs the tests of every crate, even after one has failed.
-pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
-    if !arguments.is_empty() {
-        return Err("./dev clients ci takes no arguments".to_owned());
-    }
+pub(crate) fn run() -> Result<(), String> {
     let prefix = tools::directory("ci-clients")?;
     tools::report(setup::packages(DEBIAN));
     tools::report(tools::conda(&prefix, CONDA));

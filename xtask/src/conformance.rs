@@ -3,7 +3,7 @@
 use crate::test::binaries;
 use crate::{setup, tools};
 
-const USAGE: &str = "usage: ./dev conformance actions PATH [WORKFLOWS]
+pub(crate) const USAGE: &str = "usage: ./dev conformance actions PATH [WORKFLOWS]
   PATH       a checkout of github.com/actions/languageservices
   WORKFLOWS  a directory with the workflow files of real repositories, one directory each
 usage: ./dev conformance gitea PATH

@@ -14,21 +14,25 @@ const DEBIAN: &[(&str, &str)] = &[
     ("python3", "/usr/bin/python3"),
 ];
 
-/// Runs the command that the arguments name, or returns `None` if it is not one of these.
-pub(crate) fn run(arguments: &[String]) -> Option<Result<(), String>> {
-    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    Some(match arguments[..] {
-        ["tea"] => story("tea", "tea=0.12.0", &[]),
-        ["goreleaser"] => story("goreleaser", "goreleaser=2.11.2", &[]),
-        ["renovate"] => story("renovate", "nodejs=24.16.0", &[]),
-        ["terraform-provider", program] if Path::new(program).is_file() => {
+pub(crate) fn tea() -> Result<(), String> {
+    story("tea", "tea=0.12.0", &[])
+}
+
+pub(crate) fn goreleaser() -> Result<(), String> {
+    story("goreleaser", "goreleaser=2.11.2", &[])
+}
+
+pub(crate) fn renovate() -> Result<(), String> {
+    story("renovate", "nodejs=24.16.0", &[])
+}
+
+pub(crate) fn terraform_provider(arguments: &[String]) -> Result<(), String> {
+    match arguments {
+        [program] if Path::new(program).is_file() => {
             story("terraform", "opentofu=1.11.5", &["--provider", program])
         }
-        ["terraform-provider", ..] => {
-            Err("give the path of the program terraform-provider-gitea".to_owned())
-        }
-        _ => return None,
-    })
+        _ => Err("give the path of the program terraform-provider-gitea".to_owned()),
+    }
 }
 
 /// Installs a client's package from conda-forge, and runs its story.

@@ -15,18 +15,8 @@ const DEBIAN: &[(&str, &str)] = &[
     ("iproute2", "/usr/bin/ip"),
 ];
 
-/// Runs the command that the arguments name, or returns `None` if it is not one of these.
-pub(crate) fn run(arguments: &[String]) -> Option<Result<(), String>> {
-    let (name, rest) = arguments.split_first()?;
-    Some(match (name.as_str(), rest) {
-        ("gh", []) => test_command("gh").and_then(|mut test| tools::install(&mut test)),
-        ("github-schema", []) => crate::github_schema::run(),
-        ("bots", [directory]) => bots(directory),
-        ("bots", _) => {
-            Err("name the directory that has the actions' clones as OWNER/NAME".to_owned())
-        }
-        _ => return None,
-    })
+pub(crate) fn gh() -> Result<(), String> {
+    tools::install(&mut test_command("gh")?)
 }
 
 /// Installs `gh` and Node.js, and returns their prefix.
@@ -36,7 +26,10 @@ pub(crate) fn install() -> Result<PathBuf, String> {
     Ok(prefix)
 }
 
-fn bots(directory: &str) -> Result<(), String> {
+pub(crate) fn bots(arguments: &[String]) -> Result<(), String> {
+    let [directory] = arguments else {
+        return Err("name the directory that has the actions' clones as OWNER/NAME".to_owned());
+    };
     let actions =
         std::fs::canonicalize(directory).map_err(|error| format!("open {directory}: {error}"))?;
     let mut test = test_command("bots")?;

@@ -14,52 +14,39 @@ const SCIM_TESTER: [&str; 4] = [
 const COPY_DEPENDENCIES: &str =
     "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
 
-/// Runs the command that the arguments name, or returns `None` if it is not one of these.
-pub(crate) fn run(arguments: &[String]) -> Option<Result<(), String>> {
-    let [name] = arguments else { return None };
-    match name.as_str() {
-        "insights" => Some(insights()),
-        "mcp" => Some(mcp()),
-        "monitoring" => Some(monitoring()),
-        "neo4j" => Some(neo4j()),
-        "scim" => Some(scim()),
-        _ => None,
-    }
-}
-
 fn tests_of(package: &str) -> Result<Command, String> {
     let mut tests = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
     tests.args(["test", "--all", "-p", package]);
     Ok(tests)
 }
 
-fn insights() -> Result<(), String> {
+pub(crate) fn insights() -> Result<(), String> {
     setup::packages(&[("chromium", "/usr/bin/chromium")])?;
     setup::shell("npm ci --silent")?;
     let screenshots = cargo::target_directory()?.join("screenshots");
     tools::install(tests_of("reporting-insights")?.env("E2E_SCREENSHOTS", screenshots))
 }
 
-fn mcp() -> Result<(), String> {
+pub(crate) fn mcp() -> Result<(), String> {
     setup::packages(&[tools::VENV])?;
     let venv = tools::directory("mcp")?;
     tools::python(&venv, &[MCP_SDK])?;
     tools::install(tests_of("integrations-mcp")?.env("MCP_PYTHON", venv.join("bin/python")))
 }
 
-fn scim() -> Result<(), String> {
+pub(crate) fn scim() -> Result<(), String> {
     setup::packages(&[tools::VENV])?;
     let venv = tools::directory("scim")?;
     tools::python(&venv, &SCIM_TESTER)?;
     tools::install(tests_of("frontend-scim")?.env("SCIM_PYTHON", venv.join("bin/python")))
 }
 
-fn monitoring() -> Result<(), String> {
+pub(crate) fn monitoring() -> Result<(), String> {
     setup::packages(&[("prometheus", "/usr/bin/promtool")])?;
     tools::install(tests_of("devflow")?.arg("monitoring::"))
 }
 
-fn neo4j() -> Result<(), String> {
+pub(crate) fn neo4j() -> Result<(), String> {
     setup::packages(&[
         ("default-jdk-headless", "/usr/bin/javac"),
         ("maven", "/usr/bin/mvn"),

@@ -9,6 +9,7 @@ mod advisories;
 mod build;
 mod cargo;
 mod ci_clients;
+mod clients;
 mod conformance;
 mod deploy_clients;
 mod earlier;
@@ -38,10 +39,12 @@ mod s3;
 mod setup;
 mod skips;
 mod sudo;
+mod suites;
 mod tables;
 mod test;
 mod tidy;
 mod tools;
+mod web_clients;
 
 use std::process::ExitCode;
 
@@ -70,6 +73,21 @@ const CHORES: &[(&str, &str, Chore)] = &[
         lint::run,
     ),
     (
+        "suites",
+        "list every suite with its state on this code (names add prerequisites and watched paths)",
+        suites::list,
+    ),
+    (
+        "release-check",
+        "run the suites that have not passed on this code (all, or the named ones)",
+        suites::release_check,
+    ),
+    (
+        "ci",
+        "the end of .ci/run: the short Chromium suites, and changed SQL on PostgreSQL",
+        suites::ci::run,
+    ),
+    (
         "package",
         "build a release as a .deb and a tarball, in dist/ (--out DIR --lto --bundled-rocksdb)",
         package::run,
@@ -91,8 +109,8 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "clients",
-        "real git against one node, and against three nodes and two frontends (`oci`, `ci`, `deploy`, `docker`, `gh`, `github-schema`, `goreleaser`, `import`, `import-registry`, `insights`, `mcp`, `monitoring`, `neo4j`, `renovate`, `scim`, `tea`, `terraform-provider PROGRAM`, `packages` or a type: their clients; `bots DIRECTORY`: popular actions; `firefox`: a review; `installed DIRECTORY`: the tutorial on the packages; `model FILE`: llama.cpp; `mirrors`: Gitea and OpenSSH; `proxy`: builds through a failing upstream; `sso`: Keycloak and slapd; `web`: browser and REST)",
-        programs::clients,
+        "real git against one node and a cluster; with a name or a package type, other real clients (`./dev suites` lists them)",
+        clients::run,
     ),
     (
         "conformance",
@@ -165,7 +183,7 @@ fn main() -> ExitCode {
     let Some((_, _, chore)) = CHORES.iter().find(|(chore, _, _)| *chore == name) else {
         eprintln!("usage: ./dev CHORE [ARGUMENTS]\n");
         for (chore, purpose, _) in CHORES {
-            eprintln!("  {chore:<11} {purpose}");
+            eprintln!("  {chore:<13} {purpose}");
         }
         return if name == "help" {
             ExitCode::SUCCESS

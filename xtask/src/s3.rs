@@ -59,7 +59,8 @@ fn tests_of(package: &str) -> Result<Command, String> {
 }
 
 fn pass(tests: &mut Command) -> Result<(), String> {
-    match tests.status() {
+    // Otherwise a skipped test would look like a passed one.
+    match tests.arg("--show-output").status() {
         Ok(status) if status.success() => Ok(()),
         Ok(_) => Err("not all tests passed".to_owned()),
         Err(error) => Err(format!("run the tests: {error}")),

@@ -6,7 +6,7 @@ use std::path::Path;
 use crate::files::failed;
 use crate::outcome::Outcome;
 
-const LIST: &str = ".ci/allowed-skips.txt";
+pub(crate) const LIST: &str = ".ci/allowed-skips.txt";
 
 /// Turns each skip that is not on the list into a failure.
 pub(crate) fn enforce(outcome: &mut Outcome) -> Result<(), String> {
@@ -15,9 +15,14 @@ pub(crate) fn enforce(outcome: &mut Outcome) -> Result<(), String> {
     Ok(())
 }
 
-fn fail_unlisted(outcome: &mut Outcome, list: &str) {
+/// Returns the lines of the list without its comments.
+pub(crate) fn patterns(list: &str) -> Vec<&str> {
     let lines = list.trim_start_matches('\u{feff}').lines().map(str::trim);
-    let patterns: Vec<&str> = lines.filter(|line| !line.starts_with('#')).collect();
+    lines.filter(|line| !line.starts_with('#')).collect()
+}
+
+fn fail_unlisted(outcome: &mut Outcome, list: &str) {
+    let patterns = patterns(list);
     let is_listed = |line: &str| patterns.iter().any(|pattern| matches(pattern, line));
     let is_unlisted = |skip: &mut String| !skip.lines().all(is_listed);
     for skip in outcome.skipped.extract_if(.., is_unlisted) {
@@ -28,7 +33,7 @@ fn fail_unlisted(outcome: &mut Outcome, list: &str) {
 }
 
 /// Returns whether `text` equals `pattern`, in which `*` stands for any text.
-fn matches(pattern: &str, text: &str) -> bool {
+pub(crate) fn matches(pattern: &str, text: &str) -> bool {
     let Some((start, rest)) = pattern.split_once('*') else {
         return pattern == text;
     };

@@ -131,14 +131,9 @@ pub(crate) fn keycloak() -> Result<PathBuf, String> {
     Ok(prefix)
 }
 
-/// Installs the programs of `./dev clients web` and returns the path of schemathesis.
-pub(crate) fn web_clients() -> Result<PathBuf, String> {
-    report(setup::packages(&[
-        ("chromium", "/usr/bin/chromium"),
-        ("git-credential-oauth", "/usr/bin/git-credential-oauth"),
-        VENV,
-    ]));
-    setup::shell("npm ci --silent")?;
+/// Installs schemathesis and returns its program. A failure is only printed.
+pub(crate) fn schemathesis() -> Result<PathBuf, String> {
+    report(setup::packages(&[VENV]));
     let venv = directory("schemathesis")?;
     let program = venv.join("bin/schemathesis");
     if !program.exists() {

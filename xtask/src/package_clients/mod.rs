@@ -50,6 +50,11 @@ pub(crate) fn is_selected(name: &str) -> bool {
     name == "packages" || types().any(|(_, clients)| clients.names.contains(&name))
 }
 
+/// `./dev clients packages`.
+pub(crate) fn run_all(names: &[String]) -> Result<(), String> {
+    run(&[&["packages".to_owned()], names].concat())
+}
+
 /// Runs the tests of the named types; `packages` stands for all.
 pub(crate) fn run(names: &[String]) -> Result<(), String> {
     if let Some(name) = names.iter().find(|name| !is_selected(name)) {

@@ -3,6 +3,7 @@
 mod rules;
 mod source;
 mod sql;
+mod statements;
 #[cfg(test)]
 mod tests;
 mod usage;
@@ -14,6 +15,7 @@ use std::{fs, io};
 use self::rules::{Grant, RULES, Rules};
 use self::source::Source;
 use self::sql::{Access, Target};
+pub(crate) use self::statements::statements;
 use self::usage::Usage;
 use crate::tidy::Member;
 
@@ -45,11 +47,8 @@ pub(crate) fn check(members: &[Member], faults: &mut Vec<String>) {
 impl Crate {
     fn read(member: &Member) -> io::Result<Self> {
         let (path, mut sources) = (member.path.to_string_lossy().into_owned(), Vec::new());
-        let (directory, is_exempt) = (
-            member.path.join("src"),
-            RULES.exempt.contains(&path.as_str()),
-        );
-        if !is_exempt && !path.ends_with("/testkit") && directory.is_dir() {
+        let directory = member.path.join("src");
+        if is_checked(&path) && directory.is_dir() {
             sources = read_sources(&directory)?;
         }
         let manifest = fs::read_to_string(member.path.join("Cargo.toml"))?;
@@ -80,6 +79,11 @@ impl Crate {
     fn is_below(&self, directory: &str) -> bool {
         Path::new(&self.path).starts_with(directory)
     }
+}
+
+/// Returns whether the crate at `path` may have SQL of the application.
+fn is_checked(path: &str) -> bool {
+    !RULES.exempt.contains(&path) && !path.ends_with("/testkit")
 }
 
 /// Reads a directory's files, except for the modules that are declared with `#[cfg(test)]`.

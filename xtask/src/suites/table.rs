@@ -1,0 +1,112 @@
+//! The table of all suites.
+//!
+//! A row has a name, the minutes on two cores once the quick build and the tests are compiled, a shell command, and the
+//! watched paths. `release-check` runs the rows in this order.
+
+use super::suite::{Suite, suite};
+use crate::{
+    ci_clients, clients, deploy_clients, gitea_clients, github_clients, github_schema,
+    integration_clients, model_client, package_clients, proxy_clients, web_clients,
+};
+
+const STORAGE: &str = "base chunking raft storage-node jepsen/src";
+
+/// The long tests whose programs another suite installs, or whose data the repository does not have.
+const RUN_ELSEWHERE: &[&str] = &[
+    "*./dev clients *",
+    "*./dev s3*",
+    "* is not set",
+    "*: Chromium or the packages of `npm ci` are not installed",
+    "*: SCANNERS_PATH does not list *",
+    "*: set SAST_HISTORIES or SAST_TREES *",
+];
+
+#[rustfmt::skip]
+pub(crate) const SUITES: &[Suite] = &[
+    suite("lint", 13, "./dev lint --strict", "."),
+    suite("test", 20, "./dev test --strict", ".").needs("root"),
+
+    // Browsers and REST.
+    suite("forms", 1, "./dev clients web forms", "e2e/forms.test.js frontend/ui"),
+    suite("review", 1, "./dev clients web review", "e2e/review.test.js frontend/ui review/pages review/reviews"),
+    suite("browser", 14, "./dev clients web browser", "e2e/browser.test.js e2e/browser.js e2e/pages.js e2e/server.js frontend"),
+    suite("identity", 3, "./dev clients web identity", "e2e/identity.test.js frontend/oauth frontend/passkeys"),
+    suite("collaboration", 3, "./dev clients web collaboration", "e2e/collaboration.test.js review/merge review/pages tracker/pages"),
+    suite("documents", 1, "./dev clients web documents", "e2e/documents.test.js frontend/documents frontend/markup frontend/renderers"),
+    suite("rendered-diffs", 1, "./dev clients web rendered-diffs", "e2e/rendered-diffs.test.js frontend/notebook frontend/rendered-diff"),
+    suite("boards", 2, "./dev clients web boards", "e2e/boards.test.js tracker/boards"),
+    suite("live", 1, "./dev clients web live", "e2e/live.test.js frontend/ui tracker/live"),
+    suite("editor", 1, "./dev clients web editor", "e2e/editor.test.js frontend/ui tracker/ui"),
+    suite("links", 1, "./dev clients web links", "e2e/links.test.js frontend/markup tracker/pages tracker/ui"),
+    suite("lists", 1, "./dev clients web lists", "e2e/lists.test.js tracker/notifications tracker/pages tracker/ui"),
+    suite("search", 1, "./dev clients web search", "e2e/search.test.js search/pages"),
+    suite("navigation", 2, "./dev clients web navigation", "e2e/navigation.test.js frontend/code-ui search/navigation search/symbols"),
+    suite("manual", 1, "./dev clients web manual", "e2e/manual.test.js docs frontend/manual"),
+    suite("security", 2, "./dev clients web security", "e2e/security.test.js review/dashboard review/findings-ui review/security"),
+    suite("sdk", 1, "./dev clients web sdk", "e2e/sdk.test.js e2e/sdk ci/settings frontend integrations/gitea review/pulls tracker/api"),
+    suite("schema", 4, "./dev clients web schema", "e2e/schema.test.js ci frontend integrations registry/management review tracker"),
+    suite("replay", 2, "./dev clients web replay", "e2e/replay.test.js git/services review/merge").needs("$E2E_REPLAY_REPOSITORY"),
+    suite("firefox", 2, "./dev clients firefox", "e2e/review.test.js frontend/ui review/pages")
+        .runs(web_clients::firefox).may_skip(&["*Playwright does not switch scripts off in Firefox"]),
+    suite("sso", 3, "./dev clients sso", "e2e/sso.test.js e2e/identity-providers.js frontend/sso")
+        .runs(web_clients::sso).needs("java mvn /usr/sbin/slapd"),
+    suite("insights", 2, "./dev clients insights", "e2e/insights.js reporting/insights").runs(integration_clients::insights),
+
+    // Git and storage.
+    suite("git", 1, "./dev clients", "frontend/git frontend/ssh git jepsen/src/clients"),
+    suite("git-suite", 30, r#"./dev git-suite "$GIT_SOURCE_TREE""#, "git jepsen/src/git_suite").needs("/usr/sbin/apache2"),
+    suite("failover", 1, "./dev failover", STORAGE),
+    suite("backups", 4, "./dev backups", STORAGE),
+    suite("s3", 5, "./dev s3", "base/objects storage-node/backup storage-node/server").needs("python3"),
+    suite("chaos", 10, "./dev chaos", STORAGE).needs("root /dev/net/tun go"),
+    suite("chaos-postgres", 10, "./dev chaos --postgres", "jepsen/src/chaos platform/db platform/postgres").needs("root /dev/net/tun go"),
+    suite("upgrade", 25, "./dev upgrade", "base/rpc raft storage-node platform/db xtask/src/earlier.rs"),
+    suite("simulation", 20, "./dev simulate --seed 1000 --seeds 100 --jobs 2", "base raft storage-node jepsen/simulation"),
+    suite("collection-model", 10, "./dev model whole 1", "jepsen/collection-model storage-node/machine"),
+
+    // Registries.
+    suite("oci", 1, "./dev clients oci", "jepsen/src/clients/oci registry/core registry/oci").runs_with(clients::oci).needs("micromamba"),
+    suite("packages", 60, "./dev clients packages", "registry xtask/src/package_clients").runs_with(package_clients::run_all)
+        .needs("micromamba").may_skip(&["*: DEVFLOW_*_MIRROR is not set", "*: WINGET_OPENAPI does not name *"]),
+    suite("proxy", 11, "./dev clients proxy", "e2e/proxy/builds.test.js e2e/proxy registry").runs_with(proxy_clients::run).needs("micromamba"),
+
+    // CI and deployment.
+    suite("ci", 30, "./dev clients ci", "ci e2e/ci.js").runs(ci_clients::run).needs("root micromamba go")
+        .may_skip(&["*: ACTIONS_* is not set"]),
+    suite("docker", 10, "./dev clients docker", "ci/executors ci/runner deploy").runs_with(deploy_clients::run_on_engines).needs("root micromamba node"),
+    suite("deploy", 13, "./dev clients deploy", "deploy").runs_with(deploy_clients::run).needs("root micromamba python3"),
+    suite("monitoring", 3, "./dev clients monitoring", "deploy reporting/monitoring").runs(integration_clients::monitoring),
+
+    // Other forges and their clients.
+    suite("gh", 3, "./dev clients gh", "e2e/github/gh.test.js e2e/github github").runs(github_clients::gh).needs("micromamba"),
+    suite("bots", 3, r#"./dev clients bots "$ACTION_CLONES""#, "e2e/github/bots.test.js e2e/github ci/runner github")
+        .runs_with(github_clients::bots).needs("micromamba"),
+    suite("github-schema", 5, "./dev clients github-schema", "e2e/github github integrations/webhooks").runs(github_schema::run).needs("npm"),
+    suite("tea", 2, "./dev clients tea", "e2e/gitea integrations/gitea review/pulls tracker/api").runs(gitea_clients::tea).needs("micromamba"),
+    suite("goreleaser", 2, "./dev clients goreleaser", "e2e/gitea frontend/releases").runs(gitea_clients::goreleaser).needs("micromamba"),
+    suite("renovate", 4, "./dev clients renovate", "e2e/gitea integrations/gitea review/pulls tracker/api").runs(gitea_clients::renovate).needs("micromamba"),
+    suite("terraform-provider", 2, r#"./dev clients terraform-provider "$TERRAFORM_PROVIDER""#, "e2e/gitea frontend/orgs frontend/repositories integrations/gitea")
+        .runs_with(gitea_clients::terraform_provider).needs("micromamba"),
+    suite("mirrors", 2, "./dev clients mirrors", "git/client integrations/mirrors").runs(clients::mirrors).needs("micromamba /usr/sbin/sshd"),
+    suite("import", 7, "./dev clients import", "integrations/import integrations/sources").runs(clients::import).needs("micromamba")
+        .may_skip(&["*run ./dev clients import-registry"]),
+    suite("import-registry", 3, "./dev clients import-registry", "integrations/import integrations/sources")
+        .runs(clients::import_registry).needs("npm /usr/bin/docker-registry"),
+    suite("gitea-routes", 1, r#"./dev conformance gitea "$GITEA_SWAGGER""#, "integrations/gitea"),
+    suite("actions", 1, r#"./dev conformance actions "$ACTIONS_TEST_DATA" "$ACTIONS_REAL_WORKFLOWS""#, "ci/workflow"),
+    suite("pipelines", 1, r#"./dev conformance pipelines "$PIPELINES""#, "integrations/convert").needs("micromamba"),
+
+    // Other integrations.
+    suite("scim", 1, "./dev clients scim", "frontend/scim").runs(integration_clients::scim),
+    suite("mcp", 2, "./dev clients mcp", "integrations/mcp").runs(integration_clients::mcp),
+    suite("neo4j", 3, "./dev clients neo4j", "review/dependencies").runs(integration_clients::neo4j).may_skip(&["*: OSV_CORPUS is not set"]),
+    suite("model-review", 10, r#"./dev clients model "$GGUF_MODEL""#, "review/model").runs_with(model_client::run).needs("micromamba"),
+
+    // The whole product.
+    suite("advisories", 5, r#"./dev advisories ${RUSTSEC_DATABASE:+"${RUSTSEC_DATABASE}"}"#, "Cargo.lock"),
+    suite("postgres", 60, "./dev test --postgres --strict", "platform/db platform/postgres").needs("root"),
+    suite("long", 180, "./dev test --all", "base chunking git jepsen raft storage-node").needs("root /dev/net/tun").may_skip(RUN_ELSEWHERE),
+    suite("fuzz", 60, "./dev fuzz", "ci/fuzz ci/workflow frontend/fuzz frontend/markup git registry review/fuzz scan search"),
+    suite("installed", 70, "./dev package --out target/packages && ./dev clients installed target/packages", "deploy docs/tutorial.md xtask/src/package")
+        .runs_with(deploy_clients::run_installed).needs("root micromamba"),
+];
