@@ -10,15 +10,17 @@ use crate::cargo::{self, json_string};
 use crate::files;
 
 /// The weight of a kilobyte of the workspace's code.
-const WORKSPACE_KB: f64 = 0.17;
+const WORKSPACE_KB: f64 = 0.07;
+/// The weight of the generics that even a small crate of the workspace instantiates.
+const WORKSPACE_CRATE: f64 = 5.0;
 /// The weight of a kilobyte of a dependency, which instantiates fewer generics.
-const DEPENDENCY_KB: f64 = 0.005;
+const DEPENDENCY_KB: f64 = 0.0055;
 /// Above this size, most of a dependency is tables or disabled features.
 const MAX_DEPENDENCY_KB: f64 = 1000.0;
 /// The weight of linking a program or a test binary.
 const LINK: f64 = 4.0;
 /// The cost of optimising, of only checking, and of integration tests, relative to unoptimised code.
-const OPTIMISED: f64 = 2.5;
+const OPTIMISED: f64 = 2.0;
 const CHECKED: f64 = 0.4;
 const TEST_CODE: f64 = 0.5;
 /// The build scripts that compile C, by the start of their package's name.
@@ -93,7 +95,7 @@ fn parse(json: &str, compiles_rocksdb: bool) -> Option<Unit> {
             let code = match kind {
                 _ if unit.is_dependency() => size.min(MAX_DEPENDENCY_KB) * DEPENDENCY_KB,
                 "test" => size * WORKSPACE_KB * TEST_CODE,
-                _ => size * WORKSPACE_KB,
+                _ => WORKSPACE_CRATE + size * WORKSPACE_KB,
             };
             let link = if mode == "test" || kind == "bin" {
                 LINK
