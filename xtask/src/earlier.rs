@@ -5,10 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::cargo;
-
-/// Where the machine version stands, and the line that says it.
-const VERSION_FILE: &str = "storage-node/api/src/map/mod.rs";
-const VERSION_LINE: &str = "^pub const MACHINE_VERSION";
+use crate::suites::LATEST_RELEASE;
 
 /// A profile that builds as quickly as possible. It inherits from `release`, because the `dev`
 /// profiles of earlier revisions optimise many crates.
@@ -28,17 +25,14 @@ blake2.opt-level = 2
 libsqlite3-sys.opt-level = 2
 "#;
 
-/// Builds `devflow` of a revision, or of the last one before the machine version rose;
-/// returns its binary. What was built before is not built again.
+/// Builds `devflow` of a revision, or of the latest release, and returns its binary.
+/// What was built before is not built again.
 ///
 /// It has a target directory of its own, since cargo takes the crates of two checkouts in
 /// one for the same; that is removed with the checkout. Cargo runs in the present checkout,
 /// whose configuration selects the system's RocksDB, and downloads only crates that it lacks.
 pub(crate) fn build(revision: Option<&str>) -> Result<PathBuf, String> {
-    let wanted = match revision {
-        Some(revision) => revision.to_owned(),
-        None => before_last_rise()?,
-    };
+    let wanted = revision.unwrap_or(LATEST_RELEASE);
     let commit = git(&["rev-parse", "--verify", &format!("{wanted}^{{commit}}")])?;
     let place = cargo::target_directory()?.join("earlier").join(&commit);
     let binary = place.join("devflow");
@@ -75,16 +69,6 @@ pub(crate) fn build(revision: Option<&str>) -> Result<PathBuf, String> {
         fs::remove_dir_all(&done).map_err(failed)?;
     }
     Ok(binary)
-}
-
-/// The parent of the commit that last changed the machine version.
-fn before_last_rise() -> Result<String, String> {
-    let pattern = format!("-G{VERSION_LINE}");
-    let rise = git(&["log", "-1", "--format=%H", &pattern, "--", VERSION_FILE])?;
-    if rise.is_empty() {
-        return Err("the machine version has never risen: give --from a revision".to_owned());
-    }
-    Ok(format!("{rise}^"))
 }
 
 /// Writes the files of a commit, without touching this checkout or what git knows of it.

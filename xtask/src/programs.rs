@@ -32,8 +32,8 @@ pub(crate) fn jepsen(subcommand: &str, arguments: &[String]) -> Result<(), Strin
     build::exec(&devflow.with_file_name("jepsen"), &[subcommand], arguments)
 }
 
-/// `./dev upgrade [--from REV|PATH]`: starts from a binary, or from the build of a revision. The default is the last
-/// revision before the machine version rose.
+/// `./dev upgrade [--from REV|PATH]`: starts from a binary, or from the build of a revision. The default is the
+/// latest release.
 pub(crate) fn upgrade(arguments: &[String]) -> Result<(), String> {
     let mut rest = arguments.to_vec();
     let at = rest.iter().position(|argument| argument == "--from");

@@ -1,13 +1,21 @@
 # shellcheck shell=bash
 # Users, an organisation and what administrators set for them.
 
+# add_token USER NAME JSON_FIELDS: creates the token that AS=NAME selects.
+add_token() {
+    send "/api/v1/users/$1/tokens" -u "$1:$PASSWORD" --json '{"name": "'"$2"'", '"$3"'}' | jq -j .sha1 >"client/$2-token"
+}
+
+add_user() {
+    [ "$1" = admin ] || AS='admin' api POST /admin/users '{"username": "'"$1"'", "email": "'"$1"'@example.org",
+        "password": "'"$PASSWORD"'", "must_change_password": false}'
+    add_token "$1" "$1" '"scopes": ["all"]'
+}
+
 add_accounts() {
     local user
     for user in admin owner reviewer guarded; do
-        [ $user = admin ] || AS='admin' api POST /admin/users '{"username": "'$user'", "email": "'$user'@example.org",
-            "password": "'"$PASSWORD"'", "must_change_password": false}'
-        send /api/v1/users/$user/tokens -u "$user:$PASSWORD" --json '{"name": "tests", "scopes": ["all"]}' |
-            jq -j .sha1 >client/$user-token
+        add_user $user
         AS=$user submit /login name=$user "password=$PASSWORD"
     done
     api POST /user/emails '{"emails": ["second@example.org"]}'
@@ -18,7 +26,6 @@ add_accounts() {
     ssh-keygen -q -t ed25519 -N '' -C owner -f user-key
     api POST /user/keys "$(jq -R '{title: "Laptop", key: .}' user-key.pub)"
     ssh-keyscan -t ed25519 -p 2222 127.0.0.1 | cut -d ' ' -f 2- >client/host-key
-    submit /user/settings/notifications mail=all
     AS='admin' api POST /admin/users/owner/badges '{"badge_slugs": ["founder"]}'
     AS='admin' submit /-/admin/invitations email=invited@example.org
     record /user /user/{emails,following,blocks,gpg_keys,keys}

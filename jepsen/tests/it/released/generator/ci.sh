@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# CI settings, actions, a runner and one run of workflow.yml.
+# CI settings and rules, actions, runners, and the runs of workflow.yml and propose.yml.
 
 add_ci_settings() {
     local staging=$APP/environments/staging
@@ -24,6 +24,8 @@ add_actions() {
         api POST /repos/$AS/action/contents/action.yml "$(jq -n '{content: ({name: "Greet", description: "Says hello",
             runs: {using: "composite", steps: [{run: "echo Hello", shell: "sh"}]}} | @base64)}')"
     done
+    AS='admin' api PUT /admin/actions/sources/owner/action '{"source": "local"}'
+    AS='admin' record /admin/actions/{sources,source-policy}
     record_text /api/v1/actions/marketplace 'Says hello'
 }
 
@@ -49,4 +51,52 @@ add_run() {
     record_page "${run#"$FORGE"}" 'A stored annotation'
     record_page "${run#"$FORGE"}" 'A stored summary'
     record_json /api/actions/oidc/.well-known/jwks
+}
+
+add_ci_rules() {
+    local actions=/orgs/works/actions registration=$SERVICE/actions/runners/registration-token queue personal
+    api PUT $actions/rules/actions '{"allowed": ["actions/*"], "blocked": ["actions/old"], "require_pinning": true}'
+    api PUT $actions/rules/labels '{"skip": ["windows-*"]}'
+    api PUT $actions/rules/id-token '{"use_immutable_subject": true}'
+    api PUT "$SERVICE/actions/job-api" '{"api": "gitea"}'
+    github POST $actions/variables '{"name": "REGION", "value": "north", "visibility": "selected",
+        "selected_repository_ids": ['"$(api GET "$SERVICE" | jq .id)"']}'
+    # The second administrator who views the token gets a personal one. Reading the queue stores a pool.
+    api GET "$registration"
+    personal=$(AS=manager api GET "$registration" | jq -r .token) queue='/api/actions/queue?labels=pool'
+    printf %s "$personal" >client/registration-token
+    send "$queue" --oauth2-bearer "$personal"
+    record "$SERVICE"/actions/{rules,job-api} "$registration"
+    record_github $actions/variables
+    AS=registration probe 200 GET "$queue"
+}
+
+# The first run of propose.yml opens a pull request and fails. The second still runs when the server is killed.
+add_job_pull() {
+    local jobs=/repos/works/jobs
+    add_project jobs
+    add_file $jobs main .github/workflows/propose.yml "$(cat "$generator/propose.yml")"
+    api POST $jobs/contents/change.txt '{"content": "TmV3", "new_branch": "change"}'
+    api POST $jobs/branch_protections '{"rule_name": "main", "required_approvals": 1}'
+    api PUT $jobs/collaborators/writer '{"permission": "write"}'
+    "$devflow" runner --url "$FORGE" --data busy-runner --name busy --labels host:host \
+        --token "$(api GET $jobs/actions/runners/registration-token | jq -r .token)" >busy-runner.log 2>&1 &
+    eventually holds $jobs/actions/workflows '.total_count == 1'
+    api POST $jobs/actions/workflows/propose.yml/dispatches '{"ref": "main"}'
+    eventually holds $jobs/actions/runs '.workflow_runs[0].conclusion == "failure"'
+    api POST $jobs/actions/workflows/propose.yml/dispatches '{"ref": "main"}'
+    # The approval of the user who started the run does not count.
+    probe_api 200 POST $jobs/pulls/1/reviews '{"event": "APPROVED"}'
+    probe_api 200 GET $jobs/pulls/1/merge/requirements '' '{"ready": false}'
+    AS=writer probe_api 200 POST $jobs/pulls/1/reviews '{"event": "APPROVED"}'
+    probe_api 200 GET $jobs/pulls/1/merge/requirements '' '{"ready": true}'
+}
+
+# A push gives its commit the status of a job, which the organisation's rule for labels skips.
+add_job_status() {
+    local statuses=/repos/works/inbox/commits/main/status
+    add_file /repos/works/inbox main .github/workflows/test.yml \
+        '{on: push, jobs: {test: {runs-on: windows-latest, steps: [{run: exit}]}}}'
+    eventually holds $statuses '.state == "success"'
+    record $statuses
 }

@@ -37,3 +37,28 @@ add_import() {
         "auth_token": "'"$(token)"'", "issues": true}'
     record /imports /imports/authors/owner /repos/owner/imported/issues
 }
+
+add_webhook_formats() {
+    local url='"url": "'$SERVICES'/formats", "content_type": "json"'
+    api POST "$SERVICE/hooks" '{"type": "discord", "active": true, "events": ["release"], "config": {'"$url"'}}'
+    api POST "$SERVICE/hooks" '{"type": "gitea", "active": true, "events": ["create", "fork"],
+        "config": {'"$url"', "forkee": "original"}}'
+    github POST "$SERVICE/hooks" '{"events": ["release"], "config": {'"$url"'}}'
+    record "$SERVICE/hooks"
+}
+
+# An import that left something out, and whose update fails on a quota. The update expires, so it is not recorded.
+add_import_update() {
+    local -x AS=outsider source=/repos/works/partial import release
+    AS=owner api POST /orgs/works/repos '{"name": "partial", "auto_init": true}'
+    AS=owner add_file $source main missing.bin \
+        "$(printf 'version https://git-lfs.github.com/spec/v1\noid sha256:%s\nsize 8' "$(sha256 <<<missing)")"
+    import=/imports/$(create /imports '{"clone_addr": "'"$FORGE"'/works/partial", "service": "gitea", "lfs": true}')
+    eventually holds "$import" '.state == "finished"'
+    release=$(AS=owner create $source/releases '{"tag_name": "v1"}')
+    AS=owner request "/api/v1$source/releases/$release/assets" -F attachment=@asset.txt
+    AS='admin' api PATCH /admin/quotas/outsider '{"packages": "0"}'
+    api POST "$import/update" '{"releases": true}'
+    eventually holds "$import" '.state == "failed"'
+    record_file /api/v1/repos/outsider/partial/raw/README.md
+}

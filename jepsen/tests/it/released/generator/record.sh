@@ -9,6 +9,8 @@ record() { for path; do record_part "$path" .; done; }
 record_part() { note json "/api/v1$1" "$2"; }
 # record_json PATH: JSON outside the REST API.
 record_json() { note json "$1" .; }
+# record_github PATH...: responses of GitHub's REST API.
+record_github() { for path; do record_json "/api/v3$path"; done; }
 # record_file PATH...: exact bytes.
 record_file() { for path; do note sha256 "$path" -; done; }
 # record_text PATH TEXT: an index that contains a text.

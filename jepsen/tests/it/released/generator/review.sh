@@ -4,7 +4,9 @@
 add_advisories() {
     AS='admin' api POST /admin/advisories '{"id": "TEST-1", "modified": "2020-01-01T00:00:00Z", "summary": "A sample flaw",
         "database_specific": {"severity": "HIGH"},
-        "affected": [{"package": {"ecosystem": "PyPI", "name": "vulnerable"}, "versions": ["1.0"]}]}'
+        "affected": [{"package": {"ecosystem": "PyPI", "name": "vulnerable"}, "versions": ["1.0"],
+        "ranges": [{"type": "ECOSYSTEM", "events": [{"introduced": "0"}, {"fixed": "1.1"}]}]}]}'
+    AS='admin' api PATCH /admin/advisories '{"osv": false}'
     api PATCH "$APP/security/settings" '{"push_protection": "block", "denied_licenses": ["AGPL-3.0-only"]}'
     record "$APP/security/settings"
     AS='admin' record /admin/advisories
@@ -57,4 +59,10 @@ add_findings() {
     # Later releases scan again, and may word their own findings differently.
     record_part "$findings?source=dependencies&severity=high" 'map({id, state, cve_id, created_at})'
     api GET "$APP/insights"
+}
+
+# The server counts a command only while it has a model. It refuses this one, so the model is not called.
+add_review_command() {
+    AS=reader api POST "$SERVICE/issues/1/comments" '{"body": "/ask Why?"}'
+    eventually holds "$SERVICE/issues/1/comments" 'any(.body | contains("response to"))'
 }

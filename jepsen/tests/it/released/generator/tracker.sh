@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Issues 1 and 2 of acme/app, their board and notifications.
+# Issues 1 and 2 of acme/app, and their board.
 
 add_issues() {
     local issue=$APP/issues/1 label milestone comment url
@@ -30,10 +30,4 @@ add_board() {
     api POST $board/cards '{"issue": "app#1", "values": {"Sprint": "@current", "Estimate": 3, "Priority": "High"}}'
     api POST $board/rules '{"name": "Start work", "event": "assigned", "column": "In progress"}'
     record $board $board/cards
-}
-
-# Only pinned notifications are kept for good.
-pin_notifications() {
-    api PATCH "/notifications/threads/$(api GET /notifications | jq '.[0].id')?to-status=pinned"
-    record '/notifications?status-types=pinned'
 }

@@ -66,9 +66,14 @@ impl Forge {
         read_json(&self.directory.join(file))
     }
 
+    /// Reads a stored token.
+    pub(super) fn token(&self, name: &str) -> String {
+        String::from_utf8(self.read(&format!("client/{name}-token"))).unwrap()
+    }
+
     /// Returns a client with a user's stored token.
     pub(super) fn user(&self, name: &str) -> Client<'_> {
-        let token = String::from_utf8(self.read(&format!("client/{name}-token"))).unwrap();
+        let token = self.token(name);
         Client::new(self, &["--user", &format!("{name}:{token}")])
     }
 

@@ -6,11 +6,13 @@ mod collaboration;
 mod forge;
 mod integrations;
 mod packages;
+mod probes;
 mod proxy;
 mod recorded;
 mod sign_in;
 
 use std::fs;
+use std::path::Path;
 
 use jepsen::harness::run;
 
@@ -27,6 +29,21 @@ fn every_module_reads_and_writes_the_restored_backup_of_62e4a923() {
     check_backup("62e4a923.tar.xz");
 }
 
+#[test]
+fn the_data_directory_of_19b227c2_keeps_its_content_and_meaning() {
+    let directory = unpack("19b227c2.tar.xz");
+    let forge = Forge::start(directory.path(), "data");
+    recorded::check(&forge);
+    probes::check(&forge);
+    sign_in::check(&forge);
+}
+
+#[test]
+fn the_restored_backup_of_19b227c2_keeps_its_content() {
+    let directory = unpack("19b227c2.tar.xz");
+    recorded::check(&restore(directory.path()));
+}
+
 fn check_data_directory(archive: &str) {
     let directory = unpack(archive);
     recorded::check_cached(&Forge::start(directory.path(), "data"));
@@ -39,12 +56,17 @@ fn check_data_directory(archive: &str) {
 
 fn check_backup(archive: &str) {
     let directory = unpack(archive);
-    let paths = ["backup", "restored", "client/passphrase"].map(|name| directory.path().join(name));
+    check_modules(&restore(directory.path()));
+}
+
+/// Verifies, restores and serves the backup of an unpacked archive.
+fn restore(directory: &Path) -> Forge {
+    let paths = ["backup", "restored", "client/passphrase"].map(|name| directory.join(name));
     let [backup, data, passphrase] = paths.each_ref().map(|path| path.to_str().unwrap());
     let key = &format!("--passphrase-file={passphrase}");
     run(None, &["admin", "verify", backup, key]).unwrap();
     run(None, &["admin", "restore", backup, key, "--data", data]).unwrap();
-    check_modules(&Forge::start(directory.path(), "restored"));
+    Forge::start(directory, "restored")
 }
 
 fn check_modules(forge: &Forge) {

@@ -41,7 +41,8 @@ fn check_records(forge: &Forge, filter: fn(&&Value) -> bool) {
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
-fn compare(actual: &Value, expected: &Value, path: &str, differences: &mut Vec<String>) {
+/// Adds a line to `differences` for each part of `expected` that `actual` lacks.
+pub(super) fn compare(actual: &Value, expected: &Value, path: &str, differences: &mut Vec<String>) {
     match (actual, expected) {
         (Value::Object(actual), Value::Object(expected)) => {
             for (name, expected) in expected {
