@@ -1,24 +1,31 @@
 //! The application's tables, as PostgreSQL's catalog describes them.
 
+use std::collections::HashSet;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use sqlx::{PgConnection, Row};
 
 use crate::failure::ROW_SIZE_CONSTRAINT;
 
+/// Reads the constraints once. With the statistics of a new database, a subquery would scan them for each table.
 const TABLES: &str = "
-SELECT c.relname::text,
-    array_agg(a.attname::text ORDER BY a.attnum),
-    array_agg(format_type(a.atttypid, NULL) ORDER BY a.attnum),
-    array_agg(a.attnotnull ORDER BY a.attnum),
-    EXISTS (SELECT 1 FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'),
-    ARRAY(SELECT p.relname::text FROM pg_constraint f JOIN pg_class p ON p.oid = f.confrelid
-          WHERE f.conrelid = c.oid AND p.oid <> c.oid),
-    (SELECT cardinality(conkey) FROM pg_constraint WHERE conrelid = c.oid AND conname::text = $1)
-FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
-WHERE c.relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = 'devflow')
-    AND c.relkind = 'r' AND NOT starts_with(c.relname::text, '_devflow_')
-GROUP BY c.oid, c.relname ORDER BY c.oid";
+WITH constraints AS MATERIALIZED (
+    SELECT f.conrelid, bool_or(f.contype = 'p') AS has_key,
+        array_agg(p.relname::text) FILTER (WHERE p.oid <> f.conrelid) AS parents,
+        max(cardinality(f.conkey)) FILTER (WHERE f.conname::text = $1) AS checked
+    FROM pg_constraint f LEFT JOIN pg_class p ON p.oid = f.confrelid GROUP BY f.conrelid
+), tables AS (
+    SELECT c.oid, c.relname::text AS name,
+        array_agg(a.attname::text ORDER BY a.attnum) AS names,
+        array_agg(format_type(a.atttypid, NULL) ORDER BY a.attnum) AS types,
+        array_agg(a.attnotnull ORDER BY a.attnum) AS not_null
+    FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+    WHERE c.relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = 'devflow')
+        AND c.relkind = 'r' AND NOT starts_with(c.relname::text, '_devflow_')
+    GROUP BY c.oid, c.relname
+)
+SELECT t.name, t.names, t.types, t.not_null, coalesce(k.has_key, false), coalesce(k.parents, '{}'), k.checked
+FROM tables t LEFT JOIN constraints k ON k.conrelid = t.oid ORDER BY t.oid";
 
 /// All tables, each after those that it references, and otherwise in the order of their creation.
 #[derive(Debug, Default)]
@@ -67,13 +74,15 @@ impl Catalog {
             });
         }
         // Object ids alone do not give the order: pg_restore creates tables alphabetically.
-        let mut catalog = Self::default();
+        let (mut catalog, mut listed) = (Self::default(), HashSet::new());
         while !pending.is_empty() {
-            let is_listed = |name: &String| catalog.table(name).is_some();
+            let is_listed = |name: &String| listed.contains(name);
             let next = pending
                 .iter()
                 .position(|t| t.references.iter().all(is_listed));
-            catalog.tables.push(pending.remove(next.unwrap_or(0)));
+            let table = pending.remove(next.unwrap_or(0));
+            listed.insert(table.name.clone());
+            catalog.tables.push(table);
         }
         Ok(catalog)
     }

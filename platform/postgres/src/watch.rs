@@ -65,7 +65,7 @@ impl Subscription {
             .connect_lazy_with(options.clone());
         let mut listener = PgListener::connect_with(&pool).await?;
         listener.eager_reconnect(false);
-        within(CONNECT_TIMEOUT, listener.listen(CHANNEL)).await?;
+        within(CONNECT_TIMEOUT, Box::pin(listener.listen(CHANNEL))).await?;
         Ok(Self::Listening(Box::new(listener)))
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use platform_db::Schema;
 use platform_postgres::testing::TestDatabase;
 use runtime::Runtime;
@@ -14,8 +13,8 @@ use tokio::sync::Mutex;
 /// The name and the migrations of each module.
 type Key = Vec<(&'static str, &'static [(&'static str, &'static str)])>;
 
-static SNAPSHOTS: Mutex<BTreeMap<Key, Vec<Bytes>>> = Mutex::const_new(BTreeMap::new());
-static TEMPLATES: Mutex<BTreeMap<Key, TestDatabase>> = Mutex::const_new(BTreeMap::new());
+static SQLITE: Mutex<BTreeMap<Key, MemoryMetadata>> = Mutex::const_new(BTreeMap::new());
+static POSTGRES: Mutex<BTreeMap<Key, TestDatabase>> = Mutex::const_new(BTreeMap::new());
 
 /// A database that nothing has used yet.
 pub(crate) enum NewDatabase {
@@ -47,14 +46,11 @@ impl NewDatabase {
             .collect();
         match self {
             Self::Sqlite(database) => {
-                let mut install = database.machine().begin_install().unwrap();
-                for part in snapshot(key, schemas).await {
-                    install.part(&part).unwrap();
-                }
-                install.finish(&[]).unwrap();
+                let template = sqlite_template(key, schemas).await;
+                database.machine().copy_from(template.machine()).unwrap();
             }
             Self::Postgres(database) => {
-                let mut templates = TEMPLATES.lock().await;
+                let mut templates = POSTGRES.lock().await;
                 if !templates.contains_key(&key) {
                     let mut template = TestDatabase::new(Runtime::real());
                     migrate(&template, schemas).await;
@@ -67,17 +63,15 @@ impl NewDatabase {
     }
 }
 
-async fn snapshot(key: Key, schemas: &[Schema]) -> Vec<Bytes> {
-    let mut snapshots = SNAPSHOTS.lock().await;
-    if let Some(parts) = snapshots.get(&key) {
-        return parts.clone();
+async fn sqlite_template(key: Key, schemas: &[Schema]) -> MemoryMetadata {
+    let mut templates = SQLITE.lock().await;
+    if let Some(template) = templates.get(&key) {
+        return template.clone();
     }
     let template = MemoryMetadata::new(Runtime::real());
     migrate(&template, schemas).await;
-    let mut reader = template.machine().snapshot().unwrap();
-    let parts: Vec<Bytes> = std::iter::from_fn(|| reader.next(1 << 20).unwrap()).collect();
-    snapshots.insert(key, parts.clone());
-    parts
+    templates.insert(key, template.clone());
+    template
 }
 
 async fn migrate(database: &dyn Metadata, schemas: &[Schema]) {

@@ -67,10 +67,9 @@ impl Reader {
         if let (APPLIED_IN_MODULE, [Value::Text(module)]) = (&*statement.sql, &*statement.params) {
             let rows = self
                 .store
-                .read(|connection, _| modules::applied(connection, module))?;
+                .read_between_migrations(|connection| modules::applied(connection, module))?;
             return Ok(rows.map_err(Fault::sqlite("query"))?);
         }
-        let keep_prepared = self.store.directory().is_some();
         let rows = self.store.read(|connection, gate| {
             gate.allow_ops(MAX_QUERY_OPS);
             let mode = Mode::Query;
@@ -81,7 +80,7 @@ impl Reader {
                 gate,
                 mode,
                 rules: &Rules::QUERY,
-                keep_prepared,
+                keep_prepared: true,
                 bytes_left,
             }
             .run(statement);

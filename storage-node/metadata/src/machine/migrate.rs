@@ -76,13 +76,17 @@ fn recorded(
 fn statements(active: &Active, rules: &'static Rules, sql: &str) -> Result<(), Failure> {
     let pieces = dialect::split(sql).map_err(|error| refused(0, error.to_string()))?;
     let connection = &active.connection;
-    // Replacing every trigger would make the cost of each migration grow with the whole schema.
-    let keeps_triggers = pieces.iter().all(only_adds);
-    if !keeps_triggers {
-        schema::remove_triggers(connection).map_err(Fault::sqlite("open the tables of"))?;
-    }
     let doing = "check the tables of";
     let before = schema::definitions(connection).map_err(Fault::sqlite(doing))?;
+    // No trigger may fire or be rewritten, but replacing all would make each migration's cost grow with the schema.
+    let mut opened: Vec<String> = before.keys().cloned().collect();
+    if pieces.iter().all(only_adds) {
+        opened.clear();
+    } else if pieces.iter().all(|it| only_adds(it) || changes_rows(it)) {
+        let reached = schema::reachable(connection, sql).map_err(Fault::sqlite(doing))?;
+        opened.retain(|table| reached.contains(&table.to_ascii_lowercase()));
+    }
+    schema::remove_triggers(connection, &opened).map_err(Fault::sqlite("open the tables of"))?;
     // Discards what a refused migration left behind.
     active.gate.take_changed();
     active.gate.allow_ops(rules.migration_ops);
@@ -105,7 +109,7 @@ fn statements(active: &Active, rules: &'static Rules, sql: &str) -> Result<(), F
     let after = schema::definitions(connection).map_err(Fault::sqlite(doing))?;
     let outdated: Vec<String> = after
         .iter()
-        .filter(|(table, sql)| !keeps_triggers || before.get(*table) != Some(*sql))
+        .filter(|(table, sql)| opened.contains(table) || before.get(*table) != Some(*sql))
         .map(|(table, _)| table.clone())
         .collect();
     let mut wrong = schema::check(connection, &outdated).map_err(Fault::sqlite(doing))?;
@@ -131,6 +135,10 @@ fn only_adds(piece: &dialect::Piece<'_>) -> bool {
     let text = piece.text.to_ascii_lowercase();
     piece.verb == "create"
         || piece.verb == "alter" && !text.contains("rename") && !text.contains("drop")
+}
+
+fn changes_rows(piece: &dialect::Piece<'_>) -> bool {
+    ["insert", "update", "delete"].contains(&&*piece.verb)
 }
 
 fn refused(statement: u32, message: String) -> Failure {

@@ -51,6 +51,16 @@ impl SqliteMachine {
         })
     }
 
+    /// Replaces the state of a replica in memory by a copy of another's, without the checks of a snapshot.
+    ///
+    /// # Panics
+    /// If this replica is on disk.
+    pub fn copy_from(&self, other: &Self) -> Result<(), Fault> {
+        assert!(self.store.directory().is_none(), "the replica is on disk");
+        self.store.keep_image(&other.store.lock())?;
+        self.store.open_again(&mut self.store.lock())
+    }
+
     pub(crate) fn over(store: Arc<Store>) -> Self {
         Self { store }
     }

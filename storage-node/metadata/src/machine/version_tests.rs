@@ -133,6 +133,9 @@ async fn an_additive_migration_keeps_other_triggers_and_gives_the_state_of_earli
         ("CREATE INDEX a_by_v ON a (v)", Some(1)),
         ("CREATE TABLE e (id BIGINT NOT NULL PRIMARY KEY)", Some(3)),
         ("ALTER TABLE A ADD COLUMN w TEXT", Some(5)),
+        ("INSERT INTO E VALUES (1)", Some(4)),
+        // The rows of `c` refer to those of `b`.
+        ("UPDATE b SET id = id", Some(8)),
         ("ALTER TABLE a RENAME COLUMN w TO x", None),
         ("ALTER TABLE a DROP COLUMN x", None),
     ];
@@ -146,7 +149,7 @@ async fn an_additive_migration_keeps_other_triggers_and_gives_the_state_of_earli
         let connection = &store.lock().connection;
         let hash = super::state_hash(connection).unwrap();
         let tables = Vec::from_iter(schema::definitions(connection).unwrap().into_keys());
-        schema::remove_triggers(connection).unwrap();
+        schema::remove_triggers(connection, &tables).unwrap();
         schema::make_triggers(connection, &tables).unwrap();
         assert_eq!(super::state_hash(connection).unwrap(), hash, "{sql}");
     }

@@ -5,7 +5,7 @@
 //! that refuse rows whose values are not of the declared types. They also refuse
 //! the greatest row id, after which SQLite would choose row ids at random.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::Connection;
 
@@ -23,6 +23,9 @@ const TYPES: &[(&str, &str)] = &[
     ("SMALLINT", "integer"),
     ("TEXT", "text"),
 ];
+
+/// The events for which each table has a trigger.
+const EVENTS: [&str; 2] = ["insert", "update"];
 
 /// Returns the first fault in the definitions of these tables.
 ///
@@ -69,16 +72,46 @@ fn judge(table: &str, columns: &[Column]) -> Option<String> {
     None
 }
 
-/// Removes the triggers, so that tables can change.
-pub(crate) fn remove_triggers(connection: &Connection) -> Result<(), rusqlite::Error> {
-    let triggers: Vec<String> = connection
-        .prepare_cached("SELECT name FROM sqlite_schema WHERE type = 'trigger' ORDER BY name")?
-        .query_map([], |row| row.get(0))?
-        .collect::<Result<_, _>>()?;
-    for trigger in triggers {
-        connection.execute_batch(&format!("DROP TRIGGER {}", quote(&trigger)))?;
+/// Removes the triggers of these tables, so that they can change.
+pub(crate) fn remove_triggers(
+    connection: &Connection,
+    tables: &[String],
+) -> Result<(), rusqlite::Error> {
+    for table in tables {
+        for event in EVENTS {
+            connection
+                .execute_batch(&format!("DROP TRIGGER IF EXISTS {}", trigger(event, table)))?;
+        }
     }
     Ok(())
+}
+
+fn trigger(event: &str, table: &str) -> String {
+    quote(&format!("{INTERNAL}{event}_{table}"))
+}
+
+/// Returns lower-case names that include every table whose rows `sql` can change, directly or through foreign keys.
+pub(crate) fn reachable(
+    connection: &Connection,
+    sql: &str,
+) -> Result<BTreeSet<String>, rusqlite::Error> {
+    let references: Vec<(String, String)> = connection
+        .prepare(
+            "SELECT lower(t.name), lower(f.\"table\") \
+             FROM sqlite_schema t, pragma_foreign_key_list(t.name) f WHERE t.type = 'table'",
+        )?
+        .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?
+        .collect::<Result<_, _>>()?;
+    let words = sql.split(|c: char| c != '_' && !c.is_ascii_alphanumeric());
+    let mut pending: Vec<String> = words.map(str::to_ascii_lowercase).collect();
+    let mut reached = BTreeSet::new();
+    while let Some(name) = pending.pop() {
+        if reached.insert(name.clone()) {
+            let children = references.iter().filter(|(_, parent)| *parent == name);
+            pending.extend(children.map(|(child, _)| child.clone()));
+        }
+    }
+    Ok(reached)
 }
 
 /// Creates or replaces the triggers of these tables.
@@ -98,8 +131,8 @@ pub(crate) fn make_triggers(
                 message.replace('\'', "''")
             ));
         }
-        for event in ["insert", "update"] {
-            let trigger = quote(&format!("{INTERNAL}{event}_{table}"));
+        for event in EVENTS {
+            let trigger = trigger(event, table);
             connection.execute_batch(&format!(
                 "DROP TRIGGER IF EXISTS {trigger}; \
                  CREATE TRIGGER {trigger} AFTER {event} ON {} BEGIN SELECT CASE {checks} END; END",

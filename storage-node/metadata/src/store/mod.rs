@@ -201,6 +201,20 @@ impl Store {
         Ok(answer)
     }
 
+    /// Like [`read`](Self::read), but on the connection that applies if that is idle. Between two migrations, any
+    /// other connection must first parse the whole schema again.
+    pub(crate) fn read_between_migrations<T>(
+        &self,
+        read: impl FnOnce(&Connection) -> T,
+    ) -> Result<T, Fault> {
+        if let Ok(active) = self.active.try_lock()
+            && !active.stopped
+        {
+            return Ok(read(&active.connection));
+        }
+        self.read(|connection, _| read(connection))
+    }
+
     /// What SQLite finds damaged, if anything. Reads the files, not what other
     /// connections remember of them.
     pub(crate) fn check(
