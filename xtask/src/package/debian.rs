@@ -19,7 +19,6 @@ pub(super) fn build(
     prefix: &Path,
     version: &str,
     out: &Path,
-    gzip_level: u8,
 ) -> Result<String, String> {
     let root = prefix.with_file_name("root");
     let usr = root.join("usr");
@@ -88,8 +87,7 @@ pub(super) fn build(
     execute(
         Command::new("dpkg-deb")
             // Every dpkg reads gzip; Ubuntu's default, zstd, fails on Debian 11.
-            .args(["--root-owner-group", "-Zgzip"])
-            .args([&format!("-z{gzip_level}"), "--build"])
+            .args(["--root-owner-group", "-Zgzip", "-z6", "--build"])
             .arg(&root)
             .arg(out.join(&name)),
     )?;

@@ -16,8 +16,6 @@ use crate::setup;
 
 const USAGE: &str = "usage: ./dev package [--out DIR] [--binary PATH] [--lto] [--bundled-rocksdb]";
 
-const GZIP_LEVEL: u8 = 6;
-
 /// Builds the binary, unless `--binary` names one, and writes the packages and their checksums to `--out`.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let (mut out, mut binary) = (PathBuf::from("dist"), None);
@@ -33,19 +31,14 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     }
     setup::for_building()?;
     let binary = binary.map_or_else(|| Binary::build(options), Ok)?;
-    for package in assemble(Path::new("."), &binary, &out, GZIP_LEVEL)? {
+    for package in assemble(Path::new("."), &binary, &out)? {
         println!("dev: wrote {}", package.display());
     }
     Ok(())
 }
 
 /// Packs `binary` with the files of the checkout at `source`, and returns the paths of the packages.
-fn assemble(
-    source: &Path,
-    binary: &Binary,
-    out: &Path,
-    gzip_level: u8,
-) -> Result<Vec<PathBuf>, String> {
+fn assemble(source: &Path, binary: &Binary, out: &Path) -> Result<Vec<PathBuf>, String> {
     let version = execute(Command::new(&binary.path).arg("--version"))?;
     let version = version.trim().strip_prefix("devflow ");
     let version = version.ok_or(format!("{} is not devflow", binary.path.display()))?;
@@ -61,8 +54,13 @@ fn assemble(
     let mut packages = vec![format!("{name}.tar.gz")];
     execute(
         Command::new("tar")
-            .args(["--create", "--sort=name", "--owner=0", "--group=0"])
-            .arg(format!("--use-compress-program=gzip -{gzip_level}"))
+            .args([
+                "--create",
+                "--gzip",
+                "--sort=name",
+                "--owner=0",
+                "--group=0",
+            ])
             .arg("--file")
             .arg(out.join(&packages[0]))
             .arg("--directory")
@@ -70,7 +68,7 @@ fn assemble(
             .arg(&name),
     )?;
     if debian::is_available() {
-        packages.push(debian::build(source, &prefix, version, out, gzip_level)?);
+        packages.push(debian::build(source, &prefix, version, out)?);
     } else {
         eprintln!("dev: dpkg-deb is not installed, so no .deb is built");
     }

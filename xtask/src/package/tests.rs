@@ -22,7 +22,22 @@ fn shell(directory: &Path, script: &str) -> String {
 }
 
 #[test]
+fn the_packages_hold_a_launcher_that_serves_with_the_sample_configuration() {
+    check_packages(
+        "launcher",
+        r#"echo 'int main(int count, char **words) { return execv(PROGRAM, words); }' |
+           cc -include unistd.h -DPROGRAM="\"$PWD/../devflow\"" -o devflow -x c -"#,
+    );
+}
+
+#[test]
+#[ignore = "long: compresses the whole quick binary twice"]
 fn the_packages_hold_a_binary_that_serves_with_the_sample_configuration() {
+    check_packages("binary", "cp ../devflow .");
+}
+
+/// Packs the program `devflow` that a script makes in a directory beside the quick binary.
+fn check_packages(name: &str, make_program: &str) {
     let this = std::env::current_exe().unwrap();
     let profile = this.ancestors().nth(2).unwrap();
     if Command::new("dpkg-shlibdeps")
@@ -32,11 +47,10 @@ fn the_packages_hold_a_binary_that_serves_with_the_sample_configuration() {
     {
         return println!("SKIPPED: needs dpkg-dev");
     }
-    let out = profile.join(format!("package-test-{}", std::process::id()));
-    // Compression takes most of the time, and symbols are a third of the quick binary.
+    let out = profile.join(format!("package-test-{name}-{}", std::process::id()));
     fs::create_dir_all(&out).unwrap();
-    shell(&out, "strip -o devflow ../devflow");
-    assemble(Path::new(".."), &Binary::at(out.join("devflow")), &out, 1).unwrap();
+    shell(&out, make_program);
+    assemble(Path::new(".."), &Binary::at(out.join("devflow")), &out).unwrap();
     shell(
         &out,
         "sha256sum --check SHA256SUMS; dpkg-deb --raw-extract *.deb deb; mkdir tar; tar -xf *.tar.gz -C tar --strip-components=1",

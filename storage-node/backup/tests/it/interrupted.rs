@@ -37,7 +37,18 @@ async fn a_backup_killed_at_any_call_leaves_none_or_a_whole_one_and_the_next_suc
 }
 
 #[tokio::test]
+async fn a_restore_killed_at_some_calls_resumes() {
+    interrupt_restores(7).await;
+}
+
+#[tokio::test]
+#[ignore = "long: restores twice for each of its calls"]
 async fn a_restore_killed_at_any_call_goes_on_where_it_was() {
+    interrupt_restores(1).await;
+}
+
+/// Kills a restore after each multiple of `step` calls to the storage, and resumes it.
+async fn interrupt_restores(step: u64) {
     let (world, place) = (World::full().await, Place::new());
     let before = world.everything().await;
     world.take(&place).await;
@@ -69,7 +80,7 @@ async fn a_restore_killed_at_any_call_goes_on_where_it_was() {
             before,
             "killed after {calls} calls"
         );
-        calls += 1;
+        calls += step;
     }
 }
 

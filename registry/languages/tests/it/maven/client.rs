@@ -175,6 +175,7 @@ async fn mvn_deploys_and_installs_a_private_release() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: Maven starts slowly"]
 async fn mvn_installs_the_last_snapshot_through_a_virtual_registry() {
     let Some((mut shell, upstream)) = start().await else {
         return;
