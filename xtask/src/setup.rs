@@ -39,6 +39,9 @@ const PGBOUNCER: [&str; 2] = ["/usr/sbin/pgbouncer", "/usr/local/lib/devflow/pgb
 /// With a pseudo-terminal, dpkg would stop a background job.
 const APT_OPTIONS: &str = "-y -qq --no-install-recommends -o Dpkg::Use-Pty=0";
 
+/// Turns off statistics that nothing reads, for which SQLite takes one global lock in each allocation.
+const SQLITE_FLAGS: &str = "-DSQLITE_DEFAULT_MEMSTATUS=0";
+
 const MARK: &str = "# Written by `./dev setup`; delete it to have it written again.";
 
 /// Installs packages where apt is, says what to install elsewhere, and writes
@@ -160,13 +163,11 @@ fn cargo_configuration() -> Result<(), String> {
     }
     let target = std::env::var("CARGO_TARGET_DIR")
         .map_err(|_| "CARGO_TARGET_DIR is not set: run this through ./dev".to_owned())?;
-    let mut wanted = format!("{MARK}\n");
+    let mut wanted = format!("{MARK}\n\n[env]\nLIBSQLITE3_FLAGS = {SQLITE_FLAGS:?}\n");
     match rocksdb::link_directory(Path::new(&target))? {
         Some(directory) => {
             let directory = directory.display();
-            wanted += &format!(
-                "\n[env]\nROCKSDB_LIB_DIR = {directory:?}\nSNAPPY_LIB_DIR = {directory:?}\n"
-            );
+            wanted += &format!("ROCKSDB_LIB_DIR = {directory:?}\nSNAPPY_LIB_DIR = {directory:?}\n");
         }
         None => eprintln!(
             "dev: no usable RocksDB is installed: the bundled one is compiled, which takes long"

@@ -29,6 +29,9 @@ use crate::{cargo, tidy};
 /// The paths that the compiler reads besides the crates.
 const OTHER_SOURCES: [&str; 5] = ["Cargo.lock", "Cargo.toml", "clippy.toml", "deploy", "docs"];
 
+/// The script that decides which crates get incremental state.
+const RUSTC_WRAPPER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/rustc-wrapper");
+
 /// The size in GiB above which the compiler's incremental state is deleted.
 const MAX_INCREMENTAL_GIB: u64 = 24;
 
@@ -75,6 +78,16 @@ impl Workspace {
             .env("CARGO_TARGET_DIR", &self.target)
             // The wrapper is part of the artifacts' names, so a plain cargo that builds here cannot overwrite them.
             .env("RUSTC_WORKSPACE_WRAPPER", "/usr/bin/env");
+        let defaults = [
+            ("RUSTC_WRAPPER", RUSTC_WRAPPER),
+            // Huge pages save rustc, which allocates with jemalloc, most of its page faults.
+            ("MALLOC_CONF", "thp:always,metadata_thp:always"),
+        ];
+        cargo.envs(
+            defaults
+                .into_iter()
+                .filter(|(name, _)| std::env::var_os(name).is_none()),
+        );
         cargo
     }
 }

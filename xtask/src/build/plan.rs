@@ -10,24 +10,24 @@ use crate::cargo::{self, json_string};
 use crate::files;
 
 /// The weight of a kilobyte of the workspace's code.
-const WORKSPACE_KB: f64 = 0.07;
+const WORKSPACE_KB: f64 = 0.033;
 /// The weight of the generics that even a small crate of the workspace instantiates.
-const WORKSPACE_CRATE: f64 = 5.0;
+const WORKSPACE_CRATE: f64 = 2.0;
 /// The weight of a kilobyte of a dependency, which instantiates fewer generics.
 const DEPENDENCY_KB: f64 = 0.0055;
 /// Above this size, most of a dependency is tables or disabled features.
 const MAX_DEPENDENCY_KB: f64 = 1000.0;
 /// The weight of linking a program or a test binary.
-const LINK: f64 = 4.0;
+const LINK: f64 = 1.0;
 /// The cost of optimising, of only checking, and of integration tests, relative to unoptimised code.
-const OPTIMISED: f64 = 2.0;
+const OPTIMISED: f64 = 3.0;
 const CHECKED: f64 = 0.4;
 const TEST_CODE: f64 = 0.5;
 /// The build scripts that compile C, by the start of their package's name.
 const BUILD_SCRIPTS: [(&str, f64); 7] = [
     ("libmimalloc-sys", 8.0),
     ("librocksdb-sys", 5.0),
-    ("libsqlite3-sys", 45.0),
+    ("libsqlite3-sys", 90.0),
     ("onig_sys", 15.0),
     ("ring@", 12.0),
     ("tree-sitter", 4.0),

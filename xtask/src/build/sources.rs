@@ -3,8 +3,9 @@
 //! A file is written only if its content differs, so its modification time is that of its last real change.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
+use std::fs::{self, File, Permissions};
 use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::files;
@@ -30,6 +31,8 @@ pub(super) fn update(checkout: &Path, paths: &BTreeSet<PathBuf>, copy: &Path) ->
         let (content, destination) = (fs::read(checkout.join(&name))?, copy.join(&name));
         if !fs::read(&destination).is_ok_and(|present| present == content) {
             files::write(&destination, content)?;
+            let mode = fs::metadata(checkout.join(&name))?.permissions().mode();
+            fs::set_permissions(&destination, Permissions::from_mode(mode | 0o200))?;
         }
     }
     Ok(())

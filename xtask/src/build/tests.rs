@@ -53,6 +53,27 @@ fn a_checkout_is_compiled_if_and_only_if_its_content_differs() {
 }
 
 #[test]
+fn incremental_state_starts_with_the_second_compilation_outside_ci() {
+    let scratch = Scratch::new("incremental");
+    for (text, ci, has_state) in [
+        ("one", "", false),
+        ("two", "true", false),
+        ("three", "", true),
+    ] {
+        let workspace = open(&write_checkout(&scratch, "checkout", text));
+        let mut cargo = workspace.cargo("run");
+        cargo.envs([
+            ("CI", ci),
+            ("CARGO_INCREMENTAL", "1"),
+            ("RUSTC_WRAPPER", RUSTC_WRAPPER),
+        ]);
+        assert_eq!(run(&mut cargo), (text.to_owned(), true));
+        let state = files::list(&workspace.target.join("debug/incremental")).unwrap();
+        assert_eq!(state.len() > 1, has_state, "{text}");
+    }
+}
+
+#[test]
 fn the_copy_follows_deletions_and_leaves_out_generated_files() {
     let scratch = Scratch::new("copy");
     scratch.write("first/src/part/mod.rs", "");
