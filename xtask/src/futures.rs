@@ -3,17 +3,19 @@
 use std::path::Path;
 
 /// The directories of the application. Below it, storage and the git protocol box only their entry points.
-const CHECKED: [&str; 11] = [
+const CHECKED: [&str; 13] = [
     "ci",
     "domain",
     "frontend",
     "git/client",
     "git/store",
+    "github",
     "integrations",
     "platform",
     "registry",
     "reporting",
     "review",
+    "search",
     "tracker",
 ];
 

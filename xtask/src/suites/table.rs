@@ -17,6 +17,8 @@ const RUN_ELSEWHERE: &[&str] = &[
     "*./dev s3*",
     "* is not set",
     "*: Chromium or the packages of `npm ci` are not installed",
+    "*: cosign is not installed",
+    "*: gitleaks is not installed",
     "*: SCANNERS_PATH does not list *",
     "*: set SAST_HISTORIES or SAST_TREES *",
 ];
@@ -50,6 +52,7 @@ pub(crate) const SUITES: &[Suite] = &[
         .runs(web_clients::firefox).may_skip(&["*Playwright does not switch scripts off in Firefox"]),
     suite("sso", 3, "./dev clients sso", "e2e/sso.test.js e2e/identity-providers.js frontend/sso")
         .runs(web_clients::sso).needs("java mvn /usr/sbin/slapd"),
+    suite("ldap-saml", 1, "./dev test -p frontend-sso ldap:: encryption::", "frontend/sso").needs("xmlsec1 /usr/sbin/slapd"),
     suite("insights", 2, "./dev clients insights", "e2e/insights.js reporting/insights").runs(integration_clients::insights),
 
     // Git and storage.
@@ -67,11 +70,11 @@ pub(crate) const SUITES: &[Suite] = &[
     // Registries.
     suite("oci", 1, "./dev clients oci", "jepsen/src/clients/oci registry/core registry/oci").runs_with(clients::oci).needs("micromamba"),
     suite("packages", 60, "./dev clients packages", "registry xtask/src/package_clients").runs_with(package_clients::run_all)
-        .needs("micromamba").may_skip(&["*: DEVFLOW_*_MIRROR is not set", "*: WINGET_OPENAPI does not name *"]),
+        .needs("micromamba apk").may_skip(&["*: DEVFLOW_*_MIRROR is not set", "*: WINGET_OPENAPI does not name *"]),
     suite("proxy", 11, "./dev clients proxy", "e2e/proxy/builds.test.js e2e/proxy registry").runs_with(proxy_clients::run).needs("micromamba"),
 
     // CI and deployment.
-    suite("ci", 30, "./dev clients ci", "ci e2e/ci.js").runs(ci_clients::run).needs("root micromamba go")
+    suite("ci", 30, "./dev clients ci", "ci e2e/ci.js").runs(ci_clients::run).needs("root micromamba go gem rpmbuild")
         .may_skip(&["*: ACTIONS_* is not set"]),
     suite("docker", 10, "./dev clients docker", "ci/executors ci/runner deploy").runs_with(deploy_clients::run_on_engines).needs("root micromamba node"),
     suite("deploy", 13, "./dev clients deploy", "deploy").runs_with(deploy_clients::run).needs("root micromamba python3"),
@@ -101,6 +104,13 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("mcp", 2, "./dev clients mcp", "integrations/mcp").runs(integration_clients::mcp),
     suite("neo4j", 3, "./dev clients neo4j", "review/dependencies").runs(integration_clients::neo4j).may_skip(&["*: OSV_CORPUS is not set"]),
     suite("model-review", 10, r#"./dev clients model "$GGUF_MODEL""#, "review/model").runs_with(model_client::run).needs("micromamba"),
+
+    // Scanning and review beside other tools, and on real histories.
+    suite("scanners", 10, "./dev test --all -p review-images -p review-sarif -p review-security", "review/images review/sarif review/security scan/secrets")
+        .needs("cosign gitleaks $SYFT $IMAGE_LAYER $SCANNERS_PATH"),
+    suite("osv", 5, "./dev test --all -p review-dependencies peer::", "review/dependencies scan/dependencies").needs("$OSV_CORPUS"),
+    suite("histories", 10, "./dev test --all -p scan-quality -p scan-sast -p review-suggestions", "review/suggestions scan/quality scan/sast")
+        .needs("$DEVFLOW_REVIEW_REPOSITORIES $SAST_HISTORIES $REVIEWED_HISTORY"),
 
     // The whole product.
     suite("advisories", 5, r#"./dev advisories ${RUSTSEC_DATABASE:+"${RUSTSEC_DATABASE}"}"#, "Cargo.lock"),

@@ -14,6 +14,9 @@ use crate::outcome::Outcome;
 use crate::phases::Phases;
 use crate::{build, setup, skips};
 
+/// The crates in which only long tests start the `devflow` binary.
+const LONG_TESTS_START_SERVER: [&str; 2] = ["integrations-import", "integrations-forge-tests"];
+
 /// Runs everything that the arguments select, and ends with one line of totals.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     let options = Options::parse(arguments)?;
@@ -38,6 +41,13 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     total.add(phases.time("tests", || runner::run(&binaries, Tier::Default, &options))?);
     if options.all {
         total.long = 0;
+        if options
+            .packages
+            .iter()
+            .any(|it| LONG_TESTS_START_SERVER.contains(&it.as_str()))
+        {
+            phases.time("server build", || build::quick(&[]))?;
+        }
         phases.time("optimised build", || binaries::optimise(&mut binaries))?;
         let run = || runner::run(&binaries, Tier::Long, &options);
         total.add(phases.time("long tests", run)?);

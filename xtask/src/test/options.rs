@@ -58,17 +58,38 @@ impl Options {
         !self.all && self.test_arguments.is_empty()
     }
 
-    /// Returns the arguments for a binary whose tests' names start with `prefix`, which exact names leave out.
-    pub(super) fn arguments_for(&self, prefix: &str) -> Vec<String> {
-        const WITH_VALUE: [&str; 4] = ["--color", "--format", "--logfile", "--test-threads"];
-        let (mut arguments, mut is_value) = (self.test_arguments.clone(), false);
-        for argument in &mut arguments {
-            if self.has_flag("--exact") && !is_value && !argument.starts_with('-') {
-                argument.insert_str(0, prefix);
+    /// Returns the arguments for a shared binary with the tests `names`. Filters do not see their `prefix`.
+    pub(super) fn arguments_for(&self, prefix: &str, names: &[&str]) -> Vec<String> {
+        let (mut filters, mut skips) = (Vec::new(), Vec::new());
+        // Without any name, all tests would run. The prefix is the name of none.
+        let mut result = vec!["--exact", prefix];
+        let mut arguments = self.test_arguments.iter().map(String::as_str);
+        while let Some(argument) = arguments.next() {
+            match argument {
+                "--exact" => {}
+                "--skip" => skips.extend(arguments.next()),
+                "--color" | "--format" | "--logfile" | "--test-threads" => {
+                    result.push(argument);
+                    result.extend(arguments.next());
+                }
+                _ if argument.starts_with("--skip=") => {
+                    skips.extend(argument.strip_prefix("--skip="))
+                }
+                _ if argument.starts_with('-') => result.push(argument),
+                _ => filters.push(argument),
             }
-            is_value = WITH_VALUE.contains(&argument.as_str());
         }
-        arguments
+        let is_exact = self.has_flag("--exact");
+        let is_selected = |name: &str| {
+            let matches = |it: &&str| name == *it || !is_exact && name.contains(it);
+            (filters.is_empty() || filters.iter().any(matches)) && !skips.iter().any(matches)
+        };
+        result.extend(
+            names
+                .iter()
+                .filter(|it| it.strip_prefix(prefix).is_some_and(is_selected)),
+        );
+        result.into_iter().map(str::to_owned).collect()
     }
 
     /// Returns whether the test binaries get this flag.
@@ -102,13 +123,19 @@ mod tests {
     }
 
     #[test]
-    fn only_exact_names_get_the_prefix_of_a_shared_binary() {
-        let arguments = |line| parse(line).unwrap().arguments_for("m::").join(" ");
-        assert_eq!(arguments("a -- --skip b"), "a --skip b");
-        assert_eq!(
-            arguments("a -- --exact --test-threads 1"),
-            "m::a --exact --test-threads 1"
-        );
+    fn filters_do_not_see_the_prefix_of_a_shared_binary() {
+        for (line, expected) in [
+            ("a", "m::a m::ab"),
+            ("m", ""),
+            ("-- --skip m --skip=b", "m::a"),
+            ("a -- --exact --test-threads 1", "--test-threads 1 m::a"),
+        ] {
+            let arguments = parse(line)
+                .unwrap()
+                .arguments_for("m::", &["m::a", "m::ab", "n::a"]);
+            assert_eq!(arguments[..2], ["--exact", "m::"]);
+            assert_eq!(arguments[2..].join(" "), expected);
+        }
     }
 
     #[test]

@@ -140,12 +140,23 @@ impl<'a> Job<'a> {
         Ok(outcome)
     }
 
+    fn arguments(&self) -> io::Result<Vec<String>> {
+        let (prefix, given) = (&self.binary.prefix, &self.options.test_arguments);
+        if prefix.is_empty() || given.is_empty() {
+            return Ok(given.clone());
+        }
+        let list = self.binary.command().arg("--list").output()?.stdout;
+        let list = String::from_utf8_lossy(&list);
+        let names = Vec::from_iter(list.lines().filter_map(|it| it.strip_suffix(": test")));
+        Ok(self.options.arguments_for(prefix, &names))
+    }
+
     /// Runs the binary, and returns its outcome and output.
     fn try_run(&self) -> io::Result<(Outcome, String)> {
         let name = &self.binary.name;
         let log = File::create(&self.log)?;
         let mut command = self.binary.command();
-        command.args(self.options.arguments_for(&self.binary.prefix));
+        command.args(self.arguments()?);
         times::request(&mut command);
         if self.options.postgres {
             command.env("TEST_DATABASE", "postgres");
