@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// All use cases over one storage. Cheap to clone.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, boxed::ThreadSafe)]
 pub struct Forge {
     /// The metadata database.
     pub db: Db,

@@ -1,4 +1,4 @@
-//! `#[boxed::future]`, which makes an `async fn` compile once.
+//! `#[boxed::future]`, which makes an `async fn` compile once, and [`ThreadSafe`], which shortens that compilation.
 //!
 //! The body of a plain `async fn`, with all that it awaits, is compiled again in each crate that awaits it, at that
 //! crate's optimisation level. Behind `dyn Future` it is compiled only where it is defined.
@@ -62,6 +62,30 @@ pub fn future(arguments: TokenStream, item: TokenStream) -> TokenStream {
     };
     function.block.stmts = vec![syn::Stmt::Expr(syn::Expr::Verbatim(body), None)];
     function.into_token_stream().into()
+}
+
+/// Proves once, field by field, that a struct is `Send` and `Sync`.
+///
+/// Otherwise rustc visits every type below it again for each future and handler that refers to it. It is meant for the
+/// few large types that most futures hold.
+#[proc_macro_derive(ThreadSafe)]
+pub fn thread_safe(item: TokenStream) -> TokenStream {
+    let item = syn::parse_macro_input!(item as syn::ItemStruct);
+    let (name, fields) = (&item.ident, item.fields.iter().map(|field| &field.ty));
+    if !item.generics.params.is_empty() {
+        let error = syn::Error::new(name.span(), "expected a struct without parameters");
+        return error.into_compile_error().into();
+    }
+    // The implementations are sound, because the constant compiles only if the automatic ones would apply.
+    quote! {
+        const _: () = {
+            const fn assert_thread_safe<T: Send + Sync>() {}
+            #(assert_thread_safe::<#fields>();)*
+        };
+        unsafe impl Send for #name {}
+        unsafe impl Sync for #name {}
+    }
+    .into()
 }
 
 /// Declares the elided lifetimes and `'future`. Returns the types that must outlive the future.

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The runs of all repositories. Cheap to clone.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, boxed::ThreadSafe)]
 pub struct Engine {
     /// The frontend's services.
     pub state: Arc<AppState>,

@@ -18,7 +18,7 @@ use crate::metrics::Metrics;
 use crate::signed_token::SigningSecret;
 
 /// The services that all modules of a frontend share.
-#[derive(Debug)]
+#[derive(Debug, boxed::ThreadSafe)]
 pub struct AppState {
     /// The `[frontend]` settings.
     pub config: CheckedConfig,

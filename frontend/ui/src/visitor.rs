@@ -25,7 +25,7 @@ use crate::redirect::{Flash, local_path, redirect};
 use crate::theme::Theme;
 
 /// The per-request context of a page. It is also an extractor.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, boxed::ThreadSafe)]
 pub struct Visitor {
     /// The session's viewer.
     pub viewer: Viewer,

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// One process's access to all git repositories.
-#[derive(Debug)]
+#[derive(Debug, boxed::ThreadSafe)]
 pub struct GitStore {
     /// The settings that it was opened with.
     pub config: Config,

@@ -15,7 +15,7 @@ use crate::limits::READ_TIMEOUT;
 use crate::{GitStore, PackCache, error_chain};
 
 /// A read-only snapshot of a repository.
-#[derive(Debug)]
+#[derive(Debug, boxed::ThreadSafe)]
 pub struct View {
     refs: Arc<RefSnapshot>,
     version: u64,

@@ -21,6 +21,7 @@ use crate::limits::IDS_PER_QUERY;
 use crate::links::Cache;
 
 /// The state that the resolvers of a request share.
+#[derive(boxed::ThreadSafe)]
 pub(crate) struct Context {
     pub(crate) github: github_core::Context,
     pub(crate) merger: Merger,

@@ -14,7 +14,7 @@ use crate::source::Source;
 use crate::{Blob, BlobError, Config, Metrics};
 
 /// The blob service. Cheap to clone; clones share the cache.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, boxed::ThreadSafe)]
 pub struct Blobs(pub(crate) Arc<Inner>);
 
 #[derive(Debug)]

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// A handle to the metadata database. Cheap to clone.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, boxed::ThreadSafe)]
 pub struct Db {
     storage: Arc<dyn Storage>,
     runtime: Runtime,

@@ -97,8 +97,11 @@ THEN $4 ELSE jobs.rerun_at END";
 
 /// Serializes a payload and checks its size.
 pub(crate) fn encode(name: &str, payload: &impl Serialize) -> Result<String, DbError> {
-    let json = serde_json::to_string(payload)
-        .map_err(|error| DbError::Encode(format!("the payload of {name}: {error}")))?;
+    check_encoded(name, serde_json::to_string(payload))
+}
+
+fn check_encoded(name: &str, json: serde_json::Result<String>) -> Result<String, DbError> {
+    let json = json.map_err(|error| DbError::Encode(format!("the payload of {name}: {error}")))?;
     if json.len() > MAX_PAYLOAD_BYTES {
         return Err(DbError::Encode(format!(
             "the payload of {name} has {} bytes; the limit is {MAX_PAYLOAD_BYTES}",

@@ -126,16 +126,21 @@ impl Registry {
         C: Clone + Send + Sync + 'static,
         F: Future<Output = Result<Progress, JobError>> + Send + 'static,
     {
+        let run: Run = Box::new(move |payload| match serde_json::from_str(payload) {
+            Ok(payload) => {
+                let context = context.clone();
+                Box::pin(async move { run(context, payload).await })
+            }
+            Err(error) => invalid_payload(&error),
+        });
+        self.insert_boxed(name, run)
+    }
+
+    fn insert_boxed(&mut self, name: String, run: Run) -> &mut Handler {
         let is_new = !self.handlers.contains_key(&name);
         assert!(is_new, "job {name} is registered twice");
         self.handlers.entry(name).or_insert(Handler {
-            run: Box::new(move |payload| {
-                let (context, payload) = (context.clone(), serde_json::from_str(payload));
-                Box::pin(async move {
-                    let payload = payload.map_err(|error| format!("invalid payload: {error}"))?;
-                    run(context, payload).await
-                })
-            }),
+            run,
             max_attempts: DEFAULT_MAX_ATTEMPTS,
             timeout: DEFAULT_TIMEOUT,
             is_scan: false,
@@ -183,6 +188,12 @@ impl Registry {
         }
         Ok(())
     }
+}
+
+fn invalid_payload(error: &serde_json::Error) -> BoxFuture<'static, Result<Progress, JobError>> {
+    Box::pin(std::future::ready(Err(
+        format!("invalid payload: {error}").into()
+    )))
 }
 
 impl fmt::Debug for Registry {

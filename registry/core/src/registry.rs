@@ -10,7 +10,7 @@ use crate::download::PendingDownloads;
 use crate::{Config, RegistryError};
 
 /// The package registry of one frontend, shared by the modules of all package types.
-#[derive(Debug)]
+#[derive(Debug, boxed::ThreadSafe)]
 pub struct Registry {
     /// The frontend.
     pub state: Arc<AppState>,

@@ -47,6 +47,8 @@ impl Weighed for IndexFiles {
     }
 }
 
+type Render = dyn FnOnce(&Catalog, &Site) -> Result<IndexFiles> + Send;
+
 impl Context {
     /// Responds with one file of an index of the whole registry, or a 404 error.
     ///
@@ -58,6 +60,17 @@ impl Context {
         (section, variant): (&str, &str),
         path: &str,
         render: impl FnOnce(&Catalog, &Site) -> Result<IndexFiles> + Send + 'static,
+    ) -> Result<Response> {
+        self.render_catalog_file((section, variant), path, Box::new(render))
+            .await
+    }
+
+    #[boxed::future]
+    async fn render_catalog_file(
+        &self,
+        (section, variant): (&str, &str),
+        path: &str,
+        render: Box<Render>,
     ) -> Result<Response> {
         let (inputs, key, heads) = self.catalog_inputs((section, variant)).await?;
         let is_restricted = inputs.state.restricted > 0;

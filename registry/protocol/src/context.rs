@@ -82,7 +82,7 @@ impl Source {
 }
 
 /// An authenticated request. Every operation checks the viewer's permission itself.
-#[derive(Debug)]
+#[derive(Debug, boxed::ThreadSafe)]
 pub struct Context {
     pub(crate) server: Arc<PackageServer>,
     pub(crate) format: &'static dyn Format,

@@ -55,6 +55,7 @@ impl Weighter<Fingerprint, (Arc<dyn Any + Send + Sync>, usize)> for ByBytes {
 }
 
 /// The package types of one frontend.
+#[derive(boxed::ThreadSafe)]
 pub struct PackageServer {
     /// The local packages.
     pub registry: Arc<Registry>,
@@ -144,9 +145,16 @@ impl PackageServer {
     }
 
     /// Runs work that takes CPU time or reads a file on another thread.
-    pub(crate) async fn blocking<T: Send + 'static>(
+    pub(crate) fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T> + Send + 'static,
+    ) -> impl Future<Output = Result<T>> + Send {
+        self.run_boxed(Box::new(work))
+    }
+
+    async fn run_boxed<T: Send + 'static>(
+        &self,
+        work: Box<dyn FnOnce() -> Result<T> + Send>,
     ) -> Result<T> {
         let tasks = &*self.registry.state.runtime.tasks;
         runtime::run_blocking(tasks, "package", work)

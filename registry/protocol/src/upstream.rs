@@ -18,7 +18,7 @@ use crate::server::{Fingerprint, Weighed};
 use crate::{Context, Error, PackageIndex, PackageServer, Result};
 
 /// A type's view of an upstream registry.
-#[derive(Debug)]
+#[derive(Debug, boxed::ThreadSafe)]
 pub struct Upstream {
     pub(crate) server: Arc<PackageServer>,
     pub(crate) remote: Remote,

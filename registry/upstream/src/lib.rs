@@ -56,7 +56,7 @@ pub use store::Definition;
 pub use versions::{ListedFile, REMOVED_HEADER, Tracking};
 
 /// The remote and virtual registries of one frontend.
-#[derive(Debug)]
+#[derive(Debug, boxed::ThreadSafe)]
 pub struct Upstreams {
     /// The local registry.
     pub registry: Arc<Registry>,

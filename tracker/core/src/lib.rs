@@ -125,7 +125,7 @@ const SCHEMA: Schema = Schema {
 /// The use cases of issues. Cheap to clone.
 ///
 /// It is also an extractor, below a layer `Extension(tracker)`, which calls [`Self::with_base`].
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, boxed::ThreadSafe)]
 pub struct Tracker {
     /// The frontend's services.
     pub state: Arc<AppState>,

@@ -6,6 +6,7 @@ use axum::extract::{FromRequest, Request};
 use bytes::Bytes;
 use http::header;
 use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
 
 use crate::AppState;
 use crate::api::query::pairs_to_json;
@@ -51,14 +52,17 @@ fn is_form(body: &[u8]) -> bool {
 /// Parses a JSON body, with or without a byte order mark. Field names match in any letter case,
 /// `null` counts as absent, and unknown fields are ignored.
 pub fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ApiError> {
+    lenient::deserialize(validate(bytes)?, "field")
+}
+
+fn validate(bytes: &[u8]) -> Result<&RawValue, ApiError> {
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     let bytes = match bytes.trim_ascii() {
         b"" | b"null" => b"{}",
         _ => bytes,
     };
-    let json = serde_json::from_slice(bytes)
-        .map_err(|error| ApiError::invalid(format!("the body is not valid JSON: {error}")))?;
-    lenient::deserialize(json, "field")
+    serde_json::from_slice(bytes)
+        .map_err(|error| ApiError::invalid(format!("the body is not valid JSON: {error}")))
 }
 
 #[cfg(test)]

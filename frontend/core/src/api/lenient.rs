@@ -17,17 +17,19 @@ use crate::api::ApiError;
 
 /// Deserializes a JSON value. An error names the field, which it calls `noun`.
 pub(super) fn deserialize<T: DeserializeOwned>(json: &RawValue, noun: &str) -> Result<T, ApiError> {
-    serde_path_to_error::deserialize(Lenient(json)).map_err(|error| {
-        let cause = error.inner().to_string();
-        // The position is relative to the field's value, so it would mislead.
-        let cause = match error.inner().line() {
-            0 => cause.as_str(),
-            _ => cause.rsplit_once(" at line ").map_or("", |(text, _)| text),
-        };
-        ApiError::invalid(match error.path().iter().next() {
-            Some(_) => format!("invalid {noun} `{}`: {cause}", error.path()),
-            None => cause.replacen("field", noun, 1),
-        })
+    serde_path_to_error::deserialize(Lenient(json)).map_err(|error| invalid(&error, noun))
+}
+
+fn invalid(error: &serde_path_to_error::Error<Error>, noun: &str) -> ApiError {
+    let cause = error.inner().to_string();
+    // The position is relative to the field's value, so it would mislead.
+    let cause = match error.inner().line() {
+        0 => cause.as_str(),
+        _ => cause.rsplit_once(" at line ").map_or("", |(text, _)| text),
+    };
+    ApiError::invalid(match error.path().iter().next() {
+        Some(_) => format!("invalid {noun} `{}`: {cause}", error.path()),
+        None => cause.replacen("field", noun, 1),
     })
 }
 

@@ -18,9 +18,7 @@ pub struct Query<T>(pub T);
 impl<T: DeserializeOwned> Query<T> {
     /// Parses the query of a URI.
     pub fn parse(uri: &Uri) -> Result<Self, ApiError> {
-        let pairs = form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
-        let json = pairs_to_json(pairs.filter(|(_, value)| !value.is_empty()));
-        lenient::deserialize(&json, "query parameter").map(Self)
+        lenient::deserialize(&query_to_json(uri), "query parameter").map(Self)
     }
 }
 
@@ -30,6 +28,11 @@ impl<T: DeserializeOwned, S: Sync> FromRequestParts<S> for Query<T> {
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
         Self::parse(&parts.uri)
     }
+}
+
+fn query_to_json(uri: &Uri) -> Box<RawValue> {
+    let pairs = form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
+    pairs_to_json(pairs.filter(|(_, value)| !value.is_empty()))
 }
 
 /// Converts the pairs of a query or form to a JSON object. A repeated name becomes a list.

@@ -234,7 +234,10 @@ fn describe(steps: Vec<Step>) -> OpenApi {
                     endpoint.describe(&route.path, &mut api);
                 }
             }
-            Step::Nest(prefix, steps) => api = api.nest(prefix, describe(steps)),
+            // `nest` alone would replace the operations that a path has already.
+            Step::Nest(prefix, steps) => {
+                api.merge(OpenApi::default().nest(prefix, describe(steps)))
+            }
             Step::Edit(edit) => {
                 for (path, item) in &mut api.paths.paths {
                     operations(item).for_each(|operation| edit(path, operation));
@@ -269,5 +272,31 @@ fn filter(method: &HttpMethod) -> MethodFilter {
         HttpMethod::Delete => MethodFilter::DELETE,
         HttpMethod::Options => MethodFilter::OPTIONS,
         HttpMethod::Trace => MethodFilter::TRACE,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ApiRouter, operations};
+
+    #[utoipa::path(get, path = "/notes", operation_id = "List")]
+    async fn list() {}
+
+    #[utoipa::path(post, path = "/notes", operation_id = "Create")]
+    async fn create() {}
+
+    #[test]
+    fn sets_that_share_a_path_keep_their_operations_and_their_own_edits() {
+        let scoped = ApiRouter::new()
+            .routes(routes!(create))
+            .in_scope("user", "notes");
+        let alias = routes!(list).alias("/user/notes", &["listOwn"]);
+        let (_, describe) = ApiRouter::new()
+            .routes(alias)
+            .nest("/user", scoped)
+            .into_parts();
+        let mut item = describe().paths.paths.remove("/user/notes").unwrap();
+        let ids = operations(&mut item).filter_map(|it| it.operation_id.take());
+        assert_eq!(Vec::from_iter(ids), ["listOwn", "userCreate"]);
     }
 }

@@ -123,7 +123,7 @@ impl From<reqwest::Error> for HttpError {
 }
 
 /// An HTTP client that calls only public addresses and those in `outbound.allow`. Cheap to clone.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, boxed::ThreadSafe)]
 pub struct HttpClient {
     config: OutboundConfig,
     direct: Client,

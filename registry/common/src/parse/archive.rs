@@ -159,10 +159,19 @@ impl<R: Read> Read for Budgeted<'_, R> {
 /// Checks a tar archive, compressed or not, that unpacks to at most `limit` bytes. Returns the
 /// regular files whose paths `wanted` accepts.
 pub fn read_tar(
-    input: impl BufRead,
+    mut input: impl BufRead,
     limit: u64,
     links: Links,
-    wanted: impl FnMut(&str) -> bool,
+    mut wanted: impl FnMut(&str) -> bool,
+) -> Result<Files> {
+    scan_tar(&mut input, limit, links, &mut wanted)
+}
+
+fn scan_tar(
+    input: &mut dyn BufRead,
+    limit: u64,
+    links: Links,
+    wanted: &mut dyn FnMut(&str) -> bool,
 ) -> Result<Files> {
     const DAMAGED: &str = "the file is not a valid tar archive";
     let (mut scan, budget) = (Scan::new(limit, wanted), Cell::new(MAX_HEADER_BYTES));
@@ -282,9 +291,21 @@ fn check_link(path: &str, target: &str, is_relative_to_link: bool) -> Result<()>
 
 /// Like [`read_tar`] for a zip archive, which may have no links.
 pub fn read_zip(
-    input: impl Read + Seek,
+    mut input: impl Read + Seek,
     limit: u64,
-    wanted: impl FnMut(&str) -> bool,
+    mut wanted: impl FnMut(&str) -> bool,
+) -> Result<Files> {
+    scan_zip(&mut input, limit, &mut wanted)
+}
+
+trait ReadSeek: Read + Seek {}
+
+impl<T: Read + Seek> ReadSeek for T {}
+
+fn scan_zip(
+    input: &mut dyn ReadSeek,
+    limit: u64,
+    wanted: &mut dyn FnMut(&str) -> bool,
 ) -> Result<Files> {
     const DAMAGED: &str = "the file is not a valid zip archive";
     let (mut scan, mut archive) = (

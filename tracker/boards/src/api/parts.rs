@@ -1,5 +1,6 @@
 //! The columns, fields, saved filters and rules of a board. The board's own route lists them.
 
+use frontend_core::routing::ApiRoute;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -64,11 +65,12 @@ macro_rules! part_routes {
         mod $module {
             use axum::Json;
             use frontend_core::api::json::Body;
-            use http::StatusCode;
             use frontend_core::routes;
+            use frontend_core::routing::ApiRoute;
+            use http::StatusCode;
 
             use super::{$input, $model};
-            use crate::api::{ApiResult, ApiRoute};
+            use crate::api::ApiResult;
             use crate::extract::Target;
             use crate::layout::{Input, Layout};
 
