@@ -25,9 +25,9 @@ pub(crate) struct Cost {
 }
 
 impl Cost {
-    pub(crate) const QUICK: Self = Self::new("quick build", "debug", 12.0, 3.0);
-    pub(crate) const TESTS: Self = Self::new("build of all tests", "debug", 28.0, 3.0);
-    pub(crate) const CRATE_TESTS: Self = Self::new("build of one crate's tests", "debug", 8.0, 3.0);
+    pub(crate) const QUICK: Self = Self::new("quick build", "debug", 5.0, 3.0);
+    pub(crate) const TESTS: Self = Self::new("build of all tests", "debug", 10.0, 3.0);
+    pub(crate) const CRATE_TESTS: Self = Self::new("build of one crate's tests", "debug", 5.0, 3.0);
     pub(crate) const CLIPPY: Self = Self::new("run of clippy", "debug", 5.0, 2.0);
     pub(crate) const RELEASE: Self = Self::new("release build", "release", 5.0, 3.5);
     pub(crate) const BUNDLED_RELEASE: Self =
