@@ -26,7 +26,7 @@ libsqlite3-sys.opt-level = 2
 "#;
 
 /// Builds `devflow` of a revision, or of the latest release, and returns its binary.
-/// What was built before is not built again.
+/// The binary is cached by commit.
 ///
 /// It has a target directory of its own, since cargo takes the crates of two checkouts in
 /// one for the same; that is removed with the checkout. Cargo runs in the present checkout,
