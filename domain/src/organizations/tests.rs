@@ -312,8 +312,11 @@ async fn one_batch_rewrites_a_team_of_fifty_thousand_grants() {
     assert_eq!(count(&forge, &rows).await, 50_000);
     fill("team_members", 201..1001).await;
     fill("team_repositories", 251..1001).await;
-    assert_eq!(
-        set(AccessLevel::Read).await,
-        Err(OrganizationError::TooLarge)
-    );
+    // Only the replicated database limits the work of a batch.
+    let expected = match platform_postgres::testing::is_selected() {
+        true => (Ok(()), 1_000_000),
+        false => (Err(OrganizationError::TooLarge), 50_000),
+    };
+    let result = set(AccessLevel::Read).await;
+    assert_eq!((result, count(&forge, &rows).await), expected);
 }
