@@ -111,6 +111,12 @@ impl Job {
         settings: &Settings,
         spec: JobSpec,
     ) -> Result<Self, Error> {
+        // Children inherit an ignored SIGINT, as under `nohup … &`, but not a handler such as the runner has.
+        let status = std::fs::read_to_string("/proc/self/status").expect("a status");
+        let ignored = status.lines().find_map(|it| it.strip_prefix("SigIgn:\t"));
+        if ignored.is_some_and(|mask| u64::from_str_radix(mask, 16).is_ok_and(|it| it & 2 != 0)) {
+            tokio::signal::unix::signal(tokio::signal::unix::SignalKind::interrupt()).ok();
+        }
         let directory = spec.directory.clone();
         let start = |output, stop| ci_executors::start(kind, settings, spec, output, stop);
         Ok(Self {
@@ -169,12 +175,6 @@ impl Job {
 
     /// Checks that a step gets SIGINT, SIGTERM and SIGKILL, and that the job can continue.
     pub(crate) async fn check_interruption(&self) {
-        // Children inherit an ignored SIGINT, as under `nohup … &`, but not a handler.
-        let status = std::fs::read_to_string("/proc/self/status").expect("a status");
-        let ignored = status.lines().find_map(|it| it.strip_prefix("SigIgn:\t"));
-        if ignored.is_some_and(|mask| u64::from_str_radix(mask, 16).is_ok_and(|it| it & 2 != 0)) {
-            tokio::signal::unix::signal(tokio::signal::unix::SignalKind::interrupt()).ok();
-        }
         let wait = "echo interrupt; while :; do sleep 3000 & wait; done";
         let polite = format!("trap '' TERM; trap 'exit 3' INT; {wait}");
         let stubborn = format!("trap '' INT TERM; {wait}");
