@@ -199,10 +199,14 @@ pub(crate) fn parse_number(text: &str) -> Option<f64> {
     text.parse().ok().filter(|_| is_number)
 }
 
-/// Formats a number as GitHub does: rounded, and with an exponent if it is very large or small.
+/// Formats a number as GitHub does: rounded, and with an exponent if it is very large or small. Unlike there, a
+/// whole number that is stored exactly keeps all its digits, because ids have up to 16.
 fn format_number(number: f64) -> String {
     if number == 0.0 {
         return "0".to_owned();
+    }
+    if number.fract() == 0.0 && number.abs() <= MAX_EXACT_INTEGER {
+        return number.to_string();
     }
     let rounded = format!("{number:.*e}", PRECISION - 1);
     let Some((digits, exponent)) = rounded.split_once('e') else {

@@ -84,12 +84,37 @@ fn numbers_have_fifteen_digits() {
         (0.1 + 0.2, "0.3"),
         (-0.0, "0"),
         (999_999_999_999_999.0, "999999999999999"),
-        (1e15, "1E+15"),
+        (1e16, "1E+16"),
         (0.0001, "0.0001"),
         (-0.000_012_5, "-1.25E-05"),
         (f64::NEG_INFINITY, "-Infinity"),
     ] {
         assert_eq!(Value::Number(number).to_text(), text);
+    }
+}
+
+#[test]
+fn ids_keep_their_digits_in_every_conversion() {
+    for id in [
+        1_000_000_000_000_000_i64,
+        4_703_956_552_992_026,
+        (1 << 53) - 1,
+    ] {
+        let contexts = Contexts::default().with("id", serde_json::json!(id));
+        for source in [
+            "id",
+            "format('{0}', id)",
+            "toJSON(id)",
+            "fromJSON(toJSON(id))",
+            "join(fromJSON(format('[{0}]', id)))",
+            &format!("contains('#{id}', id) && {id}"),
+        ] {
+            let value = Expression::parse(source)
+                .unwrap()
+                .evaluate(&contexts)
+                .unwrap();
+            assert_eq!(value.to_text(), id.to_string(), "{source}");
+        }
     }
 }
 
