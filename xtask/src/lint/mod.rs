@@ -44,7 +44,18 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
 
 fn clippy() -> Result<(), String> {
     // `--all-targets` would check every library once more, as a benchmark harness.
-    let arguments = "--workspace --lib --bins --tests --examples --keep-going -- --deny warnings";
-    Cost::CLIPPY.run(build::command("clippy")?.args(arguments.split(' ')))?;
-    Ok(())
+    // A denied lint would stop the crates that depend on its crate, so that each run revealed only one layer.
+    let arguments = "--workspace --lib --bins --tests --examples --keep-going -- --cap-lints warn";
+    let mut clippy = build::command("clippy")?;
+    Cost::CLIPPY.run(clippy.args(arguments.split(' ')))?;
+    // Cargo repeats the stored warnings without compiling.
+    let repeat = arguments.replace(" -- ", " --message-format=json -- ");
+    let output = build::command("clippy")?.args(repeat.split(' ')).output();
+    let output = output.map_err(|error| format!("run clippy: {error}"))?;
+    let has_warnings =
+        String::from_utf8_lossy(&output.stdout).contains(r#""reason":"compiler-message""#);
+    match output.status.success() && !has_warnings {
+        true => Ok(()),
+        false => Err("clippy reported the warnings above".to_owned()),
+    }
 }
