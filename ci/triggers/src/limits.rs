@@ -23,6 +23,12 @@ pub(crate) const RUNS_PER_PUSH: usize = 500;
 /// The most tips of a push that are searched for workflows before it is committed.
 pub(crate) const HINTED_TIPS: usize = 4;
 
+/// The size of the commits in `github.event`. Workflows put the event into a variable, which Linux limits to 128 KiB.
+pub(crate) const COMMIT_LIST_BYTES: usize = 48 << 10;
+
+/// The number of commits that are kept whatever their size.
+pub(crate) const MIN_LISTED_COMMITS: usize = 20;
+
 /// The most commits of a push to which path filters apply.
 pub(crate) const DIFF_COMMITS: usize = 1000;
 

@@ -24,13 +24,22 @@ pub(crate) const BRANCHES_PER_PUSH: u32 = 500;
 pub(crate) const BATCHED_DELIVERIES: usize = 64;
 
 /// The most commits that a push's payload lists.
-pub(crate) const LISTED_COMMITS: usize = 20;
+pub(crate) const LISTED_COMMITS: usize = 2048;
+
+/// The part of [`PAYLOAD_BYTES`] that those commits may take.
+pub(crate) const COMMIT_LIST_BYTES: usize = 720 << 10;
+
+/// The most commits that a chat message lists.
+pub(crate) const CHAT_COMMITS: usize = 20;
 
 /// The number at which counting a push's commits stops.
 pub(crate) const COUNTED_COMMITS: usize = 10_000;
 
-/// The most changed files that are listed for a commit, and the most wiki events of a push.
-pub(crate) const LISTED_FILES: usize = 3000;
+/// The most changed files that are listed for a commit, or for the commits that do not fit.
+pub(crate) const PUSHED_FILES: usize = 50_000;
+
+/// The most wiki events of a push.
+pub(crate) const WIKI_EVENTS: usize = 3000;
 
 /// The longest text of a user in a Slack message, in characters.
 pub(crate) const SLACK_TEXT_CHARS: usize = 2000;

@@ -19,7 +19,9 @@ use crate::Triggers;
 use crate::automation::person;
 use crate::diff::{Diff, Start};
 use crate::error::Result;
-use crate::limits::{BRANCHES_PER_PUSH, RUNS_PER_PUSH, TAGS_PER_PUSH};
+use crate::limits::{
+    BRANCHES_PER_PUSH, COMMIT_LIST_BYTES, MIN_LISTED_COMMITS, RUNS_PER_PUSH, TAGS_PER_PUSH,
+};
 use crate::schedule::Schedule;
 use crate::source::{Query, Source, skips_ci};
 use crate::start::EventPayload;
@@ -224,6 +226,7 @@ impl Push<'_> {
         } else if context.dialect == Dialect::Gitea {
             payload["master_branch"] = payload["repository"]["default_branch"].clone();
         }
+        drop_oldest_commits(&mut payload);
         let payload = EventPayload::new(context.dialect, payload);
         Ok(self
             .triggers
@@ -276,4 +279,23 @@ fn drop_file_lists(payload: &mut Value) {
         .into_iter()
         .flatten()
         .for_each(drop_files);
+}
+
+/// Cuts a long list of commits, which begins with the oldest.
+fn drop_oldest_commits(payload: &mut Value) {
+    let Some(Value::Array(commits)) = payload.get_mut("commits") else {
+        return;
+    };
+    let mut bytes = 0;
+    let fitting = commits.iter().rev().take_while(|commit| {
+        bytes += commit.to_string().len();
+        bytes <= COMMIT_LIST_BYTES
+    });
+    let excess = commits
+        .len()
+        .saturating_sub(fitting.count().max(MIN_LISTED_COMMITS));
+    if excess > 0 {
+        commits.drain(..excess);
+        payload["truncated"] = json!(true);
+    }
 }

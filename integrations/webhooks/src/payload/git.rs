@@ -2,18 +2,19 @@
 
 use domain::statuses::Status;
 use domain::{Failure, Repository};
-use frontend_content::{BranchCommit, Verification, attribute_tips, parent_tree, truncate_lossy};
+use frontend_content::{BranchCommit, attribute_tips, truncate_lossy};
 use frontend_core::time::rfc3339;
 use git_id::{ObjectId, RefName};
 use git_pack::ReadError;
-use git_services::{DiffOptions, FileChange, LogOptions, Services};
+use git_services::{LogOptions, Services};
 use git_store::{View, ViewError};
 use platform_jobs::RefUpdate;
 use review_merge::{MergeGroupAction, MergeGroupChanged};
 use serde_json::{Value, json};
 
+use super::commits::{CommitList, changed_files};
 use super::{Context, Dialect, EventType, HookError, Payload};
-use crate::limits::{COUNTED_COMMITS, LISTED_COMMITS, LISTED_FILES};
+use crate::limits::{COUNTED_COMMITS, WIKI_EVENTS};
 
 /// Returns `branch` or `tag` and the short name, if a ref is either.
 fn split_ref(name: &str) -> Option<(&'static str, &str)> {
@@ -33,45 +34,6 @@ pub fn ref_events(update: &RefUpdate) -> &'static [EventType] {
 
 pub(super) fn parse(hex: Option<&str>) -> Option<ObjectId> {
     hex?.parse().ok()
-}
-
-/// Lists the files that differ between two trees. A renamed file is one removed and one added.
-fn changed_files(
-    services: &dyn Services,
-    before: Option<ObjectId>,
-    after: ObjectId,
-) -> Result<Vec<FileChange>, ReadError> {
-    let options = DiffOptions {
-        renames: false,
-        ..DiffOptions::default()
-    };
-    let mut changes = services.diff_trees(before.as_ref(), Some(&after), &options)?;
-    changes.truncate(LISTED_FILES);
-    Ok(changes)
-}
-
-fn read_commit(
-    services: &dyn Services,
-    id: &ObjectId,
-    url: &str,
-) -> Result<Option<BranchCommit>, ReadError> {
-    let Some(commit) = services.objects().commit(id)? else {
-        return Ok(None);
-    };
-    let verification = Verification::read(services.objects(), id)?;
-    let mut model = BranchCommit::new(id.to_string(), &commit, format!("{url}{id}"), verification);
-    let changes = changed_files(services, parent_tree(services, &commit)?, commit.tree)?;
-    let paths = |existed, exists| {
-        let is_match =
-            |it: &&FileChange| (it.before.is_some(), it.after.is_some()) == (existed, exists);
-        let matches = changes.iter().filter(is_match);
-        Some(Vec::from_iter(
-            matches.map(|it| String::from_utf8_lossy(it.path()).into_owned()),
-        ))
-    };
-    (model.added, model.removed) = (paths(false, true), paths(true, false));
-    model.modified = paths(true, true);
-    Ok(Some(model))
 }
 
 /// Reads objects. An event is still sent if they are gone or too many, so only an error that will
@@ -96,20 +58,24 @@ impl Context {
         &self,
         view: &View,
         ids: Vec<ObjectId>,
-    ) -> Result<Vec<BranchCommit>, HookError> {
+        base: Option<ObjectId>,
+    ) -> Result<CommitList, HookError> {
         let url = self.page_url("commit/");
-        let mut commits: Vec<BranchCommit> = read_or_default(view, move |services| {
-            let commits = ids.iter().map(|id| read_commit(services, id, &url));
-            commits.filter_map(Result::transpose).collect()
+        let mut list = read_or_default(view, move |services| {
+            CommitList::read(services, &ids, base, &url)
         })
         .await?;
-        attribute_tips(&self.state, &self.viewer, &mut commits).await?;
-        Ok(commits)
+        attribute_tips(&self.state, &self.viewer, &mut list.commits).await?;
+        Ok(list)
     }
 
     async fn commit(&self, id: &str) -> Result<Option<BranchCommit>, HookError> {
         let (view, ids) = (self.view(&self.repository).await?, parse(Some(id)));
-        Ok(self.commits(&view, Vec::from_iter(ids)).await?.pop())
+        Ok(self
+            .commits(&view, Vec::from_iter(ids), None)
+            .await?
+            .commits
+            .pop())
     }
 
     /// Builds one of the [`ref_events`] of an update.
@@ -157,9 +123,12 @@ impl Context {
         .await?;
         let listed = match added.is_empty() {
             true => Vec::from_iter(tip),
-            false => added.iter().take(LISTED_COMMITS).copied().collect(),
+            false => added.clone(),
         };
-        let commits = self.commits(&view, listed).await?;
+        let CommitList {
+            commits,
+            is_complete,
+        } = self.commits(&view, listed, base).await?;
         let hex = |id: Option<ObjectId>| {
             id.unwrap_or(ObjectId::null(self.repository.hash))
                 .to_string()
@@ -170,7 +139,7 @@ impl Context {
         let range = base.map(|base| (base, hex(new)));
         let range = range.or(tag.map(|(head, tip)| (head, tip.to_string())));
         let compare = range.map(|(from, to)| self.page_url(&format!("compare/{from}...{to}")));
-        let body = json!({
+        let mut body = json!({
             "ref": update.name,
             "before": hex(old),
             "after": hex(new),
@@ -180,6 +149,9 @@ impl Context {
             "total_commits": added.len(),
             "pusher": self.envelope.0.get("sender"),
         });
+        if is_branch && (!is_complete || tip != new) {
+            body["truncated"] = json!(true);
+        }
         Ok(self.envelope.wrap(EventType::Push, body))
     }
 
@@ -236,7 +208,12 @@ impl Context {
             let Some(commit) = read(new.filter(|_| is_default))? else {
                 return Ok(Default::default());
             };
-            let changes = changed_files(services, read(old)?.map(|old| old.tree), commit.tree)?;
+            let changes = changed_files(
+                services,
+                read(old)?.map(|old| old.tree),
+                Some(commit.tree),
+                WIKI_EVENTS,
+            )?;
             Ok((truncate_lossy(&commit.message), changes))
         })
         .await?;

@@ -1,6 +1,7 @@
 //! The JSON payloads of events, in Gitea's or GitHub's shapes. Nothing here knows of hooks or deliveries.
 
 mod ci;
+mod commits;
 mod findings;
 mod git;
 mod github;

@@ -1,4 +1,4 @@
-//! Pushes of more refs than a hook gets events for.
+//! Pushes of more refs than a hook gets events for, and of more commits than a payload holds.
 
 use std::collections::BTreeSet;
 
@@ -121,4 +121,49 @@ async fn a_push_of_many_branches_still_reports_the_default_branch() {
             .iter()
             .any(|it| it.summary() == "push refs/heads/main")
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_push_names_every_changed_file_also_if_its_commits_do_not_fit() {
+    let world = World::start().await;
+    for kind in ["gitea", "github"] {
+        let options = json!({ "type": kind, "events": ["push"] });
+        world.hook(HOOKS, &format!("/{kind}"), options).await;
+    }
+    world.take().await;
+    // The commits, the files of each, the size of each message, and whether all fit.
+    for (commits, files, message, is_complete) in
+        [(25, 1, 1, true), (1, 3100, 1, true), (200, 1, 4000, false)]
+    {
+        let (mut stream, mut expected) = (String::new(), BTreeSet::new());
+        let tip = world.tip("alice", "refs/heads/main").await.unwrap();
+        stream += &format!("reset refs/heads/next\nfrom {tip}\n");
+        for commit in 0..commits {
+            stream += "commit refs/heads/next\ncommitter A <a@example.org> 2000000000 +0000\n";
+            stream += &format!("data {message}\n{}\n", "m".repeat(message));
+            for file in 0..files {
+                let path = format!("{commits}/{commit}-{file}");
+                stream += &format!("M 644 inline {path}\ndata 0\n");
+                expected.insert(path);
+            }
+        }
+        std::fs::write(world.work.join("stream"), stream).unwrap();
+        world
+            .git(&["-c", "alias.load=!git fast-import <stream", "load"])
+            .await;
+        world
+            .git(&["push", "-q", &world.url("alice"), "next:main"])
+            .await;
+        let received = world.take().await;
+        assert_eq!(received.len(), 2);
+        for body in received.iter().map(|it| it.json()) {
+            let listed = body["commits"].as_array().unwrap();
+            assert_eq!(listed.len() == commits, is_complete);
+            assert_eq!(body["truncated"].is_null(), is_complete);
+            assert!(listed.iter().any(|it| it["id"] == body["after"]));
+            let named = listed.iter().flat_map(|it| it["added"].as_array().unwrap());
+            let named = BTreeSet::from_iter(named.map(|it| it.as_str().unwrap().to_owned()));
+            assert_eq!(named, expected);
+        }
+    }
 }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::{Line, Message, Span};
-use crate::limits::CHAT_FINDINGS;
+use crate::limits::{CHAT_COMMITS, CHAT_FINDINGS};
 use crate::payload::EventType;
 
 /// The sender's action, and further lines.
@@ -133,7 +133,8 @@ fn describe_push(body: &Value) -> Description {
         sentence.extend([Span::link(&body["compare_url"], label), Span::plain(" to ")]);
     }
     sentence.push(Span::plain(name));
-    let lines = body["commits"].as_array().into_iter().flatten().map(|it| {
+    let commits = body["commits"].as_array().into_iter().flatten();
+    let lines = commits.take(CHAT_COMMITS).map(|it| {
         let subject = text(&it["message"]).lines().next().unwrap_or_default();
         vec![
             Span::link(&it["url"], short(&it["id"])),
