@@ -82,8 +82,8 @@ pub(crate) async fn read_settings(
     view: &View,
     pull: &Pull,
 ) -> Result<(Settings, Option<ConfigError>), ViewError> {
-    let tip = base_tip(view, pull);
-    view.read(move |objects| Settings::read(objects, &tip))
+    let (tip, merge_base, head) = (base_tip(view, pull), pull.analysis.merge_base, pull.head());
+    view.run(move |services| crate::base_settings::read(services, &tip, &merge_base, &head))
         .await
 }
 

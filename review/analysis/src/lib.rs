@@ -8,6 +8,7 @@
 
 mod analyze;
 mod api;
+mod base_settings;
 mod comments;
 mod coverage;
 mod evaluate;

@@ -21,11 +21,16 @@ fn verdict(overview: &Overview) -> Option<(StatusState, String)> {
         .parts
         .iter()
         .find(|part| part.status == Status::Failed);
+    let error = overview.row.config_error.as_ref();
     Some(match failed {
         _ if !settings.blocking || !settings.enabled => return None,
         _ if overview.status().is_pending() => {
             (StatusState::Pending, "The review is running".to_owned())
         }
+        _ if error.is_some_and(|it| !it.is_repaired) => (
+            StatusState::Failure,
+            "The base branch's code-review.yml has an error".to_owned(),
+        ),
         _ if open.iter().any(|it| it.1 == Level::Error) || overview.has_blocking_files() => {
             (StatusState::Failure, overview.headline())
         }

@@ -7,7 +7,7 @@ use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 use platform_db::text_enum;
 use review_findings::read_file;
 use scan_core::{Category, Level, Severity, excerpt};
-use serde::de::Error as _;
+use serde::de::{Error as _, IntoDeserializer};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_saphyr::{MessageFormatter, UserMessageFormatter};
 use utoipa::ToSchema;
@@ -24,6 +24,9 @@ pub struct ConfigError {
     pub line: Option<u64>,
     /// The cause.
     pub message: String,
+    /// Whether the pull request repairs or deletes the file. A blocking review fails all others.
+    #[serde(default)]
+    pub is_repaired: bool,
 }
 
 #[derive(Default, Deserialize)]
@@ -43,7 +46,7 @@ pub(crate) struct Settings {
     rules: Vec<Rule>,
     #[serde(deserialize_with = "or_default")]
     pub(crate) thresholds: Thresholds,
-    #[serde(deserialize_with = "or_default")]
+    #[serde(deserialize_with = "sources")]
     pub(crate) knowledge_sources: Vec<KnowledgeSource>,
     #[serde(deserialize_with = "or_default")]
     pub(crate) llm_config: ModelChoices,
@@ -61,7 +64,7 @@ pub(crate) struct Settings {
     pub(crate) summary: bool,
     #[serde(skip_serializing)]
     pub(crate) lookups: bool,
-    #[serde(skip_serializing)]
+    #[serde(skip_serializing, deserialize_with = "any_case")]
     pub(crate) commands: Commands,
     #[serde(skip_serializing, deserialize_with = "or_default")]
     pub(crate) skip: Skip,
@@ -98,6 +101,7 @@ impl Default for Settings {
 #[serde(deny_unknown_fields)]
 struct Rule {
     name: ReviewType,
+    #[serde(default, deserialize_with = "any_case")]
     severity: Option<RuleLevel>,
     auto_fix: Option<bool>,
 }
@@ -107,6 +111,20 @@ fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
     input: D,
 ) -> Result<T, D::Error> {
     Option::deserialize(input).map(Option::unwrap_or_default)
+}
+
+/// Reads the name of a variant in any letter case.
+fn any_case<'de, D: Deserializer<'de>, T: Deserialize<'de>>(input: D) -> Result<T, D::Error> {
+    let name = Option::<String>::deserialize(input)?.map(|it| it.to_lowercase());
+    T::deserialize(serde_json::json!(name)).map_err(D::Error::custom)
+}
+
+fn sources<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<KnowledgeSource>, D::Error> {
+    let names: Vec<String> = or_default(input)?;
+    names
+        .into_iter()
+        .map(|it| any_case(it.into_deserializer()))
+        .collect()
 }
 
 fn language<'de, D: Deserializer<'de>>(input: D) -> Result<String, D::Error> {
@@ -339,6 +357,7 @@ impl Settings {
                     file,
                     line,
                     message,
+                    is_repaired: false,
                 }),
             ),
         })

@@ -69,7 +69,8 @@ pub(crate) async fn show(page: PullPage) -> Result<Response, PageError> {
                         a href={ "/" (repo.full_name()) "/src/branch/" (encode_path(&pull.base_branch)) "/" (error.file) "#L" (error.line.unwrap_or(1)) } {
                             (error.file) @if let Some(line) = error.line { ", line " (line) }
                         }
-                        ": " (error.message) ". The default settings apply."
+                        ": " (error.message) ". The last valid settings apply."
+                        @if review.blocking && !error.is_repaired { " The review fails until the file is repaired and the review runs again." }
                     }))
                 }
                 section.card {

@@ -57,7 +57,7 @@ async fn the_base_branch_configures_the_review() {
         (&*windows, "warning", "", ""),
         ("# nothing\n", "info", "", ""),
         ("review:\n  rules:\n  thresholds:\n  ignore:\n  llm_config:\n", "info", "", ""),
-        ("review:\n  rules: [{name: STYLE, severity: off}]\n  thresholds: {complexity_max: 1}", "warning", "", ""),
+        ("review:\n  rules: [{name: STYLE, severity: OFF}]\n  commands: Writers\n  knowledge_sources: [Project_Docs]\n  thresholds: {complexity_max: 1}", "warning", "", ""),
         ("review:\n  ignore: [src/]", "", "", ""),
         ("review:\n  ignore: ['*.py']", "", "", ""),
         ("review:\n  ignore: ['/*.py']", "info", "", ""),
@@ -222,4 +222,41 @@ async fn the_configuration_is_found_in_any_letter_case() {
         .await;
     let review = site.run("carol", json!({})).await;
     assert_eq!(review["config_errors"], json!([]));
+}
+
+#[tokio::test]
+async fn an_error_in_the_file_never_lifts_a_blocking_review() {
+    let site = Site::start(Config::default()).await;
+    site.open_with(&[("a.py", STYLE)]).await;
+    let strict = "review: {blocking: true, rules: [{name: style, severity: ERROR}]}";
+    for (text, status, level) in [
+        (
+            "review: {blocking: false, typo: 1}\n# blocking: true",
+            "",
+            "info",
+        ),
+        ("review: {Blocking: 'true'}", "failure", "info"),
+        ("review: {blocking: true}", "success", "info"),
+        ("review: {blokking: true}", "failure", "info"),
+        (strict, "failure", "error"),
+        ("\0", "failure", "error"),
+        ("review: [", "failure", "error"),
+    ] {
+        site.commit("main", &[(CONFIG, text)]).await;
+        let review = site.run("carol", json!({})).await;
+        assert_eq!(fields(&review["findings"], "severity"), level, "{text}");
+        assert_eq!(site.status().await, status, "{text}");
+    }
+}
+
+#[tokio::test]
+async fn a_pull_request_that_repairs_the_file_can_pass() {
+    let site = Site::start(Config::default()).await;
+    site.commit("main", &[(CONFIG, "review: {blocking: true")])
+        .await;
+    site.open_with(&[(CONFIG, "review: {blocking: false}")])
+        .await;
+    assert_eq!(site.status().await, "success");
+    site.update(&[("b.txt", "UNSAFE")]).await;
+    assert_eq!(site.status().await, "failure");
 }
