@@ -9,7 +9,6 @@ use domain::repositories::PurgeStep;
 use platform_db::{Db, DbError, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
 use serde::{Deserialize, Serialize};
-use storage_node_api::metadata::QueryError;
 
 use crate::Checks;
 use crate::limits::DELETIONS_PER_BATCH;
@@ -94,8 +93,9 @@ impl PurgeStep for PurgeChecks {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
         let all = sql!("repository_id = $1", repository.key);
         match delete_batch(&self.0, all.clone(), Some(all)).await {
-            // A cluster upgrade delays the tables.
-            Err(DbError::Query(QueryError::BadStatement { .. })) => Ok(Progress::Done),
+            Err(error) if self.0.is_missing_table(crate::SCHEMA.module, &error).await => {
+                Ok(Progress::Done)
+            }
             result => Ok(result?),
         }
     }

@@ -7,7 +7,6 @@ use domain::audit::Event;
 use domain::repositories::PurgeStep;
 use platform_db::{Db, DbError, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::{JobError, Progress};
-use storage_node_api::metadata::QueryError;
 
 use crate::limits::PER_STEP;
 use crate::{Deployment, Deployments};
@@ -70,8 +69,9 @@ pub(crate) struct Purge(pub(crate) Db);
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
         match remove(&self.0, sql!("repository_id = $1", repository.key)).await {
-            // A cluster upgrade delays the tables.
-            Err(DbError::Query(QueryError::BadStatement { .. })) => Ok(Progress::Done),
+            Err(error) if self.0.is_missing_table("ci_deployments", &error).await => {
+                Ok(Progress::Done)
+            }
             result => Ok(result?),
         }
     }

@@ -5,10 +5,9 @@ use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use domain::secrets::Secrets;
 use domain::{Repository, Tokens};
-use platform_db::{Batch, Db, DbError, Statement, sql};
+use platform_db::{Batch, Db, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
-use storage_node_api::metadata::QueryError;
 
 use crate::limits::RERUN_WINDOW;
 use crate::settings::delete_secrets;
@@ -89,8 +88,14 @@ impl PurgeStep for PurgeRuns {
             RUNS_PER_STEP
         );
         let runs: Vec<RunId> = match self.0.fetch_all(query).await {
-            // A cluster upgrade delays the tables.
-            Err(DbError::Query(QueryError::BadStatement { .. })) => return Ok(Progress::Done),
+            Err(error)
+                if self
+                    .0
+                    .is_missing_table(crate::schema::SCHEMA.module, &error)
+                    .await =>
+            {
+                return Ok(Progress::Done);
+            }
             runs => runs?,
         };
         let mut batch = Batch::from(Vec::from_iter(runs.iter().copied().flat_map(delete_run)));

@@ -10,7 +10,6 @@ use platform_blobs::Blobs;
 use platform_db::{Batch, Db, DbError, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
 use serde::{Deserialize, Serialize};
-use storage_node_api::metadata::QueryError;
 
 use crate::append::{Log, SELECT_LOGS};
 use crate::schema::REFERENCE_KIND;
@@ -137,8 +136,14 @@ impl PurgeStep for Remover {
             .remove(sql!("repository_id = $1", repository.key), DELETE)
             .await
         {
-            // A cluster upgrade delays the tables.
-            Err(DbError::Query(QueryError::BadStatement { .. })) => Ok(Progress::Done),
+            Err(error)
+                if self
+                    .db
+                    .is_missing_table(crate::schema::SCHEMA.module, &error)
+                    .await =>
+            {
+                Ok(Progress::Done)
+            }
             result => Ok(result?),
         }
     }

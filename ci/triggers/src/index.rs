@@ -12,10 +12,9 @@ use ci_engine::workflows::{WorkflowFile, set_default_branch_files};
 use domain::repositories::PurgeStep;
 use domain::{AccountId, Repository, RepositoryKey};
 use git_store::View;
-use platform_db::{Batch, Db, DbError, Guard, Schema, Statement, sql};
+use platform_db::{Batch, Db, Guard, Schema, Statement, sql};
 use platform_jobs::{JobError, Progress};
 use serde::{Deserialize, Serialize};
-use storage_node_api::metadata::QueryError;
 
 use crate::Triggers;
 use crate::error::Result;
@@ -178,11 +177,9 @@ impl PurgeStep for Purge {
             "SELECT version FROM ci_workflow_indexes WHERE repository_id = $1",
             repository.key
         );
-        match self.0.fetch_optional::<u64>(exists).await {
-            // A cluster upgrade delays the table.
-            Ok(None) | Err(DbError::Query(QueryError::BadStatement { .. })) => {}
-            Ok(Some(_)) => drop(self.0.execute(delete(repository.key)).await?),
-            Err(error) => return Err(error.into()),
+        let versions: Vec<u64> = self.0.fetch_if_migrated(SCHEMA.module, exists).await?;
+        if !versions.is_empty() {
+            self.0.execute(delete(repository.key)).await?;
         }
         Ok(Progress::Done)
     }

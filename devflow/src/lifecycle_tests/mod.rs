@@ -5,6 +5,7 @@
 //! that has not arrived never will.
 
 mod columns;
+mod failed_queries;
 mod outside;
 mod script;
 mod site;

@@ -56,6 +56,7 @@ impl Interpreter {
                 rfc3339(now.plus(Duration::from_secs(24 * 3600))),
             ),
             ("forge", format!("http://{}", site.forge.address)),
+            ("host", site.forge.address.to_string()),
             ("outside", site.outside.url.clone()),
             ("password", PASSWORD.to_owned()),
         ];
@@ -131,6 +132,8 @@ impl Interpreter {
             }
             ["keygen", name, _] => self.generate_key(name).await,
             ["ssh", key, repository] => return self.list_refs(key, repository).await,
+            ["git", ..] => return self.git(&Vec::from_iter(command.split(' ').skip(1))).await,
+            ["write", path, text] => std::fs::write(self.site.forge.path(path), text).unwrap(),
             ["register", token, label] => return self.register_runner(token, label).await,
             ["fetch", uuid, secret] => return self.fetch_task(uuid, secret).await,
             ["submit", page, rest] => return self.submit(page, rest).await,
@@ -206,7 +209,11 @@ impl Interpreter {
              -o BatchMode=yes -o UserKnownHostsFile=known_hosts -o StrictHostKeyChecking=accept-new"
         );
         let url = format!("ssh://git@{}/{repository}", forge.ssh);
-        let output = git::run(forge.scratch.path(), &["-c", &ssh, "ls-remote", &url]).await;
+        self.git(&["-c", &ssh, "ls-remote", &url]).await
+    }
+
+    async fn git(&self, arguments: &[&str]) -> Reply {
+        let output = git::run(self.site.forge.scratch.path(), arguments).await;
         let status = if output.status.success() { 200 } else { 403 };
         (
             status,

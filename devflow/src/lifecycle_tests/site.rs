@@ -1,9 +1,10 @@
 //! A forge with every module of the binary, on a manual clock.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use domain::repositories::PurgeStep;
 use figment::Figment;
 use figment::providers::{Format, Toml};
 use frontend_core::cluster::{ClusterError, ClusterReport, ClusterSource};
@@ -30,7 +31,9 @@ impl ClusterSource for NoCluster {
 pub(super) struct Site {
     pub(super) forge: TestForge,
     pub(super) outside: Arc<Outside>,
-    clock: ManualClock,
+    pub(super) clock: ManualClock,
+    /// The steps by which the modules erase a repository.
+    pub(super) purge_steps: Arc<OnceLock<Vec<Arc<dyn PurgeStep>>>>,
 }
 
 impl Site {
@@ -40,10 +43,13 @@ impl Site {
         let settings = std::fs::read_to_string("tests/lifecycle/devflow.toml").unwrap();
         let settings = Toml::string(&settings.replace("$outside", &outside.url));
         let config: Config = Figment::from(settings).extract().unwrap();
+        let purge_steps = Arc::<OnceLock<Vec<_>>>::default();
+        let steps = Arc::clone(&purge_steps);
         let builder = builder.runtime(runtime).modules(move |state| {
-            crate::modules::features(state, &config, Arc::new(NoCluster))
-                .unwrap()
-                .0
+            let (modules, _) =
+                crate::modules::features(state, &config, Arc::new(NoCluster)).unwrap();
+            steps.get_or_init(|| modules.iter().flat_map(|it| it.purge_steps()).collect());
+            modules
         });
         let start = builder.start_with(|config| {
             config.public_url = Some(PUBLIC_URL.to_owned());
@@ -61,6 +67,7 @@ impl Site {
             forge,
             outside,
             clock,
+            purge_steps,
         }
     }
 

@@ -11,7 +11,6 @@ use platform_db::{Batch, DbError, Guard, SqlBuilder, sql};
 use platform_jobs::{Job, Progress};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
-use storage_node_api::metadata::QueryError;
 
 use crate::automations::{Automations, Kind, NewAutomation, Place, TakeOverStep, pause_of};
 use crate::{AccountId, RepositoryKey};
@@ -74,13 +73,8 @@ impl Job for ReconcileAutomations {
     const NAME: &'static str = "automation.reconcile";
 }
 
-/// Treats the tables of a module as empty while a cluster upgrade delays them.
-fn or_empty<T>(rows: Result<Vec<T>, DbError>) -> Result<Vec<T>, DbError> {
-    match rows {
-        Err(DbError::Query(QueryError::BadStatement { .. })) => Ok(Vec::new()),
-        rows => rows,
-    }
-}
+/// The module that stands for those of all sources, since a cluster upgrade delays their tables together.
+const MODULE: &str = platform_jobs::SCHEMA.module;
 
 impl Automations {
     /// Runs one round, and leaves the rest to a job. It writes only if there is something to do.
@@ -101,7 +95,7 @@ impl Automations {
         for Source { kind, exists, .. } in self.sources() {
             let is_gone = format!("SELECT au.id FROM automations au WHERE NOT EXISTS ({exists})");
             let query = sql!(format!("{is_gone} AND au.kind = $1 LIMIT $2"), kind, ROUND);
-            let gone: Vec<i64> = or_empty(self.db.fetch_all(query).await)?;
+            let gone: Vec<i64> = self.db.fetch_if_migrated(MODULE, query).await?;
             has_more |= gone.len() == ROUND;
             if !gone.is_empty() {
                 let ids = SqlBuilder::new(sql!(is_gone))
@@ -132,7 +126,7 @@ impl Automations {
                 query.push(sql!("AND s.repository_id = $1", repository));
             }
             let query = query.push(sql!("LIMIT $1", ROUND)).build();
-            let rows: Vec<SourceRow> = or_empty(self.db.fetch_all(query).await)?;
+            let rows: Vec<SourceRow> = self.db.fetch_if_migrated(MODULE, query).await?;
             has_more |= self.record_rows(&source, &rows).await? == Progress::More;
         }
         Ok(Progress::more_if(has_more))

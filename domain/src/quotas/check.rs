@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use platform_db::{Batch, DbError, ReadPoint, Statement, sql};
 use runtime::Timestamp;
+use storage_node_api::metadata::QueryError;
 
 use crate::accounts::Owner;
 use crate::limits::{LARGE_ESTIMATE_LIFE, LARGE_ESTIMATE_REFRESH, QUOTA_ESTIMATE_LIFE};
@@ -133,7 +134,8 @@ impl Quotas {
             }
             let bytes = if kind == QuotaKind::Git {
                 let storage = repository.storage.to_string();
-                Box::pin(self.git_bytes(&storage)).await.unwrap_or(0)
+                let bytes = Box::pin(self.git_bytes(&storage)).await;
+                bytes.ok_or(DbError::Query(QueryError::Unavailable))?
             } else {
                 let sum = "SELECT CAST(coalesce(sum(size), 0) AS BIGINT) AS bytes \
                            FROM lfs_objects WHERE repository_id = $1";

@@ -5,7 +5,6 @@ use platform_jobs::Event;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use storage_node_api::RepositoryId;
-use storage_node_api::metadata::QueryError;
 
 use crate::audit::Actor;
 use crate::repositories::{Repositories, Repository};
@@ -81,10 +80,10 @@ impl Repositories {
     ) -> Result<Batch, DbError> {
         let mut batch = Batch::from(statements);
         let query = "SELECT id FROM event_subscriptions WHERE event = $1 LIMIT 1";
-        match self.db.fetch_optional::<i64>(sql!(query, E::NAME)).await {
-            Ok(Some(_)) => event.publish(&self.db, &mut batch)?,
-            Ok(None) | Err(DbError::Query(QueryError::BadStatement { .. })) => {}
-            Err(error) => return Err(error),
+        let (jobs, query) = (platform_jobs::SCHEMA.module, sql!(query, E::NAME));
+        let subscribers: Vec<i64> = self.db.fetch_if_migrated(jobs, query).await?;
+        if !subscribers.is_empty() {
+            event.publish(&self.db, &mut batch)?;
         }
         Ok(batch)
     }

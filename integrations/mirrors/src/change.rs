@@ -8,7 +8,6 @@ use domain::{Failure, Repositories, Repository};
 use git_store::View;
 use platform_db::{Batch, Db, DbError, Guard, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
-use storage_node_api::metadata::QueryError;
 
 use crate::credentials::{Credentials, delete_credentials};
 use crate::limits::PUSH_MIRRORS;
@@ -250,11 +249,10 @@ impl PurgeStep for PurgeMirrors {
             "SELECT id FROM mirrors WHERE repository_id = $1",
             repository.key
         );
-        let mirrors: Vec<MirrorId> = match self.0.fetch_all(query).await {
-            // A cluster upgrade delays the table.
-            Err(DbError::Query(QueryError::BadStatement { .. })) => Vec::new(),
-            mirrors => mirrors?,
-        };
+        let mirrors: Vec<MirrorId> = self
+            .0
+            .fetch_if_migrated(crate::schema::SCHEMA.module, query)
+            .await?;
         for id in mirrors {
             let delete = sql!("DELETE FROM mirrors WHERE id = $1", id);
             self.0.execute(vec![delete_credentials(id), delete]).await?;

@@ -9,7 +9,6 @@ use domain::secrets::Secrets;
 use platform_db::{Batch, Db, DbError, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
-use storage_node_api::metadata::QueryError;
 
 use crate::hook::{AUTHORIZATION, HookId, SECRET};
 use crate::limits::{DELETED_DELIVERIES, RETENTION};
@@ -71,11 +70,10 @@ pub(crate) struct PurgeHooks(pub(crate) Db);
 impl PurgeStep for PurgeHooks {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
         let query = "SELECT id FROM webhooks WHERE holder_id = $1 AND scope = 'repository'";
-        let hooks: Vec<HookId> = match self.0.fetch_all(sql!(query, repository.key)).await {
-            // A cluster upgrade delays the tables.
-            Err(DbError::Query(QueryError::BadStatement { .. })) => Vec::new(),
-            hooks => hooks?,
-        };
+        let hooks: Vec<HookId> = self
+            .0
+            .fetch_if_migrated(crate::schema::SCHEMA.module, sql!(query, repository.key))
+            .await?;
         for hook in hooks {
             if delete_deliveries(&self.0, sql!("hook_id = $1", hook)).await? == Progress::More {
                 return Ok(Progress::More);

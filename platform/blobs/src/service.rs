@@ -4,10 +4,9 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
-use platform_db::{Commits, Db, DbError, sql};
+use platform_db::{Commits, Db, sql};
 use runtime::Runtime;
 use storage_node_api::Storage;
-use storage_node_api::metadata::QueryError;
 
 use crate::cache::Cache;
 use crate::source::Source;
@@ -56,7 +55,15 @@ impl Blobs {
             let probe = sql!("SELECT id FROM blobs LIMIT 1");
             match self.0.db.fetch_all::<i64>(probe).await {
                 Ok(_) => self.0.is_ready.store(true, Ordering::Relaxed),
-                Err(DbError::Query(QueryError::BadStatement { .. })) => return Ok(false),
+                Err(error)
+                    if self
+                        .0
+                        .db
+                        .is_missing_table(crate::SCHEMA.module, &error)
+                        .await =>
+                {
+                    return Ok(false);
+                }
                 Err(error) => return Err(error.into()),
             }
         }

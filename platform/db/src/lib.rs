@@ -14,6 +14,7 @@ mod db;
 mod decode;
 mod error;
 mod failure;
+mod missing_tables;
 mod page;
 mod schema;
 mod sql_text;

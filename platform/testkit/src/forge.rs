@@ -13,6 +13,7 @@ use storage_node_api::Storage;
 use storage_node_memory::MemoryStorage;
 use tempfile::TempDir;
 
+use crate::QueryLog;
 use crate::database::NewDatabase;
 use crate::http::{Request, Response};
 pub use crate::server::Server;
@@ -50,6 +51,13 @@ impl Builder {
         self.0.storage = storage;
         self.0.new_database = None;
         self
+    }
+
+    /// Passes all queries through a log.
+    pub fn query_log(mut self) -> (Self, Arc<QueryLog>) {
+        let (log, storage) = QueryLog::over(self.0.storage);
+        self.0.storage = storage;
+        (self, log)
     }
 
     /// Runs the frontends on this runtime, for example one from [`manual_clock`].

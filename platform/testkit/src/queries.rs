@@ -1,4 +1,5 @@
-//! Records the queries of a forge, so that a test can bound the cost of a request without timing it.
+//! Records the queries of a forge, so that a test can bound the cost of a request without timing it, and makes
+//! chosen queries fail.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -15,19 +16,50 @@ use storage_node_memory::MemoryStorage;
 /// An empty database that keeps the text of each query.
 #[derive(Debug)]
 pub struct QueryLog {
-    database: MemoryStorage,
+    database: Arc<dyn Metadata>,
     queries: Mutex<Vec<String>>,
+    /// The queries that time out, each with the number of calls that still succeed.
+    failing: Mutex<Vec<(String, usize)>>,
 }
 
 impl QueryLog {
     /// Returns a log, and the storage to start a forge on.
     pub fn with_storage() -> (Arc<Self>, Arc<dyn Storage>) {
+        Self::over(Arc::new(crate::storage(Runtime::real())))
+    }
+
+    pub(crate) fn over(database: Arc<dyn Metadata>) -> (Arc<Self>, Arc<dyn Storage>) {
         let log = Arc::new(Self {
-            database: crate::storage(Runtime::real()),
+            database,
             queries: Mutex::default(),
+            failing: Mutex::default(),
         });
         let metadata = Arc::<Self>::clone(&log);
         (log, Arc::new(MemoryStorage::with_metadata(metadata)))
+    }
+
+    /// Makes the query with this text time out as it does on PostgreSQL, after `successes` further calls.
+    pub fn fail(&self, sql: &str, successes: usize) {
+        self.failing
+            .lock()
+            .unwrap()
+            .push((sql.to_owned(), successes));
+    }
+
+    /// Lets every query succeed again.
+    pub fn recover(&self) {
+        self.failing.lock().unwrap().clear();
+    }
+
+    fn check(&self, sql: &str) -> Result<(), QueryError> {
+        let mut failing = self.failing.lock().unwrap();
+        if let Some((_, successes)) = failing.iter_mut().find(|it| it.0 == sql) {
+            let message = "the statement takes too long".to_owned();
+            *successes = successes
+                .checked_sub(1)
+                .ok_or(QueryError::BadStatement { message })?;
+        }
+        Ok(())
     }
 
     /// Returns the queries since the last call, without those of the job queue.
@@ -42,7 +74,8 @@ impl QueryLog {
 impl Metadata for QueryLog {
     async fn query(&self, point: ReadPoint, statement: Statement) -> Result<Rows, QueryError> {
         self.queries.lock().unwrap().push(statement.sql.clone());
-        Metadata::query(&self.database, point, statement).await
+        self.check(&statement.sql)?;
+        self.database.query(point, statement).await
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {

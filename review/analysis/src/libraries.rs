@@ -9,7 +9,6 @@ use platform_db::sql;
 use review_findings::{Target, read_file};
 use scan_core::ChangedFile;
 use scan_quality::Project;
-use storage_node_api::metadata::QueryError;
 
 use crate::limits::DOCUMENT_BYTES;
 use crate::settings::Settings;
@@ -26,15 +25,12 @@ impl Analyzer {
     ) -> Result<Vec<(String, String)>, DbError> {
         let query = "SELECT type, name FROM registry_packages \
                      WHERE owner_id = $1 AND tombstone = 0 AND repository_id = $2 LIMIT $3";
-        match self
-            .db
-            .fetch_all(sql!(query, repository.owner.id, repository.key, PACKAGES))
+        self.db
+            .fetch_if_migrated(
+                "registry",
+                sql!(query, repository.owner.id, repository.key, PACKAGES),
+            )
             .await
-        {
-            // The registry's module has not created its tables.
-            Err(DbError::Query(QueryError::BadStatement { .. })) => Ok(Vec::new()),
-            rows => rows,
-        }
     }
 }
 

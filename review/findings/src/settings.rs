@@ -5,7 +5,6 @@ use domain::{AccountId, DbError, Repository, RepositoryKey};
 use platform_db::{Batch, Db, sql};
 use scan_core::SecretPattern;
 use serde::{Deserialize, Serialize};
-use storage_node_api::metadata::QueryError;
 
 use crate::model::to_json;
 use crate::{Config, Findings, PushProtection, UncheckedFiles};
@@ -77,14 +76,12 @@ impl Policy {
     pub async fn load(db: &Db, config: &Config, repository: &Repository) -> Result<Self, DbError> {
         let query = "SELECT settings FROM security_settings WHERE (repository_id = $1 AND owner_id = 0) \
                      OR (repository_id = 0 AND owner_id = $2) ORDER BY owner_id DESC";
-        let rows: Vec<String> = match db
-            .fetch_all(sql!(query, repository.key, repository.owner.id))
-            .await
-        {
-            // A cluster upgrade delays the table.
-            Err(DbError::Query(QueryError::BadStatement { .. })) => Vec::new(),
-            rows => rows?,
-        };
+        let rows: Vec<String> = db
+            .fetch_if_migrated(
+                crate::schema::SCHEMA.module,
+                sql!(query, repository.key, repository.owner.id),
+            )
+            .await?;
         let mut policy = Self {
             push_protection: config.push_protection,
             scanning: config.scanning,

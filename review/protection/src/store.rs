@@ -9,7 +9,6 @@ use platform_jobs::{JobError, Progress};
 use runtime::Timestamp;
 use serde::Deserialize;
 use serde_json::json;
-use storage_node_api::metadata::QueryError;
 
 use crate::limits::RULES;
 use crate::rule::{RepositoryRules, Rules, Settings};
@@ -109,14 +108,7 @@ impl Row {
 
 /// Returns no rows while a cluster upgrade delays the table.
 async fn fetch_rows(db: &Db, query: Statement) -> Result<Vec<Row>, DbError> {
-    match db.fetch_all(query).await {
-        Err(DbError::Query(QueryError::BadStatement { message }))
-            if message.contains("no such table") || message.contains("does not exist") =>
-        {
-            Ok(Vec::new())
-        }
-        result => result,
-    }
+    db.fetch_if_migrated(SCHEMA.module, query).await
 }
 
 fn select_own(repository: &Repository) -> Statement {

@@ -6,10 +6,9 @@ use async_trait::async_trait;
 use domain::Repository;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
-use platform_db::{DbError, Schema, sql};
+use platform_db::{Schema, sql};
 use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
 use serde::{Deserialize, Serialize};
-use storage_node_api::metadata::QueryError;
 
 use super::Runners;
 use super::tokens::delete_secrets;
@@ -82,8 +81,9 @@ impl PurgeStep for Runners {
             .fetch_all::<i64>(sql!("SELECT id FROM ci_runners LIMIT 1"))
             .await
         {
-            // A cluster upgrade delays the tables.
-            Err(DbError::Query(QueryError::BadStatement { .. })) => return Ok(Progress::Done),
+            Err(error) if self.db.is_missing_table(SCHEMA.module, &error).await => {
+                return Ok(Progress::Done);
+            }
             probe => probe?,
         };
         let deletes = OWNED_DATA

@@ -7,6 +7,7 @@ use anyhow::{Context, bail};
 use platform_postgres::{ForgeStorage, Postgres};
 use platform_secrets::Keyring;
 use storage_node_api::metadata::{QueryError, Statement};
+use storage_node_api::migrations::APPLIED;
 use storage_node_api::{Metadata, ReadPoint};
 use storage_node_client::tier::{Client, Links};
 use storage_node_metadata::{MemoryMetadata, Reader};
@@ -161,11 +162,22 @@ async fn check_key(subject: &Subject, database: Option<&dyn Metadata>, report: &
     }
 }
 
+/// Returns whether a frontend has applied the migration that creates the table of the key's id.
+async fn has_key_table(database: &dyn Metadata) -> Result<bool, QueryError> {
+    let applied = Statement::new(APPLIED, []);
+    let count = database
+        .query(ReadPoint::Linearizable, applied)
+        .await?
+        .rows
+        .len();
+    let mut applied = domain::migrations().into_iter().take(count);
+    Ok(applied.any(|it| it.sql.contains("current_encryption_key")))
+}
+
 async fn current_key(database: &dyn Metadata) -> anyhow::Result<Option<String>> {
     let select = Statement::new("SELECT key_id FROM current_encryption_key", []);
     let rows = match database.query(ReadPoint::Linearizable, select).await {
-        // No frontend of this release has created the table yet.
-        Err(QueryError::BadStatement { .. }) => return Ok(None),
+        Err(QueryError::BadStatement { .. }) if !has_key_table(database).await? => return Ok(None),
         result => result.context("read the current key's id")?.rows,
     };
     let id = rows.first().and_then(|row| row.first()?.as_text());
