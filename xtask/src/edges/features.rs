@@ -127,7 +127,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ("frontend-repositories", &[]),
     ("frontend-scim", &["frontend-sso"]),
     ("frontend-sso", &["frontend-accounts"]),
-    ("frontend-wiki", &[]),
+    ("frontend-wiki", &["frontend-code-ui"]),
     (
         "github-actions",
         &[
