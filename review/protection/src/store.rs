@@ -9,6 +9,7 @@ use platform_jobs::{JobError, Progress};
 use runtime::Timestamp;
 use serde::Deserialize;
 use serde_json::json;
+use storage_node_api::metadata::QueryError;
 
 use crate::limits::RULES;
 use crate::rule::{RepositoryRules, Rules, Settings};
