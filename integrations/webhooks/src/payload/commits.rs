@@ -11,7 +11,7 @@ use git_pack::ReadError;
 use git_services::{DiffOptions, FileChange, Services};
 use serde_json::json;
 
-use crate::limits::{COMMIT_LIST_BYTES, LISTED_COMMITS, PUSHED_FILES};
+use crate::limits::{COMMIT_LIST_BYTES, PUSHED_FILES};
 
 /// Room for the names of accounts, which a commit gets later.
 const ATTRIBUTION_BYTES: usize = 128;
@@ -54,15 +54,16 @@ fn add_files(commit: &mut BranchCommit, changes: &[FileChange]) {
 }
 
 impl CommitList {
-    /// Reads as many of `ids` as fit. They are what the first of them adds to `base`, and `url` precedes each id.
+    /// Reads up to `limit` of `ids`. They are what the first of them adds to `base`, and `url` precedes each id.
     pub(super) fn read(
         services: &dyn Services,
         ids: &[ObjectId],
         base: Option<ObjectId>,
         url: &str,
+        limit: usize,
     ) -> Result<Self, ReadError> {
         let (mut list, mut totals, mut has_all_files) = (Self::default(), Vec::new(), true);
-        for id in ids.iter().take(LISTED_COMMITS) {
+        for id in ids.iter().take(limit) {
             let Some(commit) = services.objects().commit(id)? else {
                 break;
             };

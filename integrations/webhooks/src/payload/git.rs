@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::commits::{CommitList, changed_files};
 use super::{Context, Dialect, EventType, HookError, Payload};
-use crate::limits::{COUNTED_COMMITS, WIKI_EVENTS};
+use crate::limits::{COUNTED_COMMITS, LISTED_COMMITS, WIKI_EVENTS};
 
 /// Returns `branch` or `tag` and the short name, if a ref is either.
 fn split_ref(name: &str) -> Option<(&'static str, &str)> {
@@ -60,11 +60,18 @@ impl Context {
         ids: Vec<ObjectId>,
         base: Option<ObjectId>,
     ) -> Result<CommitList, HookError> {
-        let url = self.page_url("commit/");
-        let mut list = read_or_default(view, move |services| {
-            CommitList::read(services, &ids, base, &url)
-        })
-        .await?;
+        let mut list = CommitList::default();
+        // If the commits take too long to compare, the newest alone names all files.
+        for limit in [LISTED_COMMITS, 1] {
+            let (url, ids) = (self.page_url("commit/"), ids.clone());
+            list = read_or_default(view, move |services| {
+                CommitList::read(services, &ids, base, &url, limit)
+            })
+            .await?;
+            if list.is_complete || !list.commits.is_empty() {
+                break;
+            }
+        }
         attribute_tips(&self.state, &self.viewer, &mut list.commits).await?;
         Ok(list)
     }
