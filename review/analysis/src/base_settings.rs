@@ -59,16 +59,17 @@ fn last_valid(services: &dyn Services, tip: &ObjectId, file: &str) -> Result<Set
 /// Returns whether a text that cannot be parsed gives `blocking` any value but false.
 fn may_block(text: &str) -> bool {
     let text = text.to_lowercase();
-    let lines = text
-        .lines()
-        .filter(|line| !line.trim_start().starts_with('#'));
+    let lines = text.lines().filter_map(|line| line.split('#').next());
     lines
         .flat_map(|line| line.split("blocking").skip(1))
         .any(|rest| {
             let mut words = rest.split(|it: char| !it.is_alphanumeric());
-            !matches!(
-                words.find(|it| !it.is_empty()),
-                Some("false" | "no" | "off")
-            )
+            match words.find(|it| !it.is_empty()) {
+                Some("false" | "no" | "off") => false,
+                Some("true") => true,
+                _ => rest
+                    .trim_start_matches([' ', '"', '\''])
+                    .starts_with([':', '=']),
+            }
         })
 }

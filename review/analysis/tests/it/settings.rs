@@ -231,7 +231,7 @@ async fn an_error_in_the_file_never_lifts_a_blocking_review() {
     let strict = "review: {blocking: true, rules: [{name: style, severity: ERROR}]}";
     for (text, status, level) in [
         (
-            "review: {blocking: false, typo: 1}\n# blocking: true",
+            "review: {blocking: false, typo: avoid blocking calls}\n# blocking: true",
             "",
             "info",
         ),
