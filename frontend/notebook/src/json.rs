@@ -20,6 +20,29 @@ struct Array<'a>(Vec<Json<'a>>);
 /// A string, or a list of strings that are joined.
 struct Text(String);
 
+/// Turns `NaN`, `Infinity` and `-Infinity`, which Python writes although JSON lacks them, into strings.
+pub(crate) fn quote_non_finite(text: &str) -> String {
+    let (bytes, mut quoted) = (text.as_bytes(), String::with_capacity(text.len()));
+    let (mut at, mut copied, mut is_in_string) = (0, 0, false);
+    while let Some(byte) = bytes.get(at) {
+        match byte {
+            b'"' => is_in_string = !is_in_string,
+            b'\\' if is_in_string => at += 1,
+            b'N' | b'I' | b'-' if !is_in_string => {
+                let mut words = ["NaN", "Infinity", "-Infinity"].into_iter();
+                if let Some(word) = words.find(|word| text[at..].starts_with(word)) {
+                    quoted.extend([&text[copied..at], "\"", word, "\""]);
+                    copied = at + word.len();
+                    at = copied - 1;
+                }
+            }
+            _ => {}
+        }
+        at += 1;
+    }
+    quoted + &text[copied..]
+}
+
 impl<'a> Json<'a> {
     pub(crate) fn parse(text: &'a str) -> serde_json::Result<Self> {
         serde_json::from_str(text).map(|value| Self(Some(value)))

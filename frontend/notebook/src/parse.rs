@@ -3,7 +3,7 @@
 use frontend_markup::highlight::Language;
 
 use crate::Error;
-use crate::json::{Json, Object};
+use crate::json::{Json, Object, quote_non_finite};
 use crate::limits::{MAX_ENTRIES, MAX_NOTEBOOK_BYTES};
 use crate::model::{Cell, CellKind, Notebook};
 use crate::outputs::{image_url, read_outputs};
@@ -14,7 +14,13 @@ impl Notebook {
         if text.len() > MAX_NOTEBOOK_BYTES {
             return Err(Error::TooLarge);
         }
-        let root = Json::parse(text.trim_start_matches('\u{feff}'));
+        let text = text.trim_start_matches('\u{feff}');
+        let quoted;
+        let mut root = Json::parse(text);
+        if root.is_err() {
+            quoted = quote_non_finite(text);
+            root = Json::parse(&quoted);
+        }
         let root = root.map_err(|error| Error::Json {
             reason: error.to_string(),
         })?;

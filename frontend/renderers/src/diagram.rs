@@ -2,6 +2,8 @@
 
 use mermaid_svg::{RenderError, Theme, render_with};
 
+use crate::svg::sanitize;
+
 /// The most characters of the parser's message, which may quote the source.
 const MAX_REASON_CHARS: usize = 200;
 
@@ -20,7 +22,8 @@ pub(crate) fn draw(source: &str) -> Result<String, String> {
         let message: String = message.chars().take(MAX_REASON_CHARS).collect();
         format!("it could not be read ({message})")
     })?;
-    Ok(with_room_for_notes(&svg).unwrap_or(svg))
+    sanitize(&with_room_for_notes(&svg).unwrap_or(svg))
+        .ok_or_else(|| "a style or label has characters that are not allowed there".to_owned())
 }
 
 /// Widens a sequence diagram, because the library cuts off notes beside its outer participants.

@@ -7,6 +7,7 @@ mod asciidoc;
 mod child;
 mod diagram;
 mod pdf;
+mod svg;
 
 use frontend_documents::Task;
 

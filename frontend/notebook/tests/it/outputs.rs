@@ -129,3 +129,16 @@ fn no_control_sequence_lets_markup_through() {
     let texts = vec(select(pieces.to_vec()), 0..30);
     TestRunner::new(config).run(&texts, check).unwrap();
 }
+
+#[test]
+fn numbers_that_only_python_writes_are_read() {
+    let notebook = r#"{"metadata": {"limit": Infinity}, "cells": [
+        {"cell_type": "raw", "source": "é \" NaN -Infinity \\"},
+        {"cell_type": "code", "source": "", "outputs": [{"output_type": "display_data",
+            "data": {"application/json": [NaN,-Infinity, -1]}}]}]}"#;
+    let html = crate::render(notebook).unwrap();
+    assert_has(&html, &[" NaN -Infinity \\"]);
+    assert_eq!(html.matches("NaN").count(), 2, "{html}");
+    assert_eq!(html.matches("-Infinity").count(), 2, "{html}");
+    assert!(crate::render(r#"{"cells": [NaNa]}"#).is_err());
+}

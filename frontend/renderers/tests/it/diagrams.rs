@@ -43,3 +43,41 @@ async fn a_diagram_is_drawn_or_refused_with_the_reason() {
         assert_contains(policy, &["default-src 'none'", "sandbox"]);
     }
 }
+
+#[test]
+fn a_diagram_keeps_web_links_and_colours_but_nothing_that_runs_or_loads() {
+    let draw = |line: &str| {
+        let source = format!("flowchart TD\nA[Start]-->B\n{line}\n");
+        frontend_renderers::render(Task::Diagram, source.into())
+    };
+    let svg = draw("click A \"https://example.org/?a&b\"\nstyle B fill:#f9f").unwrap();
+    assert_contains(
+        &svg,
+        &[
+            "href=\"https://example.org/?a&amp;b\"",
+            "fill=\"#f9f\"",
+            "marker-end=\"url(#",
+        ],
+    );
+    for line in [
+        "click A \"javascript:unwanted()\"",
+        "click A href \" JavaScript:unwanted()\"",
+        "click A \"data:text/html,unwanted\"",
+        "click A call unwanted()",
+        "C[\"<a href='javascript:unwanted()'>link</a>\"]",
+        "style A fill:red\" onload=\"unwanted()",
+        "style A fill:red\" style=\"unwanted",
+        "style A fill:URL(//unwanted.example/a)",
+        "style A fill:red\"/><script>unwanted()</script><rect id=\"a",
+        "style A fill:red\"/><animate attributeName=\"href\" values=\"unwanted",
+        "classDef default stroke:red\" onclick=\"unwanted()",
+        "linkStyle 0 stroke:red\" onclick=\"unwanted()",
+    ] {
+        let svg = draw(line).unwrap_or_else(|reason| panic!("{line}: {reason}"));
+        assert!(
+            svg.contains(">Start<") && !svg.contains("unwanted"),
+            "{line}: {svg}"
+        );
+    }
+    assert_contains(&draw("style A fill:a<b").unwrap_err(), &["not allowed"]);
+}
