@@ -44,6 +44,7 @@ export const ROOT = new URL("../../..", import.meta.url).pathname;
 /** Returns the id of the signed-in user. */
 export const userOf = (page = document) => page.documentElement.dataset.user;
 
+/** @param {ParentNode} page */
 export const csrfToken = (page = document) => page.querySelector("input[type=hidden][name=token]")?.getAttribute("value") ?? "";
 
 /** @param {unknown} node @returns {node is Field} */
@@ -80,11 +81,11 @@ export function resetField(field) {
 }
 
 /** Hidden fields that differ between two renderings of one form. */
-const VOLATILE = /^(token|_submission|back|redirect_to|\w*version)$/;
+const VOLATILE = /^(token|_\w+|back|redirect_to|\w*version|old-.+)$/;
 
 /** Returns what tells a form from all others on the site. @param {Element} form */
 export function formKey(form) {
-  const hidden = all(form, "input[type=hidden]").map((field) => [field.getAttribute("name") ?? "", field.getAttribute("value")]);
+  const hidden = all(form, "input[type=hidden]:not([data-base-of])").map((field) => [field.getAttribute("name") ?? "", field.getAttribute("value")]);
   const fields = hidden.filter(([name]) => !VOLATILE.test(name ?? ""));
   return form.getAttribute("data-draft") ?? JSON.stringify([form.getAttribute("action") || location.pathname, fields]);
 }

@@ -1,6 +1,6 @@
 // Changes an element into a newer rendering of it, and keeps what the reader has typed, opened or focused.
 
-import { all, formKey, isCheckable, isEdited, isField, resetField, valueOf } from "./ui-dom.js";
+import { all, csrfToken, fieldsOf, formKey, isCheckable, isEdited, isField, resetField, valueOf } from "./ui-dom.js";
 import { enhance } from "./ui-enhance.js";
 
 /**
@@ -21,6 +21,11 @@ const isKept = (node) => node instanceof Element && node.hasAttribute("data-keep
 
 /** @param {Element} element */
 const hasTypedText = (element) => all(element, "textarea, input[type=text]").filter(isField).some(isEdited);
+
+/** Returns whether an element is an edit form with changes. Its values must stay with their base. @param {Element} element */
+function isBeingEdited(element) {
+  return element instanceof HTMLFormElement && element.matches(":has([name=_rendered], [data-base-of])") && fieldsOf(element).some(isEdited);
+}
 
 /** Returns an element's id, unless it holds the number of a form, which shifts. @param {Element} element */
 function stableId(element) {
@@ -133,6 +138,7 @@ export function morphElement(old, next, options = {}) {
   if (!isInvolved && old.localName !== "template" && old.isEqualNode(next)) return;
   if (old.localName !== next.localName) return void old.replaceWith(next);
   if (isField(old) && isField(next)) return morphField(old, next, options);
+  if (!isInvolved && isBeingEdited(old)) return old.querySelector("[type=hidden][name=token]")?.setAttribute("value", csrfToken(next));
   // The button that opens a dialog refers to its new id.
   if (old.matches("dialog[open]") && !isInvolved) return void (old.id = next.id);
   if (next instanceof HTMLDetailsElement && renderedOpen.get(old) !== next.open) {

@@ -21,6 +21,7 @@ const STYLE: &str = concat!(
     include_str!("../assets/css/frames.css"),
     include_str!("../assets/css/controls.css"),
     include_str!("../assets/css/content.css"),
+    include_str!("../assets/css/editing.css"),
     include_str!("../assets/css/prose.css"),
 );
 const SCRIPTS: &[(&str, &str)] = &[
@@ -40,6 +41,7 @@ const SCRIPTS: &[(&str, &str)] = &[
         include_str!("../assets/ui-navigation.js"),
     ),
     ("ui-request.js", include_str!("../assets/ui-request.js")),
+    ("ui-unsent.js", include_str!("../assets/ui-unsent.js")),
     ("ui-update.js", include_str!("../assets/ui-update.js")),
 ];
 pub(crate) const LOGO: &str = include_str!("../assets/logo.svg");

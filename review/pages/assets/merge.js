@@ -1,6 +1,6 @@
-// Keeps an open merge form on the commit that it was opened for, and shows restored resolutions of conflicts.
+// Keeps an open merge form on the commit that it was opened for.
 
-import { closest, enhance, refresh } from "./ui.js";
+import { enhance, refresh } from "./ui.js";
 
 enhance(".merge-action > details:not(.menu)", (details, signal) => {
   const head = details.querySelector("input[name=head]");
@@ -14,13 +14,3 @@ enhance(".merge-action > details:not(.menu)", (details, signal) => {
     void refresh();
   });
 });
-
-/** @param {Element | null} text */
-function chooseEdited(text) {
-  if (!(text instanceof HTMLTextAreaElement) || text.value === text.defaultValue) return;
-  const choice = text.closest(".conflict")?.querySelector("input[value=text]");
-  if (choice instanceof HTMLInputElement) choice.checked = true;
-}
-
-enhance(".conflict textarea", chooseEdited);
-document.addEventListener("input", (event) => chooseEdited(closest(event, ".conflict textarea")));

@@ -22,9 +22,9 @@ function moveToLine(note, file) {
   if (focused instanceof HTMLElement && note.contains(focused)) focused.focus({ preventScroll: true });
 }
 
-/** Removes the threads that were deleted, unless the reader is writing in them. @param {Set<string>} existing */
+/** Removes the threads that were deleted. The shared scripts keep what was typed in them. @param {Set<string>} existing */
 function removeDeleted(existing) {
-  for (const thread of all(document, ".review-thread")) if (!existing.has(thread.id) && !thread.querySelector(".review-form")) removeNote(thread);
+  for (const thread of all(document, ".review-thread")) if (!existing.has(thread.id)) removeNote(thread);
 }
 
 document.addEventListener("ui:update", () => {
