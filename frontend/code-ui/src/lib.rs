@@ -1,9 +1,11 @@
-//! The page components that code and pull requests share: commit lists, diffs and statuses. Their routes
-//! and assets are in `frontend-code`.
+//! The page components that code, wikis and pull requests share: commit lists, diffs, statuses and
+//! conflicts. Their routes and assets are in `frontend-code`.
 
 mod comparison;
+mod conflict;
 mod context;
 mod diff;
+pub mod editing;
 pub mod limits;
 mod location;
 mod patch;
@@ -14,6 +16,7 @@ mod summary;
 mod symbols;
 
 pub use comparison::render_comparison;
+pub use conflict::ConflictView;
 pub use context::{CodePage, WritePage};
 pub use diff::{diff_layout, diff_links, load_file_diff, mark_generated, render_diff};
 pub use location::{Location, commit_url, page_url, parent};

@@ -39,6 +39,21 @@ pub fn decode(bytes: &[u8]) -> Option<Decoded<'_>> {
     })
 }
 
+/// Encodes text in an encoding that [`decode`] names. Returns `None` if that lacks a character.
+pub fn encode(text: &str, encoding: &str) -> Option<Vec<u8>> {
+    let code_points = text.chars().map(u32::from);
+    match encoding {
+        "UTF-16LE" => Some(text.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+        "UTF-16BE" => Some(text.encode_utf16().flat_map(u16::to_be_bytes).collect()),
+        "UTF-32LE" => Some(code_points.flat_map(u32::to_le_bytes).collect()),
+        "UTF-32BE" => Some(code_points.flat_map(u32::to_be_bytes).collect()),
+        _ => {
+            let (bytes, _, is_lossy) = Encoding::for_label(encoding.as_bytes())?.encode(text);
+            (!is_lossy).then(|| bytes.into_owned())
+        }
+    }
+}
+
 /// Decodes a name, message or line, guessing the encoding if it is not UTF-8.
 pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
     guess(bytes).decode_with_bom_removal(bytes).0

@@ -78,12 +78,16 @@ pub(crate) async fn save(
     commit(context, file, message.unwrap_or(&summary), is_taken).await
 }
 
-/// Deletes a page.
-pub(crate) async fn delete(context: &Context<Write>, page: &Page) -> Result<(), WikiError> {
+/// Deletes a page, unless it has another blob than `expected`.
+pub(crate) async fn delete(
+    context: &Context<Write>,
+    page: &Page,
+    expected: Option<ObjectId>,
+) -> Result<(), WikiError> {
     let file = FileEdit {
         path: page.path.clone().into_bytes(),
         action: FileAction::Delete,
-        expected: None,
+        expected,
     };
     let message = format!("Delete {}", page.title).replace(char::is_control, " ");
     commit(context, file, &message, |_| false).await.map(drop)

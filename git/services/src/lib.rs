@@ -55,8 +55,9 @@ pub use languages::{
     ChangedFile, FileClass, LanguageSize, changed_files, is_generated, language_names, languages,
 };
 pub use merge::{
-    Conflict, ConflictKind, ConflictStyle, Labels, MergeOptions, MergedText, MergedTree,
-    TextOptions, Unmerged, Version, merge_commits, merge_text, merge_trees,
+    Conflict, ConflictKind, ConflictStyle, Labels, MergeOptions, MergedPart, MergedText,
+    MergedTree, TextOptions, Unmerged, Version, merge_commits, merge_parts, merge_text,
+    merge_trees,
 };
 pub use mode::Mode;
 pub use search::{Found, FoundLine, SearchError, SearchOptions, search};

@@ -4,23 +4,21 @@ use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use axum::response::{IntoResponse, Response};
+use frontend_code_ui::ConflictView;
 use frontend_content::decode_path;
 use frontend_ui::components::EmptyState;
 use frontend_ui::error::PageError;
-use frontend_ui::form::{CsrfForm, Errors, Field, Form};
+use frontend_ui::form::{CsrfForm, Errors, Form};
 use frontend_ui::format::plural;
 use frontend_ui::icons;
 use frontend_ui::redirect::redirect;
 use frontend_ui::visitor::CurrentUser;
 use git_id::ObjectId;
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Markup, Render, html};
 use review_pulls::{ConflictedFile, Pull, Resolution};
 
 use crate::frame::{PullPage, branch_link};
-
-/// The unchanged lines shown on each side of a conflict.
-const CONTEXT_LINES: usize = 4;
 
 const FORM_BYTES: usize = 4 << 20;
 
@@ -88,40 +86,25 @@ fn form(page: &PullPage, files: &[ConflictedFile]) -> Form {
 /// Renders the conflict `index` of a file, which is the form's conflict `number`.
 fn conflict(pull: &Pull, file: &ConflictedFile, index: usize, number: usize) -> Markup {
     let hunk = &file.hunks[index];
-    let mut before: Vec<&str> = hunk.before.lines().rev().take(CONTEXT_LINES).collect();
-    before.reverse();
     let after = file
         .hunks
         .get(index + 1)
         .map_or(&file.rest, |next| &next.before);
-    let after: Vec<&str> = after.lines().take(CONTEXT_LINES).collect();
-    let choice = |value: &str, label: &str| {
-        html! {
-            label { input type="radio" name={ "keep-" (number) } value=(value) required; (label) }
-        }
-    };
-    let text = Field::textarea(&format!("text-{number}"), "Lines to keep")
-        .value([hunk.head.as_str(), hunk.base.as_str()].concat())
-        .monospace()
-        .rows(6);
-    html! {
-        fieldset.conflict {
-            legend.visually-hidden { "Conflict " (index + 1) " in " (decode_path(&file.path)) }
-            @if !before.is_empty() { div.conflict-lines.faint { (before.join("\n")) } }
-            div.conflict-sides {
-                @for (side, branch, lines) in [("head", &pull.head_branch, &hunk.head), ("base", &pull.base_branch, &hunk.base)] {
-                    div {
-                        (choice(side, &format!("Keep {branch} ({side})")))
-                        @if lines.is_empty() { em.conflict-lines { "No lines" } } @else { div.conflict-lines { (lines) } }
-                    }
-                }
-                div { (choice("both", "Keep both, head first")) }
-                div { (choice("text", "Edit the lines")) }
-            }
-            (text)
-            @if !after.is_empty() { div.conflict-lines.faint { (after.join("\n")) } }
-        }
+    ConflictView {
+        key: &number.to_string(),
+        legend: &format!("Conflict {} in {}", index + 1, decode_path(&file.path)),
+        context: [&hunk.before, after],
+        sides: [&hunk.head, &hunk.base],
+        labels: [
+            &format!("Keep {} (head)", pull.head_branch),
+            &format!("Keep {} (base)", pull.base_branch),
+            "Keep both, head first",
+        ],
+        chosen: "",
+        text: &[hunk.head.as_str(), hunk.base.as_str()].concat(),
+        is_required: true,
     }
+    .render()
 }
 
 /// `POST /{owner}/{repo}/pulls/{index}/conflicts`

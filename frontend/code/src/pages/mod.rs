@@ -11,6 +11,7 @@ mod commit;
 mod commits;
 mod compare;
 mod edit;
+mod edited_file;
 mod excerpt;
 mod find;
 mod raw;

@@ -6,6 +6,7 @@ use frontend_core::request::encode_path;
 use frontend_ui::error::PageError;
 use frontend_ui::form::Field;
 use git_id::ObjectId;
+use http::StatusCode;
 use maud::html;
 
 use crate::pages::toolbar::{BRANCHES, ref_names};
@@ -17,6 +18,8 @@ pub(super) struct Target {
     /// `None` in an empty repository.
     pub(super) tip: Option<ObjectId>,
     pub(super) path: String,
+    /// The branch in the address, if it is gone and the default branch stands in for it.
+    pub(super) deleted_branch: Option<String>,
 }
 
 impl Target {
@@ -30,6 +33,7 @@ impl Target {
                 branch: default.to_owned(),
                 tip: None,
                 path: path.trim_matches('/').to_owned(),
+                deleted_branch: None,
             });
         }
         let location = page.locate(&format!("branch/{rest}")).await?;
@@ -37,7 +41,26 @@ impl Target {
             branch: location.name,
             tip: Some(location.tip),
             path: location.path,
+            deleted_branch: None,
         })
+    }
+
+    /// Like [`Self::find`], but falls back to the default branch if `branch`, which a form names, is gone.
+    pub(super) async fn find_or_default(
+        page: &CodePage,
+        rest: &str,
+        branch: &str,
+    ) -> Result<Self, PageError> {
+        let path = rest
+            .strip_prefix(branch)
+            .filter(|path| !branch.is_empty() && (path.is_empty() || path.starts_with('/')));
+        match (Self::find(page, rest).await, path) {
+            (Err(error), Some(path)) if error.status == StatusCode::NOT_FOUND => Ok(Self {
+                deleted_branch: Some(branch.to_owned()),
+                ..Self::find(page, &format!("{}{path}", page.default_branch())).await?
+            }),
+            (found, _) => found,
+        }
     }
 
     pub(super) fn revision(&self) -> String {
@@ -82,6 +105,10 @@ impl Target {
         let rules = &visitor.state().forge.protected_branches;
         let protection = rules.describe(&visitor.viewer, &page.repo, &names).await?;
         let field = Field::text("new_branch", "New branch");
+        if self.deleted_branch.is_some() {
+            let hint = html! { "It starts from " code { (self.branch) } "." };
+            return Ok(field.value(value).hint(hint).required());
+        }
         if protection.iter().flatten().all(|rule| rule.may_push) {
             let hint = html! { "Leave this empty to commit to " code { (self.branch) } "." };
             return Ok(field.value(value).hint(hint));

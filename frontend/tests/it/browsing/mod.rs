@@ -1,5 +1,6 @@
 //! Reading and editing code in a browser without scripts.
 
+mod concurrent_edits;
 mod diffs;
 mod editing;
 mod files;

@@ -188,7 +188,7 @@ pub(super) async fn delete(
     Path((_, _, name)): Path<(String, String, String)>,
 ) -> Result<StatusCode, ApiError> {
     let (_, page) = context.open_page(&name).await?;
-    change::delete(&context, &page).await?;
+    change::delete(&context, &page, None).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

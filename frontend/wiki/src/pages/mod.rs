@@ -2,6 +2,7 @@
 
 mod edit;
 mod lists;
+mod merge;
 mod raw;
 mod render;
 mod view;

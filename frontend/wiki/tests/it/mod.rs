@@ -1,5 +1,6 @@
 //! Tests of wikis through git, REST and the pages.
 
+mod concurrent_edits;
 mod git;
 mod pages;
 mod rest;

@@ -30,7 +30,9 @@ use git_pack::Draft;
 pub use ancestors::merge_commits;
 pub(crate) use ancestors::merge_on;
 pub use conflict::{Conflict, ConflictKind, MergedTree, Unmerged, Version};
-pub use text::{ConflictStyle, Labels, MergedText, TextOptions, merge_text};
+pub use text::{
+    ConflictStyle, Labels, MergedPart, MergedText, TextOptions, merge_parts, merge_text,
+};
 
 use crate::change::ChangeError;
 use entry::Entry;

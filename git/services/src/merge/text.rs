@@ -91,6 +91,50 @@ pub fn merge_text(
     merge.write(&regions)
 }
 
+/// A run of whole lines of a merged text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MergedPart {
+    /// Lines without a conflict.
+    Clean(String),
+    /// Our lines and their lines.
+    Conflict([String; 2]),
+}
+
+/// Like [`merge_text`], without markers. Clean parts, which may be empty, surround each conflict.
+pub fn merge_parts(base: &str, ours: &str, theirs: &str) -> Vec<MergedPart> {
+    let [base, ours, theirs] = [base, ours, theirs].map(|text| split_lines(text.as_bytes()));
+    let merge = Merge {
+        base: &base,
+        ours: &ours,
+        theirs: &theirs,
+        labels: &Labels {
+            ours: "",
+            base: "",
+            theirs: "",
+        },
+        options: &TextOptions::default(),
+    };
+    let text = |side: &[&[u8]], range: Range<u32>| {
+        String::from_utf8_lossy(&lines(side, &range).concat()).into_owned()
+    };
+    let (mut parts, mut clean, mut at) = (Vec::new(), String::new(), 0);
+    for region in merge.narrow(merge.regions()) {
+        clean += &text(&ours, at..region.ours.start);
+        at = region.ours.end;
+        match region.take {
+            Take::Ours | Take::Same => clean += &text(&ours, region.ours),
+            Take::Theirs => clean += &text(&theirs, region.theirs),
+            Take::Conflict => parts.extend([
+                MergedPart::Clean(std::mem::take(&mut clean)),
+                MergedPart::Conflict([text(&ours, region.ours), text(&theirs, region.theirs)]),
+            ]),
+        }
+    }
+    clean += &text(&ours, at..ours.len() as u32);
+    parts.push(MergedPart::Clean(clean));
+    parts
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Take {
     Ours,
