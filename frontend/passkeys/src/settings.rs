@@ -203,7 +203,7 @@ fn name_field(name: &str) -> Field {
 
 fn rename_page(visitor: &Visitor, name: &str, errors: &Errors) -> Response {
     let title = "Rename a passkey";
-    let form = Form::post(visitor, visitor.path()).errors(errors);
+    let form = Form::post(visitor, visitor.path()).edit().errors(errors);
     let form = form.field(name_field(name)).submit("Rename").cancel(PATH);
     let content = html! { (Heading::page(title)) (form) };
     (

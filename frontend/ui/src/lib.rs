@@ -17,6 +17,7 @@
 //!
 //! fn page(visitor: &Visitor, note: &Note, errors: &Errors) -> Response {
 //!     let form = Form::post(visitor, "/user/settings/note")
+//!         .edit()
 //!         .errors(errors)
 //!         .field(Field::textarea("text", "Note").value(&note.text).hint("Only you see it."))
 //!         .submit("Save");

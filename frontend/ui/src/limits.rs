@@ -5,6 +5,9 @@ use std::time::Duration;
 /// The default size limit of a submitted form.
 pub const FORM_BYTES: usize = 16 << 10;
 
+/// The size limit of the snapshot in an edit form. It does not count toward the form's limit.
+pub(crate) const SNAPSHOT_BYTES: usize = 64 << 10;
+
 /// The size limit of all text fields of a multipart form.
 pub const MULTIPART_TEXT_BYTES: usize = 1 << 20;
 

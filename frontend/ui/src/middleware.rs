@@ -1,4 +1,4 @@
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use axum::body::HttpBody as _;
 use axum::extract::{Request, State};
@@ -19,6 +19,7 @@ use http::{StatusCode, Uri, header};
 use crate::asset::Assets;
 use crate::compression;
 use crate::error::PageError;
+use crate::form::edit;
 use crate::form::submission::{self, RunToEnd};
 use crate::in_place::Rendered;
 use crate::redirect::{Flash, local_path};
@@ -33,6 +34,16 @@ pub(crate) struct Site {
     pub(crate) navigation: Vec<NavigationEntry>,
     pub(crate) assets: Arc<Assets>,
     pub(crate) help: Option<HelpLookup>,
+    pages: Router<Arc<AppState>>,
+    router: OnceLock<Router>,
+}
+
+impl Site {
+    /// Returns the pages without their middleware, for use within a request that has passed it.
+    pub(crate) fn router(&self) -> Router {
+        let build = || self.pages.clone().with_state(Arc::clone(&self.state));
+        self.router.get_or_init(build).clone()
+    }
 }
 
 /// Wraps the pages in sessions, admission control and metrics, and adds the assets and the page for
@@ -51,6 +62,8 @@ pub fn with_middleware(
         navigation,
         assets: Arc::clone(&assets),
         help,
+        pages: pages.clone(),
+        router: OnceLock::new(),
     });
     pages
         .route(THEME_PATH, get(theme::show).merge(post(theme::choose)))
@@ -135,7 +148,7 @@ async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Respons
     request.extensions_mut().insert(visitor.viewer.clone());
     request.extensions_mut().insert(visitor.clone());
     let may_compress = compression::is_allowed(&request);
-    let response = actor.scope(next.run(request)).await;
+    let response = actor.scope(edit::run(visitor, request, next)).await;
     let mut response = submission::finish(visitor, response).await;
     let extensions = response.extensions_mut();
     let rejection = extensions.remove::<ApiError>().map(PageError::from_api);

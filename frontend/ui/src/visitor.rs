@@ -16,6 +16,7 @@ use runtime::Timestamp;
 use crate::CrossLinks;
 use crate::error::PageError;
 use crate::form::check_own;
+use crate::form::edit::Editing;
 use crate::form::submission::Submission;
 use crate::format::encode_query;
 use crate::in_place::InPlace;
@@ -48,6 +49,7 @@ pub(crate) struct RequestContext {
     pub(crate) issued_form_cookie: OnceLock<String>,
     pub(crate) in_place: InPlace,
     pub(crate) submission: Submission,
+    pub(crate) editing: Arc<Editing>,
     submission_id: OnceLock<String>,
     received_form_cookie: Option<String>,
     base: BaseUrl,
@@ -70,6 +72,7 @@ impl Visitor {
             flash: Flash::of(headers).filter(|_| !in_place.is_background),
             in_place,
             submission: Submission::default(),
+            editing: Arc::new(Editing::of(request)),
             submission_id: OnceLock::new(),
             issued_form_cookie: OnceLock::new(),
             received_form_cookie: form_cookie(headers).map(str::to_owned),
@@ -110,6 +113,14 @@ impl Visitor {
     /// Returns the request's path, without the sub-path.
     pub fn path(&self) -> &str {
         self.context.uri.path()
+    }
+
+    /// Returns the request's path and query, without the sub-path.
+    pub fn address(&self) -> &str {
+        self.context
+            .uri
+            .path_and_query()
+            .map_or("/", |it| it.as_str())
     }
 
     /// Returns whether a script sent the request and accepts a [`fragment`](crate::fragment).

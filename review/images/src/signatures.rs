@@ -151,6 +151,7 @@ async fn page(
 ) -> Result<Response, PageError> {
     let hint = "One NAME or NAME@DIGEST per line, without the owner, which may end in *.";
     let form = Form::post(visitor, page_path(owner))
+        .edit()
         .errors(errors)
         .field(keys_field(&policy.signing_keys))
         .field(list_field("exempt", "Exceptions", &policy.exempt).hint(hint))

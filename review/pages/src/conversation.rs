@@ -123,6 +123,8 @@ async fn branches_section(page: &PullPage, frame: &Frame) -> Result<Markup, Page
         .suggestions(names);
     let form = page
         .form("base")
+        .edit_on(page.url(""))
+        .subject("base")
         .field(base.autocomplete("off").required())
         .submit("Change base");
     let is_author = page.viewer().account() == Some(pull.issue.author_id);

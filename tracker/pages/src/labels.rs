@@ -257,6 +257,7 @@ async fn form(labels: &Labels, input: &Input, errors: &Errors) -> Result {
     });
     let exclusive = "An issue has only one of the exclusive labels that share a scope, such as priority/high and priority/low.";
     let form = Form::post(&labels.visitor, labels.path(&last))
+        .edit_if(labels.id.is_some())
         .errors(errors)
         .field(
             Field::text("name", "Name")
@@ -285,12 +286,13 @@ async fn form(labels: &Labels, input: &Input, errors: &Errors) -> Result {
 
 async fn save(_: CurrentUser, labels: Labels, CsrfForm(input): CsrfForm<Input>) -> Result {
     labels.authorize_write()?;
+    let visitor = &labels.visitor;
     let edit = LabelEdit {
-        name: Some(input.name.clone()),
-        color: Some(input.color.clone()),
-        description: Some(input.description.clone()),
-        is_exclusive: Some(input.exclusive),
-        is_archived: Some(input.archived),
+        name: visitor.if_edited("name", input.name.clone()),
+        color: visitor.if_edited("color", input.color.clone()),
+        description: visitor.if_edited("description", input.description.clone()),
+        is_exclusive: visitor.if_edited("exclusive", input.exclusive),
+        is_archived: visitor.if_edited("archived", input.archived),
     };
     let saved = match labels.id {
         Some(id) => {

@@ -224,6 +224,7 @@ async fn form(context: &Context, path: &MilestonePath, input: &Input, errors: &E
         &context.visitor,
         context.path(&format!("milestones/{action}")),
     )
+    .edit_if(path.id().is_some())
     .errors(errors)
     .field(
         Field::text("title", "Title")
@@ -262,11 +263,11 @@ async fn save(
     let (viewer, Context { tracker, repo, .. }) = (context.viewer(), &context);
     authorize_any(viewer, repo, Action::Write)?;
     let saved = async {
-        let (title, description) = (Some(input.title.clone()), Some(input.description.clone()));
+        let visitor = &context.visitor;
         let edit = MilestoneEdit {
-            title,
-            description,
-            due: Some(parse_day(&input.due)?),
+            title: visitor.if_edited("title", input.title.clone()),
+            description: visitor.if_edited("description", input.description.clone()),
+            due: visitor.if_edited("due", parse_day(&input.due)?),
             state: None,
         };
         match path.id() {

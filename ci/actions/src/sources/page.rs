@@ -68,7 +68,7 @@ async fn show(_: AdminUser, visitor: Visitor) -> Result<Response, PageError> {
         (Heading::section("Pin another action"))
         (Form::post(&visitor, PATH).field(name).field(source).submit("Pin"))
         (Heading::section("First use"))
-        (Form::post(&visitor, POLICY).field(check).submit("Save"))
+        (Form::post(&visitor, POLICY).edit_on(PATH).field(check).submit("Save"))
     };
     Ok(Page { title, content }.in_administration(&visitor))
 }

@@ -212,6 +212,7 @@ async fn render_rules(
         .placeholder("v*");
     let form = page
         .form("", errors)
+        .edit()
         .field(users)
         .field_if(page.repository()?.owner.is_organization, teams)
         .field(self_review.hint("The person who started a run may not approve it."))

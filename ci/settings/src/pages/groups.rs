@@ -172,6 +172,7 @@ async fn render(
             ),
             errors,
         )
+        .edit_if(old.is_some())
         .field(Field::text("name", "Name").value(input.name).required())
         .field(Field::checkbox(
             "is_limited",

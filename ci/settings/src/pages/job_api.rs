@@ -35,6 +35,6 @@ pub(super) async fn section(page: &PageContext) -> Result<Markup> {
     let description = "It decides GITHUB_API_URL and the shape of github.event in new runs.";
     Ok(html! {
         (Heading::section("API for jobs").description(description))
-        (page.form("/job-api", &Errors::new()).field(field).submit("Save API"))
+        (page.form("/job-api", &Errors::new()).edit_on(page.path("")).field(field).submit("Save API"))
     })
 }

@@ -219,6 +219,7 @@ fn options_form(
     )
     .value(input.retention_days);
     page.form("", errors)
+        .edit()
         .field(token.hint("For jobs without a “permissions” key."))
         .field(approval.hint("Such a run executes its author's code on your runners."))
         .field(days.hint(format!(
@@ -259,6 +260,7 @@ fn limits_form(page: &PageContext, input: LimitsForm, inherited: &Limits, errors
         .hint(running);
     let bytes = storage::field(input.max_storage_bytes, inherited.max_storage_bytes);
     page.form("/limits", errors)
+        .edit_on(page.path(""))
         .field(
             Field::input("number", "priority", "Priority")
                 .value(input.priority)

@@ -107,6 +107,7 @@ fn actions(page: &PageContext, rules: &CiRules, errors: &Errors) -> Markup {
     let is_closed = allowed.is_some_and(<[String]>::is_empty);
     let form = page
         .form("/rules/actions", errors)
+        .edit_on(page.path("/rules"))
         .field(list_field(
             "allowed",
             "Allowed",
@@ -163,6 +164,7 @@ fn labels(page: &PageContext, rules: &CiRules, errors: &Errors) -> Markup {
     let wait = "Exceptions to these lists and to inherited ones.";
     let form = page
         .form("/rules/labels", errors)
+        .edit_on(page.path("/rules"))
         .field(list_field("skip", "Labels to skip", &own.skip, skip))
         .field(list_field("fail", "Labels to fail", &own.fail, fail))
         .field(list_field("wait", "Labels to wait for", &own.wait, wait));
@@ -197,7 +199,7 @@ fn subject(page: &PageContext, rules: &CiRules) -> Markup {
                        can trust exactly one repository.";
     html! {
         (Heading::section("ID tokens").description(description))
-        (page.form("/rules/id-token", &Errors::new()).field(field).submit("Save subject"))
+        (page.form("/rules/id-token", &Errors::new()).edit_on(page.path("/rules")).field(field).submit("Save subject"))
     }
 }
 

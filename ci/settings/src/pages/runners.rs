@@ -260,6 +260,7 @@ async fn show(page: PageContext) -> PageResult {
     );
     let form = page
         .form(&rest, &errors)
+        .edit()
         .field_if(
             !groups.is_empty(),
             group.value(runner.group_id.map_or(0, |id| id.0).to_string()),

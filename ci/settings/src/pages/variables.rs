@@ -186,14 +186,17 @@ async fn render(
     } else {
         "Use a secret for a password or a key."
     };
+    let value = Field::textarea("value", "Value");
+    let value = if is_secret { value.secret() } else { value };
     let form = page
         .form(
             &format!("/{noun}s/{}", old.map_or("new", |old| &old.name)),
             errors,
         )
+        .edit_if(old.is_some())
         .field(name.disabled(is_secret && old.is_some()))
         .field(
-            Field::textarea("value", "Value")
+            value
                 .value(input.value)
                 .rows(6)
                 .monospace()

@@ -213,7 +213,7 @@ pub(super) async fn page(
             (Heading::section("Password").description(NO_PASSWORD))
         }
         (emails::section(visitor, &addresses, email, email_errors))
-        (rename::section(visitor, RENAME, name, name_errors))
+        (rename::section(visitor, ACCOUNT, RENAME, name, name_errors))
         (danger_zone(visitor, user, uses_password))
     };
     let title = "Account";

@@ -174,7 +174,7 @@ pub(super) fn organization_page(
     let content = html! {
         (Heading::page(title))
         (section(visitor, &action, owner.into(), owner.avatar.is_some(), &avatar_errors))
-        (rename::section(visitor, &format!("/org/{}/settings/rename", owner.name), name, &name_errors))
+        (rename::section(visitor, &organization_path(&owner.name), &format!("/org/{}/settings/rename", owner.name), name, &name_errors))
     };
     let page = Page { title, content }.in_organization_settings(visitor, organization);
     (errors.status(), page).into_response()

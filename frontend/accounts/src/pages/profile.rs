@@ -45,15 +45,15 @@ pub(super) async fn save(
         other => other.to_owned(),
     };
     let edit = AccountEdit {
-        full_name: Some(form.full_name.trim()),
+        full_name: visitor.if_edited("full_name", form.full_name.trim()),
         profile: Profile {
-            description: Some(&description),
-            website: Some(&website),
-            location: Some(form.location.trim()),
+            description: visitor.if_edited("description", &*description),
+            website: visitor.if_edited("website", &*website),
+            location: visitor.if_edited("location", form.location.trim()),
         },
-        visibility: Some(form.visibility),
-        shows_email: Some(!form.hide_email),
-        has_email_in_commits: Some(form.email_in_commits),
+        visibility: visitor.if_edited("visibility", form.visibility),
+        shows_email: visitor.if_edited("hide_email", !form.hide_email),
+        has_email_in_commits: visitor.if_edited("email_in_commits", form.email_in_commits),
         ..AccountEdit::default()
     };
     match visitor.state().forge.accounts.edit(&user, edit).await {
@@ -100,6 +100,7 @@ pub(super) fn page(
         ));
     let (avatar_errors, form_errors) = avatar_settings::split_errors(errors);
     let form = Form::post(visitor, PROFILE)
+        .edit()
         .errors(&form_errors)
         .field(text("full_name", "Full name", &values.full_name, FULL_NAME).autocomplete("name"))
         .field(description.rows(3).max_length(PROFILE_TEXT))

@@ -57,10 +57,17 @@ async fn rename(visitor: &Visitor, account: &Owner, name: &str) -> Result<(), Er
     accounts.rename(account, name).await.map_err(create_error)
 }
 
-pub(super) fn section(visitor: &Visitor, action: &str, name: &str, errors: &Errors) -> Markup {
+pub(super) fn section(
+    visitor: &Visitor,
+    page: &str,
+    action: &str,
+    name: &str,
+    errors: &Errors,
+) -> Markup {
     let hint = "Links, git remotes, packages and actions keep working under the old name. \
                 It stays reserved if it has packages or actions; otherwise anyone can take it.";
     let form = Form::post(visitor, action)
+        .edit_on(page)
         .errors(errors)
         .field(name_field("Name in URLs", name).hint(hint))
         .button(Button::submit("Rename"));

@@ -100,6 +100,7 @@ fn form(visitor: &Visitor, holder: &Namespace, input: PolicyForm, errors: &Error
         input.restore_days,
     );
     Form::post(visitor, path(holder))
+        .edit()
         .errors(errors)
         .field(archive.hint("Pushes, issues, pull requests and settings count as activity."))
         .field(delete.hint(format!(

@@ -227,7 +227,9 @@ async fn limits_page(
     let state = visitor.state();
     let quotas = state.forge.quotas.of(owner.id).await?;
     let texts = submitted.unwrap_or_else(|| quotas.map(|quota| format_limit(quota.setting)));
-    let mut form = Form::post(visitor, limits_path(&owner.name)).errors(errors);
+    let mut form = Form::post(visitor, limits_path(&owner.name))
+        .edit()
+        .errors(errors);
     for (kind, text) in QuotaKind::ALL.into_iter().zip(texts) {
         let default = state
             .config

@@ -109,11 +109,21 @@ pub(super) async fn save_general(
 ) -> Result<Response, PageError> {
     let save = async {
         let split = |text: &str| TopicSet::new(text.split(|c: char| c == ',' || c.is_whitespace()));
-        let topics = form.topics.as_deref().map(split).transpose()?;
+        let topics = visitor
+            .if_edited("topics", form.topics.as_deref())
+            .flatten()
+            .map(split)
+            .transpose()?;
         let edit = Edit {
-            description: form.description.as_deref().map(str::trim),
-            website: form.website.as_deref().map(str::trim),
-            is_template: Some(form.template),
+            description: visitor
+                .if_edited("description", form.description.as_deref())
+                .flatten()
+                .map(str::trim),
+            website: visitor
+                .if_edited("website", form.website.as_deref())
+                .flatten()
+                .map(str::trim),
+            is_template: visitor.if_edited("template", form.template),
             ..Edit::default()
         };
         let saved = apply(&visitor, &repo, edit).await?;

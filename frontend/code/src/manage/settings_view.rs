@@ -55,7 +55,7 @@ pub(super) async fn page(
     };
     let topics = state.forge.repositories.topics(repo.key).await?.join(" ");
     let general = general_form(
-        Form::post(visitor, &base),
+        Form::post(visitor, &base).edit(),
         repo,
         &topics,
         of(Section::General),
@@ -75,12 +75,14 @@ pub(super) async fn page(
         .value(input.default_branch.as_deref().or(head).unwrap_or_default())
         .suggestions(branches.filter_map(|branch| branch.name.as_branch()));
     let branch = Form::post(visitor, format!("{base}/default-branch"))
+        .edit_on(&base)
         .errors(errors)
         .field(branch.required())
         .button(Button::submit("Change default branch"));
 
     let (input, errors) = of(Section::Name);
     let rename = Form::post(visitor, format!("{base}/rename"))
+        .edit_on(&base)
         .errors(errors)
         .field(name_field(input.name.as_deref().unwrap_or(&repo.name)))
         .button(Button::submit("Rename"));
@@ -142,6 +144,7 @@ fn features_form(visitor: &Visitor, repo: &Repository, base: &str) -> Form {
     let units = Field::checkboxes("units", "Enabled features", choices)
         .values(enabled.map(|(unit, ..)| unit.as_str()));
     Form::post(visitor, format!("{base}/features"))
+        .edit_on(base)
         .field(units)
         .button(Button::submit("Save features"))
 }
@@ -169,6 +172,7 @@ fn danger_zone(
     let (name, visibility) = (repo.full_name(), repo.visibility.as_str());
     let change = Confirm::new(visitor, format!("{base}/visibility"), "Change visibility")
         .message(html! { "This applies to the code with its whole history, the releases and the wiki. Existing forks stay as they are. " (forks.sentence()) })
+        .edit_on(base)
         .field(visibility_field(visibility));
     let zone = DangerZone::new().row(
         "Visibility",

@@ -193,7 +193,7 @@ fn page(
             dt { "Discovery URL" } dd { (copy_field("Discovery URL", &discovery)) }
         }
         (Heading::section("Settings"))
-        (form(visitor, &path, settings).errors(errors).submit("Save"))
+        (form(visitor, &path, settings).edit().saved(errors.is_empty()).errors(errors).submit("Save"))
         (danger.row("Delete this application", "Its client ID cannot be used again.", delete))
     };
     (

@@ -79,6 +79,8 @@ pub(super) fn level_form(
     present: &str,
 ) -> Markup {
     Form::post(visitor, action)
+        .edit_on(visitor.address())
+        .subject(name)
         .hidden("name", name)
         .inline(html! {
             select name="level" aria-label={ "Access of " (name) } {

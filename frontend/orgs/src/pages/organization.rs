@@ -171,15 +171,18 @@ pub(super) async fn save(
     CsrfForm(form): CsrfForm<SettingsForm>,
 ) -> Response {
     let edit = OrganizationEdit {
-        full_name: Some(&form.full_name),
-        email: Some(&form.email),
-        description: Some(&form.description),
-        website: Some(&form.website),
-        location: Some(&form.location),
-        visibility: Some(form.visibility),
-        base_level: Some(form.base_permission),
-        members_create_repositories: Some(form.members_create_repositories),
-        admins_change_teams: Some(form.admins_change_teams),
+        full_name: visitor.if_edited("full_name", form.full_name.as_str()),
+        email: visitor.if_edited("email", form.email.as_str()),
+        description: visitor.if_edited("description", form.description.as_str()),
+        website: visitor.if_edited("website", form.website.as_str()),
+        location: visitor.if_edited("location", form.location.as_str()),
+        visibility: visitor.if_edited("visibility", form.visibility),
+        base_level: visitor.if_edited("base_permission", form.base_permission),
+        members_create_repositories: visitor.if_edited(
+            "members_create_repositories",
+            form.members_create_repositories,
+        ),
+        admins_change_teams: visitor.if_edited("admins_change_teams", form.admins_change_teams),
     };
     match visitor
         .state()
@@ -223,6 +226,7 @@ fn settings_page(
         form.admins_change_teams,
     );
     let fields = Form::post(visitor, &path)
+        .edit()
         .errors(errors)
         .field(
             Field::text("full_name", "Display name")

@@ -134,7 +134,10 @@ async fn form(
     });
     let description = Field::text("description", "Description").value(&settings.description);
     let description = description.max_length(ORGANIZATION_TEXT);
-    let form = Form::post(visitor, action).errors(errors);
+    let form = Form::post(visitor, action)
+        .edit_if(team.is_some())
+        .linked(&["permission", "unit"])
+        .errors(errors);
     if team.is_some_and(|team| team.is_owners) {
         return Ok(html! { (form.field(description).submit("Save")) });
     }
@@ -270,6 +273,13 @@ pub(super) async fn save(
     CsrfForm(form): CsrfForm<TeamForm>,
 ) -> Result<Response, PageError> {
     let (owner, team, mut settings) = (&named.org.owner, &named.team, form.into_settings());
+    // The form cannot show every combination of levels that the API sets.
+    if ["permission", "unit"]
+        .iter()
+        .all(|name| visitor.if_edited(name, ()).is_none())
+    {
+        settings.rights = team.settings.rights;
+    }
     if team.is_owners {
         settings = TeamSettings {
             description: settings.description,

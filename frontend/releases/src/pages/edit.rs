@@ -155,7 +155,8 @@ async fn save(
         tag_message: None,
         title: Some(&form.name),
         notes: Some(&form.body),
-        is_draft: Some(form.intent == Intent::Draft),
+        is_draft: Some(form.intent == Intent::Draft)
+            .filter(|it| old.is_none() || form.was_draft != Some(*it)),
         is_prerelease: Some(form.prerelease),
         ..ReleaseEdit::default()
     };

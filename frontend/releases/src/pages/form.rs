@@ -41,6 +41,16 @@ pub(super) struct ReleaseForm {
     /// The ids of the assets to delete.
     pub(super) remove: Vec<i64>,
     pub(super) intent: Intent,
+    /// The state that the form showed. The button that keeps it does not undo a later change of it.
+    pub(super) was_draft: Option<bool>,
+}
+
+fn start(visitor: &Visitor, action: String, old: Option<&Release>) -> Form {
+    let form = Form::post(visitor, action);
+    match old {
+        Some(old) => form.edit().hidden("was_draft", old.is_draft),
+        None => form,
+    }
 }
 
 impl From<&Release> for ReleaseForm {
@@ -68,7 +78,7 @@ pub(super) async fn page(
     let list = format!("/{}/releases", repo.full_name());
     let action = old.map_or_else(|| format!("{list}/new"), |old| old.path(repo, "edit"));
     let view = View::open(&context.state.git, repo).await?;
-    let mut form = text_fields(Form::post(visitor, action).errors(errors), &view, input);
+    let mut form = text_fields(start(visitor, action, old).errors(errors), &view, input);
     if input.intent == Intent::Preview {
         let notes = render_notes(visitor, repo, input.tag_name.trim(), &input.body).await;
         let links = visitor.cross_links();

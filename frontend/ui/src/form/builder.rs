@@ -1,8 +1,10 @@
 use std::fmt::Display;
+use std::sync::Arc;
 
 use maud::{Markup, Render, html};
 
 use crate::components::{Alert, Button};
+use crate::form::edit::{Editing, Options};
 use crate::form::{Errors, Field, SUBMISSION_FIELD, TOKEN_FIELD};
 use crate::visitor::Visitor;
 
@@ -27,6 +29,8 @@ pub struct Form {
     buttons: Vec<Markup>,
     errors: Errors,
     tokens: Markup,
+    editing: Arc<Editing>,
+    edit: Options,
     element_id: Option<String>,
     draft: Option<String>,
     is_multipart: bool,
@@ -52,6 +56,8 @@ impl Form {
             buttons: Vec::new(),
             errors: Errors::new(),
             tokens: token_fields(visitor),
+            editing: Arc::clone(&visitor.context.editing),
+            edit: Options::default(),
             element_id: None,
             draft: None,
             is_multipart: false,
@@ -59,6 +65,57 @@ impl Form {
             is_full_load: false,
             stays_open: false,
         }
+    }
+
+    /// Marks a form that edits stored values, and is shown at the address that it posts to.
+    ///
+    /// Its handler gets the values that are stored at the time of the submission, with the user's
+    /// edits applied. If somebody else has changed an edited field, the user sees both values instead.
+    pub fn edit(self) -> Self {
+        self.edit_if(true)
+    }
+
+    /// Like [`edit`](Self::edit), for a form that also creates things.
+    pub fn edit_if(mut self, exists: bool) -> Self {
+        self.edit.page = exists.then(|| self.action.clone());
+        self
+    }
+
+    /// Like [`edit`](Self::edit), for a form that is shown on another page.
+    pub fn edit_on(mut self, page: impl Into<String>) -> Self {
+        self.edit.page = Some(page.into());
+        self
+    }
+
+    /// Names what an edit form is about, if other forms post to the same address.
+    pub fn subject(mut self, subject: impl Display) -> Self {
+        self.edit.subject = subject.to_string();
+        self
+    }
+
+    /// Names fields of an edit form that depend on each other, such as an address and its password.
+    /// An edit of one conflicts with somebody else's change of another.
+    pub fn linked(mut self, names: &'static [&'static str]) -> Self {
+        self.edit.linked = names;
+        self
+    }
+
+    /// Continues an edit whose unsaved input was passed through a redirect, with its
+    /// [snapshot](Visitor::form_snapshot).
+    pub fn based_on(mut self, snapshot: Option<String>) -> Self {
+        self.edit.snapshot = snapshot;
+        self
+    }
+
+    /// States whether an edit form shows stored values in the response to its own submission.
+    pub fn saved(mut self, is_saved: bool) -> Self {
+        self.edit.is_saved = is_saved;
+        self
+    }
+
+    /// Adds a hidden field with a stored value, which an edit form brings up to date like its other fields.
+    pub fn stored(self, name: &str, value: impl Display) -> Self {
+        self.markup(html! { input type="hidden" name=(name) value=(value.to_string()); })
     }
 
     /// Sets the element's id, by which an update of the page recognises the form.
@@ -140,13 +197,17 @@ impl Form {
 
     /// Renders only the hidden fields and `content`, such as one button in a row or a menu.
     pub fn inline(self, content: impl Render) -> Markup {
-        html! {
-            form.inline method="post" action=(self.action) id=[&self.element_id]
-                data-draft=[&self.draft] data-fragment[self.wants_fragment]
-                data-full-load[self.is_full_load] data-stay-open[self.stays_open] {
-                (self.hidden_fields()) (content)
+        let frame = |content: Markup| {
+            html! {
+                form.inline method="post" action=(self.action) id=[&self.element_id]
+                    data-draft=[&self.draft] data-fragment[self.wants_fragment]
+                    data-full-load[self.is_full_load] data-stay-open[self.stays_open] {
+                    (self.hidden_fields()) (content)
+                }
             }
-        }
+        };
+        self.editing
+            .render(&self.action, &self.edit, content.render(), &frame)
     }
 
     fn hidden_fields(&self) -> Markup {
@@ -165,24 +226,30 @@ impl Form {
 impl Render for Form {
     fn render(&self) -> Markup {
         let encoding = self.is_multipart.then_some("multipart/form-data");
-        html! {
-            form.fields method="post" action=(self.action) enctype=[encoding] id=[&self.element_id]
-                data-draft=[&self.draft] data-fragment[self.wants_fragment]
-                data-full-load[self.is_full_load] data-stay-open[self.stays_open] {
-                (self.hidden_fields())
-                @for (name, message) in &self.errors.messages {
-                    @if !self.has_field(name) { (Alert::error(message)) }
-                }
-                @for item in &self.items {
-                    @match item {
-                        Item::Field(field) => (field.render_in(self.id, self.errors.get(&field.name))),
-                        Item::Markup(markup) => (markup),
-                    }
-                }
-                @if !self.buttons.is_empty() {
-                    div.row.actions { @for button in &self.buttons { (button) } }
+        let content = html! {
+            @for (name, message) in &self.errors.messages {
+                @if !self.has_field(name) { (Alert::error(message)) }
+            }
+            @for item in &self.items {
+                @match item {
+                    Item::Field(field) => (field.render_in(self.id, self.errors.get(&field.name))),
+                    Item::Markup(markup) => (markup),
                 }
             }
-        }
+            @if !self.buttons.is_empty() {
+                div.row.actions { @for button in &self.buttons { (button) } }
+            }
+        };
+        let frame = |content: Markup| {
+            html! {
+                form.fields method="post" action=(self.action) enctype=[encoding] id=[&self.element_id]
+                    data-draft=[&self.draft] data-fragment[self.wants_fragment]
+                    data-full-load[self.is_full_load] data-stay-open[self.stays_open] {
+                    (self.hidden_fields()) (content)
+                }
+            }
+        };
+        self.editing
+            .render(&self.action, &self.edit, content, &frame)
     }
 }

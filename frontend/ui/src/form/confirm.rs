@@ -51,6 +51,12 @@ impl Confirm {
         self
     }
 
+    /// Marks a dialog that edits stored values: see [`Form::edit_on`].
+    pub fn edit_on(mut self, page: impl Into<String>) -> Self {
+        self.form = self.form.edit_on(page);
+        self
+    }
+
     /// Adds a hidden field.
     pub fn hidden(mut self, name: &str, value: impl Display) -> Self {
         self.form = self.form.hidden(name, value);

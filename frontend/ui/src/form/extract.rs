@@ -11,11 +11,11 @@ use serde::de::DeserializeOwned;
 use subtle::ConstantTimeEq;
 
 use crate::error::PageError;
-use crate::form::{TOKEN_FIELD, submission};
-use crate::limits::FORM_BYTES;
+use crate::form::{SNAPSHOT_FIELD, TOKEN_FIELD, edit, submission};
+use crate::limits::{FORM_BYTES, SNAPSHOT_BYTES};
 use crate::visitor::Visitor;
 use frontend_core::AppState;
-use frontend_core::request::read_body;
+use frontend_core::request::{BodyError, read_body};
 
 /// Extracts a submitted form of at most `LIMIT` bytes, after checking its CSRF token.
 ///
@@ -36,7 +36,7 @@ impl<T: DeserializeOwned, const LIMIT: usize> FromRequest<Arc<AppState>> for Csr
     }
 }
 
-/// Reads a form's body, checks its CSRF token, and records its submission.
+/// Reads a form's body, checks its CSRF token, records its submission, and merges its edits.
 #[boxed::future]
 async fn read_checked(
     request: Request,
@@ -44,13 +44,34 @@ async fn read_checked(
     limit: usize,
 ) -> Result<Bytes, PageError> {
     let (parts, body) = request.into_parts();
-    let body = read_body(body, &state.runtime, limit).await?;
+    let body = match read_body(body, &state.runtime, limit + SNAPSHOT_BYTES).await {
+        Ok(body) if size_without_snapshot(&body) <= limit => Ok(body),
+        Ok(_) | Err(BodyError::TooLarge { .. }) => Err(BodyError::TooLarge {
+            limit: limit as u64,
+        }),
+        Err(error) => Err(error),
+    }?;
     let token = form_urlencoded::parse(&body).find(|(name, _)| name == TOKEN_FIELD);
     let token = token.map(|(_, token)| token).unwrap_or_default();
     let visitor = Visitor::of(&parts.extensions)?;
     visitor.check_csrf_token(&token)?;
+    let editing = &visitor.context.editing;
+    if editing.is_locked() {
+        return Ok(edit::apply(visitor, &body, false).await?.into());
+    }
     submission::claim(visitor, &body).await?;
-    Ok(body)
+    if !editing.receive(&body)? {
+        return Ok(body);
+    }
+    edit::lock(visitor).await?;
+    // What the earlier extractors loaded may predate the save that held the lock.
+    Err(editing.restart(body))
+}
+
+fn size_without_snapshot(body: &[u8]) -> usize {
+    let mut pairs = body.split_inclusive(|byte| *byte == b'&');
+    let snapshot = pairs.find(|pair| pair.starts_with(SNAPSHOT_FIELD.as_bytes()));
+    body.len() - snapshot.map_or(0, <[u8]>::len)
 }
 
 /// Decodes URL-encoded fields.

@@ -27,6 +27,7 @@ pub struct Field {
     has_focus: bool,
     is_monospace: bool,
     is_multiple: bool,
+    is_secret: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -238,6 +239,12 @@ impl Field {
         self
     }
 
+    /// Marks a text area whose value is never sent back, like a password.
+    pub fn secret(mut self) -> Self {
+        self.is_secret = true;
+        self
+    }
+
     /// Lets a file chooser take several files.
     pub fn multiple(mut self) -> Self {
         self.is_multiple = true;
@@ -319,10 +326,10 @@ impl Field {
                 };
             }
             Kind::Textarea => {
-                let text = value.unwrap_or_default();
+                let text = value.filter(|_| !self.is_secret).unwrap_or_default();
                 return html! {
                     textarea.mono[self.is_monospace] id=(wiring.id) name=(self.name) rows=(self.rows.unwrap_or(4))
-                        placeholder=[&self.placeholder] maxlength=[self.max_length]
+                        placeholder=[&self.placeholder] maxlength=[self.max_length] data-secret[self.is_secret]
                         spellcheck=[self.is_monospace.then_some("false")] required[self.is_required]
                         disabled[self.is_disabled] autofocus[self.has_focus]
                         aria-invalid=[wiring.invalid] aria-describedby=[&wiring.notes] {

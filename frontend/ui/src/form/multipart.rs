@@ -15,7 +15,7 @@ use serde::de::DeserializeOwned;
 
 use crate::error::PageError;
 use crate::form::extract::decode;
-use crate::form::{TOKEN_FIELD, submission};
+use crate::form::{TOKEN_FIELD, edit, submission};
 use crate::format::{byte_size, encode_query};
 use crate::limits::{MULTIPART_BUFFER_BYTES, MULTIPART_PARTS, MULTIPART_TEXT_BYTES};
 use crate::visitor::Visitor;
@@ -38,6 +38,8 @@ pub struct MultipartForm {
     fault: Fault,
     /// The sender of a page's form and the size of its body, until the submission is recorded.
     sender: Option<(Box<Visitor>, String)>,
+    /// The sender of an edit form and whether it has files, until its fields are merged.
+    editor: Option<(Box<Visitor>, bool)>,
 }
 
 /// A file that is being uploaded.
@@ -90,6 +92,7 @@ impl MultipartForm {
             buffered,
             fault,
             sender: None,
+            editor: None,
         })
     }
 
@@ -115,6 +118,10 @@ impl MultipartForm {
             }
         }
         self.claim("").await?;
+        if let Some((visitor, has_files)) = self.editor.take() {
+            edit::lock(&visitor).await?;
+            self.text = edit::apply(&visitor, self.text.as_bytes(), has_files).await?;
+        }
         Ok(None)
     }
 
@@ -124,7 +131,11 @@ impl MultipartForm {
             return Ok(());
         };
         let fields = format!("{}&{size}={}", self.text, encode_query(file_name));
-        submission::claim(&visitor, fields.as_bytes()).await
+        submission::claim(&visitor, fields.as_bytes()).await?;
+        if visitor.context.editing.receive(self.text.as_bytes())? {
+            self.editor = Some((visitor, !file_name.is_empty()));
+        }
+        Ok(())
     }
 
     /// Decodes the text fields that were read so far, like [`CsrfForm`](super::CsrfForm).

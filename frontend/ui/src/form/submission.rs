@@ -91,6 +91,33 @@ pub(super) async fn claim(visitor: &Visitor, fields: &[u8]) -> Result<(), PageEr
     }
 }
 
+/// Takes a lock, which is a row without a result. It expires if its frontend crashes.
+#[boxed::future]
+pub(super) async fn lock(visitor: &Visitor, key: &str) -> Result<(), PageError> {
+    let (db, submission) = (&visitor.state().forge.db, &visitor.context.submission);
+    submission.has_started.store(true, Ordering::Relaxed);
+    let error = match insert_or_wait(db, key.to_owned()).await {
+        Ok(Some(_)) => return Ok(()),
+        Ok(None) => {
+            let message = "Somebody else is saving this form. Try again in a moment.";
+            return Err(PageError::new(StatusCode::CONFLICT, message));
+        }
+        Err(error) => error,
+    };
+    let probe = sql!("SELECT location FROM form_submissions WHERE hash = $1", key);
+    match db.fetch_optional::<Row>(probe).await {
+        Err(cause) if db.is_missing_table(SCHEMA.module, &cause).await => Ok(()),
+        _ => Err(error.into()),
+    }
+}
+
+pub(super) async fn unlock(visitor: &Visitor, key: &str) {
+    let delete = sql!("DELETE FROM form_submissions WHERE hash = $1", key);
+    if let Err(error) = Box::pin(visitor.state().forge.db.execute(delete)).await {
+        tracing::warn!(%error, "cannot release the lock of a form");
+    }
+}
+
 /// Returns `None` if another request has the row and does not finish in time.
 async fn insert_or_wait(db: &Db, hash: String) -> Result<Option<Claim>, DbError> {
     let mut is_free = true;

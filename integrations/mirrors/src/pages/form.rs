@@ -176,7 +176,10 @@ impl<'a> MirrorPage<'a> {
         let endpoint = Field::text("lfs_endpoint", "LFS server")
             .value(&input.lfs_endpoint)
             .hint("Only if the files are not on the remote’s own server.");
-        let form = Form::post(self.visitor, action).errors(errors);
+        let form = Form::post(self.visitor, action)
+            .edit_if(self.mirror.is_some())
+            .linked(&["remote_address", "remote_username", "remote_password"])
+            .errors(errors);
         self.remote_fields(form, input)
             .field(interval)
             .field(match is_pull {

@@ -62,24 +62,24 @@ impl HookForm {
     }
 
     /// An empty field keeps a secret, since the form never shows it.
-    fn to_edit(&self) -> HookEdit {
+    fn to_edit(&self, visitor: &Visitor) -> HookEdit {
         let secret =
             |text: &str, remove: bool| (remove || !text.is_empty()).then(|| text.to_owned());
         HookEdit {
-            name: Some(self.name.clone()),
-            url: Some(self.url.clone()),
-            content_type: Some(self.content_type.clone()),
+            name: visitor.if_edited("name", self.name.clone()),
+            url: visitor.if_edited("url", self.url.clone()),
+            content_type: visitor.if_edited("content_type", self.content_type.clone()),
             secret: secret(&self.secret, self.remove_secret),
             authorization: secret(&self.authorization_header, self.remove_authorization_header),
-            events: Some(self.events.clone()),
-            branch_filter: Some(self.branch_filter.clone()),
-            channel: Some(self.channel.clone()),
-            username: Some(self.username.clone()),
-            icon_url: Some(self.icon_url.clone()),
-            color: Some(self.color.clone()),
-            is_fork_swapped: Some(self.swap_fork),
-            has_push_quota: Some(self.limit_large_pushes),
-            is_active: Some(self.active),
+            events: visitor.if_edited("events", self.events.clone()),
+            branch_filter: visitor.if_edited("branch_filter", self.branch_filter.clone()),
+            channel: visitor.if_edited("channel", self.channel.clone()),
+            username: visitor.if_edited("username", self.username.clone()),
+            icon_url: visitor.if_edited("icon_url", self.icon_url.clone()),
+            color: visitor.if_edited("color", self.color.clone()),
+            is_fork_swapped: visitor.if_edited("swap_fork", self.swap_fork),
+            has_push_quota: visitor.if_edited("limit_large_pushes", self.limit_large_pushes),
+            is_active: visitor.if_edited("active", self.active),
         }
     }
 
@@ -123,7 +123,7 @@ pub(super) async fn create(
     context: Context,
     CsrfForm(input): CsrfForm<HookForm>,
 ) -> Result<Response, PageError> {
-    let mut edit = input.to_edit();
+    let mut edit = input.to_edit(&visitor);
     if input.format == Format::Github.as_str() {
         // The form of a new hook has Gitea's choices, whatever the format.
         let events = input.events.iter().flat_map(|it| github_events(it));
@@ -156,7 +156,7 @@ pub(super) async fn edit(
     let (Context { scope, base, .. }, hook) = (&context, context.hook().await?);
     match context
         .webhooks
-        .edit(scope, base, hook.clone(), input.to_edit())
+        .edit(scope, base, hook.clone(), input.to_edit(&visitor))
         .await
     {
         Ok(_) => Ok(redirect(context.path(&hook, ""))
@@ -224,6 +224,8 @@ async fn page(
         "Limits pushes and created or deleted refs, as in {main,release/*,refs/tags/v*}. Empty for all.",
     );
     let form = Form::post(visitor, action)
+        .edit_if(hook.is_some())
+        .linked(&["url", "secret", "authorization_header"])
         .errors(errors)
         .field(url.value(&input.url).required())
         .field(

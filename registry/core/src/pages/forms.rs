@@ -290,6 +290,7 @@ pub async fn management(
     let patterns =
         html! { "Patterns such as " code { (example) } ", separated by spaces. " (effect) };
     let settings = form(visitor, owner, package, "configure")
+        .edit_on(visitor.address())
         .field(visibility_field("Visibility", package.setting))
         .field(
             Field::text("immutable_tags", label)

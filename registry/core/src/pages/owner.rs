@@ -101,6 +101,7 @@ async fn owner_sections(
     };
     let (owner, policy) = (&access.owner, registry.publish_policy(&access.owner).await?);
     let form = Form::post(visitor, format!("{}/settings", owner_path(owner)))
+        .edit_on(owner_path(owner))
         .field(
             visibility_field("Visibility of new packages", policy.default_visibility)
                 .hint("Existing packages keep theirs."),

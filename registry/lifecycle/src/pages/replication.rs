@@ -57,8 +57,9 @@ impl RulePage for Replication {
                 .field(token.hint(hint).required());
         } else {
             form = form
-                .hidden("target_url", values.get("target_url"))
-                .hidden("target_owner", values.get("target_owner"))
+                .linked(&["target_url", "target_token"])
+                .stored("target_url", values.get("target_url"))
+                .stored("target_owner", values.get("target_owner"))
                 .field(token.hint("Leave it empty to keep the stored token."));
         }
         form.field(values.checkbox("deletions", "Delete and restore versions there too"))

@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use frontend_core::api::json;
 use frontend_ui::components::{Button, Heading};
 use frontend_ui::error::PageError;
-use frontend_ui::form::{Confirm, CsrfForm, Errors, Form};
+use frontend_ui::form::{Confirm, CsrfForm, Errors, Form, SNAPSHOT_FIELD};
 use frontend_ui::format::encode_query;
 use frontend_ui::layout::Page;
 use frontend_ui::redirect::{local_path, redirect};
@@ -78,7 +78,8 @@ impl Values {
             .0
             .iter()
             .map(|(name, value)| (name.as_str(), value.trim()));
-        let is_setting = |name| !["token", "_submission", "action", "page"].contains(&name);
+        let is_setting =
+            |name| !["token", "_submission", SNAPSHOT_FIELD, "action", "page"].contains(&name);
         fields
             .filter(|(name, value)| is_setting(*name) && !value.is_empty())
             .collect()
@@ -134,6 +135,9 @@ pub(super) async fn submit<S: RulePage>(
             let mut address = format!("{}?action=preview", page.path::<S>());
             for (name, value) in values.settings() {
                 address.extend(["&", &encode_query(name), "=", &encode_query(value)]);
+            }
+            if let Some(snapshot) = visitor.form_snapshot() {
+                address.extend(["&", SNAPSHOT_FIELD, "=", &encode_query(&snapshot)]);
             }
             return match local_path(&address) {
                 Some(address) => Ok(redirect(format!("{address}#results")).into_response()),
@@ -209,7 +213,10 @@ impl<'a> Context<'a> {
             Some(error) => Errors::from_failure("", error),
         };
         let values = values.unwrap_or_default();
-        let form = Form::post(self.visitor, self.path::<S>()).errors(&errors);
+        let form = Form::post(self.visitor, self.path::<S>())
+            .errors(&errors)
+            .edit_if(rule.is_some())
+            .based_on(self.visitor.query(SNAPSHOT_FIELD));
         let form = selection_fields(self.service, &values)
             .into_iter()
             .fold(form, Form::field);

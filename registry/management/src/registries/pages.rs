@@ -253,7 +253,7 @@ impl<P> Request<P> {
             @if is_administrator {
                 (Heading::section("Settings"))
                 div.card { div.inside {
-                    (input.render(Form::post(&self.visitor, path_of(named)).errors(&errors), subject).submit("Save"))
+                    (input.render(Form::post(&self.visitor, path_of(named)).edit().linked(&["url", "password"]).errors(&errors), subject).submit("Save"))
                 } }
                 (actions(&self.visitor, named))
             }

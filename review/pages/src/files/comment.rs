@@ -135,6 +135,10 @@ impl CommentForm {
                 form.markup(html! { div.review-first-line { (field) } })
             };
         }
+        if let Some(id) = self.edit {
+            let address = append(&append(&key, "back", &self.back), "view", &self.view);
+            form = form.edit_on(address).subject(id);
+        }
         let editor = Editor::new(page.repo(), "body", title).value(&self.body);
         form.draft(key)
             .markup(editor.placeholder("Leave a comment").required())

@@ -77,7 +77,9 @@ async fn page(
     let choices = methods().map(|(name, _, label)| (name, label));
     let default = Field::select("default", "Default method", choices).values(input.get("default"));
     let scope = &Scope::of(repo);
-    let form = Form::post(visitor, url(scope, "pulls")).errors(errors);
+    let form = Form::post(visitor, url(scope, "pulls"))
+        .edit()
+        .errors(errors);
     let form = form.markup(html! { h2.rule-section { "Allowed merge methods" } });
     let form = methods().into_iter().fold(form, checkbox).field(default);
     let form = form.markup(html! { h2.rule-section { "Branches" } });

@@ -104,7 +104,7 @@ async fn page(
     let content = html! {
         (Heading::page("Tag protection").description("Only the listed users and teams may create, move or delete a tag that matches a rule."))
         @if edited.is_some() {
-            (Heading::section("Edit tag rule")) (form.submit("Save rule").cancel(&list))
+            (Heading::section("Edit tag rule")) (form.edit().submit("Save rule").cancel(&list))
         } @else {
             @if rules.is_empty() && inherited.is_empty() {
                 (EmptyState::new(icons::LuShield, "No protected tags", "Add a rule below to reserve tags such as those of releases."))

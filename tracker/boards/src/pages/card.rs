@@ -94,14 +94,14 @@ async fn form(
     let places = places(target, card).await?;
     let action = |rest: &str| target.path(&format!("/cards/{}{rest}{query}", card.id));
     let with_old = |form: Form, name: &str, control: Field| {
-        let form = form.hidden(&old(name), fields.text(&old(name)));
+        let form = form.stored(&old(name), fields.text(&old(name)));
         form.field(control.value(fields.text(name)))
     };
     let columns = layout
         .columns
         .iter()
         .map(|it| (it.id.to_string(), it.name.as_str()));
-    let form = Form::post(visitor, action("")).errors(errors);
+    let form = Form::post(visitor, action("")).edit().errors(errors);
     let place = Field::select("place", "Position", places).value(fields.text("place"));
     let mut form = with_old(form, "column", Field::select("column", "Status", columns)).field(
         place.hint("In another column, the card goes to the bottom unless you choose the top."),

@@ -50,7 +50,7 @@ fn section<F: PartForm>(visitor: &Visitor, target: &Target, title: &str, text: &
 async fn form(visitor: &Visitor, target: &Target, fields: &Fields, errors: &Errors) -> Result {
     let (action, board) = (target.path("/settings"), &target.board);
     let general = board_controls(
-        Form::post(visitor, &action).errors(errors),
+        Form::post(visitor, &action).errors(errors).edit(),
         &target.scope,
         fields,
     );

@@ -52,7 +52,7 @@ pub(super) async fn settings(
         } @else if !user.is_email_verified {
             (Alert::warning(html! { "You get no mail until you " a href="/user/settings/account" { "verify your address" } "." }))
         }
-        (Form::post(&visitor, SETTINGS).field(field).submit("Save"))
+        (Form::post(&visitor, SETTINGS).edit().field(field).submit("Save"))
     };
     Ok(Page {
         title: "Notifications",

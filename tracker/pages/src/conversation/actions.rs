@@ -106,14 +106,19 @@ async fn run(
     let (tracker, viewer, repo, issue) = page.parts();
     let mut edit = IssueEdit::default();
     match action {
-        "title" => edit.title = Some(input.title.clone()),
+        "title" => edit.title = page.context.visitor.if_edited("title", input.title.clone()),
         "assignees" => edit.assignees = Some(input.set_edit(&input.assignee, AccountId)),
         "assign-self" => edit.assignees = Some(SetEdit::Add(vec![user])),
         "labels" => edit.labels = Some(input.set_edit(&input.label, LabelId)),
         "milestone" if input.relative && input.old == input.milestone.map(|id| id.0).as_slice() => {
         }
         "milestone" => edit.milestone = Some(input.milestone),
-        "due" => edit.due = Some(parse_day(&input.due)?),
+        "due" => {
+            edit.due = page
+                .context
+                .visitor
+                .if_edited("due", parse_day(&input.due)?)
+        }
         "lock" | "unlock" => edit.lock = Some((action == "lock").then(|| input.reason.clone())),
         "pin" | "unpin" => return tracker.pin(viewer, repo, issue, action == "pin").await,
         "subscribe" | "unsubscribe" => {

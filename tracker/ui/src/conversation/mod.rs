@@ -202,6 +202,7 @@ impl Conversation {
     /// Creates the form that changes the title.
     pub fn title_form(&self, title: &str) -> Form {
         self.form("title")
+            .edit_on(self.path())
             .field(Field::text("title", "Title").value(title).required())
             .submit("Save")
     }

@@ -88,7 +88,13 @@ impl Conversation {
                 .form(action)
                 .id(format!("issue-{action}-form"))
                 .hidden("relative", true);
-            let form = old.iter().fold(form, |form, id| form.hidden("old", id));
+            // Labels and assignees are added and removed one by one, so they cannot conflict.
+            let form = match action {
+                "milestone" => old
+                    .iter()
+                    .fold(form.edit_on(self.path()), |form, id| form.stored("old", id)),
+                _ => old.iter().fold(form, |form, id| form.hidden("old", id)),
+            };
             form.markup(picker).submit("Save").render()
         };
         let [assign, label, plan] = triage.map_or([None, None, None], |mut triage| {
@@ -138,7 +144,10 @@ impl Conversation {
         let field = Field::input("date", "due", "Due date")
             .value(day)
             .hint("Leave it empty for none.");
-        self.form("due").field(field).submit("Save")
+        self.form("due")
+            .edit_on(self.path())
+            .field(field)
+            .submit("Save")
     }
 
     fn due_section(&self) -> Markup {

@@ -101,6 +101,7 @@ async fn form<F: PartForm>(
         let name = Field::text("name", "Name").value(fields.text("name"));
         let form = Form::post(visitor, target.path(&format!("/{}/{id}", F::PATH)))
             .errors(errors)
+            .edit_if(old.is_some())
             .field(name.max_length(NAME_CHARS).required());
         let place = Field::input("number", "position", "Position").value(fields.text("position"));
         let form = F::controls(
