@@ -256,6 +256,9 @@ impl Context {
         for (position, remote) in self.source.remotes.iter().enumerate() {
             let found = match self.file_in(remote, &path, freshness, has_sha1).await {
                 Err(error) if is_merged && error.status.is_server_error() => {
+                    if !self.may_skip(remote, &name, &error).await? {
+                        return Err(error);
+                    }
                     failure.get_or_insert(error);
                     continue;
                 }
@@ -342,7 +345,11 @@ impl Context {
                     Ok(None) => {}
                     Err(error) if self.merges(name) && self.format.resolves_by_version() => {
                         self.resolution().is_incomplete = true;
+                        let may_skip = self.may_skip(remote, name, &error).await?;
                         failure = Some(error);
+                        if !may_skip {
+                            break;
+                        }
                     }
                     Err(error) => return Err(error),
                 }

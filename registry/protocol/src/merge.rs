@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use domain::AccountId;
+use http::StatusCode;
+use registry_upstream::Remote;
 
 use crate::package::{Lookup, Origin, missing, sort_releases};
 use crate::server::Fingerprint;
@@ -59,7 +61,26 @@ impl Context {
         self.parts.method.is_safe() && self.source.policy.merges(name)
     }
 
-    /// Returns the versions of all sources. A remote that fails is left out if another source has any.
+    /// Whether the search for a merged name may continue after a remote's error. It never does after a failure
+    /// of this server, which could have been the check of a rule.
+    pub(crate) async fn may_skip(
+        &self,
+        remote: &Remote,
+        name: &str,
+        error: &Error,
+    ) -> Result<bool> {
+        let upstreams = &self.server.upstreams;
+        if error.status != StatusCode::BAD_GATEWAY {
+            return Ok(error.status == StatusCode::FORBIDDEN && !upstreams.is_private(remote));
+        }
+        let version = self.format.version_at(&self.path()).map(|it| it.1);
+        let all = Vec::from_iter(&self.source.remotes);
+        Ok(upstreams
+            .may_skip(remote, &all, name, version.as_deref())
+            .await?)
+    }
+
+    /// Returns the versions of all sources, up to a remote that fails and may not be skipped.
     pub(crate) async fn merged_package(&self, subject: Subject<'_>, name: &str) -> Result<Package> {
         let (mut members, holders) = self.local_members(name).await?;
         let mut failure = None;
@@ -68,7 +89,11 @@ impl Context {
                 Ok(package) => members.extend(package),
                 Err(error) => {
                     self.resolution().is_incomplete |= error.status.is_server_error();
-                    failure.get_or_insert(error);
+                    failure.get_or_insert(error.clone());
+                    if !self.may_skip(remote, name, &error).await? {
+                        self.resolution().failure = Some(error);
+                        break;
+                    }
                 }
             }
         }

@@ -32,6 +32,8 @@ pub(crate) struct Resolution {
     is_removed: bool,
     /// Whether a merged package lacks the versions of a remote that failed.
     pub(crate) is_incomplete: bool,
+    /// The failure that ended the search for a merged package. It replaces a 404, which clients remember.
+    pub(crate) failure: Option<Error>,
 }
 
 /// An upstream's file that may be served.
@@ -81,6 +83,10 @@ impl Context {
         let status = result
             .as_ref()
             .map_or_else(|it| it.status, Response::status);
+        let failure = self.resolution().failure.take();
+        if let Some(failure) = failure.filter(|_| status == StatusCode::NOT_FOUND) {
+            return Err(failure);
+        }
         if status == StatusCode::NOT_FOUND && Box::pin(self.revalidate_indexes(started)).await {
             result = self.format.handle(self).await;
         }

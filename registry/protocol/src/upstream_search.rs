@@ -34,8 +34,13 @@ impl Context {
             .remotes
             .iter()
             .map(|remote| self.search_remote(remote, location, parse));
-        for found in join_all(searches).await {
+        for (found, remote) in join_all(searches).await.into_iter().zip(&source.remotes) {
             failures += usize::from(found.is_err());
+            // A later remote could describe another package under one of this remote's names.
+            let has_failed = found.as_ref().is_err_and(|it| it.status.is_server_error());
+            if has_failed && self.server.upstreams.is_private(remote) {
+                break;
+            }
             for (name, entry) in found.unwrap_or_default() {
                 if source.policy.allows(&name)
                     && !taken.contains(&similar_key(&name))

@@ -51,6 +51,23 @@ impl Read {
         parent.rsplit_once('/').unwrap_or_default()
     }
 
+    /// Whether this reads a tag, or the tags, of an image that a private remote has served before. A denial
+    /// then means that access was lost, not that the image is missing.
+    pub(crate) async fn is_of_served_image(&self) -> Result<bool, UpstreamError> {
+        let ((image, endpoint), base) = (self.image_and_endpoint(), self.remote.url("")?);
+        if !matches!(endpoint, "manifests" | "tags") || !self.upstreams.is_private(&self.remote) {
+            return Ok(false);
+        }
+        let prefix = base
+            .path()
+            .split_once("/v2/")
+            .map_or(base.path(), |it| it.1);
+        let name = image
+            .strip_prefix(prefix.trim_start_matches('/'))
+            .unwrap_or(image);
+        self.upstreams.has_served(&self.remote, name, None).await
+    }
+
     /// Whether a `HEAD` shows that a tag still names the cached manifest. Docker Hub counts every
     /// `GET` of a manifest against its rate limit, and no `HEAD`.
     pub(crate) async fn is_same_manifest(&self, entry: &Cached) -> Result<bool, UpstreamError> {

@@ -183,7 +183,8 @@ impl Read {
         let mut request = self.request(cached).await?;
         self.accept_gzip(&mut request);
         let Some(response) = self.exchange(request).await? else {
-            if has_served {
+            if has_served || Box::pin(self.is_of_served_image()).await? {
+                self.upstreams.note_refusal(&self.remote);
                 return Err(self.remote.failed("it denies access to the image"));
             }
             Box::pin(self.check_login()).await?;
@@ -198,7 +199,8 @@ impl Read {
             StatusCode::NOT_MODIFIED if cached.is_some() => return Ok(Answer::Unchanged),
             StatusCode::NOT_FOUND | StatusCode::GONE => {}
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN if !has_served => {
-                Box::pin(self.check_denial(&response)).await?;
+                let checked = Box::pin(self.check_denial(&response)).await;
+                checked.inspect_err(|_| self.upstreams.note_refusal(&self.remote))?;
             }
             status => return Err(self.remote.failed(format!("it responded with {status}"))),
         }

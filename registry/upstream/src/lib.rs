@@ -20,6 +20,7 @@ mod limits;
 mod metrics;
 mod model;
 mod module;
+mod outage;
 mod policy;
 mod query;
 mod range;
@@ -75,6 +76,8 @@ pub struct Upstreams {
     spooled_bytes: AtomicU64,
     /// The time until which a remote that failed is not asked about cached content.
     failing: quick_cache::sync::Cache<RegistryId, Timestamp>,
+    /// The time until which a remote that was refused access counts as private.
+    refusing: quick_cache::sync::Cache<RegistryId, Timestamp>,
     flights: Mutex<HashMap<String, flight::Flight>>,
     /// The tokens of container registries, by remote, its last change and image.
     tokens: quick_cache::sync::Cache<(RegistryId, Timestamp, String), docker::Token>,
@@ -99,6 +102,7 @@ impl Upstreams {
             down: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             followers: Arc::new(Semaphore::new(limits::MAX_FOLLOWERS)),
             spooled_bytes: AtomicU64::new(0),
+            refusing: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             flights: Mutex::default(),
             tokens: quick_cache::sync::Cache::new(limits::TOKENS),
             recorded: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),

@@ -64,7 +64,8 @@ impl Pull<'_> {
         self.first_of(&members, (images, policy)).await
     }
 
-    /// Responds from the first source that has the content, passing over remotes that fail.
+    /// Responds from the first source that has the content. A remote that fails is skipped if it may be,
+    /// or if the request names a digest, which has the same content everywhere.
     async fn first_of(
         &self,
         members: &[(AccountId, ImageName)],
@@ -87,7 +88,21 @@ impl Pull<'_> {
             match Box::pin(image.serve(self, policy)).await {
                 Ok(None) => {}
                 Err(error) if error.status == StatusCode::BAD_GATEWAY => {
-                    failure = failure.or(Some(error))
+                    let version = match self.endpoint {
+                        Endpoint::Manifest(tag) if !tag.contains(':') => Some((*tag).to_owned()),
+                        Endpoint::Referrers(subject) => Some(subject.to_string()),
+                        _ => None,
+                    };
+                    let upstreams = &self.context.upstreams;
+                    let all = Vec::from_iter(images.iter().map(|it| it.remote));
+                    if let Some(version) = &version
+                        && !upstreams
+                            .may_skip(image.remote, &all, &image.name, Some(version))
+                            .await?
+                    {
+                        return Err(error);
+                    }
+                    failure = failure.or(Some(error));
                 }
                 served => return served,
             }

@@ -2,6 +2,7 @@
 
 pub mod local;
 pub mod misbehaving;
+mod outage;
 pub mod remote;
 pub mod versions;
 

@@ -10,6 +10,7 @@ use runtime::Runtime;
 use super::Fixture;
 use super::local::{WORD, offered, offered_to, publish};
 use super::misbehaving::assert_habits_are_hidden;
+use super::outage::assert_private_remotes_are_not_replaced;
 use crate::harness::{Formats, Harness, Pages, base, expect};
 
 const REMOTE: &str = "/api/registries/alice/remote";
@@ -53,6 +54,7 @@ pub async fn a_remote_serves_from_its_cache_while_the_upstream_is_down<F: Fixtur
     // This shares the two forges, whose start costs more than the requests.
     Box::pin(assert_habits_are_hidden::<F>(&h, &upstream, &content)).await;
     connect::<F>(&h, &upstream, VirtualSettings::default()).await;
+    Box::pin(assert_private_remotes_are_not_replaced::<F>(&h)).await;
     assert_eq!(offered::<F>(&h, REMOTE, WORD).await, ["1.0.0"]);
     publish_upstream::<F>(&upstream, WORD, "2.0.0").await;
     assert_eq!(offered::<F>(&h, REMOTE, WORD).await, ["1.0.0", "2.0.0"]);

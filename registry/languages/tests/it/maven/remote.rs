@@ -200,3 +200,36 @@ async fn a_merged_artifact_has_the_versions_of_all_sources() {
         assert_eq!(own.header("warning").is_some(), is_down);
     }
 }
+
+#[tokio::test]
+async fn a_public_remote_that_fails_is_skipped_except_for_packages_that_it_has_served() {
+    let h = Harness::start(crate::registry_languages::ALL).await;
+    let (first, second) = (StaticUpstream::start().await, StaticUpstream::start().await);
+    let mut rules = VirtualSettings {
+        owners: vec![h.alice.id],
+        merge: vec!["*".to_owned()],
+        ..VirtualSettings::default()
+    };
+    for (name, upstream) in [("first", &first), ("second", &second)] {
+        for file in ["a/1/a-1.pom", "a/1/a-1.jar", "a/2/a-2.jar", "b/1/b-1.jar"] {
+            upstream.put(&format!("/g/{file}"), name);
+        }
+        let settings = RemoteSettings {
+            url: upstream.url.clone(),
+            ..RemoteSettings::default()
+        };
+        rules.remotes.push(
+            h.create_registry(name, "maven", Settings::Remote(settings))
+                .await
+                .id,
+        );
+    }
+    h.create_registry("all", "maven", Settings::Virtual(rules))
+        .await;
+    let get = async |file: &str| h.get(&format!("/api/registries/alice/all/g/{file}")).await;
+    assert_eq!(get("a/1/a-1.pom").await.text(), "first");
+    first.set_down(true);
+    expect(502, get("a/1/a-1.jar").await);
+    expect(502, get("a/2/a-2.jar").await);
+    assert_eq!(get("b/1/b-1.jar").await.text(), "second");
+}
