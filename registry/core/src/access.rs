@@ -114,6 +114,18 @@ impl Registry {
         self.unguard(viewer, Action::Read, guarded).await
     }
 
+    /// Finds a file of a package for one of its writers, which may be a job without an account.
+    #[boxed::future]
+    pub async fn find_own_file(
+        &self,
+        access: &Authorized<Write>,
+        version: &str,
+        file: &str,
+    ) -> Result<Option<crate::Download>, RegistryError> {
+        let found = self.find_download(&access.key, version, file).await?;
+        Ok(found.map(|it| it.value))
+    }
+
     pub(crate) async fn unguard<T>(
         &self,
         viewer: &Viewer,

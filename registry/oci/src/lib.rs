@@ -5,6 +5,7 @@
 
 mod auth;
 mod bottle;
+mod classify;
 mod context;
 mod cosign;
 mod digest;

@@ -12,7 +12,7 @@ pub(crate) const OCI_INDEX: &str = "application/vnd.oci.image.index.v1+json";
 const OCI_MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 const OCI_CONFIG: &str = "application/vnd.oci.image.config.v1+json";
 const DOCKER_LIST: &str = "application/vnd.docker.distribution.manifest.list.v2+json";
-const DOCKER_MANIFEST: &str = "application/vnd.docker.distribution.manifest.v2+json";
+pub(crate) const DOCKER_MANIFEST: &str = "application/vnd.docker.distribution.manifest.v2+json";
 const DOCKER_CONFIG: &str = "application/vnd.docker.container.image.v1+json";
 const BUILD_CACHE_CONFIG: &str = "application/vnd.buildkit.cacheconfig.v0";
 const MEDIA_TYPES: [&str; 4] = [OCI_MANIFEST, OCI_INDEX, DOCKER_MANIFEST, DOCKER_LIST];
@@ -100,6 +100,35 @@ fn invalid(cause: impl std::fmt::Display) -> OciError {
     Code::ManifestInvalid.error(format!("invalid manifest: {cause}"))
 }
 
+/// Refuses a field such as `Layers`. Clients written in Go ignore the case of names, so they would pull other
+/// content than the gates have checked.
+fn check_field_names(content: &[u8]) -> Result<(), OciError> {
+    let document: serde_json::Value = serde_json::from_slice(content).map_err(invalid)?;
+    let lists = ["layers", "manifests"]
+        .into_iter()
+        .filter_map(|it| document[it].as_array());
+    let objects = lists.flatten().chain([&document, &document["config"]]);
+    for name in objects
+        .filter_map(|it| it.as_object())
+        .flat_map(|it| it.keys())
+    {
+        let folded = name.to_uppercase();
+        for field in [
+            "schemaVersion",
+            "mediaType",
+            "config",
+            "layers",
+            "manifests",
+            "digest",
+        ] {
+            if name != field && folded.eq_ignore_ascii_case(field) {
+                return Err(invalid(format!("the field {name} must be spelled {field}")));
+            }
+        }
+    }
+    Ok(())
+}
+
 impl Manifest {
     /// Parses a manifest that was sent with the given `Content-Type`.
     pub(crate) fn parse(content: &[u8], content_type: Option<&str>) -> Result<Self, OciError> {
@@ -111,6 +140,7 @@ impl Manifest {
         if document.schema_version != 2 {
             return Err(invalid("only schemaVersion 2 is supported"));
         }
+        check_field_names(content)?;
         let media_type = document.resolve_media_type(content_type)?;
         // A document that can be read as either kind could show different images to two clients.
         if matches!(media_type, OCI_INDEX | DOCKER_LIST) {
@@ -268,6 +298,7 @@ mod tests {
             ("mediaType", json!(OCI_INDEX), "but Content-Type is"),
             ("manifests", json!([]), "cannot have manifests"),
             ("config", Value::Null, "needs config"),
+            ("Layers", json!([]), "must be spelled layers"),
             (
                 "layers",
                 json!([{"digest": "sha256:1", "size": 1}]),

@@ -3,16 +3,18 @@
 use std::fmt::Debug;
 
 use async_trait::async_trait;
+use bytes::Bytes;
 use frontend_core::permission::{Read, Write};
 use frontend_core::request::BaseUrl;
 use maud::Markup;
-use platform_blobs::Blob;
-use registry_core::{Authorized, PackageKey, Registry, RegistryError, Version};
+use platform_blobs::{Blob, Blobs};
+use registry_core::{Authorized, PackageBlob, PackageKey, Registry, RegistryError, Version};
 
 use crate::SigningKey;
-use crate::digest::Digest;
+use crate::classify::{BlobSource, image_layers, read_start};
 use crate::limits::MAX_MANIFEST_BYTES;
-use crate::manifest::{Descriptor, Manifest, is_image_config};
+use crate::manifest::{Descriptor, Manifest};
+use crate::summary::{MANIFEST_FILE, Summary};
 
 /// A gate on pulls of local images, and a section on their pages.
 #[async_trait]
@@ -61,31 +63,64 @@ impl StoredImage {
         access: &Authorized<Write>,
         digest: &str,
     ) -> Result<Option<Self>, RegistryError> {
-        let digests = Vec::from_iter(digest.parse().ok().map(|it: Digest| it.content()));
-        let Some(stored) = registry.claimable_blobs(access, &digests).await?.pop() else {
+        let Some(stored) = registry
+            .find_own_file(access, digest, MANIFEST_FILE)
+            .await?
+        else {
             return Ok(None);
         };
         let (blobs, limit) = (&registry.state.forge.blobs, MAX_MANIFEST_BYTES as u64);
         let content = blobs.read_to_bytes(&stored.blob(), limit).await?;
-        let Ok(mut manifest) = Manifest::parse(&content, None) else {
-            return Ok(None);
+        let media_type = Summary::decode(&stored.metadata).media_type;
+        // What an earlier release accepted but cannot be understood counts as an image that is not readable.
+        let unreadable = Self {
+            config: stored.blob(),
+            layers: vec![None],
         };
-        // Signatures and attestations can have an image's configuration, but have no file system.
-        let had_layers = !manifest.layers.is_empty();
-        (manifest.layers).retain(|it| it.media_type.contains(".tar") || it.media_type.is_empty());
-        let is_image = (manifest.artifact_type.as_deref()).is_some_and(is_image_config);
-        if !is_image || had_layers && manifest.layers.is_empty() {
-            return Ok(None);
-        }
+        let Ok(manifest) = Manifest::parse(&content, Some(&media_type)) else {
+            return Ok(Some(unreadable));
+        };
         let digests = Vec::from_iter(manifest.blobs().map(|it| it.digest.content()));
-        let stored = registry.claimable_blobs(access, &digests).await?;
-        let find = |wanted: &Descriptor| {
-            let digest = wanted.digest.content();
-            let found = stored.iter().find(|it| it.has_digest(&digest));
-            found.map(|it| it.blob())
+        let source = StoredBlobs {
+            blobs,
+            stored: registry.claimable_blobs(access, &digests).await?,
         };
-        let layers = manifest.layers.iter().map(find).collect();
-        let config = manifest.config.as_ref().and_then(find);
-        Ok(config.map(|config| Self { config, layers }))
+        let Some(layers) = image_layers(&source, &manifest).await? else {
+            return Ok(None);
+        };
+        let layers = layers.into_iter().map(|it| source.find(it)).collect();
+        let config = manifest.config.as_ref().and_then(|it| source.find(it));
+        // Without its configuration, the layers are still scanned.
+        Ok(Some(Self {
+            config: config.unwrap_or(unreadable.config),
+            layers,
+        }))
+    }
+}
+
+/// The blobs of a local manifest.
+struct StoredBlobs<'a> {
+    blobs: &'a Blobs,
+    stored: Vec<PackageBlob>,
+}
+
+impl StoredBlobs<'_> {
+    fn find(&self, wanted: &Descriptor) -> Option<Blob> {
+        let digest = wanted.digest.content();
+        Some(self.stored.iter().find(|it| it.has_digest(&digest))?.blob())
+    }
+}
+
+#[async_trait]
+impl BlobSource for StoredBlobs<'_> {
+    async fn start_of(
+        &self,
+        blob: &Descriptor,
+        length: u64,
+    ) -> Result<Option<Bytes>, RegistryError> {
+        Ok(match self.find(blob) {
+            Some(blob) => Some(read_start(self.blobs, &blob, length).await?),
+            None => None,
+        })
     }
 }

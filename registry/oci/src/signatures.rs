@@ -8,11 +8,12 @@ use platform_db::sql;
 use registry_core::{Authorized, RegistryError};
 
 use crate::auth::Caller;
+use crate::classify::{BlobSource, archive_layers, read_start};
 use crate::context::Context;
 use crate::cosign::{self, SigningKey};
 use crate::digest::Digest;
 use crate::error::{Code, OciError};
-use crate::manifest::Manifest;
+use crate::manifest::{Descriptor, Manifest};
 use crate::name::{ImageName, Reference, tag_subject};
 use crate::pull::read_manifest;
 
@@ -38,10 +39,14 @@ const ATTACHMENTS: [&str; 8] = [
 ];
 
 /// Whether a pull is for something that describes an image. An ordinary tag never is, and neither is a
-/// manifest with a file system, whatever its `subject` and `artifactType` claim.
-pub(crate) fn is_attachment(reference: &Reference, manifest: &Manifest) -> bool {
+/// manifest with a file system, whatever its `subject` and media types claim.
+pub(crate) async fn is_attachment(
+    source: &dyn BlobSource,
+    reference: &Reference,
+    manifest: &Manifest,
+) -> Result<bool, RegistryError> {
     let describes = |media_type: &str| ATTACHMENTS.iter().any(|it| media_type.starts_with(it));
-    match reference {
+    let is_claimed = match reference {
         Reference::Tag(tag) if tag_subject(tag).is_none() => false,
         // The index of referrers of a registry without that API. Its entries are checked in turn.
         Reference::Tag(_) if manifest.config.is_none() => true,
@@ -49,7 +54,8 @@ pub(crate) fn is_attachment(reference: &Reference, manifest: &Manifest) -> bool 
             !manifest.layers.is_empty()
                 && manifest.layers.iter().all(|it| describes(&it.media_type))
         }
-    }
+    };
+    Ok(is_claimed && archive_layers(source, manifest).await?.is_empty())
 }
 
 /// The content of one image, local or upstream.
@@ -139,6 +145,24 @@ struct LocalImage<'a> {
 }
 
 #[async_trait]
+impl BlobSource for LocalImage<'_> {
+    async fn start_of(
+        &self,
+        blob: &Descriptor,
+        length: u64,
+    ) -> Result<Option<Bytes>, RegistryError> {
+        let (registry, key) = (&self.context.registry, self.image.key());
+        let Some(found) = registry.find_blob(&key, &blob.digest.content()).await? else {
+            return Ok(None);
+        };
+        let blob = registry.read(&self.caller.viewer, found).await?.blob();
+        Ok(Some(
+            read_start(&registry.state.forge.blobs, &blob, length).await?,
+        ))
+    }
+}
+
+#[async_trait]
 impl SignatureSource for LocalImage<'_> {
     async fn find_manifest(&self, reference: &Reference) -> Result<Option<Manifest>, OciError> {
         let name = match reference {
@@ -218,9 +242,12 @@ pub(crate) async fn require(
         access: context.open_for_pull(caller, image).await?,
     };
     let manifest = local.find_manifest(&Reference::Digest(digest)).await?;
-    if manifest.is_some_and(|it| is_attachment(&reference, &it))
-        || signed_root(&local, digest, keys).await?.is_some()
+    if let Some(manifest) = &manifest
+        && is_attachment(&local, &reference, manifest).await?
     {
+        return Ok(());
+    }
+    if signed_root(&local, digest, keys).await?.is_some() {
         return Ok(());
     }
     Err(Code::Denied.error(format!(

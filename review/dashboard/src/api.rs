@@ -197,6 +197,8 @@ struct SecuritySettings {
     unchecked_files: Option<&'static str>,
     /// Whether pull requests that update vulnerable dependencies are opened automatically.
     dependency_updates: Option<bool>,
+    /// The severity that an advisory without a rating counts as.
+    unrated_severity: Option<&'static str>,
     /// The only SPDX licences that dependencies may have; empty for any.
     allowed_licenses: Option<Vec<String>>,
     denied_licenses: Option<Vec<String>>,
@@ -222,6 +224,7 @@ async fn get_settings(holder: Administration) -> Result<Json<SecuritySettings>> 
         scanning: it.scanning,
         unchecked_files: it.unchecked_files.map(|mode| mode.as_str()),
         dependency_updates: it.dependency_updates,
+        unrated_severity: it.unrated_severity.map(scan_core::Severity::as_str),
         allowed_licenses: it.allowed_licenses,
         denied_licenses: it.denied_licenses,
         secret_patterns: it.secret_patterns,

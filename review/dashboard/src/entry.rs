@@ -29,6 +29,8 @@ pub(crate) struct SecurityFinding {
     pull: Option<u64>,
     state: &'static str,
     severity: &'static str,
+    /// Whether nothing rates its advisory, so that `severity` is only what it counts as.
+    unrated: bool,
     category: &'static str,
     sources: Vec<String>,
     rule: String,
@@ -98,6 +100,7 @@ impl Entry {
             pull: Some(u64::from(it.scope)).filter(|number| *number > 0),
             state: it.state.as_str(),
             severity: it.severity.as_str(),
+            unrated: it.is_unrated,
             category: it.category.as_str(),
             sources: it.sources,
             rule: it.rule,

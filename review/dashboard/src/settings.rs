@@ -90,6 +90,9 @@ impl Administration {
             Holder::Owner(_) => Default::default(),
         });
         inherited.dependency_updates.get_or_insert(false);
+        inherited
+            .unrated_severity
+            .get_or_insert(scan_core::Severity::Medium);
         inherited.allowed_licenses.get_or_insert_default();
         inherited.denied_licenses.get_or_insert_default();
         inherited.secret_patterns.get_or_insert_default();

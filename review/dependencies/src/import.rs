@@ -10,7 +10,7 @@ use platform_db::{Batch, SqlBuilder, Value, sql};
 use platform_jobs::JobError;
 use runtime::{TaskFailed, run_blocking};
 use scan_core::{TextFile, excerpt};
-use scan_dependencies::Record;
+use scan_dependencies::{Record, SharedRating};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use sha2::{Digest, Sha256};
@@ -23,7 +23,7 @@ pub(crate) const FILE_BYTES: u64 = 4 << 30;
 /// The largest JSON document, alone or in an archive.
 const JSON_BYTES: u64 = 64 << 20;
 /// The most bytes of rows that one record has, and that one batch writes.
-const BATCH_BYTES: usize = 700 << 10;
+const BATCH_BYTES: usize = 820 << 10;
 /// The most rows that one statement writes, and the most records that are read at a time.
 const ROWS: usize = 300;
 /// The most bad records that are named.
@@ -59,7 +59,7 @@ impl ToFailure for ImportError {
 pub(crate) struct Outcome {
     /// The records that were added, changed or withdrawn.
     pub(crate) changed: u64,
-    /// The records that were known, older than the stored ones, or about no supported ecosystem.
+    /// The records that were known, older than the stored ones, or without a supported ecosystem or a rating.
     pub(crate) unchanged: u64,
     /// The records that were left out because they are invalid.
     pub(crate) invalid: u64,
@@ -79,6 +79,7 @@ struct Rows {
     bytes: usize,
     ecosystems: BTreeSet<String>,
     packages: Vec<Vec<Value>>,
+    ratings: Vec<SharedRating>,
 }
 
 /// Records, or the names of bad ones with the cause.
@@ -99,7 +100,11 @@ fn to_rows(json: &str) -> Result<Rows, String> {
         bytes += text.len() + 64;
         packages.push(sql!("", it.ecosystem, it.name, record.id, number, advisory).params);
     }
-    bytes += 2 * record.id.len() + 100;
+    for it in &record.ratings {
+        hash.update(format!("{} {} {}\0", it.id, it.severity, it.is_exact));
+        bytes += it.id.len() + record.id.len() + 80;
+    }
+    bytes += 3 * record.id.len() + 120;
     if bytes > BATCH_BYTES {
         return Err(named(format!(
             "its packages take more than {} KiB",
@@ -114,6 +119,7 @@ fn to_rows(json: &str) -> Result<Rows, String> {
         digest: format!("{:.16x}", hash.finalize()),
         bytes,
         packages,
+        ratings: record.ratings,
     })
 }
 
@@ -270,7 +276,7 @@ impl Advisories {
         let stored: HashMap<_, _> = stored.iter().map(|it| (&it.0, (&it.1, &it.2))).collect();
         let changed = Vec::from_iter(records.values().filter(|it| match stored.get(&it.id) {
             Some((modified, digest)) => it.digest != **digest && it.modified >= **modified,
-            None => !it.packages.is_empty(),
+            None => !it.packages.is_empty() || !it.ratings.is_empty(),
         }));
         let (mut start, mut bytes) = (0, 0);
         for (index, record) in changed.iter().enumerate() {
@@ -300,7 +306,15 @@ fn replace(records: &[&Rows]) -> Batch {
         SqlBuilder::new(sql!("DELETE FROM advisory_packages"))
             .push_in("WHERE advisory_id", records.iter().map(|it| &it.id))
             .build(),
+        SqlBuilder::new(sql!("DELETE FROM advisory_ratings"))
+            .push_in("WHERE advisory_id", records.iter().map(|it| &it.id))
+            .build(),
     ]);
+    let mut ratings = Vec::new();
+    for record in records {
+        ratings.extend(record.ratings.iter().map(|it| (&record.id, it.clone())));
+    }
+    crate::ratings::insert(&mut batch, &ratings);
     let insert = "INSERT INTO advisory_packages (ecosystem, name, advisory_id, number, advisory)";
     for rows in Vec::from_iter(records.iter().flat_map(|it| &it.packages)).chunks(ROWS) {
         batch.push(

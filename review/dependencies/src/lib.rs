@@ -9,6 +9,7 @@ mod inventory;
 mod listing;
 mod neo4j;
 mod osv;
+mod ratings;
 mod registries;
 mod sboms;
 mod scanner;
@@ -80,6 +81,7 @@ impl Advisories {
     }
 }
 
+#[async_trait::async_trait]
 impl Module for Advisories {
     fn schema(&self) -> Option<Schema> {
         Some(store::SCHEMA)
@@ -108,7 +110,12 @@ impl Module for Advisories {
     fn register_jobs(&self, registry: &mut Registry) {
         registry.schedule(self.config.schedule.clone(), self.clone(), Self::sync);
         registry.register(self.clone(), Self::rescan_pulls);
+        registry.register(self.clone(), Self::index_ratings);
         registry.subscribe("dependencies", self.clone(), Self::rescan);
+    }
+
+    async fn run_background(&self) {
+        self.start_indexing().await;
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

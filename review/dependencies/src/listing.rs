@@ -1,7 +1,10 @@
 //! Listing advisories by package, for the audits of package managers.
 
+use std::collections::BTreeSet;
+
 use domain::DbError;
 use platform_db::{SqlBuilder, sql};
+use scan_core::Severity;
 use scan_dependencies::Advisory;
 
 use crate::Advisories;
@@ -19,6 +22,8 @@ pub struct ListedAdvisory {
     pub modified: String,
     /// The advisory.
     pub advisory: Advisory,
+    /// Its resolved severity.
+    pub severity: Severity,
 }
 
 impl Advisories {
@@ -35,7 +40,7 @@ impl Advisories {
             Some(names) => Vec::from_iter(names.chunks(KEYS_PER_QUERY).map(Some)),
             None => vec![None],
         };
-        let mut listed = Vec::new();
+        let (mut listed, mut unrated) = (Vec::new(), BTreeSet::new());
         for names in groups {
             for offset in (0_u64..).step_by(ROWS_PER_QUERY) {
                 let mut query = SqlBuilder::new(sql!(select, ecosystem));
@@ -47,12 +52,10 @@ impl Advisories {
                 let page: Vec<(String, String, String)> = self.db.fetch_all(query.build()).await?;
                 let is_last = page.len() < ROWS_PER_QUERY;
                 for (package, modified, json) in page {
-                    let advisory = serde_json::from_str(&json);
-                    listed.push(ListedAdvisory {
-                        package,
-                        modified,
-                        advisory: advisory.map_err(|it| DbError::Decode(it.to_string()))?,
-                    });
+                    let advisory = serde_json::from_str::<Advisory>(&json);
+                    let advisory = advisory.map_err(|it| DbError::Decode(it.to_string()))?;
+                    unrated.extend(advisory.unrated_ids());
+                    listed.push((package, modified, advisory));
                 }
                 if listed.len() > MAX_LISTED {
                     let cause = format!("{ecosystem} has more than {MAX_LISTED} advisories");
@@ -62,6 +65,15 @@ impl Advisories {
                 }
             }
         }
-        Ok(listed)
+        let ratings = self.ratings(unrated).await?;
+        let rated = listed
+            .into_iter()
+            .map(|(package, modified, advisory)| ListedAdvisory {
+                package,
+                modified,
+                severity: advisory.severity(&ratings),
+                advisory,
+            });
+        Ok(rated.collect())
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use domain::DbError;
 use platform_db::{Batch, Guard, Schema, SqlBuilder, sql};
 use platform_jobs::Event;
-use runtime::run_blocking;
+use runtime::{TaskFailed, run_blocking};
 use scan_dependencies::{Advisory, Package, Vulnerability, vulnerabilities};
 
 use crate::{Advisories, AdvisoriesChanged};
@@ -21,6 +21,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("advisories, their sources, and registry lookups", TABLES),
         ("freshness and the OSV switch", FRESHNESS),
         ("uploaded SBOMs", crate::sboms::TABLE),
+        ("ratings by CVE", crate::ratings::TABLE),
     ],
 };
 
@@ -128,20 +129,32 @@ impl Advisories {
                 }
             }
         }
-        let packages = packages.to_vec();
-        let work = move || {
+        let decode = move || {
             let mut by_key = HashMap::<_, Vec<Advisory>>::new();
             for (key, json) in rows {
                 let advisory =
                     serde_json::from_str(&json).map_err(|it| DbError::Decode(it.to_string()))?;
                 by_key.entry(key).or_default().push(advisory);
             }
-            let of =
-                |it: &Package| vulnerabilities(it, by_key.get(&it.key()).into_iter().flatten());
-            Ok(packages.iter().map(of).collect())
+            let all = by_key.values().flatten();
+            let unrated = BTreeSet::from_iter(all.flat_map(Advisory::unrated_ids));
+            Ok::<_, DbError>((by_key, unrated))
         };
-        let result = run_blocking(&*self.db.runtime().tasks, "advisories", work).await;
-        result.map_err(|error| DbError::Decode(error.to_string()))?
+        let tasks = &*self.db.runtime().tasks;
+        let failed = |error: TaskFailed| DbError::Decode(error.to_string());
+        let (by_key, unrated) = run_blocking(tasks, "advisories", decode)
+            .await
+            .map_err(failed)??;
+        let (packages, ratings) = (packages.to_vec(), self.ratings(unrated).await?);
+        let work = move || {
+            let of = |it: &Package| {
+                vulnerabilities(it, by_key.get(&it.key()).into_iter().flatten(), &ratings)
+            };
+            Vec::from_iter(packages.iter().map(of))
+        };
+        run_blocking(tasks, "advisories", work)
+            .await
+            .map_err(failed)
     }
 
     /// Returns whether any advisory is about an ecosystem, such as `npm` or `Debian:12`.

@@ -4,4 +4,4 @@ mod frame;
 mod severity;
 
 pub use frame::{frame, sections};
-pub use severity::{severity_badge, severity_tone};
+pub use severity::{rating_badge, severity_badge, severity_tone};

@@ -18,3 +18,13 @@ pub fn severity_tone(severity: Severity) -> Tone {
 pub fn severity_badge(severity: Severity) -> Markup {
     html! { span class={ "badge " (severity_tone(severity).class()) " security-" (severity) } { (severity) } }
 }
+
+/// Renders the severity of an advisory. An unrated one shows what it counts as only if that is not the default.
+pub fn rating_badge(severity: Severity, is_unrated: bool) -> Markup {
+    html! {
+        @if is_unrated {
+            span class={ "badge " (Tone::Warning.class()) } title={ "It counts as " (severity) "." } { "unrated" } " "
+        }
+        @if !is_unrated || severity != Severity::Medium { (severity_badge(severity)) }
+    }
+}

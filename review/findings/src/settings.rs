@@ -3,7 +3,7 @@
 use domain::audit::Event;
 use domain::{AccountId, DbError, Repository, RepositoryKey};
 use platform_db::{Batch, Db, sql};
-use scan_core::SecretPattern;
+use scan_core::{SecretPattern, Severity};
 use serde::{Deserialize, Serialize};
 
 use crate::model::to_json;
@@ -39,6 +39,8 @@ pub struct Settings {
     pub unchecked_files: Option<UncheckedFiles>,
     /// Whether pull requests that update vulnerable dependencies are opened automatically.
     pub dependency_updates: Option<bool>,
+    /// The severity that an advisory without a rating counts as.
+    pub unrated_severity: Option<Severity>,
     /// The only SPDX licences that dependencies may have; empty for any.
     pub allowed_licenses: Option<Vec<String>>,
     /// SPDX licences that dependencies may not have.
@@ -60,6 +62,8 @@ pub struct Policy {
     pub unchecked_files: Option<UncheckedFiles>,
     /// Whether pull requests that update vulnerable dependencies are opened automatically.
     pub dependency_updates: bool,
+    /// The severity that an advisory without a rating counts as, unless it is the default.
+    pub unrated_severity: Option<Severity>,
     /// The only SPDX licences that dependencies may have; empty for any.
     pub allowed_licenses: Vec<String>,
     /// SPDX licences that dependencies may not have.
@@ -87,6 +91,7 @@ impl Policy {
             scanning: config.scanning,
             unchecked_files: None,
             dependency_updates: false,
+            unrated_severity: None,
             allowed_licenses: Vec::new(),
             denied_licenses: Vec::new(),
             secret_patterns: Vec::new(),
@@ -101,6 +106,7 @@ impl Policy {
                 dependency_updates: settings
                     .dependency_updates
                     .unwrap_or(policy.dependency_updates),
+                unrated_severity: settings.unrated_severity.or(policy.unrated_severity),
                 allowed_licenses: settings.allowed_licenses.unwrap_or(policy.allowed_licenses),
                 denied_licenses: settings.denied_licenses.unwrap_or(policy.denied_licenses),
                 secret_patterns: [

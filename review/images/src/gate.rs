@@ -14,8 +14,8 @@ use scan_core::Severity;
 use serde::{Deserialize, Serialize};
 
 use crate::firewall::is_exempt;
-use crate::inventory::ImageVulnerability;
-use crate::jobs::Sweep;
+use crate::inventory::{ImageVulnerability, UNREAD_LAYERS};
+use crate::jobs::{ScanPackage, Sweep};
 use crate::limits::{ACCEPTED, UNGATED_TIME};
 use crate::signatures::stored_keys;
 use crate::store::{ALL_PLATFORMS, VULNERABILITIES, parse};
@@ -31,6 +31,11 @@ pub(crate) struct ImagePolicy {
     /// The lowest severity that is refused: `info`, `low`, `medium`, `high` or `critical`. Null refuses none.
     #[schema(value_type = Option<String>)]
     pub(crate) severity: Option<Severity>,
+    /// The severity that an advisory without a rating counts as. The default is `medium`.
+    // It is left out by default, since earlier releases refuse a stored policy with unknown fields.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub(crate) unrated_severity: Option<Severity>,
     /// Whether only vulnerabilities that have a fixed version count.
     pub(crate) only_fixed: bool,
     /// The ids of advisories that do not count.
@@ -41,10 +46,11 @@ pub(crate) struct ImagePolicy {
 
 impl ImagePolicy {
     pub(crate) fn refuses(&self, it: &ImageVulnerability) -> bool {
-        let is_accepted = |id: &String| self.accepted.iter().any(|it| it.eq_ignore_ascii_case(id));
-        self.severity.is_some_and(|lowest| it.severity >= lowest)
+        let it = it.to_vulnerability();
+        self.severity
+            .is_some_and(|lowest| it.counts_as(self.unrated_severity) >= lowest)
             && (!self.only_fixed || it.fixed_version.is_some())
-            && !it.aliases.iter().chain([&it.id]).any(is_accepted)
+            && !it.is_listed(&self.accepted)
     }
 }
 
@@ -88,6 +94,10 @@ impl ImageScanner {
         let event = Event::new("package.set_image_policy", &owner.name)
             .owner(owner.id)
             .detail("severity", policy.severity.map_or("off", Severity::as_str))
+            .detail(
+                "unrated_severity",
+                policy.unrated_severity.map_or("default", Severity::as_str),
+            )
             .detail("only_fixed", policy.only_fixed)
             .detail("require_scan", policy.require_scan)
             .detail("newly_accepted", added.join(" "));
@@ -150,30 +160,43 @@ impl ImageSecurity for ImageScanner {
         let version = self.registry.version(&access, digest).await?;
         // An index passes. Its images are refused when the client asks for them.
         let scans = self.scans(version.id, false, ALL_PLATFORMS).await?.items;
-        let Some(scan) = scans.into_iter().find(|it| it.id == version.id) else {
-            return Ok(None);
-        };
+        let scan = scans.into_iter().find(|it| it.id == version.id);
+        let is_listed = scan.is_some();
         let page = format!("{}{}", base.as_str(), pages::scan_path(&access, digest)?);
-        let Some(result) = scan.result else {
+        let Some(result) = scan.and_then(|it| it.result) else {
             let is_refused = policy.require_scan
                 && StoredImage::find(&self.registry, &access, digest)
                     .await?
                     .is_some();
+            if is_refused && !is_listed {
+                // An earlier release may have skipped this image because of its media types.
+                let (mut batch, package) = (Batch::new(), version.package_id);
+                ScanPackage { package }.enqueue(&self.db, &mut batch)?;
+                self.db.execute(batch).await?;
+            }
             return Ok(is_refused.then(|| {
                 format!("{owner} refuses pulls of images without a finished security scan. Try again later, or see {page}")
             }));
         };
-        let is_reached =
-            |lowest: &Severity| result.counts.range(lowest..).any(|(_, count)| *count > 0);
+        if policy.require_scan && result.warnings.iter().any(|it| it == UNREAD_LAYERS) {
+            return Ok(Some(format!(
+                "{owner} refuses pulls of images without a finished security scan, and this one has layers that \
+                 are stored elsewhere. Push its non-distributable layers too, and scan it again at {page}"
+            )));
+        }
+        let is_reached = |lowest: &Severity| {
+            !result.unrated_counts.is_empty()
+                || result.counts.range(lowest..).any(|(_, count)| *count > 0)
+        };
         let Some(lowest) = policy.severity.filter(is_reached) else {
             return Ok(None);
         };
-        let mut found: Vec<ImageVulnerability> = self.document(scan.id, VULNERABILITIES).await?;
+        let mut found: Vec<ImageVulnerability> = self.document(version.id, VULNERABILITIES).await?;
         found.retain(|it| policy.refuses(it));
-        let named = found
-            .iter()
-            .take(NAMED)
-            .map(|it| format!("{} in {}", it.id, it.package.escape_debug()));
+        let named = found.iter().take(NAMED).map(|it| {
+            let note = if it.unrated { " (unrated)" } else { "" };
+            format!("{}{note} in {}", it.id, it.package.escape_debug())
+        });
         let (named, count) = (Vec::from_iter(named).join(", "), found.len());
         let such_as = if count > NAMED { ", such as" } else { ":" };
         Ok((count > 0).then(|| {

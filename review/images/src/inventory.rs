@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use platform_db::DbError;
 use review_dependencies::Advisories;
 use scan_core::{Severity, excerpt};
-use scan_dependencies::Package;
+use scan_dependencies::{Package, Vulnerability};
 use serde::{Deserialize, Serialize};
 
 use crate::checks::ImageProblem;
@@ -17,6 +17,9 @@ use crate::packages::{ImagePackage, path_hash};
 
 /// The packages that one call of the advisory database matches.
 const MATCH_BATCH: usize = 500;
+
+/// The warning about layers that the registry does not have.
+pub(crate) const UNREAD_LAYERS: &str = "Non-distributable layers were not read.";
 
 /// The kinds of packages of distributions.
 const SYSTEM: [&str; 3] = ["deb", "apk", "rpm"];
@@ -40,8 +43,22 @@ pub(crate) struct ImageVulnerability {
     /// The CVE id if there is one, otherwise the advisory's own id.
     pub(crate) id: String,
     pub(crate) aliases: Vec<String>,
+    /// The CVEs that it fixes, if it is a distribution's erratum. A very long list is cut.
+    #[serde(default)]
+    pub(crate) cves: Vec<String>,
+    /// Whether that list was cut.
+    #[serde(default)]
+    pub(crate) has_more_cves: bool,
+    /// Its severity. If it is `unrated`, the one that it counts as by default.
     #[schema(value_type = String)]
     pub(crate) severity: Severity,
+    /// Whether nothing rates it, or one of its `cves`.
+    #[serde(default)]
+    pub(crate) unrated: bool,
+    /// The highest rating of its `cves`, if only some have one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub(crate) partial_severity: Option<Severity>,
     pub(crate) summary: String,
     /// OSV's name of the ecosystem, such as `Debian:12`.
     pub(crate) ecosystem: String,
@@ -53,6 +70,23 @@ pub(crate) struct ImageVulnerability {
     pub(crate) path: String,
 }
 
+impl ImageVulnerability {
+    /// Returns the part that does not describe the package.
+    pub(crate) fn to_vulnerability(&self) -> Vulnerability {
+        Vulnerability {
+            id: self.id.clone(),
+            aliases: self.aliases.clone(),
+            cves: self.cves.clone(),
+            has_more_cves: self.has_more_cves,
+            summary: self.summary.clone(),
+            severity: self.severity,
+            unrated: self.unrated,
+            partial_severity: self.partial_severity,
+            fixed_version: self.fixed_version.clone(),
+        }
+    }
+}
+
 /// The summary of a finished scan.
 #[derive(Debug, Serialize, Deserialize, utoipa::ToSchema)]
 pub(crate) struct ImageScanResult {
@@ -62,6 +96,10 @@ pub(crate) struct ImageScanResult {
     /// The number of vulnerabilities of each severity.
     #[schema(value_type = BTreeMap<String, u64>)]
     pub(crate) counts: BTreeMap<Severity, u64>,
+    /// How many of those are unrated, by the severity under which they are counted.
+    #[serde(default)]
+    #[schema(value_type = BTreeMap<String, u64>)]
+    pub(crate) unrated_counts: BTreeMap<Severity, u64>,
     /// The reasons why vulnerabilities may be missing.
     pub(crate) warnings: Vec<String>,
     /// Problems of the configuration. Secrets are listed only for the package's writers.
@@ -205,7 +243,11 @@ impl Inventory {
                 all.extend(found.into_iter().map(|it| ImageVulnerability {
                     id: it.id,
                     aliases: it.aliases,
+                    cves: it.cves,
+                    has_more_cves: it.has_more_cves,
                     severity: it.severity,
+                    unrated: it.unrated,
+                    partial_severity: it.partial_severity,
                     summary: excerpt(&it.summary, TEXT_CHARS),
                     ecosystem: package.ecosystem.clone(),
                     package: package.name.clone(),
@@ -214,7 +256,13 @@ impl Inventory {
                     path: (*path).to_owned(),
                 }));
             }
-            all.sort_by_key(|it| (Reverse(it.severity), it.fixed_version.is_none()));
+            all.sort_by_key(|it| {
+                (
+                    Reverse(it.severity),
+                    !it.unrated,
+                    it.fixed_version.is_none(),
+                )
+            });
             if all.len() > VULNERABILITIES {
                 warnings.insert(format!(
                     "Only the {VULNERABILITIES} most severe vulnerabilities are listed."
@@ -228,10 +276,15 @@ impl Inventory {
                 all.iter().filter(|it| it.severity == *level).count() as u64,
             )
         };
+        let mut unrated_counts = BTreeMap::new();
+        for it in all.iter().filter(|it| it.unrated) {
+            *unrated_counts.entry(it.severity).or_default() += 1;
+        }
         let result = ImageScanResult {
             distribution: self.release.join(" ").trim().to_owned(),
             package_count: self.packages.len(),
             counts: Severity::ALL.iter().map(count).collect(),
+            unrated_counts,
             warnings: warnings.into_iter().chain(self.warnings.clone()).collect(),
             problems: self.problems.clone(),
         };

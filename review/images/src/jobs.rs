@@ -20,7 +20,7 @@ use runtime::run_blocking;
 use scan_core::excerpt;
 use serde::{Deserialize, Serialize};
 
-use crate::inventory::{ImageVulnerability, Inventory};
+use crate::inventory::{ImageVulnerability, Inventory, UNREAD_LAYERS};
 use crate::layers::Files;
 use crate::limits::{METADATA_BYTES, READ_TIME, ROUND, TEXT_CHARS};
 use crate::store::{
@@ -33,8 +33,8 @@ const BUSY_DELAY: Duration = Duration::from_secs(5);
 
 /// Brings the scans of one package up to date.
 #[derive(Serialize, Deserialize)]
-struct ScanPackage {
-    package: PackageId,
+pub(crate) struct ScanPackage {
+    pub(crate) package: PackageId,
 }
 
 impl Job for ScanPackage {
@@ -210,20 +210,24 @@ impl ImageScanner {
         if !self.is_enabled(access.owner().id).await? {
             return Ok(false);
         }
-        let unread = "CASE WHEN coalesce(s.status, 'queued') = 'queued' THEN 1 ELSE 0 END";
-        let filter = format!(
-            "AND v.package_id = $1 AND ({unread} > $2 OR s.revision <> $3) ORDER BY v.created DESC, v.id LIMIT $4"
+        // Every manifest but an index is inspected, whatever its type. Earlier releases skipped by media type,
+        // and stored no reason.
+        let unread = "CASE WHEN coalesce(s.status, 'queued') = 'queued' \
+                      OR (s.status = 'skipped' AND s.error IS NULL) THEN 1 ELSE 0 END";
+        let query = format!(
+            "SELECT v.id, v.version, {unread} AS unread FROM registry_versions v \
+             LEFT JOIN image_scans s ON s.version_id = v.id \
+             WHERE v.package_id = $1 AND v.deletion IS NULL AND v.id = v.target_id \
+             AND NOT EXISTS (SELECT 1 FROM registry_edges e WHERE e.parent_id = v.id) \
+             AND ({unread} > $2 OR s.revision <> $3) ORDER BY v.created DESC, v.id LIMIT $4"
         );
-        let filter = sql!(
-            filter,
+        let query = sql!(
+            query,
             id,
             only_matches,
             self.advisories.revision().await?,
             ROUND
         );
-        let query = select_images(&format!("v.id, v.version, {unread} AS unread"))
-            .push(filter)
-            .build();
         let due: Vec<(VersionId, String, bool)> = self.db.fetch_all(query).await?;
         for (version, digest, is_unread) in &due {
             if *is_unread && !only_matches {
@@ -245,7 +249,11 @@ impl ImageScanner {
     ) -> Result<(), JobError> {
         let Some(image) = StoredImage::find(&self.registry, access, digest).await? else {
             self.db
-                .execute(set_status(id, ImageScanStatus::Skipped, None))
+                .execute(set_status(
+                    id,
+                    ImageScanStatus::Skipped,
+                    Some("It is not a container image.".to_owned()),
+                ))
                 .await?;
             return Ok(());
         };
@@ -303,7 +311,7 @@ impl ImageScanner {
                 Err(_) => (inventory.warnings)
                     .push("The configuration is invalid or too large.".to_owned()),
             }
-            let foreign = "Non-distributable layers were not read.".to_owned();
+            let foreign = UNREAD_LAYERS.to_owned();
             inventory.warnings.extend((!is_whole).then_some(foreign));
             inventory
         };

@@ -99,7 +99,9 @@ impl Files {
         let mut input = BufReader::with_capacity(64 << 10, Download(blocks, Bytes::new()));
         let input: Box<dyn Read> = match input.fill_buf()? {
             [0x1f, 0x8b, ..] => Box::new(flate2::bufread::MultiGzDecoder::new(input)),
-            [0x28, 0xb5, 0x2f, 0xfd, ..] => Box::new(Zstd(input, FrameDecoder::new())),
+            [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
+                Box::new(Zstd(input, FrameDecoder::new()))
+            }
             _ => Box::new(input),
         };
         let (unpacked, allowance) = (&self.unpacked, &Cell::new(HEADER_BYTES));

@@ -24,6 +24,7 @@ use registry_core::{Authorized, PackageKey, RegistryError};
 use scan_core::Severity;
 use serde::Deserialize;
 
+use crate::fields::{severity_errors, unrated_field};
 use crate::gate::ImagePolicy;
 use crate::inventory::ImageVulnerability;
 use crate::store::{ALL_PLATFORMS, ImageScan, ImageScanStatus, VULNERABILITIES};
@@ -73,9 +74,12 @@ fn tone(severity: Severity) -> Tone {
 fn badges(scan: &ImageScan) -> Markup {
     html! {
         @if let Some(result) = &scan.result {
-            @for (severity, count) in result.counts.iter().rev().filter(|it| *it.1 > 0) {
-                (badge(tone(*severity), format!("{count} {severity}")))
+            @for (severity, count) in result.counts.iter().rev() {
+                @let count = count.saturating_sub(result.unrated_counts.get(severity).copied().unwrap_or(0));
+                @if count > 0 { (badge(tone(*severity), format!("{count} {severity}"))) }
             }
+            @let unrated = result.unrated_counts.values().sum::<u64>();
+            @if unrated > 0 { (badge(Tone::Warning, format!("{unrated} unrated"))) }
             @if !result.warnings.is_empty() { (badge(Tone::Warning, "Incomplete")) }
             @else if result.counts.values().all(|it| *it == 0) { (badge(Tone::Success, "No known vulnerabilities")) }
         }
@@ -176,10 +180,14 @@ fn results(
         @if !found.is_empty() { div.card.scroll { table.data {
             thead { tr { th { "Severity" } th { "Advisory" } th { "Package" } th { "Installed" } th { "Fixed in" } } }
             @for it in found.iter().skip(slice.offset as usize).take(slice.limit as usize) { tr {
-                td { (badge(tone(it.severity), it.severity.as_str())) }
+                td {
+                    (badge(tone(it.severity), it.to_vulnerability().label()))
+                    @if let Some(least) = it.partial_severity { div.faint.small { "at least " (least) } }
+                }
                 td {
                     strong.nowrap { (it.id) } @if policy.refuses(it) { " " (badge(Tone::Danger, "blocks pulls")) }
                     div.faint.small.optional { (it.summary) }
+                    @if !it.cves.is_empty() { div.faint.small.optional { (it.cves.join(", ")) } }
                 }
                 td { (it.package) div.faint.small title=(it.path) { (it.ecosystem) } }
                 td { code { (it.installed_version) } }
@@ -216,6 +224,7 @@ async fn request_scan(
 #[serde(default)]
 struct PolicyForm {
     severity: String,
+    unrated_severity: String,
     only_fixed: bool,
     accepted: String,
     require_scan: bool,
@@ -237,8 +246,10 @@ async fn policy_page(
         [("", "Off")].into_iter().chain(levels),
     );
     let form = Form::post(visitor, policy_path(owner))
+        .edit()
         .errors(errors)
         .field(severity.value(policy.severity.map_or("", Severity::as_str)))
+        .field(unrated_field(policy.unrated_severity))
         .field(Field::checkbox(
             "only_fixed",
             "Only if a fixed version exists",
@@ -289,6 +300,7 @@ async fn save_policy(
     let access = scanner.registry.open_owner(&visitor.viewer, &name).await?;
     let policy = ImagePolicy {
         severity: Severity::parse(&form.severity),
+        unrated_severity: Severity::parse(&form.unrated_severity),
         only_fixed: form.only_fixed,
         accepted: form
             .accepted
@@ -298,11 +310,9 @@ async fn save_policy(
             .collect(),
         require_scan: form.require_scan,
     };
-    let errors = match policy.severity {
-        None if !form.severity.is_empty() => {
-            Errors::of("severity", "Choose one of the severities.")
-        }
-        _ => match scanner.save_policy(&access, &policy).await {
+    let errors = match severity_errors(&form.severity, &form.unrated_severity) {
+        Some(errors) => errors,
+        None => match scanner.save_policy(&access, &policy).await {
             Ok(()) => {
                 return Ok(redirect(policy_path(access.owner()))
                     .success("The policy was saved.")

@@ -12,8 +12,7 @@ use platform_jobs::{JobError, Progress};
 use registry_core::{Package, PackageId, VersionId};
 use registry_oci::IMAGE_CONFIGS;
 use review_findings::{Extent, Report, Scope, Target, purge_rows};
-use scan_core::{Category, Finding};
-use scan_dependencies::Vulnerability;
+use scan_core::{Category, Finding, Severity};
 
 use crate::ImageScanner;
 use crate::inventory::ImageVulnerability;
@@ -73,10 +72,11 @@ impl ImageScanner {
         let Some(target) = self.target(repository).await? else {
             return Ok(false);
         };
-        if !self.findings.policy(&target.repository).await?.scanning {
+        let policy = self.findings.policy(&target.repository).await?;
+        if !policy.scanning {
             return Ok(false);
         }
-        let report = self.report(&name, scans).await?;
+        let report = self.report(&name, scans, policy.unrated_severity).await?;
         self.findings.record(&target, &source, report).await?;
         let upsert = "INSERT INTO image_links (id, repository_id, source, scans) VALUES ($1, $2, $3, $4) \
                       ON CONFLICT (id) DO UPDATE SET scans = excluded.scans";
@@ -92,7 +92,10 @@ impl ImageScanner {
                     WHERE v.package_id = $1 AND v.id <> t.id AND v.deletion IS NULL AND v.subject IS NULL \
                     AND NOT EXISTS (SELECT 1 FROM image_scans s WHERE s.version_id = t.id AND s.status = 'skipped')";
         let query = SqlBuilder::new(sql!(tags, id))
-            .push_in("AND t.kind", IMAGE_CONFIGS.into_iter().chain([""]))
+            .push_in("AND (t.kind", IMAGE_CONFIGS.into_iter().chain([""]))
+            .push(sql!(
+                "OR EXISTS (SELECT 1 FROM image_scans s WHERE s.version_id = t.id))"
+            ))
             .push(sql!("ORDER BY v.created DESC, v.id LIMIT 1"))
             .build();
         Ok(match self.db.fetch_optional::<VersionId>(query).await? {
@@ -118,7 +121,12 @@ impl ImageScanner {
         }))
     }
 
-    async fn report(&self, name: &str, scans: Vec<ImageScan>) -> Result<Report, JobError> {
+    async fn report(
+        &self,
+        name: &str,
+        scans: Vec<ImageScan>,
+        unrated: Option<Severity>,
+    ) -> Result<Report, JobError> {
         let mut report = Report::default();
         for scan in scans {
             let Some(result) = scan.result else {
@@ -139,31 +147,18 @@ impl ImageScanner {
                 .document::<Vec<ImageVulnerability>>(scan.id, VULNERABILITIES)
                 .await?
             {
+                let vulnerability = it.to_vulnerability();
                 let package = scan_dependencies::Package {
                     ecosystem: it.ecosystem,
                     name: it.package,
                     version: it.installed_version,
                     ..Default::default()
                 };
-                let ImageVulnerability {
-                    id,
-                    aliases,
-                    summary,
-                    severity,
-                    fixed_version,
-                    ..
-                } = it;
-                let finding = Vulnerability {
-                    id,
-                    aliases,
-                    summary,
-                    severity,
-                    fixed_version,
-                }
-                .finding(&package, name);
+
                 report.findings.push(Finding {
                     category: Category::Container,
-                    ..finding
+                    severity: vulnerability.counts_as(unrated),
+                    ..vulnerability.finding(&package, name)
                 });
             }
         }

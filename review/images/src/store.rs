@@ -122,7 +122,8 @@ pub(crate) fn select_images(columns: &str) -> SqlBuilder {
         "SELECT {columns} FROM registry_versions v LEFT JOIN image_scans s ON s.version_id = v.id \
          WHERE v.deletion IS NULL AND v.id = v.target_id AND coalesce(s.status, '') <> 'skipped'"
     )));
-    query.push_in("AND v.kind", IMAGE_CONFIGS);
+    query.push_in("AND (s.status IS NOT NULL OR v.kind", IMAGE_CONFIGS);
+    query.push(sql!(")"));
     query
 }
 

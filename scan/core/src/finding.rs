@@ -13,6 +13,8 @@ pub struct Finding {
     pub category: Category,
     /// Its severity.
     pub severity: Severity,
+    /// Whether no source rates the advisory, so that `severity` is only what it counts as.
+    pub is_unrated: bool,
     /// One line that says what is wrong.
     pub title: String,
     /// Details. May be empty.
@@ -50,6 +52,7 @@ impl Finding {
             rule: rule.into(),
             category,
             severity,
+            is_unrated: false,
             title: title.into(),
             description: String::new(),
             remediation: String::new(),

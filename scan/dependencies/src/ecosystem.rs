@@ -23,6 +23,21 @@ pub(crate) fn order(ecosystem: &str) -> Option<Order> {
     })
 }
 
+/// Returns whether an ecosystem is a supported Linux distribution.
+pub(crate) fn is_distribution(ecosystem: &str) -> bool {
+    let languages = [
+        "npm",
+        "crates.io",
+        "Go",
+        "PyPI",
+        "Maven",
+        "RubyGems",
+        "NuGet",
+        "Packagist",
+    ];
+    order(ecosystem).is_some() && !languages.iter().any(|it| ecosystem.starts_with(it))
+}
+
 /// Orders two versions of a package, unless its ecosystem is not supported.
 pub fn compare_versions(ecosystem: &str, a: &str, b: &str) -> Option<Ordering> {
     order(ecosystem).map(|order| order(a, b))

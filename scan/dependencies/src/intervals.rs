@@ -2,8 +2,6 @@
 
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
 
-use scan_core::Severity;
-
 use crate::Advisory;
 use crate::ecosystem::{self, Order};
 use crate::matching::{Event, Range};
@@ -53,11 +51,6 @@ impl Advisory {
     /// Returns one line about it, which may be empty.
     pub fn summary(&self) -> &str {
         &self.summary
-    }
-
-    /// Returns its severity, which is medium if it has no rating.
-    pub fn severity(&self) -> Severity {
-        self.severity.unwrap_or(Severity::Medium)
     }
 
     /// Returns the affected versions of its package.

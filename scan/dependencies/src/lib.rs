@@ -6,6 +6,7 @@ mod license;
 mod lockfiles;
 mod matching;
 mod osv;
+mod rating;
 mod sbom;
 mod ubuntu;
 pub mod updates;
@@ -23,6 +24,7 @@ pub use lockfiles::{
 };
 pub use matching::{Advisory, vulnerabilities};
 pub use osv::{Affected, Record};
+pub use rating::{DEFAULT_UNRATED_SEVERITY, Ratings, SharedRating};
 pub use sbom::cyclonedx;
 
 /// One version of a package.
@@ -85,15 +87,57 @@ pub struct Vulnerability {
     pub id: String,
     /// Its other ids.
     pub aliases: Vec<String>,
+    /// The CVEs that it fixes, if it is a distribution's erratum. A very long list is cut.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cves: Vec<String>,
+    /// Whether that list was cut.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_more_cves: bool,
     /// One line about it.
     pub summary: String,
-    /// Its severity.
+    /// Its severity. If it is `unrated`, the one that it counts as by default.
     pub severity: Severity,
+    /// Whether nothing rates it, or one of its `cves`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unrated: bool,
+    /// The highest rating of its `cves`, if only some have one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partial_severity: Option<Severity>,
     /// The lowest later version that is not affected.
     pub fixed_version: Option<String>,
 }
 
 impl Vulnerability {
+    /// Returns its severity under a policy's setting for unrated advisories.
+    pub fn counts_as(&self, unrated: Option<Severity>) -> Severity {
+        let highest = if self.unrated {
+            self.partial_severity
+        } else {
+            Some(self.severity)
+        };
+        rating::Rating {
+            highest,
+            is_unrated: self.unrated,
+        }
+        .severity(unrated)
+    }
+
+    /// Returns the name of its severity, or `unrated`.
+    pub fn label(&self) -> &'static str {
+        if self.unrated {
+            "unrated"
+        } else {
+            self.severity.as_str()
+        }
+    }
+
+    /// Returns whether a list has one of its ids or all of its `cves`, in any case.
+    pub fn is_listed(&self, ids: &[String]) -> bool {
+        let is_listed = |id: &String| ids.iter().any(|it| it.eq_ignore_ascii_case(id));
+        self.aliases.iter().chain([&self.id]).any(is_listed)
+            || !self.cves.is_empty() && !self.has_more_cves && self.cves.iter().all(is_listed)
+    }
+
     /// Returns the address of its page at OSV.
     pub fn url(&self) -> String {
         format!("https://osv.dev/vulnerability/{}", self.id)
@@ -110,8 +154,16 @@ impl Vulnerability {
             [] => String::new(),
             aliases => format!(", also known as {}", aliases.join(", ")),
         };
+        let mut description = format!("{name} {version} is affected by {id}{aliases}.");
+        if self.unrated {
+            description.push_str(" Its severity is unrated.");
+        }
+        if !self.cves.is_empty() {
+            description += &format!(" It covers {}.", self.cves.join(", "));
+        }
         let finding = Finding {
-            description: format!("{name} {version} is affected by {id}{aliases}."),
+            description,
+            is_unrated: self.unrated,
             remediation: match &self.fixed_version {
                 Some(fixed) => format!("Upgrade {name} to {fixed} or later."),
                 None => format!(

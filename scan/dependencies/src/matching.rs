@@ -6,6 +6,7 @@ use scan_core::Severity;
 use serde::{Deserialize, Serialize};
 
 use crate::ecosystem::{self, Order};
+use crate::rating::{Rating, Ratings};
 use crate::{Package, Vulnerability};
 
 /// The part of an OSV record that concerns one package. Its JSON form is stored.
@@ -14,6 +15,12 @@ use crate::{Package, Vulnerability};
 pub struct Advisory {
     /// The record's id, followed by its aliases.
     pub(crate) ids: Vec<String>,
+    /// The CVEs that an erratum fixes. They are not aliases, and do not name its findings.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) cves: Vec<String>,
+    /// Whether that list was cut.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_more_cves: bool,
     pub(crate) summary: String,
     pub(crate) severity: Option<Severity>,
     pub(crate) ranges: Vec<Range>,
@@ -92,9 +99,11 @@ impl Advisory {
 }
 
 /// Returns the vulnerabilities of a version among its package's advisories, ordered by id.
+/// `elsewhere` has the ratings of their [`Advisory::unrated_ids`].
 pub fn vulnerabilities<'a>(
     package: &Package,
     advisories: impl IntoIterator<Item = &'a Advisory>,
+    elsewhere: &Ratings,
 ) -> Vec<Vulnerability> {
     let version = package.version.as_str();
     let Some(order) = ecosystem::order(&package.ecosystem).filter(|_| !version.is_empty()) else {
@@ -127,16 +136,27 @@ pub fn vulnerabilities<'a>(
             .or_default()
             .push(advisory);
     }
-    let mut all = Vec::from_iter(
-        groups
-            .into_values()
-            .filter_map(|group| merge(group, order, version)),
-    );
+    let mut siblings = Ratings::default();
+    for rating in matches
+        .iter()
+        .flat_map(|it| it.ratings_of(it.own_severity()))
+    {
+        siblings.add(rating);
+    }
+    let mut all = Vec::from_iter(groups.into_values().filter_map(|group| {
+        let rating = Rating::of(&group, &siblings, elsewhere);
+        merge(group, rating, order, version)
+    }));
     all.sort_by(|a, b| a.id.cmp(&b.id));
     all
 }
 
-fn merge(mut group: Vec<&Advisory>, order: Order, version: &str) -> Option<Vulnerability> {
+fn merge(
+    mut group: Vec<&Advisory>,
+    rating: Rating,
+    order: Order,
+    version: &str,
+) -> Option<Vulnerability> {
     group.sort_by_key(|advisory| &advisory.ids);
     let ids = BTreeSet::from_iter(group.iter().flat_map(|advisory| &advisory.ids));
     let id = ids.iter().copied().find(|id| id.starts_with("CVE-"));
@@ -152,7 +172,7 @@ fn merge(mut group: Vec<&Advisory>, order: Order, version: &str) -> Option<Vulne
         });
     let fixes = fixes.filter(|fixed| !group.iter().any(|it| it.affects(order, fixed)));
     let mut summaries = group.iter().map(|advisory| &advisory.summary);
-    let severity = group.iter().filter_map(|advisory| advisory.severity).max();
+    let cves = BTreeSet::from_iter(group.iter().flat_map(|advisory| &advisory.cves));
     Some(Vulnerability {
         id: id.clone(),
         aliases: ids.into_iter().filter(|it| *it != id).cloned().collect(),
@@ -160,7 +180,11 @@ fn merge(mut group: Vec<&Advisory>, order: Order, version: &str) -> Option<Vulne
             .find(|it| !it.is_empty())
             .cloned()
             .unwrap_or_default(),
-        severity: severity.unwrap_or(Severity::Medium),
+        cves: cves.into_iter().cloned().collect(),
+        has_more_cves: group.iter().any(|it| it.has_more_cves),
+        severity: rating.severity(None),
+        unrated: rating.is_unrated,
+        partial_severity: rating.highest.filter(|_| rating.is_unrated),
         fixed_version: fixes.min_by(|a, b| order(a, b)).cloned(),
     })
 }

@@ -1,10 +1,13 @@
 //! OSV records, reduced to what matching needs.
 
-use scan_core::{Severity, excerpt};
+use std::collections::BTreeSet;
+
+use scan_core::excerpt;
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::matching::{Advisory, Event, Range};
+use crate::rating::{SharedRating, entry_severity, general_severity};
 use crate::{ecosystem, ubuntu};
 
 /// The most bytes of an id, an ecosystem or a package's name.
@@ -13,6 +16,12 @@ const NAME_BYTES: usize = 500;
 const SUMMARY_CHARS: usize = 200;
 /// The most aliases that are kept.
 const ALIASES: usize = 50;
+/// The most CVEs of an erratum that are kept.
+const CVES: usize = 200;
+/// The same for all its packages together, each of which stores the list.
+const STORED_CVES: usize = 4000;
+/// The most bytes of a CVE id.
+const CVE_BYTES: usize = 20;
 /// The most events in the ranges of one package.
 const EVENTS: usize = 1000;
 
@@ -25,6 +34,8 @@ pub struct Record {
     pub modified: String,
     /// Its packages in supported ecosystems. A withdrawn record has none.
     pub affected: Vec<Affected>,
+    /// The ratings that it offers to other records, even if none of its ecosystems is supported.
+    pub ratings: Vec<SharedRating>,
 }
 
 /// A package that a record names.
@@ -38,7 +49,7 @@ pub struct Affected {
     pub advisory: Advisory,
 }
 
-fn text(value: &Value) -> &str {
+pub(crate) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
@@ -80,7 +91,7 @@ impl Record {
             .flat_map(|name| text(&record[name]).lines());
         let summary =
             lines.find(|line| line.contains(char::is_alphabetic) && !line.starts_with('#'));
-        let shared = Advisory {
+        let mut shared = Advisory {
             ids: ids.map(str::to_owned).collect(),
             summary: excerpt(summary.unwrap_or_default().trim(), SUMMARY_CHARS),
             ..Advisory::default()
@@ -91,6 +102,11 @@ impl Record {
             Value::Null => &[],
             _ => return Err("`affected` is not a list".to_owned()),
         };
+        shared.cves = fixed_cves(record, entries, &shared.ids);
+        let limit = CVES.min(STORED_CVES / entries.len().max(1)).max(1);
+        shared.has_more_cves = shared.cves.len() > limit;
+        shared.cves.truncate(limit);
+        shared.severity = general_severity(record, entries);
         let mut affected = Vec::new();
         for entry in ubuntu::relevant_entries(entries) {
             affected.extend(read_affected(record, entry, &shared)?);
@@ -102,8 +118,33 @@ impl Record {
             id: id.to_owned(),
             modified: modified.unwrap_or_default().to_owned(),
             affected,
+            ratings: match record["withdrawn"].is_null() {
+                true => shared.shared_ratings(),
+                false => Vec::new(),
+            },
         })
     }
+}
+
+/// Returns the CVEs that an erratum fixes, unless the record is itself about one. Some distributions list
+/// them as `related`, which elsewhere names other vulnerabilities.
+fn fixed_cves(record: &Value, entries: &[Value], ids: &[String]) -> Vec<String> {
+    if ids.iter().any(|id| id.contains("CVE-")) {
+        return Vec::new();
+    }
+    let listed = |name: &str| {
+        let all = record[name].as_array().into_iter().flatten();
+        let all = all.map(|it| text(it).to_ascii_uppercase());
+        BTreeSet::from_iter(
+            all.filter(|id| id.starts_with("CVE-") && id.len() <= CVE_BYTES && is_id(id)),
+        )
+    };
+    let mut ecosystems = entries.iter().map(|it| text(&it["package"]["ecosystem"]));
+    let mut cves = listed("upstream");
+    if cves.is_empty() && ecosystems.any(ecosystem::is_distribution) {
+        cves = listed("related");
+    }
+    Vec::from_iter(cves)
 }
 
 fn read_affected(
@@ -135,7 +176,7 @@ fn read_affected(
     let mut versions: Vec<String> = field(entry, "versions")?;
     versions.retain(|version| !ranges.iter().any(|range| range.contains(order, version)));
     let advisory = Advisory {
-        severity: severity(record, entry),
+        severity: entry_severity(record, entry),
         ranges,
         versions,
         ..shared.clone()
@@ -145,43 +186,4 @@ fn read_affected(
         name: ecosystem::normalize_name(ecosystem, name),
         advisory,
     }))
-}
-
-/// Returns the database's own rating, which knows the package best, or else that of the highest CVSS score.
-fn severity(record: &Value, entry: &Value) -> Option<Severity> {
-    if text(&record["id"]).starts_with("MAL-") {
-        return Some(Severity::Critical);
-    }
-    let scores = [entry, record]
-        .into_iter()
-        .filter_map(|it| it["severity"].as_array());
-    let scores = Vec::from_iter(
-        scores
-            .flat_map(|all| all.iter().take(4))
-            .map(|it| text(&it["score"])),
-    );
-    let labels = [
-        &entry["ecosystem_specific"]["urgency"],
-        &entry["ecosystem_specific"]["severity"],
-        &entry["database_specific"]["informational"],
-        &record["database_specific"]["severity"],
-    ];
-    let mut labels = labels.into_iter().map(text).chain(scores.iter().copied());
-    let own = labels.find_map(
-        |label| match label.to_ascii_lowercase().trim_end_matches('*') {
-            "unimportant" | "negligible" | "unmaintained" | "notice" => Some(Severity::Info),
-            "unsound" => Some(Severity::Low),
-            "moderate" => Some(Severity::Medium),
-            "important" => Some(Severity::High),
-            other => Severity::parse(other),
-        },
-    );
-    let vectors = scores
-        .iter()
-        .filter_map(|score| score.parse::<cvss::Cvss>().ok());
-    own.or_else(|| {
-        vectors
-            .map(|vector| Severity::of_score(vector.score()))
-            .max()
-    })
 }

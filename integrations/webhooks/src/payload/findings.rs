@@ -13,6 +13,7 @@ impl Context {
             json!({
                 "id": it.id,
                 "severity": it.severity,
+                "unrated": it.is_unrated,
                 "category": it.category,
                 "title": it.title,
                 "rule": it.rule,

@@ -6,14 +6,15 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::Method;
 use registry_core::RegistryError;
-use registry_upstream::{Fetch, Remote};
+use registry_upstream::{Fetch, Remote, UpstreamError};
 
 use super::remote::{RemoteImage, RemoteManifest};
 use crate::SigningKey;
+use crate::classify::{BlobSource, image_layers, read_start};
 use crate::digest::Digest;
 use crate::error::{Code, OciError};
 use crate::limits::MAX_DATED_ENTRIES;
-use crate::manifest::{Descriptor, Manifest, OCI_INDEX, is_image_config};
+use crate::manifest::{Descriptor, Manifest, OCI_INDEX};
 use crate::name::Reference;
 use crate::signatures::{MAX_SIGNATURE_BYTES, SignatureSource, is_attachment, signed_root};
 
@@ -22,6 +23,9 @@ use crate::signatures::{MAX_SIGNATURE_BYTES, SignatureSource, is_attachment, sig
 pub trait ImageFirewall: Debug + Send + Sync {
     /// Returns the keys of which one must have signed a manifest; none if it needs no signature.
     async fn signing_keys(&self, image: &UpstreamImage) -> Result<Vec<SigningKey>, RegistryError>;
+
+    /// Returns whether a rule on vulnerabilities or licences applies to a manifest.
+    async fn checks_content(&self, image: &UpstreamImage) -> Result<bool, RegistryError>;
 
     /// Returns the message for a client that must not pull a manifest.
     async fn refusal(&self, image: UpstreamImage) -> Result<Option<String>, RegistryError>;
@@ -38,7 +42,7 @@ pub struct UpstreamImage {
     pub digest: String,
     /// The request for the configuration. An index or another artifact has none.
     pub config: Option<Fetch>,
-    /// The requests for the layers, the lowest first. Non-distributable ones have none.
+    /// The requests for the layers, the lowest first. Non-distributable ones that the upstream lacks have none.
     pub layers: Vec<Option<Fetch>>,
     /// The reason why it lacks a signature that it needs.
     pub signature_fault: Option<String>,
@@ -47,6 +51,24 @@ pub struct UpstreamImage {
 /// Returns the key of the record of the signed index that lists a manifest.
 fn index_key(entry: &Digest) -> String {
     format!("signed index {entry}")
+}
+
+#[async_trait]
+impl BlobSource for RemoteImage<'_> {
+    async fn start_of(
+        &self,
+        blob: &Descriptor,
+        length: u64,
+    ) -> Result<Option<Bytes>, RegistryError> {
+        let (context, fetch) = (self.context, self.by_digest("blobs", &blob.digest));
+        // After a failure the manifest is checked as an image, whose scan reports the cause.
+        let Ok(Some(entry)) = context.upstreams.fetch(self.remote, &fetch).await else {
+            return Ok(None);
+        };
+        Ok(Some(
+            read_start(&context.state.forge.blobs, &entry.blob, length).await?,
+        ))
+    }
 }
 
 #[async_trait]
@@ -84,26 +106,31 @@ impl RemoteImage<'_> {
         manifest: &RemoteManifest,
     ) -> Result<(), OciError> {
         let (context, parsed) = (self.context, &manifest.parsed);
-        let is_checked = context.parts.method == Method::GET && !is_attachment(reference, parsed);
+        let is_checked = context.parts.method == Method::GET;
         let Some(firewall) = context.firewall.as_ref().filter(|_| is_checked) else {
             return Ok(());
         };
-        let blob = |it: &Descriptor| self.by_digest("blobs", &it.digest);
-        // Docker also runs an image whose configuration has a generic type.
-        let is_runnable = |it: &&Descriptor| {
-            is_image_config(&it.media_type) || !it.media_type.starts_with("application/vnd.")
-        };
-        let layer = |it: &Descriptor| (!it.is_foreign()).then(|| blob(it));
         let mut image = UpstreamImage {
             remote: self.remote.clone(),
             name: self.name.clone(),
             digest: manifest.digest.to_string(),
-            config: parsed.config.as_ref().filter(is_runnable).map(blob),
-            layers: parsed.layers.iter().map(layer).collect(),
+            config: None,
+            layers: Vec::new(),
             signature_fault: None,
         };
+        if firewall.checks_content(&image).await?
+            && let Some(layers) = image_layers(self, parsed).await?
+        {
+            image.config = parsed
+                .config
+                .as_ref()
+                .map(|it| self.by_digest("blobs", &it.digest));
+            for layer in layers {
+                image.layers.push(self.layer_request(layer).await?);
+            }
+        }
         let keys = firewall.signing_keys(&image).await?;
-        if !keys.is_empty() {
+        if !keys.is_empty() && !is_attachment(self, reference, parsed).await? {
             image.signature_fault = match Box::pin(self.is_signed(manifest, &keys)).await {
                 Ok(true) => None,
                 Ok(false) => Some("it has no cosign signature by a trusted key".to_owned()),
@@ -114,6 +141,20 @@ impl RemoteImage<'_> {
             Some(message) => Err(Code::Denied.error(message)),
             None => Ok(()),
         }
+    }
+
+    /// Returns the request for a layer, unless it is non-distributable and the upstream lacks it.
+    async fn layer_request(&self, layer: &Descriptor) -> Result<Option<Fetch>, OciError> {
+        let (upstreams, fetch) = (
+            &self.context.upstreams,
+            self.by_digest("blobs", &layer.digest),
+        );
+        let is_absent = layer.is_foreign()
+            && match upstreams.open(self.remote, &fetch).await {
+                Err(UpstreamError::Unavailable { .. }) => true,
+                found => found?.is_none(),
+            };
+        Ok((!is_absent).then_some(fetch))
     }
 
     /// Verifies a manifest, and records that the signature of an index covers its entries.

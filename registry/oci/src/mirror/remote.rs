@@ -10,6 +10,7 @@ use registry_upstream::{Cached, Fetch, Policy, REMOVED_HEADER, Remote};
 use serde::Deserialize;
 
 use super::{LIBRARY, Pull};
+use crate::classify::archive_layers;
 use crate::context::Context;
 use crate::digest::{Algorithm, Digest};
 use crate::endpoint::Endpoint;
@@ -151,8 +152,10 @@ impl<'a> RemoteImage<'a> {
         let (current, now) = (manifest.digest, self.context.registry.db.now());
         let is_removed = manifest.is_removed;
         // Clients ask for a signature only once they have the image, so it would always be too new.
-        let is_signature = matches!(reference, Reference::Tag(tag) if tag_subject(tag).is_some());
-        if let Some(cutoff) = policy.cutoff_of(&self.name, now).filter(|_| !is_signature) {
+        let has_subject = matches!(reference, Reference::Tag(tag) if tag_subject(tag).is_some());
+        if let Some(cutoff) = policy.cutoff_of(&self.name, now)
+            && !(has_subject && archive_layers(self, &manifest.parsed).await?.is_empty())
+        {
             manifest = self.old_enough(reference, manifest, cutoff, policy).await?;
         }
         Box::pin(self.check_manifest(reference, &manifest)).await?;

@@ -19,7 +19,7 @@ use platform_db::sql;
 use review_findings::DismissReason::{self, FalsePositive, Revoked, UsedInTests, WontFix};
 use review_findings::limits::TEXT_CHARS;
 use review_findings::{Scope, State, StoredFinding, read_file};
-use review_findings_ui::severity_badge;
+use review_findings_ui::rating_badge;
 use scan_core::{Category, MAX_SOURCE_BYTES, TextFile, excerpt};
 use serde::Deserialize;
 
@@ -124,7 +124,7 @@ async fn page(
     );
     let content = html! {
         (Heading::page(html! { span.wrap { (it.title) } })
-            .description(html! { (badge(tone, it.state.as_str())) " " (severity_badge(it.severity)) }))
+            .description(html! { (badge(tone, it.state.as_str())) " " (rating_badge(it.severity, it.is_unrated)) }))
         @if let Some(error) = errors.get("") { (Alert::error(error)) }
         div.columns {
             div {

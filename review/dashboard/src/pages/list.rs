@@ -14,7 +14,7 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use maud::{Markup, html};
 use platform_db::sql;
 use review_findings::{Scope, State};
-use review_findings_ui::severity_badge;
+use review_findings_ui::rating_badge;
 use scan_core::{Category, Severity};
 
 use super::finding::{Dismissal, LongForm};
@@ -117,7 +117,7 @@ fn row(visitor: &Visitor, entry: &Entry, shows_repository: bool) -> Markup {
     let it = &entry.finding;
     html! {
         div.grow {
-            a.name href=(entry.path()) { (it.title) } " " (severity_badge(it.severity))
+            a.name href=(entry.path()) { (it.title) } " " (rating_badge(it.severity, it.is_unrated))
             div.meta {
                 @if shows_repository { span { (entry.repository) } }
                 @if !it.path.is_empty() { span.mono { (it.path) @if it.line > 0 { ":" (it.line) } } }

@@ -16,12 +16,14 @@ use crate::context::{Administration, Result};
 
 /// The name, label and hint of each setting, and its choices unless it is a list.
 #[rustfmt::skip]
-const FIELDS: [(&str, &str, &str, Choices); 6] = [
+const FIELDS: [(&str, &str, &str, Choices); 7] = [
     ("push_protection", "Push protection", "The reaction to a push that contains a secret.",
         &[("block", "Refuse the push"), ("warn", "Warn the pusher"), ("off", "Off")]),
     ("scanning", "Scanning", "Scans of the default branch and of pull requests.", &[("true", "On"), ("false", "Off")]),
     ("unchecked_files", "Files that were not checked", "Applies where a branch rule or a blocking review requires scans.",
         &[("block", "Block until accepted"), ("allow_languages", "Block, except unsupported languages"), ("allow", "Only report")]),
+    ("unrated_severity", "Unrated advisories count as", "Applies to findings and gates when no database rates a vulnerability.",
+        &[("critical", "Critical"), ("high", "High"), ("medium", "Medium"), ("low", "Low"), ("info", "Info")]),
     ("dependency_updates", "Update pull requests", "Opened automatically for vulnerable direct dependencies.",
         &[("true", "On"), ("false", "Off")]),
     ("allowed_licenses", "Allowed licences", "If any are listed, dependencies with other licences are reported.", &[]),
@@ -91,7 +93,7 @@ async fn page(
 ) -> Result<Response> {
     let stored = holder.settings().await?;
     let (context, settings) = (&holder.0, json!(stored));
-    let mut form = Form::post(visitor, visitor.path()).errors(errors);
+    let mut form = Form::post(visitor, visitor.path()).edit().errors(errors);
     for (name, label, hint, choices) in FIELDS {
         let (own, inherited) = (text(&settings[0][name]), text(&settings[1][name]));
         let field = match choices.iter().find(|choice| choice.0 == inherited) {

@@ -236,10 +236,11 @@ async fn settings_are_validated_and_null_inherits() {
     let expected = json!({
         "push_protection": null, "scanning": false, "allowed_licenses": ["MIT"], "denied_licenses": null,
         "dependency_updates": null, "secret_patterns": null, "secret_allowed_paths": null,
-        "unchecked_files": null,
+        "unchecked_files": null, "unrated_severity": null,
         "inherited": {
             "push_protection": "block", "scanning": true, "allowed_licenses": [], "denied_licenses": ["GPL-3.0-only"],
-            "dependency_updates": false, "unchecked_files": "block", "secret_patterns": [], "secret_allowed_paths": [],
+            "dependency_updates": false, "unchecked_files": "block", "unrated_severity": "medium",
+            "secret_patterns": [], "secret_allowed_paths": [],
         },
     });
     assert_eq!(saved.await.json(), expected);

@@ -122,7 +122,11 @@ impl Fetcher<'_> {
                     return Ok(Some((id, pom)));
                 }
                 Ok(None) => {}
-                Err(error) => result = Err(error),
+                // A later registry could have another POM with these coordinates.
+                Err(error) => {
+                    result = Err(error);
+                    break;
+                }
             }
         }
         self.poms.cache.remove(&key);

@@ -1,5 +1,6 @@
 //! Imports and syncs.
 
+use frontend_core::Module;
 use platform_db::sql;
 use platform_testkit::{Browser, Response, TestForge, api};
 use review_dependencies::{Advisories, Config};
@@ -251,4 +252,39 @@ async fn files_are_unchecked_until_the_osv_switch_brings_fresh_advisories() {
         .await;
     expect(None, "Turn off OSV sync").await;
     assert_eq!(mock.lock().unwrap().log[2], "304 /PyPI/all.zip");
+}
+
+#[tokio::test]
+async fn records_of_earlier_releases_share_their_ratings_until_they_are_withdrawn() {
+    let (harness, advisories) = start(json!({})).await;
+    let [mut unrated, mut rated] = [("GO-1", "Go"), ("X-1", "Debian:12")]
+        .map(|(id, ecosystem)| record(id, (ecosystem, "a"), ["0", "2.0.0"]));
+    (unrated["aliases"], rated["aliases"]) = (json!(["CVE-1-1"]), json!(["CVE-1-1"]));
+    rated["database_specific"] = json!({"severity": "CRITICAL"});
+    advisories.import(vec![rated.clone()]).await.unwrap();
+    advisories.import(vec![unrated]).await.unwrap();
+    let severity = async || {
+        advisories.list("Go", None).await.unwrap()[0]
+            .severity
+            .as_str()
+    };
+    assert_eq!(severity().await, "critical");
+
+    // This is the state right after the migration.
+    let migrated = vec![
+        sql!("DELETE FROM advisory_ratings"),
+        sql!("UPDATE advisory_revision SET has_unindexed_ratings = 1"),
+    ];
+    let revision = advisories.revision().await.unwrap();
+    harness.findings.db.execute(migrated).await.unwrap();
+    advisories.run_background().await;
+    wait_until(&harness, async || {
+        advisories.revision().await.unwrap() != revision
+    })
+    .await;
+    assert_eq!(severity().await, "critical");
+
+    rated["withdrawn"] = json!("2025-01-01T00:00:00Z");
+    advisories.import(vec![rated]).await.unwrap();
+    assert_eq!(severity().await, "medium");
 }

@@ -4,6 +4,7 @@ use domain::audit::Event;
 use platform_testkit::Browser;
 use review_findings::{Holder, Scan, Scope, Settings, State};
 use review_testkit::Harness;
+use scan_core::Severity;
 use serde_json::json;
 
 use crate::review_dependencies::{record, serve, start, wait_until};
@@ -266,4 +267,37 @@ async fn a_pull_request_is_charged_only_with_the_risks_that_it_adds() {
         titles,
         ["Anyone who publishes to either index can replace a package"]
     );
+}
+
+#[tokio::test]
+async fn an_unrated_finding_counts_as_the_severity_in_the_settings() {
+    let (harness, advisories) = start(json!({})).await;
+    advisories
+        .import(vec![record("X-1", ("npm", "a"), ["0", "2.0.0"])])
+        .await
+        .unwrap();
+    harness
+        .commit("main", &[(LOCK, &lockfile(&[("a", "1.0.0", "MIT")]))])
+        .await;
+    let holder = Holder::Repository(harness.repository().await.key);
+    for (unrated_severity, expected) in [
+        (None, Severity::Medium),
+        (Some(Severity::Critical), Severity::Critical),
+    ] {
+        let settings = Settings {
+            unrated_severity,
+            ..Settings::default()
+        };
+        harness
+            .findings
+            .save_settings(holder, &settings, Event::new("test", ""))
+            .await
+            .unwrap();
+        wait_until(&harness, async || {
+            let all = harness.stored(Scope::DefaultBranch).await;
+            all.iter()
+                .any(|it| it.is_unrated && it.severity == expected)
+        })
+        .await;
+    }
 }

@@ -76,6 +76,11 @@ impl ImageFirewall for Firewall {
         }
     }
 
+    async fn checks_content(&self, image: &UpstreamImage) -> Result<bool, RegistryError> {
+        let policy = self.policy(image.remote.id).await?;
+        Ok(policy.checks_content() && !is_exempt(&policy.exempt, &image.name, &image.digest))
+    }
+
     async fn refusal(&self, image: UpstreamImage) -> Result<Option<String>, RegistryError> {
         let policy = self.policy(image.remote.id).await?;
         let (name, digest) = (image.name.as_str(), image.digest.as_str());
@@ -146,10 +151,14 @@ impl Firewall {
                     error.downcast_ref(),
                     Some(UpstreamError::Unavailable { .. })
                 );
-                (!policy.allow_unchecked).then(|| match is_upstream || error.is::<io::Error>() {
-                    true => format!("it cannot be scanned now: {error}"),
-                    false => "it cannot be scanned now; the server's log has the cause".to_owned(),
-                })
+                // `allow_unchecked` does not cover this server's own failures, which could hide a known violation.
+                match is_upstream || error.is::<io::Error>() {
+                    true => (!policy.allow_unchecked)
+                        .then(|| format!("it cannot be scanned now: {error}")),
+                    false => {
+                        Some("it cannot be scanned now; the server's log has the cause".to_owned())
+                    }
+                }
             });
         // The client may not have waited for this.
         if let Some(reason) = &reason {
@@ -174,15 +183,15 @@ impl Firewall {
         let (mut reason, mut warnings) = (None, inventory.warnings.clone());
         if policy.severity.is_some() {
             let (result, mut found) = Box::pin(inventory.assess(&self.scanner.advisories)).await?;
-            found.retain(|it| {
-                policy.counts(
-                    (&it.id, &it.aliases),
-                    it.severity,
-                    it.fixed_version.is_some(),
+            found.retain(|it| policy.counts(&it.to_vulnerability()));
+            let faults = (found.iter()).map(|it| {
+                format!(
+                    "{} ({}) in {}",
+                    it.id,
+                    it.to_vulnerability().label(),
+                    it.package
                 )
             });
-            let faults =
-                (found.iter()).map(|it| format!("{} ({}) in {}", it.id, it.severity, it.package));
             reason = summarize("it is affected by", &Vec::from_iter(faults));
             warnings.extend(result.warnings);
         }

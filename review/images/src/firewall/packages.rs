@@ -22,7 +22,7 @@ fn convert(ecosystem: &str, listed: ListedAdvisory) -> Option<Advisory> {
             "" => id.clone(),
             summary => summary.to_owned(),
         },
-        severity: advisory.severity().as_str(),
+        severity: listed.severity.as_str(),
         modified: listed.modified,
         intervals: Some(advisory.intervals(ecosystem)).filter(|it| !it.is_empty())?,
     })
@@ -101,17 +101,11 @@ impl Firewall {
             ..Package::default()
         };
         let mut found = advisories.matches(&[package]).await?.concat();
-        found.retain(|it| {
-            policy.counts(
-                (&it.id, &it.aliases),
-                it.severity,
-                it.fixed_version.is_some(),
-            )
-        });
+        found.retain(|it| policy.counts(it));
         found.sort_by_key(|it| Reverse(it.severity));
         let faults = found.iter().map(|it| match &it.fixed_version {
-            Some(fixed) => format!("{} ({}, fixed in {fixed})", it.id, it.severity),
-            None => format!("{} ({})", it.id, it.severity),
+            Some(fixed) => format!("{} ({}, fixed in {fixed})", it.id, it.label()),
+            None => format!("{} ({})", it.id, it.label()),
         });
         Ok(summarize("it is affected by", &Vec::from_iter(faults)))
     }

@@ -24,7 +24,10 @@ use super::api::RemotePath;
 use super::policy::FirewallPolicy;
 use super::systems::examples;
 use crate::CONTAINER;
-use crate::fields::{FORM_BYTES, errors_of, keys_field, list_field, split_keys, split_list};
+use crate::fields::{
+    FORM_BYTES, errors_of, keys_field, list_field, severity_errors, split_keys, split_list,
+    unrated_field,
+};
 
 pub(super) fn routes() -> Router<Arc<AppState>> {
     Router::new().route(
@@ -37,6 +40,7 @@ pub(super) fn routes() -> Router<Arc<AppState>> {
 #[serde(default)]
 struct PolicyForm {
     severity: String,
+    unrated_severity: String,
     distribution: String,
     only_fixed: bool,
     accepted: String,
@@ -71,8 +75,10 @@ fn form(
     let levels = [("", "Off")].into_iter().chain(levels);
     let severity = Field::select("severity", "Refuse a vulnerability of at least", levels);
     let form = Form::post(visitor, remote_path(remote) + "/firewall")
+        .edit()
         .errors(errors)
         .field(severity.value(it.severity.map_or("", Severity::as_str)))
+        .field(unrated_field(it.unrated_severity))
         .field_if(system_kind.is_some(), distribution.value(&it.distribution))
         .field(Field::checkbox(
             "only_fixed",
@@ -199,6 +205,7 @@ async fn save(
     let remote = firewall.registry(&access, &path.name).await?;
     let policy = FirewallPolicy {
         severity: Severity::parse(&form.severity),
+        unrated_severity: Severity::parse(&form.unrated_severity),
         distribution: form.distribution.trim().to_lowercase(),
         only_fixed: form.only_fixed,
         accepted: split_list(&form.accepted),
@@ -210,8 +217,8 @@ async fn save(
         exempt: split_list(&form.exempt),
         report_only: form.report_only,
     };
-    let errors = if policy.severity.is_none() && !form.severity.is_empty() {
-        Errors::of("severity", "Choose one of the severities.")
+    let errors = if let Some(errors) = severity_errors(&form.severity, &form.unrated_severity) {
+        errors
     } else if let Err(error) = firewall.save_policy(&remote, &policy).await {
         errors_of(&error)
     } else {

@@ -9,7 +9,7 @@ use platform_db::{Batch, DbError, sql};
 use registry_core::OwnerAccess;
 use registry_upstream::{NamedRegistry, RegistryId, Settings, UpstreamError};
 use scan_core::{Severity, excerpt};
-use scan_dependencies::normalize_license;
+use scan_dependencies::{Vulnerability, normalize_license};
 use serde::{Deserialize, Serialize};
 
 use super::Firewall;
@@ -31,6 +31,11 @@ pub(super) struct FirewallPolicy {
     /// The lowest severity that is refused: `info`, `low`, `medium`, `high` or `critical`. Null refuses none.
     #[schema(value_type = Option<String>)]
     pub(super) severity: Option<Severity>,
+    /// The severity that an advisory without a rating counts as. The default is `medium`.
+    // It is left out by default, since earlier releases refuse a stored policy with unknown fields.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub(super) unrated_severity: Option<Severity>,
     /// For Debian, Alpine and RPM: the release whose advisories apply, such as `debian 12`.
     pub(super) distribution: String,
     /// Whether only vulnerabilities that have a fixed version count. Malicious packages always do.
@@ -105,16 +110,16 @@ impl FirewallPolicy {
     }
 
     /// Whether a vulnerability counts.
-    pub(super) fn counts(
-        &self,
-        (id, aliases): (&String, &[String]),
-        severity: Severity,
-        is_fixed: bool,
-    ) -> bool {
-        let ids = || aliases.iter().chain([id]);
-        self.severity.is_some_and(|lowest| severity >= lowest)
-            && (!self.only_fixed || is_fixed || ids().any(|it| it.starts_with("MAL-")))
-            && !ids().any(|id| self.accepted.iter().any(|it| it.eq_ignore_ascii_case(id)))
+    pub(super) fn counts(&self, it: &Vulnerability) -> bool {
+        let is_malicious = it
+            .aliases
+            .iter()
+            .chain([&it.id])
+            .any(|id| id.starts_with("MAL-"));
+        self.severity
+            .is_some_and(|lowest| it.counts_as(self.unrated_severity) >= lowest)
+            && (!self.only_fixed || it.fixed_version.is_some() || is_malicious)
+            && !it.is_listed(&self.accepted)
     }
 
     fn check(&self, remote: &NamedRegistry) -> Result<(), UpstreamError> {
@@ -235,6 +240,10 @@ impl Firewall {
         )
         .owner(remote.owner_id)
         .detail("severity", policy.severity.map_or("off", Severity::as_str))
+        .detail(
+            "unrated_severity",
+            policy.unrated_severity.map_or("default", Severity::as_str),
+        )
         .detail("distribution", policy.distribution.clone())
         .detail("only_fixed", policy.only_fixed)
         .detail("allowed_licenses", policy.allowed_licenses.join(" "))

@@ -14,20 +14,20 @@ const POLICY: &str = "PUT /packages/alice/-/signature-policy";
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 const SIGN: &str = "https://sigstore.dev/cosign/sign/v1";
 
-struct Key(EcdsaKeyPair);
+pub(crate) struct Key(EcdsaKeyPair);
 
 fn digest(image: &Value) -> &str {
     image["digest"].as_str().unwrap()
 }
 
 impl Key {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let (algorithm, random) = (&ECDSA_P256_SHA256_ASN1_SIGNING, SystemRandom::new());
         let secret = EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap();
         Self(EcdsaKeyPair::from_pkcs8(algorithm, secret.as_ref(), &random).unwrap())
     }
 
-    fn pem(&self) -> String {
+    pub(crate) fn pem(&self) -> String {
         let point = STANDARD.encode(&self.0.public_key().as_ref()[1..]);
         format!(
             "\u{feff}-----BEGIN PUBLIC KEY-----\r\nMFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE\r\n{point}\r\n-----END PUBLIC KEY-----\r\n"

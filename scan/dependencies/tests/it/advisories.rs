@@ -2,8 +2,8 @@
 
 use scan_core::Severity::{Critical, High, Info, Low, Medium};
 use scan_dependencies::{
-    Package, Record, Vulnerability, compare_versions, is_license_permitted, normalize_license,
-    vulnerabilities,
+    Package, Ratings, Record, Vulnerability, compare_versions, is_license_permitted,
+    normalize_license, vulnerabilities,
 };
 use serde_json::{Value, json};
 
@@ -17,7 +17,7 @@ pub(crate) fn record(id: &str, (ecosystem, name): (&str, &str), events: &str) ->
     json!({"id": id, "modified": "2025-01-01T00:00:00Z", "affected": affected})
 }
 
-fn matches(
+pub(crate) fn matches(
     records: &[Value],
     (ecosystem, name): (&str, &str),
     version: &str,
@@ -35,7 +35,14 @@ fn matches(
     let affected = Vec::from_iter(
         affected.filter(|it| (it.ecosystem.clone(), it.name.clone()) == package.key()),
     );
-    vulnerabilities(&package, affected.iter().map(|it| &it.advisory))
+    let mut ratings = Ratings::default();
+    for rating in records
+        .iter()
+        .flat_map(|it| Record::parse(it).unwrap().ratings)
+    {
+        ratings.add(rating);
+    }
+    vulnerabilities(&package, affected.iter().map(|it| &it.advisory), &ratings)
 }
 
 #[test]

@@ -6,5 +6,6 @@ mod advisories;
 mod fuzz;
 mod lockfiles;
 mod manifests;
+mod ratings;
 mod risks;
 mod updates;

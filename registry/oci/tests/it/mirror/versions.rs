@@ -104,3 +104,65 @@ async fn a_merged_image_has_each_tag_from_its_first_source() {
     h.bob.manifest("GET", name, "v0").await.ok(404);
     h.bob.blob("GET", name, "local").await.ok(404);
 }
+
+#[tokio::test]
+async fn no_tag_comes_from_a_later_remote_while_a_private_one_fails() {
+    let (h, private, public) = (
+        Harness::start().await,
+        Hub::start().await,
+        Hub::start().await,
+    );
+    let own = Image::new("private");
+    private.put("app", "v1", &own);
+    public.put("app", "v2", &Image::new("public"));
+    let remotes = vec![
+        h.create_remote("private", &private.url, Some("secret"))
+            .await
+            .id,
+        h.create_remote("public", &public.url, None).await.id,
+    ];
+    for (name, merge) in [("plain", Vec::new()), ("merged", vec!["*".to_owned()])] {
+        let rules = VirtualSettings {
+            owners: vec![h.alice_account.id],
+            remotes: remotes.clone(),
+            merge,
+            ..VirtualSettings::default()
+        };
+        h.create_registry(name, Settings::Virtual(rules), None)
+            .await;
+    }
+    h.alice.assert_pulls("alice/merged/app", "v1", &own).await;
+    // Without a failure, the credentials work but no longer give access to the image.
+    private.content().files.clear();
+    for failure in [Some(("registry", 501)), Some(("auth", 401)), None] {
+        private.content().failure = failure;
+        for name in ["alice/plain/app", "alice/merged/app"] {
+            h.alice.manifest("GET", name, "v2").await.ok(502);
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_tag_of_a_signature_exempts_only_signatures_from_the_minimum_age() {
+    let (h, hub, image) = (
+        Harness::start().await,
+        Hub::start().await,
+        Image::new("one"),
+    );
+    let rules = VirtualSettings {
+        minimum_age_hours: 24,
+        ..VirtualSettings::default()
+    };
+    h.create_virtual(&[&hub.url], rules).await;
+    let tag = image.digest().replace(':', "-") + ".sig";
+    for (content, status) in [(&b"{}"[..], 200), (&[0x1f, 0x8b, 8][..], 403)] {
+        let mut signature = Image::with_config(&json!({}), &[content]);
+        signature.manifest["layers"][0]["mediaType"] =
+            json!("application/vnd.dev.cosign.simplesigning.v1+json");
+        hub.put("app", &tag, &signature);
+        h.alice
+            .manifest("GET", "alice/all/app", &tag)
+            .await
+            .ok(status);
+    }
+}
