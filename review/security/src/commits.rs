@@ -8,7 +8,7 @@ use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
 use git_services::{DiffOptions, FileChange, Side, diff_trees};
 use review_findings::limits::FINDINGS_PER_REPORT;
-use scan_core::{Finding, SkipReason, Skipped, TextFile};
+use scan_core::{Finding, Severity, SkipReason, Skipped, TextFile};
 use scan_secrets::CustomRules;
 
 use crate::walk::{Link, Range};
@@ -22,6 +22,15 @@ const PATH_COST: u64 = 256;
 /// The most skipped files that are remembered.
 const SKIPPED_FILES: usize = 10_000;
 
+/// The most commits that are listed at once.
+const LISTED_COMMITS: usize = 2_000_000;
+
+/// The most blobs without secrets that are remembered.
+const CLEAN_BLOBS: usize = 200_000;
+
+/// The number of findings from which the search of a push keeps only those that can block it.
+const PUSH_WARNINGS: usize = 1000;
+
 /// The limits of one scan.
 #[derive(Clone, Copy)]
 pub(crate) struct Limits {
@@ -30,6 +39,25 @@ pub(crate) struct Limits {
     pub(crate) pause_bytes: u64,
     /// The bytes after which the scan is cut, even within a commit.
     pub(crate) max_bytes: u64,
+}
+
+impl Limits {
+    /// The limits of a search that a gate depends on. Every version of a file counts in full.
+    pub(crate) const WHOLE: Self = Self::of_bytes(256 << 30);
+
+    /// Returns the limits of a search that reads this many bytes, in as many commits as fit in memory.
+    pub(crate) const fn of_bytes(bytes: u64) -> Self {
+        let commits = (bytes / PATH_COST) as usize;
+        Self {
+            commits: if commits < LISTED_COMMITS {
+                commits
+            } else {
+                LISTED_COMMITS
+            },
+            pause_bytes: bytes,
+            max_bytes: bytes,
+        }
+    }
 }
 
 /// The result of a scan.
@@ -82,6 +110,7 @@ pub(crate) struct CommitScan<'a> {
     cancel: &'a AtomicBool,
     rules: &'a CustomRules,
     limits: Limits,
+    is_push: bool,
     bytes: u64,
     /// The blobs without secrets, which are not read again. Some rules depend on the path.
     clean: HashSet<(ObjectId, Vec<u8>)>,
@@ -104,11 +133,26 @@ impl<'a> CommitScan<'a> {
             cancel,
             rules,
             limits,
+            is_push: false,
             bytes: 0,
             clean: HashSet::new(),
             seen: HashSet::new(),
             ignored: HashSet::new(),
             outcome: Outcome::default(),
+        }
+    }
+
+    /// Leaves out the findings that a pusher is not shown, so that they cannot end the search.
+    pub(crate) fn for_push(mut self) -> Self {
+        self.is_push = true;
+        self
+    }
+
+    fn least_severity(&self) -> Severity {
+        match self.is_push {
+            false => Severity::Info,
+            true if self.outcome.secrets.len() < PUSH_WARNINGS => Severity::Medium,
+            true => Severity::High,
         }
     }
 
@@ -136,6 +180,9 @@ impl<'a> CommitScan<'a> {
                 rest.extend(left.iter().map(|link| link.0));
                 rest.retain(|id| !reached.contains(id));
                 break;
+            }
+            if self.clean.len() > CLEAN_BLOBS {
+                self.clean.clear();
             }
             self.commit(*commit, parents)?;
         }
@@ -200,7 +247,9 @@ impl<'a> CommitScan<'a> {
                 self.clean.insert((side.id, side.path.clone()));
                 continue;
             }
-            self.seen.extend(secrets.hashes());
+            if !self.is_push {
+                self.seen.extend(secrets.hashes());
+            }
             let known = match earlier.take() {
                 Some(known) => known,
                 None => self.earlier_secrets(changes)?,
@@ -213,7 +262,9 @@ impl<'a> CommitScan<'a> {
             for finding in secrets.into_findings() {
                 // Placing a finding reads the lines above it.
                 self.bytes += u64::from(finding.line);
-                self.outcome.secrets.push((finding, commit));
+                if finding.severity >= self.least_severity() {
+                    self.outcome.secrets.push((finding, commit));
+                }
             }
         }
         Ok(())

@@ -7,7 +7,6 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use domain::audit::{Actor, Event};
 use frontend_content::{decode_path, short_id};
 use frontend_core::AppState;
 use git_id::ObjectId;
@@ -15,8 +14,8 @@ use git_pack::{Objects, ReadError};
 use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict, View, error_chain};
 use platform_db::{Db, SqlBuilder, sql};
 use review_findings::limits::FINDINGS_PER_REPORT;
-use review_findings::{Config, Policy, PushProtection};
-use scan_core::{Finding, Severity, TextFile, excerpt};
+use review_findings::{Config, JOINED, Policy, PushProtection};
+use scan_core::{Finding, Severity, SkipReason, TextFile, excerpt};
 use scan_secrets::CustomRules;
 
 use crate::commits::{CommitScan, FILE_BYTES, Limits, Outcome};
@@ -26,24 +25,19 @@ use crate::walk::Range;
 const BYPASS: &str = "secret-scanning.bypass";
 
 /// The limits of `warn`, past which a push is accepted.
-const WARN_LIMITS: Limits = Limits {
-    commits: 1000,
-    pause_bytes: 16 << 20,
-    max_bytes: 16 << 20,
-};
-
-/// The limits of `block`, past which a push is refused.
-const BLOCK_LIMITS: Limits = Limits {
-    commits: 2000,
-    pause_bytes: 256 << 20,
-    max_bytes: 256 << 20,
-};
+const WARN_LIMITS: Limits = Limits::of_bytes(16 << 20);
 
 /// The most commits that are scanned without comparing them with every ref.
 const QUICK_COMMITS: usize = 100;
 
-/// The time limit of one search. Only slow custom patterns come near it.
-const SEARCH_TIME: Duration = Duration::from_secs(120);
+/// The time limit of a search in `warn` mode. Only slow custom patterns come near it.
+const WARN_TIME: Duration = Duration::from_secs(120);
+
+/// The time limit of a search in `block` mode for a small push. Each MiB of its pack adds a minute.
+const BLOCK_MINUTES: u64 = 10;
+
+/// The longest that such a search may take.
+const MAX_BLOCK_MINUTES: u64 = 60;
 
 /// The most secrets that a pusher is shown.
 const LISTED_SECRETS: usize = 10;
@@ -64,11 +58,13 @@ pub(crate) struct SecretCheck {
 #[async_trait]
 impl PushCheck for SecretCheck {
     async fn check(&self, push: &IncomingPush<'_>) -> Result<Vec<Verdict>, CheckError> {
-        let mut mode = self.config.push_protection;
+        // An error refuses the push, unless the repository's policy is known not to block.
+        let mut mode = PushProtection::Block;
         let verdict = match Box::pin(self.verdict(push, &mut mode)).await {
             Err(error) if mode != PushProtection::Block => {
                 let error = error_chain(&*error);
                 tracing::warn!(repo.key = %push.repository.key, %error, "cannot scan a push for secrets");
+                push.notify("warning: an error kept this push from being checked for secrets");
                 Verdict::Allow
             }
             verdict => verdict?,
@@ -108,21 +104,26 @@ impl SecretCheck {
                 return Ok(Verdict::Allow);
             }
         }
-        let limits = if is_blocking {
-            BLOCK_LIMITS
-        } else {
-            WARN_LIMITS
-        };
+        let (limits, time) = budget(push, is_blocking && bypass.is_none());
         let rules = crate::rules::compile(&policy)?;
-        let mut outcome = scan(&state, push, objects, is_first, (rules.clone(), limits)).await?;
-        outcome
-            .secrets
-            .extend(scan_lfs(&state, push, &rules).await?);
+        let search = async {
+            let mut outcome =
+                scan(&state, push, objects, is_first, (rules.clone(), limits)).await?;
+            outcome.secrets.extend(scan_lfs(push, &rules).await?);
+            Ok::<_, CheckError>(outcome)
+        };
+        let outcome = tokio::select! {
+            outcome = Box::pin(search) => outcome?,
+            () = db.runtime().clock.sleep(time) => Outcome { is_cut: true, ..Outcome::default() },
+        };
+        if is_blocking {
+            warn_of_large_files(push, &outcome);
+        }
         let is_searched_later =
             policy.scanning && !push.repository.is_wiki() && (!is_blocking || bypass.is_some());
         let excess = outcome
             .is_partial()
-            .then(|| warn_of_excess(push, limits, is_searched_later));
+            .then(|| warn_of_excess(push, limits, time, is_searched_later));
         let secrets = undismissed(db, push, outcome.secrets).await?;
         list(push, &secrets);
         let worst = secrets.first().filter(|it| it.0.severity >= Severity::High);
@@ -136,7 +137,7 @@ impl SecretCheck {
             _ => return Ok(Verdict::Allow),
         };
         match bypass {
-            Some(reason) => record_bypass(db, push, &rules, &cause, reason).await,
+            Some(reason) => Ok(record_bypass(push, &rules, &cause, reason)),
             None => Ok(Verdict::Deny(format!(
                 "push protection {problem}: {cause}; {remedy}, or use git push -o {BYPASS}=REASON"
             ))),
@@ -144,13 +145,41 @@ impl SecretCheck {
     }
 }
 
+/// Returns the limits of a search. One that can refuse the push has to read all of it.
+fn budget(push: &IncomingPush<'_>, can_refuse: bool) -> (Limits, Duration) {
+    let minutes = (BLOCK_MINUTES + (push.pack_bytes() >> 20)).min(MAX_BLOCK_MINUTES);
+    match can_refuse {
+        true => (Limits::WHOLE, Duration::from_secs(minutes * 60)),
+        false => (WARN_LIMITS, WARN_TIME),
+    }
+}
+
+fn warn_of_large_files(push: &IncomingPush<'_>, outcome: &Outcome) {
+    let mut large = outcome
+        .skipped
+        .values()
+        .filter(|it| it.reason == SkipReason::TooLarge);
+    if let Some(first) = large.next() {
+        let (size, path) = (FILE_BYTES >> 20, excerpt(&first.path, 200));
+        push.notify(&format!(
+            "warning: files above {size} MiB, such as {path}, were not checked for secrets"
+        ));
+    }
+}
+
 /// Warns that a push exceeds the limits, and returns them in words.
-fn warn_of_excess(push: &IncomingPush<'_>, limits: Limits, is_searched_later: bool) -> String {
-    let (commits, size) = (limits.commits, limits.max_bytes >> 20);
-    let excess =
-        format!("more than {commits} commits, {size} MiB or {FINDINGS_PER_REPORT} secrets");
+fn warn_of_excess(
+    push: &IncomingPush<'_>,
+    limits: Limits,
+    time: Duration,
+    is_searched_later: bool,
+) -> String {
+    let (commits, size, minutes) = (limits.commits, limits.max_bytes >> 20, time.as_secs() / 60);
+    let excess = format!(
+        "the search exceeds {size} MiB, {commits} commits, {FINDINGS_PER_REPORT} secrets or {minutes} minutes"
+    );
     push.notify(&format!(
-        "warning: only a part of this push was checked for secrets, since it has {excess}"
+        "warning: only a part of this push was checked for secrets, since {excess}"
     ));
     if is_searched_later {
         push.notify(
@@ -160,23 +189,23 @@ fn warn_of_excess(push: &IncomingPush<'_>, limits: Limits, is_searched_later: bo
     excess
 }
 
-async fn record_bypass(
-    db: &Db,
+fn record_bypass(
     push: &IncomingPush<'_>,
     rules: &CustomRules,
     cause: &str,
     reason: &str,
-) -> Result<Verdict, CheckError> {
+) -> Verdict {
     let reason = rules.redact(
         &TextFile::new("", &excerpt(reason, REASON_CHARS)),
         &AtomicBool::new(false),
     );
-    let actor = Actor::new(push.actor, Actor::current().address);
-    let event = async { Event::for_repository("push_protection.bypass", push.repository) };
-    let event = actor.scope(event).await.detail("finding", cause);
-    event.detail("reason", reason.text()).record(db).await?;
+    let event = push
+        .event("push_protection.bypass")
+        .detail("unmet", "secrets")
+        .detail("finding", cause);
+    push.report_override(None, event.detail("reason", reason.text()));
     push.notify("Push protection was bypassed, which the audit log records.");
-    Ok(Verdict::Allow)
+    Verdict::Allow
 }
 
 /// Scans the commits that no ref reaches yet. Most pushes are small and clean, and for them it is enough to
@@ -206,11 +235,15 @@ async fn scan(
             );
         }
         let (objects, rules, quick) = (objects.clone(), rules.clone(), range.clone());
-        let outcome = blocking(state, move |cancel| {
+        let outcome = blocking(move |cancel| {
             let (commits, rest) = quick.list(&objects, QUICK_COMMITS, cancel)?;
             let is_whole = rest.is_empty();
             is_whole
-                .then(|| CommitScan::new(&objects, &rules, limits, cancel).commits(&commits, rest))
+                .then(|| {
+                    CommitScan::new(&objects, &rules, limits, cancel)
+                        .for_push()
+                        .commits(&commits, rest)
+                })
                 .transpose()
         });
         let is_clean = |it: &Outcome| {
@@ -225,15 +258,16 @@ async fn scan(
             .tips()
             .collect();
     }
-    blocking(state, move |cancel| {
-        CommitScan::new(&objects, &rules, limits, cancel).range(&range)
+    blocking(move |cancel| {
+        CommitScan::new(&objects, &rules, limits, cancel)
+            .for_push()
+            .range(&range)
     })
     .await
 }
 
 /// Scans the files that the server stores in LFS for the pusher. The commit has only their pointers.
 async fn scan_lfs(
-    state: &AppState,
     push: &IncomingPush<'_>,
     rules: &CustomRules,
 ) -> Result<Vec<(Finding, ObjectId)>, CheckError> {
@@ -243,7 +277,7 @@ async fn scan_lfs(
         return Ok(Vec::new());
     };
     let commit = update.new;
-    blocking(state, move |cancel| {
+    blocking(move |cancel| {
         let mut found = Vec::new();
         for file in files {
             let path = decode_path(&file.path);
@@ -270,17 +304,11 @@ impl Drop for CancelOnDrop {
 }
 
 async fn blocking<T: Send + 'static>(
-    state: &AppState,
     work: impl FnOnce(&AtomicBool) -> Result<T, ReadError> + Send + 'static,
 ) -> Result<T, CheckError> {
     let guard = CancelOnDrop(Arc::default());
     let cancel = Arc::clone(&guard.0);
-    tokio::select! {
-        result = tokio::task::spawn_blocking(move || work(&cancel)) => Ok(result??),
-        () = state.forge.db.runtime().clock.sleep(SEARCH_TIME) => {
-            Err("the search for secrets timed out; simplify the custom patterns".into())
-        }
-    }
+    Ok(tokio::task::spawn_blocking(move || work(&cancel)).await??)
 }
 
 /// Returns the secrets to show to the pusher, the most severe and then the oldest first.
@@ -295,6 +323,17 @@ async fn undismissed(
         let select = "SELECT fingerprint FROM security_dismissals WHERE repository_id = $1";
         let query = SqlBuilder::new(sql!(select, push.repository.key))
             .push_in("AND fingerprint", chunk.iter().map(|it| it.0.fingerprint()))
+            .build();
+        hidden.extend(db.fetch_all::<String>(query).await?);
+        // A finding whose file was renamed has a content key other than its fingerprint.
+        let select = format!(
+            "SELECT DISTINCT f.content_key FROM {JOINED} WHERE f.repository_id = $1 AND d.id IS NOT NULL"
+        );
+        let query = SqlBuilder::new(sql!(select, push.repository.key))
+            .push_in(
+                "AND f.content_key",
+                chunk.iter().map(|it| it.0.fingerprint()),
+            )
             .build();
         hidden.extend(db.fetch_all::<String>(query).await?);
     }

@@ -55,11 +55,11 @@ async fn a_push_warns_only_of_the_secrets_that_it_adds() {
     let text = push(&harness, "project HEAD:main", true).await;
     assert!(!text.contains("secret"), "{text}");
 
-    // An error does not fail a push, since the server's mode is `warn`.
+    // The server's mode is `warn`, but a setting that cannot be read may be `block`.
     let corrupt = platform_db::sql!("UPDATE security_settings SET settings = 'not JSON'");
     harness.findings.db.execute(corrupt).await.unwrap();
     harness.commit_here(&[("f.py", &token(4))]).await;
-    push(&harness, "project HEAD:main", true).await;
+    push(&harness, "project HEAD:main", false).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
