@@ -121,7 +121,7 @@ pub struct Review {
     /// The first files that a part left out, with `path`, `reason` and `detail`.
     #[schema(value_type = Vec<Object>)]
     pub skipped_files: Vec<Skipped>,
-    /// Those of them that needed a check, also with `part` and `accepted`.
+    /// Those of them that needed a check, also with `part`, `accepted` and `preexisting`.
     #[schema(value_type = Vec<Object>)]
     pub not_checked: Vec<UncheckedFile>,
     /// Whether they must be accepted before a gate passes.

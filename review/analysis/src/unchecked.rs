@@ -19,6 +19,8 @@ pub struct UncheckedFile {
     pub file: Skipped,
     /// Whether somebody accepted that.
     pub accepted: bool,
+    /// Whether it was just as unchecked before the pull request, so that it does not block.
+    pub preexisting: bool,
 }
 
 impl Overview {
@@ -28,6 +30,7 @@ impl Overview {
                 part: scan.source.clone(),
                 file: file.clone(),
                 accepted: scan.is_accepted(),
+                preexisting: scan.old_gaps.contains(&file.path),
             })
         });
         files.collect()

@@ -61,7 +61,13 @@ impl Context {
             .await?
             .ok_or_else(ApiError::not_found)?;
         self.findings
-            .accept_unchecked(self.repository()?, &pull, &option.commit, &option.comment)
+            .accept_unchecked(
+                &self.pulls.tracker,
+                self.repository()?,
+                &pull,
+                &option.commit,
+                &option.comment,
+            )
             .await
     }
 }

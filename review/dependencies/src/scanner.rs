@@ -144,7 +144,11 @@ impl Advisories {
                 problems.push(((Arc::clone(path), package.key(), cause.to_owned()), finding));
             };
             for vulnerability in &vulnerabilities {
-                add(&vulnerability.id, vulnerability.finding(package, path));
+                let finding = Finding {
+                    severity: vulnerability.counts_as(policy.unrated_severity),
+                    ..vulnerability.finding(package, path)
+                };
+                add(&vulnerability.id, finding);
             }
             if let Some(license) = it
                 .license
@@ -180,6 +184,26 @@ impl Advisories {
             }
         }
         Ok(problems)
+    }
+
+    /// Returns the manifests of a change in which it leaves nothing newly unchecked.
+    async fn old_gaps(&self, all: &Inventory) -> Result<HashSet<String>, DbError> {
+        let key = |it: &Item| (Arc::clone(&it.path), it.dependency.package.key());
+        let mut paths = all.walk.old_gaps.clone();
+        if !paths.is_empty() {
+            // Missing advisories hide as much about the earlier version of a package.
+            let known: HashSet<_> = all.old.iter().map(key).collect();
+            let added = Vec::from_iter(
+                all.new
+                    .iter()
+                    .filter(|it| !known.contains(&key(it)))
+                    .cloned(),
+            );
+            for file in self.unchecked_files(&added).await? {
+                paths.remove(&file.path);
+            }
+        }
+        Ok(paths)
     }
 
     /// Returns sentences about the packages that cannot be checked.
@@ -235,7 +259,8 @@ impl Scanner for Advisories {
             ""
         };
         Ok(format!(
-            "{RULES_VERSION} {revision} {day:?} {licenses:?}{updates}"
+            "{RULES_VERSION} {revision} {day:?} {licenses:?}{updates} {:?}",
+            policy.unrated_severity
         ))
     }
 
@@ -258,6 +283,7 @@ impl Scanner for Advisories {
             .map_err(InventoryError::into_cause::<JobError>)?;
         all.drop_repeated();
         all.keep_changes();
+        all.walk.old_gaps = self.old_gaps(&all).await?;
         let mut report = Report {
             warnings: self.gaps(&all.new).await?,
             skipped: self.unchecked_files(&all.new).await?,

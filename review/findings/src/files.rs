@@ -10,7 +10,7 @@ use git_services::{DiffOptions, Mode, Services, Side};
 use scan_core::{ChangedFile, SkipReason, Skipped, TextFile};
 
 use crate::limits::{BYTES_PER_SCAN, FILES_PER_SCAN};
-use crate::{Extent, Report, Scope, Target};
+use crate::{Extent, Report, Scope, Target, is_same_gap};
 
 /// The files that a scanner reads.
 #[derive(Clone, Copy, Debug)]
@@ -28,6 +28,8 @@ pub struct FileWalk {
     pub paths: HashSet<String>,
     /// The wanted files that are binary or too large.
     pub skipped: Vec<Skipped>,
+    /// The paths in `skipped` that would have been skipped for the same reason before the change.
+    pub old_gaps: HashSet<String>,
     /// Whether it stopped at [`FILES_PER_SCAN`] or [`BYTES_PER_SCAN`].
     pub is_cut: bool,
 }
@@ -36,6 +38,7 @@ impl FileWalk {
     /// Adds the outcome to the report of a scan that walked from `target.base` to `target.commit`.
     pub fn finish(self, target: &Target, report: &mut Report) {
         report.skipped.extend(self.skipped);
+        report.old_gaps.extend(self.old_gaps);
         if self.is_cut {
             report.is_partial = true;
             let size = BYTES_PER_SCAN >> 20;
@@ -57,7 +60,7 @@ pub(crate) fn tree_of(objects: &Objects, id: &ObjectId) -> Result<ObjectId, Read
     Ok(objects.commit(id)?.ok_or(missing)?.tree)
 }
 
-fn read_blob(
+pub(crate) fn read_blob(
     objects: &Objects,
     path: &str,
     id: &ObjectId,
@@ -119,9 +122,17 @@ pub fn walk_changes(
             walk.paths.insert(path);
             file.transpose()
         };
-        let old = read(change.before)?.and_then(Result::ok);
+        let (old, old_gap) = match read(change.before)?.transpose() {
+            Ok(old) => (old, None),
+            Err(gap) => (None, Some(gap)),
+        };
         match read(change.after)?.transpose() {
-            Err(skipped) => walk.skipped.push(skipped),
+            Err(skipped) => {
+                if old_gap.is_some_and(|old| is_same_gap(&old, &skipped)) {
+                    walk.old_gaps.insert(skipped.path.clone());
+                }
+                walk.skipped.push(skipped);
+            }
             Ok(None) if old.is_none() => {}
             Ok(new) => {
                 files += 1;

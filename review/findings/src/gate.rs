@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use domain::audit::Event as AuditEvent;
+use domain::audit::{Actor, Event as AuditEvent};
 use domain::{DbError, Repository, Slice};
 use frontend_core::api::ApiError;
 use platform_db::{Batch, sql, text_enum};
 use platform_jobs::Event;
 use review_pulls::Pull;
 use scan_core::{Severity, SkipReason, excerpt};
+use tracker_core::{Change, Tracker};
 
 use crate::limits::{PATH_CHARS, SCOPE_TIME, TEXT_CHARS};
 use crate::skipped::is_shell_script;
@@ -18,7 +19,7 @@ text_enum! {
     /// The reaction of gates to files that were not checked.
     #[derive(Default)]
     pub enum UncheckedFiles {
-        /// They block until somebody accepts them, except for shell scripts.
+        /// Those that a change leaves newly unchecked block until somebody accepts them, except for shell scripts.
         #[default]
         Block = "block",
         /// The same, except for code in unsupported languages.
@@ -39,7 +40,7 @@ pub enum Gate {
     Pending,
     /// The scans of these sources failed or ended early.
     Incomplete(Vec<String>),
-    /// These changed files, and maybe more, were neither checked nor accepted.
+    /// The change leaves these files, and maybe more, newly unchecked, and nobody accepted that.
     Unchecked(BTreeSet<String>),
     /// This many critical findings are open.
     Blocked(u64),
@@ -64,13 +65,25 @@ fn blocking_files(scans: &[Scan], setting: UncheckedFiles) -> BTreeSet<String> {
         .iter()
         .filter(|it| it.status == ScanStatus::Completed && !it.is_accepted());
     let files = scans
-        .flat_map(Scan::unchecked)
+        .flat_map(|scan| {
+            scan.unchecked()
+                .filter(|it| !scan.old_gaps.contains(&it.path))
+        })
         .filter(|file| match setting {
             UncheckedFiles::Block => !is_shell_script(file),
             UncheckedFiles::AllowLanguages => file.reason != SkipReason::UnsupportedLanguage,
             UncheckedFiles::Allow => false,
         });
     files.map(|file| file.path.clone()).collect()
+}
+
+fn validate_comment(comment: &str) -> Result<(), ApiError> {
+    if comment.trim().is_empty() || comment.contains('\0') || comment.chars().count() > TEXT_CHARS {
+        let message =
+            format!("give the reason in a comment of at most {TEXT_CHARS} characters, without NUL");
+        return Err(ApiError::invalid(message));
+    }
+    Ok(())
 }
 
 impl Findings {
@@ -142,23 +155,17 @@ impl Findings {
     #[boxed::future]
     pub async fn accept_unchecked(
         &self,
+        tracker: &Tracker,
         repository: &Repository,
         pull: &Pull,
         commit: &str,
         comment: &str,
     ) -> Result<(), ApiError> {
+        validate_comment(comment)?;
         let (key, scope) = (repository.key, Scope::Pull(pull.number()));
         let mut scans = self.scans(key, scope).await?;
         scans.retain(|it| it.is_required);
-        if comment.trim().is_empty()
-            || comment.contains('\0')
-            || comment.chars().count() > TEXT_CHARS
-        {
-            let message = format!(
-                "give the reason in a comment of at most {TEXT_CHARS} characters, without NUL"
-            );
-            return Err(ApiError::invalid(message));
-        } else if !pull.is_open() {
+        if !pull.is_open() {
             return Err(ApiError::invalid("the pull request is closed"));
         } else if commit != pull.head().to_string() {
             return Err(ApiError::invalid(
@@ -176,11 +183,22 @@ impl Findings {
             return Ok(());
         }
         let audit = AuditEvent::for_repository("unchecked_files.accept", repository)
+            .detail("unmet", "findings")
             .detail("pull", pull.number())
             .detail("commit", commit)
             .detail("files", excerpt(&files.join(", "), PATH_CHARS))
             .detail("comment", comment.trim());
         let mut batch = Batch::from(audit.statement(&self.db));
+        if let Some(actor) = Actor::current().account {
+            let unmet =
+                vec!["Files that the security scans did not check were accepted.".to_owned()];
+            tracker.record(
+                &mut batch,
+                &pull.issue,
+                actor,
+                Change::RulesOverridden { unmet },
+            )?;
+        }
         let update = "UPDATE security_scans SET accepted_hash = $1 \
                       WHERE repository_id = $2 AND pull_number = $3 AND scan_type = $4";
         for scan in scans

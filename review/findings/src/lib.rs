@@ -3,7 +3,7 @@
 //! A finding belongs to a [`Scope`]: a repository's default branch or one pull request. Each *source*, such
 //! as `sast` or an uploaded tool, hands a [`Report`] to [`Findings::record`]. Reports of the same problem
 //! have the same fingerprint and share one row, which is fixed once no source reports it. A dismissal
-//! holds for a fingerprint in all scopes of the repository.
+//! holds for a fingerprint in all scopes of the repository. A finding keeps its fingerprint when its code moves.
 //!
 //! The store checks no permissions. The findings of a pull request are for its readers. Those of the
 //! default branch are only for accounts that may write the code: see [`may_read`].
@@ -14,6 +14,7 @@ mod announce;
 mod config;
 mod files;
 mod gate;
+mod identity;
 pub mod limits;
 mod list;
 mod model;
@@ -35,14 +36,16 @@ pub use announce::FindingsOpened;
 pub use config::{Config, PushProtection};
 pub use files::{FileWalk, Selection, read_file, walk_changes};
 pub use gate::{Gate, UncheckedFiles};
+pub use identity::new_lines;
 pub use list::{Filter, JOINED, STATE};
 pub use model::{
-    DismissReason, Extent, FindingId, FindingsChanged, Report, Scan, ScanStatus, Scope, State,
-    StoredFinding, Target,
+    Causes, DismissReason, Extent, FindingId, FindingsChanged, Report, Scan, ScanStatus, Scope,
+    State, StoredFinding, Target,
 };
 pub use runner::{ScanModule, Scanner};
 pub use schema::{SCHEMA, purge_rows};
 pub use settings::{Holder, Policy, Settings};
+pub use skipped::is_same_gap;
 
 /// The store of findings. Cheap to clone. [`ScanModule`] creates its tables.
 #[derive(Clone, Debug)]

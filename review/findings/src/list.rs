@@ -80,7 +80,7 @@ impl StoredFinding {
             "SELECT f.id, f.repository_id, f.pull_number, f.fingerprint, f.sources, f.rule, f.category, \
              f.severity, f.title, f.description, f.remediation, f.file_path, f.line_number, f.end_line, f.cwe, \
              f.cve_id, f.url, f.fix, f.commit_sha, f.first_sha, f.fixed_sha, f.created_at, f.resolved_at, \
-             f.severities, {STATE} AS state, d.reason AS dismissed_reason, d.comment AS dismissed_comment, \
+             f.is_unrated, f.severities, {STATE} AS state, d.reason AS dismissed_reason, d.comment AS dismissed_comment, \
              d.account_id AS dismissed_by, d.created_at AS dismissed_at FROM {JOINED}"
         )))
     }

@@ -1,6 +1,6 @@
 //! The crate's rows, and the input and output of a scan.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use domain::{AccountId, DbError, Repository, RepositoryKey};
@@ -9,7 +9,7 @@ use git_store::View;
 use platform_db::{ToValue, Value, id_type, text_enum};
 use platform_jobs::Event;
 use runtime::Timestamp;
-use scan_core::{Category, Finding, Severity, Skipped};
+use scan_core::{Category, Finding, Severity, Skipped, TextFile};
 use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -78,16 +78,24 @@ pub enum Extent {
     Paths(HashSet<String>),
 }
 
+/// A function that lists the causes of a finding beyond its own line, such as the inputs of a query. It gets
+/// the file's text if a line identifies the finding.
+pub type Causes = fn(&Finding, Option<&TextFile>) -> BTreeSet<String>;
+
 /// The result of one scan.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
     /// The problems.
     pub findings: Vec<Finding>,
-    /// The commit whose lines a finding names, by fingerprint, where that is not the scanned commit.
+    /// The causes of its findings. A dismissed finding that gains one becomes a new finding.
+    pub causes: Option<Causes>,
+    /// The commit whose lines a finding names, by [`Finding::fingerprint`], where that is not the scanned commit.
     pub commits: std::collections::HashMap<String, ObjectId>,
     /// The files that were left out, wholly or in part. Unless they were read, their earlier findings stay.
     /// Those in unsupported languages are all named, whatever the `extent`.
     pub skipped: Vec<Skipped>,
+    /// The paths in `skipped` that were just as unchecked before a pull request. They block no merge.
+    pub old_gaps: HashSet<String>,
     /// Sentences for users about the scan itself.
     pub warnings: Vec<String>,
     /// Whether a limit or an error ended the scan early. `warnings` says why.
@@ -159,6 +167,8 @@ pub struct StoredFinding {
     pub category: Category,
     /// Its severity.
     pub severity: Severity,
+    /// Whether no source rates its advisory, so that `severity` is only what it counts as.
+    pub is_unrated: bool,
     /// One line that says what is wrong.
     pub title: String,
     /// Details.
@@ -225,6 +235,9 @@ pub struct Scan {
     /// The first files that it left out.
     #[serde(deserialize_with = "crate::skipped::decode")]
     pub skipped: Vec<Skipped>,
+    /// The paths in `skipped` that were just as unchecked before the pull request.
+    #[serde(default, deserialize_with = "crate::skipped::decode_old_gaps")]
+    pub old_gaps: HashSet<String>,
     /// The number of all such files.
     pub skipped_count: u64,
     /// The number of those that needed a check: see [`Self::unchecked`].

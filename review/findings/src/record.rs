@@ -12,6 +12,7 @@ use platform_jobs::JobError;
 use scan_core::{Finding, MAX_SOURCE_BYTES, Severity, excerpt};
 
 use crate::announce::PENDING;
+use crate::identity::Identity;
 use crate::limits::{
     FINDINGS_PER_BATCH, FINDINGS_PER_REPORT, FIX_COMMITS, PATH_CHARS, ROWS_PER_QUERY, TEXT_CHARS,
     TITLE_CHARS,
@@ -25,22 +26,27 @@ const ATTEMPTS: u32 = 4;
 /// The most fixed findings of a report whose fixing commit is searched.
 const TRACED_FIXES: usize = 200;
 
-/// Keeps the most severe finding of each fingerprint within the limits, and shortens its texts.
-fn prepare(report: &mut Report) -> HashMap<String, Finding> {
-    let mut findings = std::mem::take(&mut report.findings);
-    findings.sort_by_key(|finding| Reverse(finding.severity));
-    let mut kept = HashMap::new();
-    for mut finding in findings {
-        let fingerprint = finding.fingerprint();
-        if kept.contains_key(&fingerprint) {
-            continue;
-        } else if kept.len() == FINDINGS_PER_REPORT {
-            report.warnings.push(format!(
-                "Only the {FINDINGS_PER_REPORT} most severe findings were stored."
-            ));
-            (report.is_partial, report.extent) = (true, Extent::Paths(HashSet::new()));
-            break;
-        }
+/// A reported finding in the form that is stored.
+struct Prepared {
+    finding: Finding,
+    content_key: String,
+    /// The commit whose lines it names.
+    commit: ObjectId,
+}
+
+/// Keeps the most severe findings of a report within the limits, and returns them with shortened texts.
+fn prepare(report: &mut Report, scanned: ObjectId) -> Vec<Prepared> {
+    report.deduplicate();
+    if report.findings.len() > FINDINGS_PER_REPORT {
+        report.findings.truncate(FINDINGS_PER_REPORT);
+        report.warnings.push(format!(
+            "Only the {FINDINGS_PER_REPORT} most severe findings were stored."
+        ));
+        (report.is_partial, report.extent) = (true, Extent::Paths(HashSet::new()));
+    }
+    let mut kept = Vec::new();
+    for mut finding in report.findings.iter().cloned() {
+        let content_key = finding.fingerprint();
         for (text, limit) in [
             (&mut finding.rule, TITLE_CHARS),
             (&mut finding.title, TITLE_CHARS),
@@ -56,7 +62,12 @@ fn prepare(report: &mut Report) -> HashMap<String, Finding> {
             .url
             .filter(|url| is_web(url) && excerpt(url, PATH_CHARS) == *url);
         finding.fix = finding.fix.filter(|fix| excerpt(fix, TEXT_CHARS) == *fix);
-        kept.insert(fingerprint, finding);
+        let commit = report.commits.get(&content_key).copied().unwrap_or(scanned);
+        kept.push(Prepared {
+            finding,
+            content_key,
+            commit,
+        });
     }
     kept
 }
@@ -108,6 +119,7 @@ fn is_unchanged(stored: &StoredFinding, new: &Finding) -> bool {
             == (&new.title, &new.description, &new.remediation)
         && (&stored.rule, stored.category, &stored.url, &stored.fix)
             == (&new.rule, new.category, &new.url, &new.fix)
+        && stored.is_unrated == new.is_unrated
 }
 
 /// Returns the sources of a finding, each with the severity that it reports.
@@ -157,9 +169,12 @@ impl Findings {
         (source, version): (&str, &str),
         mut report: Report,
     ) -> Result<(), JobError> {
-        let findings = prepare(&mut report);
+        let findings = prepare(&mut report, target.commit);
         for attempt in 1..=ATTEMPTS {
-            let changes = Box::pin(self.plan(target, source, &report, &findings)).await?;
+            // The last attempt does not compete with other scopes for new fingerprints.
+            let identities = Box::pin(self.identify(target, &report, attempt == ATTEMPTS)).await?;
+            let changes =
+                Box::pin(self.plan(target, source, &report, &findings, &identities)).await?;
             match self.apply(target, changes).await {
                 Err(error) if error.failure() == Failure::Conflict && attempt < ATTEMPTS => {}
                 Err(error) => return Err(error.into()),
@@ -206,19 +221,16 @@ impl Findings {
         target: &Target,
         source: &str,
         report: &Report,
-        findings: &HashMap<String, Finding>,
+        findings: &[Prepared],
+        identities: &[Identity],
     ) -> Result<Vec<Vec<Statement>>, JobError> {
         let (all, mut changes, mut fixed) = (self.all_of(target).await?, Vec::new(), Vec::new());
         let known: HashMap<_, _> = all.iter().map(|it| (&it.fingerprint, it)).collect();
-        for (fingerprint, finding) in findings {
-            let commit = report.commits.get(fingerprint).unwrap_or(&target.commit);
-            let Some(stored) = known.get(fingerprint) else {
-                changes.push(vec![self.insert(
-                    target,
-                    source,
-                    (fingerprint, finding),
-                    commit,
-                )?]);
+        for (prepared, identity) in findings.iter().zip(identities) {
+            let (finding, stored) = (&prepared.finding, known.get(&identity.fingerprint));
+            // If a row has taken a new fingerprint meanwhile, the insertion fails and the report is matched again.
+            let Some(stored) = stored.filter(|_| !identity.must_be_unused) else {
+                changes.push(self.insert(target, source, identity, prepared)?);
                 continue;
             };
             let mut sources = sources_of(stored);
@@ -233,8 +245,8 @@ impl Findings {
             sources.sort_by_key(|it| Reverse(it.1));
             let leads = sources[0].0 == source;
             let is_same = sources == sources_of(stored) && stored.resolved_at.is_none();
-            if !is_same || leads && !is_unchanged(stored, finding) {
-                let update = leads.then(|| rewrite(stored.id, finding, commit));
+            if !is_same || leads && (identity.is_outdated || !is_unchanged(stored, finding)) {
+                let update = leads.then(|| rewrite(stored.id, prepared));
                 changes.push(
                     [set_sources(stored, &sources)?]
                         .into_iter()
@@ -243,6 +255,7 @@ impl Findings {
                 );
             }
         }
+        let reported: HashSet<_> = identities.iter().map(|it| &it.fingerprint).collect();
         let unread = report.skipped.iter().filter(|file| !file.reason.was_read());
         let skipped: HashSet<_> = unread.map(|file| &file.path).collect();
         for stored in all.iter().filter(|it| it.resolved_at.is_none()) {
@@ -253,7 +266,7 @@ impl Findings {
             let mut others = sources_of(stored);
             others.retain(|it| it.0 != source);
             let is_gone =
-                !findings.contains_key(&stored.fingerprint) && others.len() < stored.sources.len();
+                !reported.contains(&stored.fingerprint) && others.len() < stored.sources.len();
             if !is_gone || !is_covered || skipped.contains(&stored.path) {
                 continue;
             }
@@ -301,9 +314,15 @@ impl Findings {
         &self,
         target: &Target,
         source: &str,
-        (fingerprint, finding): (&str, &Finding),
-        commit: &ObjectId,
-    ) -> Result<Statement, DbError> {
+        identity: &Identity,
+        prepared: &Prepared,
+    ) -> Result<Vec<Statement>, DbError> {
+        let (
+            fingerprint,
+            Prepared {
+                finding, commit, ..
+            },
+        ) = (&identity.fingerprint, prepared);
         let is_announced = target.scope == Scope::DefaultBranch
             && finding.category.is_security()
             && finding.severity > Severity::Info;
@@ -320,18 +339,24 @@ impl Findings {
             is_announced.then_some(PENDING)
         )
         .params;
-        row.extend(details(finding, commit));
+        row.extend(details(prepared));
         let insert = format!(
             "INSERT INTO security_findings (id, repository_id, pull_number, fingerprint, sources, severities, \
              first_sha, created_at, announcement, {})",
             DETAILS.join(", ")
         );
-        Ok(SqlBuilder::new(sql!(insert)).push_values([row]).build())
+        let insert = SqlBuilder::new(sql!(insert)).push_values([row]).build();
+        let used = "SELECT id FROM security_findings WHERE repository_id = $1 AND fingerprint = $2 LIMIT 1";
+        let unused = sql!(used, target.repository.key, fingerprint).guarded(Guard::Rows(0));
+        Ok(match identity.must_be_unused {
+            true => vec![unused, insert],
+            false => vec![insert],
+        })
     }
 }
 
 /// The columns that a report supplies.
-const DETAILS: [&str; 16] = [
+const DETAILS: [&str; 18] = [
     "rule",
     "category",
     "is_security",
@@ -348,10 +373,13 @@ const DETAILS: [&str; 16] = [
     "url",
     "fix",
     "commit_sha",
+    "content_key",
+    "is_unrated",
 ];
 
 /// Returns the values of [`DETAILS`].
-fn details(it: &Finding, commit: &ObjectId) -> Vec<Value> {
+fn details(prepared: &Prepared) -> Vec<Value> {
+    let it = &prepared.finding;
     sql!(
         "",
         it.rule,
@@ -369,13 +397,15 @@ fn details(it: &Finding, commit: &ObjectId) -> Vec<Value> {
         it.advisory,
         it.url,
         it.fix,
-        commit.to_string()
+        prepared.commit.to_string(),
+        prepared.content_key,
+        it.is_unrated
     )
     .params
 }
 
 /// Returns a statement that replaces a finding's details and reopens it.
-fn rewrite(id: FindingId, finding: &Finding, commit: &ObjectId) -> Statement {
+fn rewrite(id: FindingId, prepared: &Prepared) -> Statement {
     let columns = DETAILS
         .iter()
         .zip(2..)
@@ -385,6 +415,6 @@ fn rewrite(id: FindingId, finding: &Finding, commit: &ObjectId) -> Statement {
         "UPDATE security_findings SET {columns}, resolved_at = NULL, fixed_sha = NULL WHERE id = $1"
     );
     let mut update = sql!(text, id);
-    update.params.extend(details(finding, commit));
+    update.params.extend(details(prepared));
     update
 }

@@ -46,6 +46,7 @@ impl Findings {
         scope: Scope,
     ) -> Result<Vec<Scan>, DbError> {
         let query = "SELECT scan_type, commit_sha, base_sha, status, is_required, is_partial, skipped, \
+            skipped AS old_gaps, \
             skipped_count, unchecked_count, unsupported_count, unchecked_hash, accepted_hash, \
             warnings, started_at, completed_at, scanned_sha, version FROM security_scans \
             WHERE repository_id = $1 AND pull_number = $2 ORDER BY is_required DESC, scan_type LIMIT $3";
@@ -98,7 +99,13 @@ impl Findings {
                 skipped.carry_over(earlier, paths);
             }
         }
-        let hash = skipped.hash(target).await?;
+        // An acceptance under an earlier release covers the old gaps too, and stays valid.
+        let hash_of_all = skipped.hash(target).await?;
+        let mut hash = hash_of_all.clone();
+        if target.scope != Scope::DefaultBranch && !report.old_gaps.is_empty() {
+            skipped.old_gaps = report.old_gaps;
+            hash = skipped.hash(target).await?;
+        }
         let warnings = report.warnings.iter().take(LISTED_WARNINGS);
         let warnings = Vec::from_iter(warnings.map(|text| excerpt(text, PATH_CHARS)));
         // The next scan cannot continue from one that ended early.
@@ -106,7 +113,7 @@ impl Findings {
         let update = format!(
             "UPDATE security_scans SET scanned_sha = $4, version = $5, is_partial = $6, skipped = $7, \
              skipped_count = $8, warnings = $9, unchecked_count = $10, unsupported_count = $11, \
-             unchecked_hash = $12 {SAME}"
+             unchecked_hash = $12, accepted_hash = CASE WHEN accepted_hash = $13 THEN $12 ELSE accepted_hash END {SAME}"
         );
         let update = sql!(
             update,
@@ -121,7 +128,8 @@ impl Findings {
             to_json(&warnings)?,
             skipped.unchecked,
             skipped.unsupported,
-            hash
+            hash,
+            hash_of_all
         );
         Ok(self
             .end_scan(target, source, ScanStatus::Completed, update)

@@ -16,6 +16,7 @@ pub const SCHEMA: Schema = Schema {
     migrations: &[
         ("scans, findings, dismissals and settings", TABLES),
         ("unchecked files and announcements", UNCHECKED),
+        ("content keys and unrated findings", CONTENT_KEYS),
     ],
 };
 
@@ -102,6 +103,13 @@ ALTER TABLE security_scans ADD COLUMN accepted_hash TEXT;
 ALTER TABLE security_findings ADD COLUMN announcement BIGINT;
 ALTER TABLE security_scans ADD COLUMN is_legacy BIGINT;
 UPDATE security_scans SET is_legacy = 1 WHERE pull_number = 0
+";
+
+/// `content_key` is the hash of a finding's kind, path and anchor in `commit_sha`. NULL stands for `fingerprint`.
+const CONTENT_KEYS: &str = "
+ALTER TABLE security_findings ADD COLUMN content_key TEXT;
+ALTER TABLE security_findings ADD COLUMN is_unrated BIGINT NOT NULL DEFAULT 0;
+CREATE INDEX security_findings_content ON security_findings (repository_id, content_key)
 ";
 
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {

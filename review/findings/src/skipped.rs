@@ -1,6 +1,8 @@
 //! The files that a scan skipped, and which of them count as not checked.
 
 use std::collections::{BTreeMap, HashSet};
+use std::ffi::OsStr;
+use std::path::Path;
 
 use domain::DbError;
 use git_services::Services;
@@ -36,6 +38,18 @@ fn is_unchecked(source: &str, file: &Skipped) -> bool {
     }
 }
 
+/// Returns whether two versions of a file were skipped alike. A rename that changes the kind of a file
+/// creates a gap.
+pub fn is_same_gap(old: &Skipped, new: &Skipped) -> bool {
+    let [old, new] = [old, new].map(|it| {
+        let extension = Path::new(&it.path)
+            .extension()
+            .map(OsStr::to_ascii_lowercase);
+        (it.reason, extension, is_vendored_path(&it.path))
+    });
+    old == new
+}
+
 fn is_unsupported(file: &Skipped) -> bool {
     file.reason == SkipReason::UnsupportedLanguage
 }
@@ -64,6 +78,18 @@ struct StoredSkip {
     file: Skipped,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cause: Option<SkipReason>,
+    /// Whether it was just as unchecked before the pull request.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_old: bool,
+}
+
+pub(crate) fn decode_old_gaps<'de, D: Deserializer<'de>>(
+    input: D,
+) -> Result<HashSet<String>, D::Error> {
+    let mut stored: Vec<StoredSkip> = from_json(input)?;
+    // A path that was cut can stand for several files.
+    stored.retain(|it| it.is_old && !it.file.path.ends_with('…'));
+    Ok(stored.into_iter().map(|it| it.file.path).collect())
 }
 
 pub(crate) fn decode<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<Skipped>, D::Error> {
@@ -79,6 +105,8 @@ pub(crate) fn decode<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<Skipped>
 pub(crate) struct SkippedFiles<'a> {
     source: &'a str,
     files: BTreeMap<String, Skipped>,
+    /// The paths that were just as unchecked before a pull request.
+    pub(crate) old_gaps: HashSet<String>,
     pub(crate) total: u64,
     pub(crate) unchecked: u64,
     pub(crate) unsupported: u64,
@@ -100,6 +128,7 @@ impl<'a> SkippedFiles<'a> {
         }
         Self {
             source,
+            old_gaps: HashSet::new(),
             total: files.len() as u64,
             unchecked: files.values().filter(|it| is_unchecked(source, it)).count() as u64,
             unsupported: files.values().filter(|it| is_unsupported(it)).count() as u64,
@@ -126,7 +155,7 @@ impl<'a> SkippedFiles<'a> {
         self.unchecked += unlisted_unchecked;
     }
 
-    /// Returns a hash of the paths, reasons and content of a pull request's unchecked files.
+    /// Returns a hash of the paths, reasons and content of a pull request's unchecked files, without `old_gaps`.
     pub(crate) async fn hash(&self, target: &Target) -> Result<String, ViewError> {
         if target.scope == Scope::DefaultBranch || self.unchecked == 0 {
             return Ok(String::new());
@@ -134,7 +163,7 @@ impl<'a> SkippedFiles<'a> {
         let unchecked = self
             .files
             .values()
-            .filter(|it| is_unchecked(self.source, it));
+            .filter(|it| is_unchecked(self.source, it) && !self.old_gaps.contains(&it.path));
         let (files, commit) = (Vec::from_iter(unchecked.cloned()), target.commit);
         let hash = target.view.run(move |services| {
             let (objects, mut hash) = (services.objects(), Sha256::new());
@@ -148,13 +177,14 @@ impl<'a> SkippedFiles<'a> {
         hash.await
     }
 
-    /// Returns the first files as JSON, the unchecked ones before the others.
+    /// Returns the first files as JSON, starting with those that can block a merge.
     pub(crate) fn encode(&self) -> Result<String, DbError> {
         use SkipReason::{Binary, Generated, Minified, TooLarge, Unparsable};
         let mut files = Vec::from_iter(self.files.values());
         files.sort_by_cached_key(|it| {
             (
                 !is_unchecked(self.source, it),
+                self.old_gaps.contains(&it.path),
                 is_unsupported(it),
                 is_shell_script(it),
             )
@@ -172,6 +202,7 @@ impl<'a> SkippedFiles<'a> {
                     detail,
                 },
                 cause,
+                is_old: self.old_gaps.contains(&it.path),
             }
         });
         to_json(&Vec::from_iter(stored))

@@ -212,7 +212,8 @@ fn not_checked(page: &PullPage, review: &Review) -> Markup {
                 }
                 ul.list { @for it in &review.not_checked { li { div.row {
                     span.grow.wrap { (it.file.to_string()) }
-                    @if it.accepted { (badge(Tone::Info, "Accepted")) }
+                    @if it.preexisting { (badge(Tone::Neutral, "Unchecked before")) }
+                    @else if it.accepted { (badge(Tone::Info, "Accepted")) }
                     (badge(Tone::Neutral, it.part.as_str()))
                 } } } }
             }

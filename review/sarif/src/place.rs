@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
 use git_services::{DiffOptions, FileChange, Services};
-use review_findings::{Extent, Report, Scope, Target, read_file};
+use review_findings::{Extent, Report, Scope, Target, new_lines, read_file};
 use scan_core::{Category, ChangedFile, Finding, LineSet, TextFile};
 use scan_dependencies::{Package, is_lockfile, parse_lockfile};
 
@@ -221,7 +221,7 @@ pub(crate) fn place(
                 site.follow(read(&seen, &path)?);
                 if let Some(old_path) = old_path {
                     let diff = ChangedFile::compare(read(&base, old_path)?, site.file.clone());
-                    site.change = Some((diff.added, packages(diff.old.as_ref())));
+                    site.change = Some((new_lines(&diff), packages(diff.old.as_ref())));
                 }
             }
         }

@@ -12,19 +12,20 @@ use git_store::View;
 use platform_db::Batch;
 use platform_jobs::{Job, JobError, Progress, RefsPushed};
 use review_findings::limits::{BYTES_PER_SCAN, FINDINGS_PER_REPORT};
-use review_findings::{Extent, Policy, Report, Scanner, Scope, Target};
+use review_findings::{Extent, Policy, Report, Scanner, Scope, Selection, Target, walk_changes};
+use scan_core::SkipReason;
 use scan_secrets::CustomRules;
 use serde::{Deserialize, Serialize};
 
 use crate::SecurityModule;
-use crate::commits::{CommitScan, Limits, Outcome};
+use crate::commits::{CommitScan, FILE_BYTES, Limits, Outcome};
 use crate::rules;
 use crate::walk::Range;
 
 /// The time limit of one scan, and of one round.
 pub(crate) const SCAN_TIMEOUT: Duration = Duration::from_secs(9 * 60);
 
-/// The limits of one round, and of a pull request.
+/// The limits of one round.
 const ROUND: Limits = Limits {
     commits: 2000,
     pause_bytes: 256 << 20,
@@ -87,7 +88,7 @@ fn to_report(outcome: Outcome, is_partial: bool) -> Report {
 async fn scan_pull(target: &Target, rules: CustomRules) -> Result<Report, JobError> {
     let (head, known) = (target.commit, Vec::from_iter(target.base));
     let scan = target.view.run_with_timeout(SCAN_TIMEOUT, move |services| {
-        let mut scan = CommitScan::new(services.objects, &rules, ROUND, services.cancel);
+        let mut scan = CommitScan::new(services.objects, &rules, Limits::WHOLE, services.cancel);
         // The secrets that remain are reported on the head's lines.
         scan.commit(head, &known)?;
         scan.ignore_seen();
@@ -114,6 +115,24 @@ async fn scan_pull(target: &Target, rules: CustomRules) -> Result<Report, JobErr
     let mut report = to_report(outcome, is_partial);
     if !is_partial {
         report.extent = Extent::All;
+    }
+    if report
+        .skipped
+        .iter()
+        .any(|it| it.reason == SkipReason::TooLarge)
+    {
+        let range = (target.base, head);
+        let selection = Selection {
+            wanted: |_| true,
+            max_bytes: FILE_BYTES,
+        };
+        let walk = target.view.run_with_timeout(SCAN_TIMEOUT, move |services| {
+            walk_changes(services, range, selection, drop)
+        });
+        let mut walk = walk.await?;
+        walk.skipped
+            .retain(|it| it.reason == SkipReason::TooLarge && walk.old_gaps.contains(&it.path));
+        report.old_gaps = walk.skipped.into_iter().map(|it| it.path).collect();
     }
     Ok(report)
 }

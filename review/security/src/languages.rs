@@ -3,7 +3,7 @@
 use git_id::ObjectId;
 use git_pack::ReadError;
 use git_services::Services;
-use review_findings::{Selection, walk_changes};
+use review_findings::{FileWalk, Selection, walk_changes};
 use scan_core::{SkipReason, Skipped, is_test_path, is_vendored_path};
 
 /// Programming languages with their extensions.
@@ -32,16 +32,17 @@ pub(crate) fn unsupported_language(path: &str) -> Option<&'static str> {
 pub(crate) fn unsupported_files(
     services: &dyn Services,
     range: (Option<ObjectId>, ObjectId),
-) -> Result<Vec<Skipped>, ReadError> {
+) -> Result<FileWalk, ReadError> {
     // With no bytes allowed, the walk skips every file that has content, and reads none.
     let selection = Selection {
         wanted: |path| unsupported_language(path).is_some(),
         max_bytes: 0,
     };
-    let files = walk_changes(services, range, selection, drop)?.skipped;
-    let files = files.iter().filter_map(|file| {
+    let mut walk = walk_changes(services, range, selection, drop)?;
+    let files = walk.skipped.iter().filter_map(|file| {
         let language = unsupported_language(&file.path)?;
         Some(Skipped::new(&file.path, SkipReason::UnsupportedLanguage).because(language))
     });
-    Ok(files.collect())
+    walk.skipped = files.collect();
+    Ok(walk)
 }

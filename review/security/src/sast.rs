@@ -2,13 +2,15 @@
 
 use async_trait::async_trait;
 use platform_jobs::JobError;
-use review_findings::{Policy, Report, Scanner, Scope, Selection, Target, walk_changes};
+use review_findings::{
+    Policy, Report, Scanner, Scope, Selection, Target, is_same_gap, new_lines, walk_changes,
+};
 use scan_core::{ChangedFile, Finding, MAX_SOURCE_BYTES, SkipReason, Skipped, TextFile};
 
 use crate::history::SCAN_TIMEOUT;
 use crate::languages::unsupported_files;
 
-/// Returns the weaknesses in the new side of a change: all, or those on its added lines.
+/// Returns the weaknesses in the new side of a change: all, or those on its new lines.
 pub(crate) fn weaknesses(change: &ChangedFile, is_whole: bool) -> Result<Vec<Finding>, Skipped> {
     let Some(file) = change
         .new
@@ -28,8 +30,17 @@ pub(crate) fn weaknesses(change: &ChangedFile, is_whole: bool) -> Result<Vec<Fin
     match is_whole {
         _ if is_bundle => Err(Skipped::new(&file.path, SkipReason::Minified)),
         true => scan_sast::scan(file),
-        false => scan_sast::scan_lines(file, &change.added),
+        false => scan_sast::scan_change(change.old.as_ref(), file, &new_lines(change)),
     }
+}
+
+/// Returns whether the old side of a change cannot be scanned for the same reason as the new one.
+fn is_old_gap(change: &ChangedFile, gap: &Skipped) -> bool {
+    let old = change
+        .old
+        .as_ref()
+        .and_then(|it| scan_sast::scan_lines(it, &change.removed).err());
+    old.is_some_and(|old| is_same_gap(&old, gap))
 }
 
 #[derive(Debug)]
@@ -59,16 +70,22 @@ impl Scanner for SastScanner {
             let walk = walk_changes(services, range, selection, |change| {
                 match weaknesses(&change, is_whole) {
                     Ok(findings) => report.findings.extend(findings),
-                    Err(skipped) => report.skipped.push(skipped),
+                    Err(skipped) => {
+                        if !is_whole && is_old_gap(&change, &skipped) {
+                            report.old_gaps.insert(skipped.path.clone());
+                        }
+                        report.skipped.push(skipped);
+                    }
                 }
             })?;
             let base = range.0.filter(|_| !is_whole);
-            report
-                .skipped
-                .extend(unsupported_files(services, (base, range.1))?);
+            let unsupported = unsupported_files(services, (base, range.1))?;
+            report.skipped.extend(unsupported.skipped);
+            report.old_gaps.extend(unsupported.old_gaps);
             Ok((report, walk))
         });
         let (mut report, walk) = scan.await?;
+        report.causes = Some(scan_sast::causes);
         walk.finish(target, &mut report);
         crate::unpinned::fold(target, &mut report).await?;
         Ok(report)

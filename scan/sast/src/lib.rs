@@ -2,6 +2,7 @@
 //!
 //! `flow` follows values through the functions of a file and compares calls with the tables in `languages`.
 
+mod causes;
 mod flow;
 mod languages;
 mod rules;
@@ -17,6 +18,7 @@ use regex::Regex;
 use scan_core::{Category, Finding, LineSet, Skipped, TextFile, is_test_path, is_vendored_path};
 use scan_syntax::{Language, Source};
 
+pub use crate::causes::causes;
 use crate::rules::{Hit, regex};
 pub use crate::unpinned::fold_unpinned;
 
@@ -69,15 +71,33 @@ pub fn scan(file: &TextFile) -> Result<Vec<Finding>, Skipped> {
 /// sink is on none of them, the finding is on that call. It reads generated and minified files too, because the
 /// author of a change can make any file look like one.
 pub fn scan_lines(file: &TextFile, lines: &LineSet) -> Result<Vec<Finding>, Skipped> {
-    let (prefix, mut hits) = match Language::of_path(&file.path) {
-        _ if !applies_to(&file.path) => return Ok(Vec::new()),
+    scan_change(None, file, lines)
+}
+
+/// Returns the prefix of a file's rules, and all their hits.
+fn find_hits(file: &TextFile) -> Result<(&'static str, Vec<Hit>), Skipped> {
+    Ok(match Language::of_path(&file.path) {
+        _ if !applies_to(&file.path) => ("", Vec::new()),
         Some(language) => {
             let source = Source::parse_any(file, language)?;
             (language.rule_prefix(), flow::scan(&source)?)
         }
         None => ("workflow", workflow::scan(file)?),
-    };
-    hits.retain_mut(|hit| place(file, lines, hit));
+    })
+}
+
+/// Like [`scan_lines`] for the changed lines, and also reports the other sinks to which the change leads new
+/// request data.
+pub fn scan_change(
+    old: Option<&TextFile>,
+    file: &TextFile,
+    lines: &LineSet,
+) -> Result<Vec<Finding>, Skipped> {
+    let (prefix, mut hits) = find_hits(file)?;
+    let reached = old.map(|old| causes::newly_reached(old, file, &hits, lines));
+    let reached = reached.into_iter().flatten().map(|line| line..=line);
+    let lines = LineSet::from_iter(reached.chain(lines.ranges().iter().cloned()));
+    hits.retain_mut(|hit| place(file, &lines, hit));
     // Findings with the same line and CWE id would have the same fingerprint.
     let mut seen = HashSet::new();
     hits.sort_by_key(|hit| Reverse(hit.severity));

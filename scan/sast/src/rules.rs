@@ -19,6 +19,8 @@ pub(crate) struct Hit {
     pub description: String,
     /// The lines of the calls through which the data came, the outermost first.
     pub calls: Vec<u32>,
+    /// The lines that read the request data which reaches it.
+    pub sources: Vec<u32>,
     /// Text on the line, and its replacement.
     pub fix: Option<(&'static str, &'static str)>,
 }

@@ -1,11 +1,28 @@
 //! Folds the unpinned actions of a scan into one finding.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use scan_core::Finding;
 
 /// The most actions that the finding names.
 const LISTED_ACTIONS: usize = 20;
+
+/// The anchor of a folded finding.
+const ANCHOR: &str = "unpinned actions";
+
+/// Returns the actions of a folded finding without their versions. Numbers stand for those that it only counts.
+pub(crate) fn listed_actions(finding: &Finding) -> BTreeSet<String> {
+    if finding.anchor != ANCHOR {
+        return BTreeSet::new();
+    }
+    let words = finding.description.split(' ');
+    let named = words.filter_map(|it| Some(it.split_once('@')?.0.to_lowercase()));
+    let rest = finding.description.strip_suffix(" more.");
+    let count: Option<u16> = rest.and_then(|it| it.rsplit(' ').next()?.parse().ok());
+    named
+        .chain((0..count.unwrap_or(0)).map(|it| it.to_string()))
+        .collect()
+}
 
 /// Replaces the findings of unpinned actions by the first of them, which then lists the actions.
 pub fn fold_unpinned(findings: &mut Vec<Finding>) {
@@ -32,7 +49,7 @@ pub fn fold_unpinned(findings: &mut Vec<Finding>) {
             "Their owners can move them to other code: {}.",
             places.join(", ")
         );
-        first.anchor = "unpinned actions".to_owned();
+        first.anchor = ANCHOR.to_owned();
     }
     findings.push(first);
 }

@@ -78,8 +78,8 @@ pub(crate) struct Value {
     pub dynamic: u16,
     /// The set for which it has request data.
     pub request: u16,
-    /// The line that reads the request.
-    pub source_line: u32,
+    /// The first lines that read its request data.
+    pub sources: Vec<u32>,
     pub hints: u8,
     /// Whether it may be a non-empty string from the source code, or its bytes.
     pub is_literal: bool,
@@ -94,6 +94,9 @@ pub(crate) struct Value {
 }
 
 impl Value {
+    /// The most lines in `sources`.
+    const MAX_SOURCES: usize = 32;
+
     pub(crate) fn unknown(name: &str) -> Self {
         let mut value = Self::default().named(name);
         value.unknown = ALL;
@@ -184,8 +187,10 @@ impl Value {
     pub(crate) fn any(values: &[Self]) -> Self {
         let mut any = Self::default();
         for value in values {
-            if any.request == 0 {
-                any.source_line = value.source_line;
+            for line in value.sources.iter().filter(|_| value.request != 0) {
+                if any.sources.len() < Self::MAX_SOURCES && !any.sources.contains(line) {
+                    any.sources.push(*line);
+                }
             }
             any.unknown |= value.unknown;
             any.dynamic |= value.dynamic;
@@ -250,7 +255,7 @@ impl Value {
 
     /// Marks it as request data that is read on a line.
     pub(crate) fn tainted(mut self, line: u32) -> Self {
-        (self.unknown, self.request, self.source_line) = (ALL, ALL, line);
+        (self.unknown, self.request, self.sources) = (ALL, ALL, vec![line]);
         self
     }
 

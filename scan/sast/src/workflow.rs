@@ -225,6 +225,7 @@ impl Scan<'_> {
                 description: why.to_owned(),
                 fix: None,
                 calls: Vec::new(),
+                sources: Vec::new(),
             });
         }
     }

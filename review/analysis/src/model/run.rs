@@ -1,6 +1,5 @@
 //! The job that has the model review the files whose changes it has not seen.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use domain::{DbError, Slice};
@@ -199,15 +198,8 @@ impl Analyzer {
             let input = self
                 .read_input(&target, &pull, &settings, error.is_none())
                 .await?;
-            let mut report =
+            let report =
                 Box::pin(self.review_changes(model, &target, &pull, &mut row, input)).await?;
-            let removed = report
-                .findings
-                .iter()
-                .filter(|it| is_on_removed_line(&it.rule));
-            report.commits = removed
-                .map(|it| (it.fingerprint(), pull.analysis.merge_base))
-                .collect();
             self.findings.record(&target, SOURCE, report).await?;
         }
         let names = "model_reviewed, model_state, ai_summary";
@@ -241,7 +233,7 @@ impl Analyzer {
         pull: &Pull,
         row: &mut Row,
         input: Input,
-    ) -> Result<Report, DbError> {
+    ) -> Result<Report, JobError> {
         let (mut request, mut report) = (input.request, input.report);
         if matches!(report.extent, Extent::Paths(_)) {
             return Ok(report);
@@ -334,18 +326,24 @@ impl Analyzer {
         stored: Vec<StoredFinding>,
         kept: &HashSet<String>,
         report: &mut Report,
-    ) -> Result<(), DbError> {
+    ) -> Result<(), JobError> {
         let key = target.repository.key;
-        let reported: HashSet<_> = report.findings.iter().map(|it| it.fingerprint()).collect();
+        for finding in &report.findings {
+            if let Some(base) = target.base.filter(|_| is_on_removed_line(&finding.rule)) {
+                report.commits.insert(finding.fingerprint(), base);
+            }
+        }
+        report.deduplicate();
+        let reported = self.findings.fingerprints(target, report).await?;
         let staying = stored.iter().filter(|it| {
             it.state == State::Open
                 && (kept.contains(&it.path) || reported.contains(&it.fingerprint))
         });
         let (mut count, before) = (staying.count(), report.findings.len());
-        report.findings.sort_by_key(|it| Reverse(it.severity));
-        report.findings.retain(|finding| {
-            let fingerprint = finding.fingerprint();
-            let is_known = stored.iter().any(|it| it.fingerprint == fingerprint);
+        let mut fingerprints = reported.iter();
+        report.findings.retain(|_| {
+            let fingerprint = fingerprints.next();
+            let is_known = stored.iter().any(|it| Some(&it.fingerprint) == fingerprint);
             count += usize::from(!is_known);
             is_known || count <= MODEL_FINDINGS
         });

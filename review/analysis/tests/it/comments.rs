@@ -100,3 +100,21 @@ async fn no_thread_quotes_a_secret_that_the_base_has() {
         assert!(listed.contains(place), "{listed}");
     }
 }
+
+#[tokio::test]
+async fn fixing_one_of_several_equal_lines_resolves_its_own_thread() {
+    let site = Site::start(Config::default()).await;
+    let text = "a\nUNSAFE\nb\nUNSAFE\nc\nUNSAFE\n";
+    site.open_with(&[("a.txt", text)]).await;
+    let list = async || site.get("/pulls/1/comments").await;
+    assert_eq!(fields(&list().await, "line"), "2 4 6");
+    site.update(&[("a.txt", &text.replacen("UNSAFE", "safe", 1))])
+        .await;
+    let comments = list().await;
+    let resolved = comments
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| it["resolver"].is_object());
+    assert_eq!(Vec::from_iter(resolved), [true, false, false]);
+}

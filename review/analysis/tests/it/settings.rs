@@ -201,7 +201,7 @@ async fn an_unchecked_file_is_in_the_headline_and_fails_a_blocking_review() {
     let (repository, head) = (site.repository().await, review["commit"].as_str().unwrap());
     let pull = site.pulls.find(&repository, 1).await.unwrap().unwrap();
     site.findings
-        .accept_unchecked(&repository, &pull, head, "Reviewed")
+        .accept_unchecked(&site.pulls.tracker, &repository, &pull, head, "Reviewed")
         .await
         .unwrap();
     assert_eq!(site.review(1).await["not_checked"][0]["accepted"], true);

@@ -134,6 +134,8 @@ async fn changed_files_block_until_they_are_accepted_or_allowed() {
             .unwrap(),
         ["bob"]
     );
+    let entries = sql!("SELECT id FROM issue_timeline WHERE change LIKE '%were accepted%'");
+    harness.findings.db.fetch_one::<i64>(entries).await.unwrap();
     push(&[("notes.txt", "e")]).await;
     assert_eq!(gate().await, Gate::Clear);
 

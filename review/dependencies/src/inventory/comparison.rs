@@ -132,10 +132,14 @@ impl Comparison {
             }
         }
         for (path, manifest) in self.base.iter().flat_map(|it| &it.manifests) {
-            all.old.extend(items(
-                self.moves.get(path).unwrap_or(path),
-                &manifest.dependencies,
-            ));
+            let new_path = self.moves.get(path).unwrap_or(path);
+            all.old.extend(items(new_path, &manifest.dependencies));
+            if let Some(new) = self.head.manifests.get(new_path)
+                && classify_manifest(path) == classify_manifest(new_path)
+                && !new.adds_gaps_to(manifest)
+            {
+                all.walk.old_gaps.insert(new_path.clone());
+            }
         }
         all.inputs = self.head.consulted.into_values().flatten().collect();
         all.walk.paths = self.head.manifests.into_keys().collect();

@@ -150,6 +150,8 @@ impl Advisories {
         let mut all = view.run(move |_| Ok(state.into_inventory())).await?;
         all.failure = failure;
         if let Some(failure) = failure {
+            // The failure hides as much of the base, which proves nothing about it.
+            all.walk.old_gaps.retain(|path| !uses_poms(path));
             let affected = all.walk.skipped.iter_mut().filter(|it| uses_poms(&it.path));
             affected.for_each(|it| it.detail = format!("{failure}; {}", it.detail));
         }

@@ -74,6 +74,7 @@ pub struct DependencyUpdate {
 #[derive(Debug, Deserialize)]
 pub(super) struct Row {
     pub(super) fingerprint: String,
+    content_key: String,
     pub(super) is_requested: bool,
     pub(super) pull_number: Option<u64>,
     pub(super) commit_sha: Option<String>,
@@ -177,10 +178,11 @@ impl Updates {
         Ok(self.db.execute(batch).await.map(drop)?)
     }
 
-    /// Returns the open vulnerabilities of the default branch, by fingerprint.
+    /// Returns the open vulnerabilities of the default branch, by the content key at their current path.
     pub(super) async fn rows(&self, key: RepositoryKey) -> Result<HashMap<String, Row>, DbError> {
         let query = format!(
             "SELECT f.fingerprint, coalesce(u.is_requested, 0) AS is_requested, u.pull_number, u.commit_sha, \
+             coalesce(f.content_key, f.fingerprint) AS content_key, \
              u.attempted_at FROM {JOINED} LEFT JOIN dependency_updates u ON u.repository_id = f.repository_id \
              AND u.fingerprint = f.fingerprint WHERE f.repository_id = $1 AND f.pull_number = 0 \
              AND f.category = 'dependency' AND f.cve_id IS NOT NULL AND {STATE} = 'open' \
@@ -192,7 +194,7 @@ impl Updates {
             .await?;
         Ok(rows
             .into_iter()
-            .map(|it| (it.fingerprint.clone(), it))
+            .map(|it| (it.content_key.clone(), it))
             .collect())
     }
 

@@ -1,6 +1,6 @@
 //! Scans of manifests that refer to other files, and of uploaded SBOMs.
 
-use review_findings::{Scope, State};
+use review_findings::{Gate, Scope, State};
 use review_testkit::Harness;
 use serde_json::{Value, json};
 
@@ -155,4 +155,63 @@ async fn an_uploaded_sbom_is_scanned_and_covers_manifests_until_they_change() {
         .call("alice", "DELETE /dependency-graph/sboms/app", 204)
         .await;
     wait_until(&harness, async || findings(&harness, main).await.is_empty()).await;
+}
+
+#[tokio::test]
+async fn a_manifest_blocks_only_for_new_gaps_and_keeps_its_findings_when_it_moves() {
+    let harness = start_with_advisories().await;
+    let project =
+        "<Project><ItemGroup><PackageReference Include='Log' Version='2'/></ItemGroup></Project>";
+    let pom = "<project><parent><groupId>g</groupId><artifactId>p</artifactId><version>2</version></parent><artifactId>a</artifactId></project>";
+    let (module, source) = (
+        "module m\ngo 1.21\nrequire x.test/a v1.0.3\n",
+        "git+https://x.test/a\n",
+    );
+    // Each file has a text, and a part of it with its replacement.
+    let changes = [
+        ("old/A.csproj", project, "'2'", "'3'"),
+        (
+            "new/A.csproj",
+            project,
+            "/>",
+            "/><PackageReference Include='More' Version='1'/>",
+        ),
+        ("old/pom.xml", pom, "2", "3"),
+        ("new/pom.xml", pom, "</project>", "<"),
+        ("old/requirements.txt", source, "git+", "log==2\ngit+"),
+        ("new/requirements.txt", source, "/a", "/b"),
+        ("old/go.mod", module, "0.3", "0.4"),
+        ("new/go.mod", module, "/a", "/b"),
+        ("old/build.sbt", "1", "1", "2"),
+    ];
+    let mut base = Vec::from(changes.map(|it| (it.0, it.1)));
+    base.push(("here/requirements.txt", "log==1\n"));
+    let first = harness.commit("main", &base).await;
+    harness.wait_for_scan(Scope::DefaultBranch, &first).await;
+    let id = harness.stored(Scope::DefaultBranch).await[0].id;
+    harness.git(&["mv", "here", "there"]).await;
+    let changed = changes.map(|it| (it.0, it.1.replace(it.2, it.3)));
+    let head = harness
+        .commit_here(&changed.each_ref().map(|it| (it.0, it.1.as_str())))
+        .await;
+    harness.push("topic").await;
+    let scope = Scope::Pull(harness.open("alice", "topic").await);
+    harness.wait_for_scan(scope, &head).await;
+    let mut paths = changes.map(|it| it.0.to_owned());
+    paths.sort();
+    assert_eq!(unchecked(&harness, scope).await, paths);
+    let repository = harness.repository().await;
+    let pull = harness.pulls.find(&repository, 1).await.unwrap().unwrap();
+    let gate = harness.findings.gate(&repository, &pull).await.unwrap();
+    let created = paths.into_iter().filter(|it| it.starts_with("new/"));
+    assert_eq!(gate, Gate::Unchecked(created.collect()));
+
+    harness.push("main").await;
+    harness.wait_for_scan(Scope::DefaultBranch, &head).await;
+    let stored = harness.stored(Scope::DefaultBranch).await;
+    let moved = stored.iter().find(|it| it.id == id).unwrap();
+    assert_eq!(
+        (&*moved.path, moved.state),
+        ("there/requirements.txt", State::Open)
+    );
 }

@@ -1,6 +1,7 @@
 //! Tests of the store, the scan jobs and the merge gate, with a scripted scanner.
 
 mod gate;
+mod identity;
 mod scans;
 
 use std::sync::atomic::{AtomicBool, Ordering};

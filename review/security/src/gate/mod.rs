@@ -30,7 +30,7 @@ const KEPT_FINDINGS: usize = 500;
 /// The time for which a failed scan refuses deployments before it is tried again.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(120);
 
-/// `version` stands for the scanners' rules and advisories. `failure` is empty after a complete scan.
+/// `version` stands for the scanners' rules, the advisories and the dismissals. `failure` is empty after a complete scan.
 const SCHEMA: Schema = Schema {
     module: "deployment_gate",
     migrations: &[(
@@ -92,9 +92,18 @@ impl GateModule {
     }
 
     /// Returns a text that changes whenever a commit could give other findings.
-    async fn version(&self, policy: &Policy) -> Result<String, DbError> {
+    async fn version(&self, repository: RepositoryKey, policy: &Policy) -> Result<String, DbError> {
         let mut hash =
             Sha256::new_with_prefix(policy.unchecked_files.map_or("default", |it| it.as_str()));
+        // A scan stores fingerprints, and a finding that is dismissed later may have taken one of them since.
+        let dismissals = "SELECT count(*) AS total, coalesce(max(created_at), 0) AS latest \
+                          FROM security_dismissals WHERE repository_id = $1";
+        let (total, latest): (i64, i64) = self
+            .findings
+            .db
+            .fetch_one(sql!(dismissals, repository))
+            .await?;
+        hash.update(format!(" {total} {latest}\n"));
         for scanner in self.scanners.iter() {
             let version = scanner.version(policy).await;
             let version = version.map_err(|error| DbError::Encode(error.to_string()))?;
@@ -158,7 +167,7 @@ impl DeploymentGate for GateModule {
         if !policy.scanning {
             return refuse("security scanning is off for this repository".to_owned());
         }
-        let version = self.version(&policy).await?;
+        let version = self.version(repository.key, &policy).await?;
         let scan = self.stored(repository.key, commit).await?;
         let Some(scan) = scan.filter(|scan| self.is_current(scan, &version)) else {
             let (repository, commit, mut batch) = (repository.key, commit.to_owned(), Batch::new());

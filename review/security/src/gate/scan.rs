@@ -1,7 +1,5 @@
 //! The job that scans one commit for the gate.
 
-use std::cmp::Reverse;
-use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -88,23 +86,6 @@ impl Scanner for TreeSecrets {
     }
 }
 
-/// Keeps the most severe findings, each once.
-fn condense(mut findings: Vec<Finding>) -> Vec<CommitFinding> {
-    findings.retain(|it| it.category.is_security());
-    findings.sort_by_key(|it| Reverse(it.severity));
-    let mut seen = HashSet::new();
-    let all = findings.into_iter().map(|it| CommitFinding {
-        fingerprint: it.fingerprint(),
-        severity: it.severity,
-        title: excerpt(&it.title, TEXT_CHARS),
-        path: excerpt(&it.path, TEXT_CHARS),
-        line: it.line,
-    });
-    all.filter(|it| seen.insert(it.fingerprint.clone()))
-        .take(KEPT_FINDINGS)
-        .collect()
-}
-
 fn describe(error: &JobError) -> String {
     match (
         error.downcast_ref::<ViewError>(),
@@ -117,13 +98,39 @@ fn describe(error: &JobError) -> String {
 }
 
 impl GateModule {
+    /// Keeps the most severe findings, each once, with the fingerprints that dismissals refer to.
+    async fn condense(
+        &self,
+        target: &Target,
+        mut findings: Vec<Finding>,
+    ) -> Result<Vec<CommitFinding>, JobError> {
+        findings.retain(|it| it.category.is_security());
+        let mut report = Report {
+            findings,
+            causes: Some(scan_sast::causes),
+            ..Report::default()
+        };
+        report.deduplicate();
+        report.findings.truncate(KEPT_FINDINGS);
+        let fingerprints = self.findings.fingerprints(target, &report).await?;
+        let all = report.findings.into_iter().zip(fingerprints);
+        let all = all.map(|(it, fingerprint)| CommitFinding {
+            fingerprint,
+            severity: it.severity,
+            title: excerpt(&it.title, TEXT_CHARS),
+            path: excerpt(&it.path, TEXT_CHARS),
+            line: it.line,
+        });
+        Ok(all.collect())
+    }
+
     /// Returns the findings, and a failure if advisories are missing or stale.
     async fn run_scanners(
         &self,
         repository: &Repository,
         commit: &str,
         policy: &Policy,
-    ) -> Result<(Vec<Finding>, String), JobError> {
+    ) -> Result<(Vec<CommitFinding>, String), JobError> {
         let view = Box::pin(View::open(&self.findings.state.git, repository)).await?;
         let target = Target {
             repository: repository.clone(),
@@ -153,7 +160,7 @@ impl GateModule {
             }
             findings.extend(report.findings);
         }
-        Ok((findings, failure))
+        Ok((self.condense(&target, findings).await?, failure))
     }
 
     pub(super) async fn scan_commit(self, job: ScanCommit) -> Result<Progress, JobError> {
@@ -162,7 +169,7 @@ impl GateModule {
             return Ok(Progress::Done);
         };
         let policy = self.findings.policy(&repository).await?;
-        let version = self.version(&policy).await?;
+        let version = self.version(key, &policy).await?;
         let stored = self.stored(key, &job.commit).await?;
         if stored.is_some_and(|scan| self.is_current(&scan, &version)) {
             return Ok(Progress::Done);
@@ -172,7 +179,7 @@ impl GateModule {
             () = db.runtime().clock.sleep(SCAN_TIME) => Err(ViewError::TimedOut.into()),
         };
         let (findings, failure) = match result {
-            Ok((findings, failure)) => (condense(findings), failure),
+            Ok(scan) => scan,
             Err(error) => {
                 tracing::warn!(repo.key = %key, error = %error_chain(&*error), "the scan before a deployment failed");
                 (

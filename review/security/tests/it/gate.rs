@@ -1,14 +1,18 @@
 //! The security gate of environments.
 
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use ci_engine::{Conclusion, Engine, Job, NewRun, Status};
+use ci_engine::{Conclusion, Engine, Job, NewRun, Status, Verdict};
 use ci_testkit::{Harness, SHA};
 use domain::Slice;
 use domain::audit::Event;
 use frontend_core::Module;
 use platform_db::sql;
+use platform_testkit::TestForge;
 use platform_testkit::api::call;
+use platform_testkit::pulls::Project;
 use review_findings::{
     Config, DismissReason, Filter, Findings, Holder, ScanModule, Scope, Settings,
 };
@@ -118,6 +122,16 @@ async fn the_gate_judges_the_deployed_commit_and_respects_dismissals() {
         404,
     )
     .await;
+
+    // The dismissal follows its file, and does not cover another function with an equal line.
+    for (text, cause) in [
+        (UNSAFE.to_owned(), "1 open"),
+        (UNSAFE.replace("find", "other") + UNSAFE, "2 open"),
+    ] {
+        std::fs::remove_file(h.forge.path("alice/app").join("app.py")).ok();
+        let moved = h.push("alice/app", "main", &[("moved.py", &text)]).await;
+        assert_refused(&deploy(&h, "live", &moved).await, cause);
+    }
 }
 
 #[tokio::test]
@@ -136,4 +150,44 @@ async fn the_gate_refuses_a_commit_that_cannot_be_scanned() {
     );
     saved.await.unwrap();
     assert_refused(&deploy(&h, "live", &clean).await, "scanning is off");
+}
+
+#[tokio::test]
+async fn no_failed_query_clears_a_commit_with_a_finding() {
+    let ((builder, log), slot) = (TestForge::builder().query_log(), Arc::new(OnceLock::new()));
+    let first = Arc::clone(&slot);
+    let builder = builder.modules(move |state| {
+        let config = ci_engine::Config {
+            actions_upstream: String::new(),
+            ..Default::default()
+        };
+        let engine = Engine::new(state, config);
+        let mut all = modules(first.get_or_init(|| engine.clone()));
+        all.insert(0, Box::new(engine));
+        all
+    });
+    let project = Project::create(Box::pin(builder.start()).await).await;
+    let commit = project.commit("main", &[("app.py", UNSAFE)]).await;
+    let (engine, repository) = (slot.get().unwrap(), project.repository().await);
+    let check = async || engine.check_deployment(&repository, &commit, "high").await;
+    let scan_and_check = async || {
+        let reset = vec![
+            sql!("DELETE FROM security_commit_scans"),
+            sql!("DELETE FROM jobs"),
+        ];
+        engine.db.execute(reset).await.unwrap();
+        assert_ne!(check().await.ok(), Some(Verdict::Clear));
+        project.forge.run_jobs().await;
+        check().await.ok()
+    };
+    log.take();
+    assert!(matches!(scan_and_check().await, Some(Verdict::Refused(_))));
+    let mut queries = BTreeSet::from_iter(log.take());
+    queries.retain(|it| it.contains(" security_"));
+    assert!(queries.len() > 5, "{queries:?}");
+    for query in queries {
+        log.fail(&query, 0);
+        assert_ne!(scan_and_check().await, Some(Verdict::Clear), "{query}");
+        log.recover();
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use review_findings::{PushProtection, Scope, State};
+use review_findings::{DismissReason, Gate, PushProtection, Scope, State};
 use review_testkit::Harness;
 
 use crate::review_security::push::push;
@@ -80,7 +80,7 @@ async fn pull_requests_report_what_they_add_and_secrets_stay_open() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_long_history_needs_a_bypass_and_is_scanned_in_rounds() {
+async fn a_long_history_is_searched_to_its_first_commit() {
     let harness = start().await;
     let text = |index| {
         if index == 0 {
@@ -94,28 +94,32 @@ async fn a_long_history_needs_a_bypass_and_is_scanned_in_rounds() {
         (0..2010).map(|index| ("a.txt".to_owned(), text(index))),
     );
     let text = push(&harness, "project.wiki long:refs/heads/main", true).await;
-    assert!(text.contains("warning: only a part of this push"), "{text}");
+    assert!(text.contains("at a.txt:1"), "{text}");
     set_mode(&harness, PushProtection::Block).await;
     let text = push(&harness, "project +long:main", false).await;
-    assert!(
-        text.contains("cannot check this push: more than 2000 commits"),
-        "{text}"
-    );
+    assert!(text.contains("push protection found a secret"), "{text}");
     let text = push(
         &harness,
         "project +long:main -o secret-scanning.bypass",
         true,
     )
     .await;
-    assert!(
-        text.contains("the audit log records") && text.contains("searched in full"),
-        "{text}"
-    );
+    assert!(text.contains("the audit log records"), "{text}");
     wait_for(&harness, Scope::DefaultBranch, &["a.txt:1"]).await;
     assert_eq!(
         harness.stored(Scope::DefaultBranch).await[0].sources,
         ["secrets-history"]
     );
+
+    // All commits after the first are clean.
+    push(
+        &harness,
+        "clean long~2009:refs/heads/main -o secret-scanning.bypass",
+        true,
+    )
+    .await;
+    let text = push(&harness, "clean long:main", true).await;
+    assert!(!text.contains("secret"), "{text}");
 }
 
 #[tokio::test]
@@ -157,4 +161,105 @@ async fn a_marker_or_a_long_line_hides_no_change() {
     harness.commit("topic", &files).await;
     let pull = Scope::Pull(harness.open("bob", "topic").await);
     wait_for(&harness, pull, &["a.js:2", "b.js:2"]).await;
+}
+
+#[tokio::test]
+async fn only_the_gaps_and_weaknesses_that_a_change_creates_block_it() {
+    let harness = start().await;
+    let large = "a\n".repeat(1_100_000);
+    let view = |name: &str| {
+        format!(
+            "def {name}(cursor, request):\n    q = 'SELECT a FROM ' + request.args['{name}']\n    cursor.execute(q)\n"
+        )
+    };
+    let broken = ".github/workflows/old.yml";
+    let base = [
+        ("old.vue", "a"),
+        ("old.py", &large),
+        (broken, "on: ["),
+        ("grown.py", "a"),
+        ("moved.rb", "b"),
+        ("run.sh", "c"),
+        ("spec/a.rb", "d"),
+        ("app.py", &view("one")),
+    ];
+    harness.commit("main", &base).await;
+    for (from, to) in [
+        ("moved.rb", "there.rb"),
+        ("run.sh", "run.rb"),
+        ("spec/a.rb", "a.rb"),
+    ] {
+        harness.git(&["mv", from, to]).await;
+    }
+    let changed = [
+        ("old.vue", "e"),
+        ("old.py", &large[2..]),
+        (broken, "on: [["),
+        ("grown.py", &large),
+        ("new.vue", "f"),
+    ];
+    let head = harness.commit_here(&changed).await;
+    harness.push("topic").await;
+    let scope = Scope::Pull(harness.open("bob", "topic").await);
+    harness.wait_for_scan(scope, &head).await;
+    let repository = harness.repository().await;
+    let pull = harness.pulls.find(&repository, 1).await.unwrap().unwrap();
+    let created = ["a.rb", "grown.py", "new.vue", "run.rb"].map(str::to_owned);
+    let gate = harness.findings.gate(&repository, &pull).await.unwrap();
+    assert_eq!(gate, Gate::Unchecked(created.into()));
+    let scans = harness.findings.scans(repository.key, scope).await.unwrap();
+    assert_eq!((&*scans[0].source, scans[0].unchecked_count), ("sast", 8));
+
+    // The diff shows the last line of the new function as unchanged.
+    harness.commit("topic", &[("app.py", &view("two"))]).await;
+    wait_for(&harness, scope, &["app.py:3"]).await;
+}
+
+#[tokio::test]
+async fn a_dismissal_covers_no_new_request_data_and_no_further_action() {
+    let (harness, main) = (start().await, Scope::DefaultBranch);
+    let code = "def find(cursor, request):\n    name = request.args['name']\n    q = 'SELECT a FROM ' + request.headers['t']\n    pass\n    cursor.execute(q)\n";
+    let workflow = "on: push\njobs:\n  a:\n    runs-on: linux\n    steps:\n      - uses: x/a@v1\n      - uses: x/b@v1\n";
+    let changes = [
+        (
+            ".github/workflows/a.yml",
+            workflow,
+            "b@v1",
+            "b@v1\n      - uses: x/c@v1\n      - uses: x/d@v1",
+        ),
+        ("added.py", code, "pass", "q += name"),
+        ("edited.py", code, "headers", "args"),
+        ("harmless.py", code, "pass", "log(name)"),
+    ];
+    let first = harness
+        .commit("main", &changes.map(|it| (it.0, it.1)))
+        .await;
+    harness.wait_for_scan(main, &first).await;
+    let repository = harness.repository().await;
+    for finding in harness.stored(main).await {
+        let (alice, reason) = (repository.owner.id, Some((DismissReason::WontFix, "")));
+        harness
+            .findings
+            .set_dismissal(&repository, &finding, alice, reason)
+            .await
+            .unwrap();
+    }
+    let changed = changes.map(|it| (it.0, it.1.replace(it.2, it.3)));
+    harness
+        .commit("topic", &changed.each_ref().map(|it| (it.0, it.1.as_str())))
+        .await;
+    let pull = Scope::Pull(harness.open("bob", "topic").await);
+    wait_for(
+        &harness,
+        pull,
+        &[".github/workflows/a.yml:8", "added.py:5", "edited.py:5"],
+    )
+    .await;
+    harness.push("main").await;
+    wait_for(
+        &harness,
+        main,
+        &[".github/workflows/a.yml:6", "added.py:5", "edited.py:5"],
+    )
+    .await;
 }

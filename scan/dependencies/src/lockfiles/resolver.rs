@@ -1,6 +1,8 @@
 //! Reads each manifest of a commit together with the files and published POMs that it refers to.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 use scan_core::{SkipReason, Skipped};
 
@@ -58,7 +60,12 @@ impl Listing {
             .insert(scan_core::excerpt(subject, 100));
     }
 
-    pub(super) fn finish(mut self, path: &str, ecosystem: &str) -> Result<Manifest, Skipped> {
+    pub(super) fn finish(
+        mut self,
+        files: &Files<'_>,
+        path: &str,
+        ecosystem: &str,
+    ) -> Result<Manifest, Skipped> {
         let entries = std::mem::take(&mut self.entries);
         super::limit_entries(path, &entries)?;
         let is_unlocked =
@@ -78,8 +85,30 @@ impl Listing {
         Ok(Manifest {
             dependencies: super::link(ecosystem, &entries),
             unchecked: self.describe_gaps(path),
+            gaps: self.count_gaps(files, path),
             includes: self.includes,
         })
+    }
+
+    /// Counts the gaps by a hash that stays the same when lines move or versions change.
+    fn count_gaps(&self, files: &Files<'_>, path: &str) -> BTreeMap<u64, usize> {
+        let (file, mut counts) = (LazyCell::new(|| files.load(path).ok()), BTreeMap::new());
+        for (gap, subjects) in &self.gaps {
+            for subject in subjects {
+                let line = subject
+                    .rsplit_once("line ")
+                    .and_then(|it| it.1.parse().ok());
+                let text = match line {
+                    Some(line) => (*file).as_ref().map(|it| it.line(line).trim()),
+                    None if *gap == Gap::MissingPom => subject.rsplit_once(':').map(|it| it.0),
+                    None => None,
+                };
+                let mut hasher = DefaultHasher::new();
+                (gap.label(), text.unwrap_or(subject)).hash(&mut hasher);
+                *counts.entry(hasher.finish()).or_default() += 1;
+            }
+        }
+        counts
     }
 
     pub(super) fn describe_gaps(&self, path: &str) -> Vec<Skipped> {
@@ -108,6 +137,20 @@ pub struct Manifest {
     pub unchecked: Vec<Skipped>,
     /// The files that it includes, which must be read as manifests of the same kind.
     pub includes: Vec<String>,
+    /// The number of unresolved declarations with each hash. The hashes must not be stored.
+    pub gaps: BTreeMap<u64, usize>,
+}
+
+impl Manifest {
+    /// Returns whether it leaves something unchecked that an earlier version did not.
+    pub fn adds_gaps_to(&self, old: &Self) -> bool {
+        let is_new = |it: &Skipped| old.unchecked.iter().all(|old| old.reason != it.reason);
+        self.unchecked.iter().any(is_new)
+            || self
+                .gaps
+                .iter()
+                .any(|(hash, count)| old.gaps.get(hash) < Some(count))
+    }
 }
 
 /// The reader of one commit's manifests. It remembers the files that they share.
@@ -169,6 +212,6 @@ impl<'a> Resolver<'a> {
         };
         let listing =
             listing.map_err(|error| Skipped::new(path, SkipReason::Unparsable).because(error))?;
-        listing.finish(path, ecosystem)
+        listing.finish(files, path, ecosystem)
     }
 }

@@ -36,12 +36,13 @@ impl Flow<'_> {
                 continue;
             }
             is_command |= sink.input == Input::CommandLine;
-            if let Some((severity, description)) = self.judge(sink, callee, arguments) {
+            if let Some((severity, description, sources)) = self.judge(sink, callee, arguments) {
                 self.hits.push(Hit {
                     rule: &CODE[sink.class as usize],
                     severity: severity.min(sink.ceiling),
                     line,
                     description,
+                    sources,
                     calls: self.functions.stack.iter().map(|it| it.1).collect(),
                     fix: sink
                         .fix
@@ -72,13 +73,13 @@ impl Flow<'_> {
         }
     }
 
-    /// Returns the severity and the description of a call of a sink, unless it is harmless.
+    /// Returns the severity, the description and the sources of a call of a sink, unless it is harmless.
     fn judge(
         &self,
         sink: &Sink,
         callee: &Value,
         arguments: &[Value],
-    ) -> Option<(Severity, String)> {
+    ) -> Option<(Severity, String, Vec<u32>)> {
         let (class, mut is_interpreted) = (sink.class, sink.class <= Class::Deserialization);
         let input = match sink.input {
             Input::Argument(index) => arguments.get(index).cloned().unwrap_or_default(),
@@ -109,7 +110,18 @@ impl Flow<'_> {
         {
             return None;
         }
-        self.rate(class, is_interpreted, callee, &input, arguments)
+        let (severity, description) =
+            self.rate(class, is_interpreted, callee, &input, arguments)?;
+        let is_reached = class <= Class::Xxe && input.request & class.bit() != 0;
+        Some((
+            severity,
+            description,
+            if is_reached {
+                input.sources
+            } else {
+                Vec::new()
+            },
+        ))
     }
 
     /// Rates the input of a sink. `is_interpreted` says whether the sink runs it as code.
@@ -131,7 +143,7 @@ impl Flow<'_> {
             .skip(1);
         let has_parameters = rest.any(|it| !it.name.starts_with("=>"));
         let built = || format!("The input of `{name}` is built from values of unknown origin.");
-        let line = input.source_line;
+        let line = input.sources.first().copied().unwrap_or_default();
         let reached = || format!("Request data from line {line} reaches `{name}`.");
         let medium = |why: &str| (Medium, why.to_owned());
         Some(match class {
