@@ -8,7 +8,7 @@ use ci_engine::{Error, Result};
 use domain::RepositoryKey;
 use domain::tokens::{Category, Level};
 use frontend_core::api::ApiError;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::{require_git_permissions, signed_in, with_all_permissions};
 use platform_db::{SqlBuilder, sql};
 
 use crate::scope::{Scope, ScopeKind, ScopeSettings};
@@ -107,7 +107,11 @@ impl ScopeSettings {
             }
             ScopeKind::User => Category::User,
             ScopeKind::Organization => Category::Organization,
-            ScopeKind::Repository | ScopeKind::Environment => Category::Repository,
+            ScopeKind::Repository | ScopeKind::Environment => {
+                with_all_permissions(&self.viewer, Level::Write)?;
+                require_git_permissions(&self.viewer, Level::Write)?;
+                return ApiError::refuse_delegated(&self.viewer);
+            }
         };
         signed_in(&self.viewer, Level::Write, category)?;
         ApiError::refuse_delegated(&self.viewer)?;

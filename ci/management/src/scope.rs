@@ -7,8 +7,8 @@ use axum::extract::FromRequestParts;
 use ci_dispatch::runners::Runners;
 use ci_engine::{Engine, Environment, Error, Result};
 use domain::audit::Event;
-use domain::permissions::Reason;
-use domain::tokens::{Category, Level};
+use domain::permissions::{Reason, authorize_unlimited};
+use domain::tokens::{Category, Level, TokenPermission};
 use domain::{Forge, Namespace, Repository, Viewer};
 use frontend_core::api::lookup::{namespace, signed_in};
 use frontend_core::api::{ApiError, SiteAdmin};
@@ -99,6 +99,7 @@ impl ScopeSettings {
                 Scope::Owner(Box::new(namespace(state, &viewer, &parameters.name).await?))
             }
             ScopeKind::User => {
+                ApiError::require(authorize_unlimited(&viewer))?;
                 let level = if parts.method.is_safe() {
                     Level::Read
                 } else {
@@ -109,6 +110,16 @@ impl ScopeSettings {
             ScopeKind::Organization => {
                 let org = Org::<Owners>::from_request_parts(parts, state).await?;
                 Scope::Owner(Box::new(org.into_inner()))
+            }
+            ScopeKind::Repository | ScopeKind::Environment
+                if parts.extensions.get::<TokenPermission>() == Some(&TokenPermission::Secrets) =>
+            {
+                let repo =
+                    Repo::<Administer, frontend_core::permission::Secrets>::from_request_parts(
+                        parts, state,
+                    )
+                    .await?;
+                Scope::Repository(Box::new(repo.into_inner()))
             }
             ScopeKind::Repository | ScopeKind::Environment => {
                 let repo = Repo::<Administer, Actions>::from_request_parts(parts, state).await?;

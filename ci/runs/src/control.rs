@@ -6,9 +6,9 @@ use ci_engine::{
 use ci_logs::Logs;
 use domain::accounts::Owner;
 use domain::audit::Event;
-use domain::permissions::{Audience, Reason, authorize_account};
-use domain::tokens::Level;
-use domain::{Access, Repository, TeamId, Unit, Viewer};
+use domain::permissions::{Audience, Reason, authorize_account_permission};
+use domain::tokens::{Level, TokenPermission};
+use domain::{Access, Repository, TeamId, Viewer};
 use platform_db::{SqlBuilder, sql};
 
 use crate::load_accounts;
@@ -115,7 +115,16 @@ impl Control<'_> {
     /// Decides whether the viewer's credentials can review at all. A reviewer needs only read access,
     /// but a token needs the scope for writing.
     pub fn review_access(self) -> Access {
-        match authorize_account(self.viewer, Level::Write, Unit::Actions.category()) {
+        match authorize_account_permission(self.viewer, Level::Write, TokenPermission::Deployments)
+        {
+            Access::Granted
+                if !self
+                    .viewer
+                    .user()
+                    .is_some_and(|it| self.repo.is_chosen_by(it)) =>
+            {
+                Access::Forbidden(Reason::ChosenRepositories)
+            }
             Access::Granted if self.is_job() => Access::Forbidden(Reason::NotPermitted),
             Access::Granted if self.repo.archived.is_some() => Access::Forbidden(Reason::Archived),
             access => access,

@@ -79,6 +79,8 @@ pub struct User {
     pub may_create_organizations: bool,
     /// The rights of a CI job, if the account stands for one.
     pub job: Option<JobGrant>,
+    /// The only repositories in which the account has its rights, if its token names some.
+    pub chosen_repositories: Option<std::sync::Arc<[crate::RepositoryKey]>>,
     /// The organisation that it belongs to, if it is a service account. This never changes.
     pub service_of: Option<AccountId>,
     /// Whether it is refused because the site requires two-factor authentication and it has none.
@@ -113,6 +115,7 @@ impl User {
             max_repositories: -1,
             may_create_organizations: true,
             job: None,
+            chosen_repositories: None,
             service_of: None,
             must_enroll_two_factor: false,
         }
@@ -275,5 +278,6 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
         login_name: row.text()?,
         must_enroll_two_factor: row.boolean()?,
         job: None,
+        chosen_repositories: None,
     })
 }

@@ -24,6 +24,8 @@ text_enum! {
         Runner = "runner",
         /// The token that registers such runners.
         RunnerToken = "runner_token",
+        /// A token of a service account. It never pauses, but needs rotation when its issuer leaves.
+        ServiceToken = "service_token",
     }
 }
 
@@ -50,6 +52,7 @@ impl Kind {
             Self::Schedule => "scheduled workflow",
             Self::Runner => "runner",
             Self::RunnerToken => "runner registration token",
+            Self::ServiceToken => "service token",
         }
     }
 

@@ -4,7 +4,7 @@ use platform_db::{DbError, Page, Slice, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
-use crate::automations::pause::{RESPONSIBLE, reason, tables};
+use crate::automations::pause::{RESPONSIBLE, lost_authority, reason, tables};
 use crate::automations::{Automations, Kind, Pause, Place};
 use crate::{AccountId, RepositoryKey};
 
@@ -35,6 +35,8 @@ pub struct Automation {
     pub responsible: Option<String>,
     /// Why it is paused, if it is.
     pub pause: Option<Pause>,
+    /// Whether it is a service token whose issuer could no longer issue it.
+    pub needs_rotation: bool,
     /// When it was set up.
     pub created: Timestamp,
 }
@@ -63,12 +65,15 @@ pub struct Tally {
 /// repositories.
 fn within(place: Place) -> Statement {
     let tables = tables(RESPONSIBLE);
-    let from = format!("FROM {tables} WHERE (au.repository_id = 0 OR au_repo.state = 'active')");
+    let from = format!(
+        "FROM {tables} WHERE (au.repository_id = 0 OR au_repo.state = 'active' \
+         OR EXISTS (SELECT 1 FROM tokens t WHERE t.id = au.id))"
+    );
     match place {
         Place::Site => sql!(from),
         Place::Repository(key) => sql!(format!("{from} AND au.repository_id = $1"), key),
         Place::Owner(id) => {
-            let ids = "SELECT id FROM automations WHERE repository_id = 0 AND owner_id = $1 \
+            let ids = "SELECT id FROM automations WHERE repository_id IN (-1, 0) AND owner_id = $1 \
                  UNION ALL SELECT x.id FROM repositories r \
                  JOIN automations x ON x.repository_id = r.id WHERE r.owner_id = $1";
             sql!(format!("{from} AND au.id IN ({ids})"), id)
@@ -82,8 +87,10 @@ fn select(place: Place) -> SqlBuilder {
          COALESCE(au_owner.is_organization, 0) AS is_of_organization, au_repo.id AS repository_id, \
          au_owner.name || '/' || au_repo.name AS repository, \
          (SELECT c.name FROM users c WHERE c.id = au.creator_id) AS creator, au.responsible_id, \
-         au_user.name AS responsible, {} AS pause, au.created",
-        reason()
+         au_user.name AS responsible, {} AS pause, au.created, \
+         CASE WHEN au.kind = 'service_token' AND ({}) IS NOT NULL THEN 1 ELSE 0 END AS needs_rotation",
+        reason(),
+        lost_authority()
     )));
     query.push(within(place));
     query
@@ -118,6 +125,13 @@ impl Automations {
     pub async fn find(&self, place: Place, id: i64) -> Result<Option<Automation>, DbError> {
         let query = select(place).push(sql!("AND au.id = $1", id)).build();
         self.db.fetch_optional(query).await
+    }
+
+    /// Finds those of a page of automations that exist.
+    #[boxed::future]
+    pub async fn by_ids(&self, ids: &[i64]) -> Result<Vec<Automation>, DbError> {
+        let query = select(Place::Site).push_in("AND au.id", ids).build();
+        self.db.fetch_all(query).await
     }
 
     /// Counts the working automations, in a place and below it, that depend on a page of users.

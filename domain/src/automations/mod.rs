@@ -34,7 +34,10 @@ pub struct Automations {
 
 impl Automations {
     pub(crate) fn new(db: Db) -> Self {
-        let sources = Arc::new(RwLock::new(vec![crate::keys::DEPLOY_KEYS]));
+        let sources = Arc::new(RwLock::new(vec![
+            crate::keys::DEPLOY_KEYS,
+            crate::tokens::SERVICE_TOKENS,
+        ]));
         Self { db, sources }
     }
 

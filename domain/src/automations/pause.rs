@@ -66,10 +66,18 @@ pub(super) fn tables(user: &str) -> String {
 }
 
 /// Returns the expression over [`tables`] that is a [`Pause`] or NULL.
+pub(super) fn reason() -> String {
+    format!(
+        "CASE WHEN au.kind <> 'service_token' THEN {} END",
+        lost_authority()
+    )
+}
+
+/// Like [`reason`], also for the kinds that keep working.
 ///
 /// Collaborators and site administrators keep their rights in a transfer, but they do not speak for
 /// the new owner. What sends content therefore continues only for that owner's own people.
-pub(super) fn reason() -> String {
+pub(super) fn lost_authority() -> String {
     format!(
         "CASE WHEN au_owner.is_active = 0 AND au_owner.is_organization = 0 THEN 'owner_disabled' \
          WHEN au_user.is_deleted = 1 THEN 'user_deleted' \

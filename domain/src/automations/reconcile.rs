@@ -63,6 +63,8 @@ pub enum Origin {
     Stored(Option<AccountId>),
     /// It is the actor of the audit event with this action and these details.
     Audited(&'static str, Vec<(&'static str, String)>),
+    /// The same, where the event has one of two actions.
+    AuditedEither([&'static str; 2], Vec<(&'static str, String)>),
 }
 
 /// The job that calls [`Automations::reconcile`].
@@ -173,18 +175,20 @@ impl Automations {
     }
 
     async fn creator(&self, row: &SourceRow, origin: Origin) -> Result<Option<AccountId>, DbError> {
-        let (action, expected) = match origin {
+        let ([action, other], expected) = match origin {
             Origin::Stored(user) => return Ok(user),
-            Origin::Audited(action, expected) => (action, expected),
+            Origin::Audited(action, expected) => ([action; 2], expected),
+            Origin::AuditedEither(actions, expected) => (actions, expected),
         };
         let query = sql!(
-            "SELECT actor_id, details FROM audit_events WHERE action = $1 AND created >= $2 \
+            "SELECT actor_id, details FROM audit_events WHERE action IN ($1, $6) AND created >= $2 \
              AND created <= $3 AND COALESCE(repository_id, 0) = $4 ORDER BY created, id LIMIT $5",
             action,
             row.created,
             row.created.plus(AUDIT_WINDOW),
             row.repository_id,
             AUDIT_EVENTS,
+            other,
         );
         let events: Vec<(Option<AccountId>, String)> = self.db.fetch_all(query).await?;
         let found = events.into_iter().find(|(_, details)| {

@@ -23,10 +23,12 @@ pub struct NewAutomation<'a> {
 
 impl NewAutomation<'_> {
     /// Returns the statement that adds its row. `owner_id` and `repository_id` are 0 where the place
-    /// has none.
-    pub(super) fn insert(self, created: Timestamp, on_conflict: &str) -> Statement {
+    /// has none. A service token has the repository -1, which hides its row from release 1.0.0: that
+    /// cannot decode the kind.
+    pub(crate) fn insert(self, created: Timestamp, on_conflict: &str) -> Statement {
         let (owner, repository) = match self.place {
             Place::Site => (0, 0),
+            Place::Owner(id) if self.kind == Kind::ServiceToken => (id.0, -1),
             Place::Owner(id) => (id.0, 0),
             Place::Repository(key) => (0, key.0),
         };

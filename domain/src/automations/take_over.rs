@@ -3,7 +3,7 @@
 use platform_db::{Batch, Db, DbError, sql};
 
 use crate::audit::Event;
-use crate::automations::{Automation, Automations, Pause, pause_of};
+use crate::automations::{Automation, Automations, Kind, Pause, pause_of};
 use crate::organizations::Change;
 use crate::{AccountId, Failure};
 
@@ -16,6 +16,11 @@ pub enum TakeOverError {
     /// It would stay paused.
     #[error("its owner's account is disabled: enable the account or transfer the repository first")]
     OwnerDisabled,
+    /// Its issuer would still know the secret.
+    #[error(
+        "a service token cannot be taken over: rotate it in the settings of its service account"
+    )]
+    NeedsRotation,
     /// It is no longer what the user saw, or the user's rights have changed.
     #[error("the automation or your access to it has changed meanwhile; load it again")]
     Changed,
@@ -28,7 +33,7 @@ impl TakeOverError {
     /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::OwnerDisabled | Self::Changed => Failure::Conflict,
+            Self::OwnerDisabled | Self::NeedsRotation | Self::Changed => Failure::Conflict,
             Self::Db(error) => error.failure(),
         }
     }
@@ -45,6 +50,9 @@ impl Automations {
     ) -> Result<(), TakeOverError> {
         if automation.pause == Some(Pause::OwnerDisabled) {
             return Err(TakeOverError::OwnerDisabled);
+        }
+        if automation.kind == Kind::ServiceToken {
+            return Err(TakeOverError::NeedsRotation);
         }
         let (id, mut change) = (automation.id, Change::new());
         let update = sql!(

@@ -4,7 +4,7 @@ use crate::accounts::{Owner, Visibility};
 use crate::keys::DeployKey;
 use crate::permissions::{AccessLevel, Grant, JobPermission, Rights, SignedIn, Unit, Viewer};
 use crate::repositories::RepositoryVisibility;
-use crate::tokens::{Category, Level};
+use crate::tokens::{Category, Level, TokenPermission};
 use crate::{Repository, User};
 
 /// An action on a repository.
@@ -94,6 +94,17 @@ pub enum Reason {
         /// The required category.
         category: Category,
     },
+    /// The account has the permission, but its token does not.
+    #[error("the access token lacks the permission {name}:{level}", name = permission.name())]
+    Permission {
+        /// The required permission.
+        permission: TokenPermission,
+        /// The required level.
+        level: Level,
+    },
+    /// The token is limited to some repositories.
+    #[error("the access token is limited to chosen repositories, and this goes beyond them")]
+    ChosenRepositories,
     /// A CI job lacks a permission in its own repository. It may not see the resource.
     #[error("{advice}", advice = permission.advice(*level))]
     JobPermission {
@@ -125,13 +136,49 @@ pub fn authorize_unit(
     let Some(repository) = repository else {
         return Access::Hidden;
     };
+    let check = |permission| {
+        authorize_as(
+            viewer,
+            action,
+            unit,
+            (action.scope_level(), permission),
+            repository,
+        )
+    };
+    match (action, unit) {
+        (Action::Read, None) => check(TokenPermission::Metadata),
+        (Action::Read | Action::Write, _) => {
+            check(TokenPermission::of_unit(unit.unwrap_or(Unit::Code)))
+        }
+        // Moderating needs the unit's permission, and either its whole category or administration.
+        (_, Some(unit @ (Unit::Issues | Unit::Pulls | Unit::Packages))) => {
+            let is_whole = |it: &SignedIn| it.scopes.include(Level::Write, unit.category());
+            match check(TokenPermission::of_unit(unit)) {
+                Access::Granted if !viewer.signed_in().is_some_and(is_whole) => {
+                    check(TokenPermission::Administration)
+                }
+                access => access,
+            }
+        }
+        _ => check(TokenPermission::Administration),
+    }
+}
+
+/// Like [`authorize_unit`], where a token needs the permission `needed` in place of the unit's.
+pub fn authorize_as(
+    viewer: &Viewer,
+    action: Action,
+    unit: Option<Unit>,
+    needed: (Level, TokenPermission),
+    repository: &Repository,
+) -> Access {
     let grant = repository.grant;
-    let access = decide(viewer, action, unit, repository, grant);
+    let access = decide(viewer, action, unit, needed, repository, grant);
     let access = unit.map_or(access, |unit| {
         super::job::explain(access, viewer, action, unit, repository)
     });
     access.explain_withheld(grant, |grant| {
-        decide(viewer, action, unit, repository, grant)
+        decide(viewer, action, unit, needed, repository, grant)
     })
 }
 
@@ -139,6 +186,7 @@ fn decide(
     viewer: &Viewer,
     action: Action,
     unit: Option<Unit>,
+    (token_level, permission): (Level, TokenPermission),
     repository: &Repository,
     grant: Grant,
 ) -> Access {
@@ -160,9 +208,13 @@ fn decide(
     };
     let access = match viewer {
         _ if level == AccessLevel::None => Access::Hidden,
+        Viewer::SignedIn(someone)
+            if token_level == Level::Write && !repository.is_chosen_by(&someone.user) =>
+        {
+            Access::Forbidden(Reason::ChosenRepositories)
+        }
         Viewer::SignedIn(someone) if level >= action.level() => {
-            let category = unit.map_or(Category::Repository, Unit::category);
-            require(someone, action.scope_level(), category)
+            require_permission(someone, token_level, permission)
         }
         _ if level >= action.level() => Access::Granted,
         Viewer::Anonymous => Access::SignIn,
@@ -183,15 +235,31 @@ impl Repository {
 
     /// Returns whether the viewer may know of the repository.
     pub fn is_visible_to(&self, viewer: &Viewer) -> bool {
-        decide(viewer, Action::Read, None, self, self.grant) != Access::Hidden
+        let needed = (Level::Read, TokenPermission::Metadata);
+        decide(viewer, Action::Read, None, needed, self, self.grant) != Access::Hidden
     }
 
-    /// Returns a user's rights, whatever the scopes of the credentials.
+    /// Returns false if the user acts with a token for other repositories.
+    pub fn is_chosen_by(&self, user: &User) -> bool {
+        user.chosen_repositories
+            .as_ref()
+            .is_none_or(|keys| keys.contains(&self.key))
+    }
+
+    /// Returns a user's rights. A token's choice of repositories counts, but its permissions do not.
     pub fn rights_of(&self, user: &User) -> Rights {
         self.rights_with(user, self.grant)
     }
 
     fn rights_with(&self, user: &User, grant: Grant) -> Rights {
+        let rights = self.account_rights(user, grant);
+        match self.is_chosen_by(user) {
+            true => rights,
+            false => Rights(rights.0 & Rights::READ.0).only_if(self.is_public()),
+        }
+    }
+
+    fn account_rights(&self, user: &User, grant: Grant) -> Rights {
         if let Some(job) = &user.job {
             return job.rights.only_if(job.repository == self.key)
                 | Rights::READ.only_if(self.is_public());
@@ -225,10 +293,31 @@ pub fn authorize_account(viewer: &Viewer, level: Level, category: Category) -> A
     }
 }
 
+/// Like [`authorize_account`], for one permission.
+pub fn authorize_account_permission(
+    viewer: &Viewer,
+    level: Level,
+    permission: TokenPermission,
+) -> Access {
+    viewer.signed_in().map_or(Access::SignIn, |it| {
+        require_permission(it, level, permission)
+    })
+}
+
+/// Refuses a token for chosen repositories, for what concerns all repositories of an owner.
+pub fn authorize_unlimited(viewer: &Viewer) -> Access {
+    match viewer.signed_in().and_then(|it| it.scopes.repositories()) {
+        Some(_) => Access::Forbidden(Reason::ChosenRepositories),
+        None => Access::Granted,
+    }
+}
+
 /// Decides whether a viewer may read a category of what anonymous clients may read too: a token
-/// still needs the scope.
+/// still needs the scope, or a permission that [opens its listings](crate::Scopes::browse).
 pub fn authorize_browsing(viewer: &Viewer, category: Category) -> Access {
-    let someone = viewer.signed_in();
+    let someone = viewer
+        .signed_in()
+        .filter(|it| it.must_enroll_two_factor() || !it.scopes.browse(category));
     someone.map_or(Access::Granted, |it| require(it, Level::Read, category))
 }
 
@@ -247,8 +336,24 @@ pub(super) fn require(someone: &SignedIn, level: Level, category: Category) -> A
         Access::Forbidden(Reason::TwoFactor)
     } else if someone.scopes.allow(level, category) {
         Access::Granted
+    } else if someone.scopes.include(level, category) {
+        Access::Forbidden(Reason::ChosenRepositories)
     } else {
         Access::Forbidden(Reason::Scope { level, category })
+    }
+}
+
+pub(super) fn require_permission(
+    someone: &SignedIn,
+    level: Level,
+    permission: TokenPermission,
+) -> Access {
+    match someone.must_enroll_two_factor() {
+        true => Access::Forbidden(Reason::TwoFactor),
+        false => someone
+            .scopes
+            .lack(level, permission)
+            .map_or(Access::Granted, Access::Forbidden),
     }
 }
 

@@ -1,11 +1,15 @@
 //! SQL conditions for listings. They select what the decision functions do not hide. Like those,
-//! they honour `public-only`; a route checks the token's other scopes itself.
+//! they honour `public-only`, chosen repositories and single permissions. A route checks the token's
+//! category itself.
 
 use platform_db::{SqlBuilder, Statement, sql};
 
 use crate::permissions::authorize::privileged_user;
 use crate::permissions::{ACCESS_IN_EFFECT, Rights, Unit};
+use crate::tokens::{Category, Level, TokenPermission};
 use crate::{AccountId, Viewer};
+
+const IS_PUBLIC: &str = "r.is_private = 0 AND u.visibility = 'public'";
 
 /// Returns the condition that the account `$1` has any of `rights` throughout the owner `column`.
 fn on_owner(column: &str, rights: Rights) -> String {
@@ -75,6 +79,38 @@ pub fn visible_repositories(viewer: &Viewer) -> Statement {
 
 /// Like [`visible_repositories`], for those whose `unit` is enabled and readable by the viewer.
 pub fn readable_repositories(viewer: &Viewer, unit: Unit) -> Statement {
+    let lacks_unit = viewer.signed_in().is_some_and(|someone| {
+        let scopes = &someone.scopes;
+        let is_covered = scopes.has(Level::Read, TokenPermission::of_unit(unit))
+            || (unit == Unit::Pulls && scopes.include(Level::Read, Category::Issue));
+        !is_covered && !scopes.permissions().is_empty()
+    });
+    let mut condition = SqlBuilder::new(with_unit(viewer, unit));
+    if lacks_unit {
+        condition.push(sql!(format!("AND {IS_PUBLIC}")));
+    }
+    condition.build()
+}
+
+/// Like [`readable_repositories`] for the inbox, whose own scope covers every unit. A token for
+/// chosen repositories gets only those.
+pub fn notifying_repositories(viewer: &Viewer, unit: Unit) -> Statement {
+    let mut condition = SqlBuilder::new(with_unit(viewer, unit));
+    if let Some(chosen) = chosen_repositories(viewer, "r.id") {
+        condition.push(sql!(format!("AND {chosen}")));
+    }
+    condition.build()
+}
+
+/// Returns the condition that `column` is one of the repositories of the viewer's token, if it names
+/// some. The ids are written out, because a query may repeat them beyond the limit of parameters.
+pub fn chosen_repositories(viewer: &Viewer, column: &str) -> Option<String> {
+    let keys = viewer.user()?.chosen_repositories.as_ref()?;
+    let ids: Vec<_> = keys.iter().map(ToString::to_string).collect();
+    Some(format!("{column} IN ({})", ids.join(",")))
+}
+
+fn with_unit(viewer: &Viewer, unit: Unit) -> Statement {
     let is_enabled = sql!(format!("(r.disabled_units & {}) = 0 AND", unit.bit()));
     SqlBuilder::new(is_enabled)
         .push(repositories_with(viewer, Rights(unit.bit())))
@@ -82,7 +118,16 @@ pub fn readable_repositories(viewer: &Viewer, unit: Unit) -> Statement {
 }
 
 fn repositories_with(viewer: &Viewer, rights: Rights) -> Statement {
-    const IS_PUBLIC: &str = "r.is_private = 0 AND u.visibility = 'public'";
+    let of_account = account_repositories_with(viewer, rights);
+    match chosen_repositories(viewer, "r.id") {
+        Some(chosen) => SqlBuilder::new(of_account)
+            .push(sql!(format!("AND (({IS_PUBLIC}) OR {chosen})")))
+            .build(),
+        None => of_account,
+    }
+}
+
+fn account_repositories_with(viewer: &Viewer, rights: Rights) -> Statement {
     let someone = match viewer {
         Viewer::Anonymous => return sql!(IS_PUBLIC),
         Viewer::DeployKey(key) => return sql!("r.id = $1", key.repository),

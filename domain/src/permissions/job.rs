@@ -1,77 +1,13 @@
 //! The `permissions` of CI jobs, and the refusals that name them.
 
-use crate::permissions::{Access, AccessLevel, Action, Reason, Rights, Unit, authorize_unit};
-use crate::tokens::{JobGrant, Level};
+use crate::permissions::{Access, AccessLevel, Action, Reason, Rights, Unit, authorize_as};
+use crate::tokens::{JobGrant, Level, TokenPermission};
 use crate::{Repository, Viewer};
 
-/// A key of a workflow's `permissions`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum JobPermission {
-    /// Workflows, runs and artifacts.
-    Actions,
-    /// Check runs and suites.
-    Checks,
-    /// Code, releases and the wiki.
-    Contents,
-    /// Deployments.
-    Deployments,
-    /// Issues.
-    Issues,
-    /// Packages.
-    Packages,
-    /// Project boards.
-    Projects,
-    /// Pull requests.
-    PullRequests,
-    /// The results of security tools.
-    SecurityEvents,
-    /// Commit statuses.
-    Statuses,
-}
+/// A key of a workflow's `permissions`. Jobs never get those for administration or accounts.
+pub type JobPermission = TokenPermission;
 
-impl JobPermission {
-    /// Every permission.
-    pub const ALL: [Self; 10] = [
-        Self::Actions,
-        Self::Checks,
-        Self::Contents,
-        Self::Deployments,
-        Self::Issues,
-        Self::Packages,
-        Self::Projects,
-        Self::PullRequests,
-        Self::SecurityEvents,
-        Self::Statuses,
-    ];
-
-    /// Returns its key in a workflow.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Actions => "actions",
-            Self::Checks => "checks",
-            Self::Contents => "contents",
-            Self::Deployments => "deployments",
-            Self::Issues => "issues",
-            Self::Packages => "packages",
-            Self::Projects => "repository-projects",
-            Self::PullRequests => "pull-requests",
-            Self::SecurityEvents => "security-events",
-            Self::Statuses => "statuses",
-        }
-    }
-
-    /// Returns the permission that covers a unit.
-    pub fn of_unit(unit: Unit) -> Self {
-        match unit {
-            Unit::Code | Unit::Releases | Unit::Wiki => Self::Contents,
-            Unit::Issues => Self::Issues,
-            Unit::Pulls => Self::PullRequests,
-            Unit::Packages => Self::Packages,
-            Unit::Actions => Self::Actions,
-            Unit::Projects => Self::Projects,
-        }
-    }
-
+impl TokenPermission {
     /// Returns the rights that store a level. Writing statuses and findings are flags of the grant.
     fn rights(self, level: Level) -> Rights {
         let access = match (self, level) {
@@ -139,7 +75,10 @@ impl JobGrant {
             JobPermission::Statuses | JobPermission::SecurityEvents if level == Level::Write => {
                 false
             }
-            _ => self.rights.contains(permission.rights(level)),
+            _ => {
+                let needed = permission.rights(level);
+                needed != Rights::NONE && self.rights.contains(needed)
+            }
         }
     }
 }
@@ -151,7 +90,7 @@ fn own_job(viewer: &Viewer, unit: Unit, repository: &Repository) -> Option<JobGr
     (job.repository == repository.key && is_available).then_some(job)
 }
 
-/// Decides an action that people perform by their rights on `unit`, and for which jobs have a
+/// Decides an action that people perform by their rights on `unit`, and for which tokens have a
 /// permission of its own, such as `checks`. A job that may read the unit needs it only to write.
 pub fn authorize_with_job_permission(
     viewer: &Viewer,
@@ -160,11 +99,11 @@ pub fn authorize_with_job_permission(
     permission: JobPermission,
     repository: &Repository,
 ) -> Access {
-    let access = authorize_unit(viewer, action, Some(unit), Some(repository));
+    let level = action.scope_level();
+    let access = authorize_as(viewer, action, Some(unit), (level, permission), repository);
     let Some(job) = own_job(viewer, unit, repository) else {
         return access;
     };
-    let level = action.scope_level();
     match (action, job.has(permission, level)) {
         (Action::Administer | Action::Own, _) => access,
         (Action::Write, true) if repository.archived.is_some() => {

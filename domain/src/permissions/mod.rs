@@ -23,18 +23,21 @@ mod unit;
 mod viewer;
 
 pub use authorize::{
-    Access, Action, Reason, authorize, authorize_account, authorize_administration,
-    authorize_browsing, authorize_unit, may_see_account, privileged_user,
+    Access, Action, Reason, authorize, authorize_account, authorize_account_permission,
+    authorize_administration, authorize_as, authorize_browsing, authorize_unit,
+    authorize_unlimited, may_see_account, privileged_user,
 };
 pub use conditions::{
-    granted_owners, granted_repositories, listed_owners, readable_repositories, visible_accounts,
-    visible_repositories,
+    chosen_repositories, granted_owners, granted_repositories, listed_owners,
+    notifying_repositories, readable_repositories, visible_accounts, visible_repositories,
 };
 pub use flow::{Consent, Flow, Widening};
 pub use grant::{ACCESS_IN_EFFECT, Grant, Subject};
 pub use job::{JobPermission, authorize_with_job_permission};
 pub use listed::Admitted;
-pub use namespace::{Audience, Namespace, authorize_namespace, authorize_organization};
+pub use namespace::{
+    Audience, Namespace, authorize_namespace, authorize_organization, authorize_organization_part,
+};
 pub use rights::{AccessLevel, Rights};
 pub use unit::{Unit, Units};
 pub use viewer::{Means, SignedIn, Viewer};

@@ -1,9 +1,9 @@
 //! Decisions about a user or an organisation as the owner of repositories and packages.
 
 use crate::accounts::Owner;
-use crate::permissions::authorize::{privileged_user, require};
-use crate::permissions::{Access, Grant, Reason, Rights, may_see_account};
-use crate::tokens::{Category, Level};
+use crate::permissions::authorize::{privileged_user, require, require_permission};
+use crate::permissions::{Access, Grant, Reason, Rights, authorize_unlimited, may_see_account};
+use crate::tokens::{Category, Level, TokenPermission};
 use crate::{User, Viewer};
 
 /// A user or an organisation, with the grant of the viewer for whom it was loaded.
@@ -96,23 +96,46 @@ pub fn authorize_organization(
     level: Level,
     organization: &Namespace,
 ) -> Access {
-    organization.decide(|it| decide_audience(viewer, audience, level, it))
+    authorize_organization_part(viewer, audience, level, None, organization)
+}
+
+/// Like [`authorize_organization`], where `permission` suffices for a token.
+pub fn authorize_organization_part(
+    viewer: &Viewer,
+    audience: Audience,
+    level: Level,
+    permission: Option<TokenPermission>,
+    organization: &Namespace,
+) -> Access {
+    organization.decide(|it| decide_audience(viewer, audience, level, permission, it))
 }
 
 fn decide_audience(
     viewer: &Viewer,
     audience: Audience,
     level: Level,
+    permission: Option<TokenPermission>,
     organization: &Namespace,
 ) -> Access {
     if !organization.is_visible_to(viewer) {
         return Access::Hidden;
     }
+    let is_for_owners = matches!(audience, Audience::Owners | Audience::Billing);
     let is_included = organization.includes(viewer, audience);
     match viewer.signed_in() {
         None if is_included && level == Level::Read => Access::Granted,
         None => Access::SignIn,
-        Some(someone) if is_included => require(someone, level, Category::Organization),
+        // Settings, logs and usage reveal the other repositories.
+        Some(someone) if someone.scopes.repositories().is_some() && is_for_owners => {
+            Access::Forbidden(Reason::ChosenRepositories)
+        }
+        Some(someone) if is_included => match permission {
+            Some(permission) => require_permission(someone, level, permission),
+            None if level == Level::Read && !is_for_owners => {
+                require_permission(someone, level, TokenPermission::Members)
+            }
+            None => require(someone, level, Category::Organization),
+        },
         Some(someone) if someone.scopes.public_only() => Access::Forbidden(Reason::PublicOnly),
         Some(_) => Access::Forbidden(Reason::NotPermitted),
     }
@@ -134,5 +157,13 @@ fn decide_creation(viewer: &Viewer, namespace: &Namespace) -> Access {
     if !namespace.is_visible_to(viewer) {
         return Access::Forbidden(Reason::PublicOnly);
     }
-    require(someone, Level::Write, Category::Repository)
+    let checks = [
+        authorize_unlimited(viewer),
+        require_permission(someone, Level::Write, TokenPermission::Administration),
+        require_permission(someone, Level::Write, TokenPermission::Contents),
+    ];
+    checks
+        .into_iter()
+        .find(|it| *it != Access::Granted)
+        .unwrap_or(Access::Granted)
 }

@@ -1,10 +1,11 @@
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 use storage_node_api::{RepositoryId, Timestamp};
 
-use crate::permissions::{Rights, Subject, granted_owners};
+use crate::permissions::{Rights, Subject, authorize_as, chosen_repositories, granted_owners};
 use crate::repositories::repository::{read_row, select_columns};
 use crate::repositories::{Repositories, Repository};
-use crate::{Access, AccountId, Action, Page, RepositoryKey, Slice, Viewer, authorize};
+use crate::tokens::{Level, TokenPermission};
+use crate::{Access, AccountId, Action, Page, RepositoryKey, Slice, Viewer};
 
 /// What repositories are called in table `removals`.
 pub(super) const KIND: &str = "repository";
@@ -20,12 +21,20 @@ pub struct RemovedRepository {
     pub until: Timestamp,
 }
 
+impl Repository {
+    /// Decides whether the viewer may delete, restore or purge it.
+    pub fn authorize_deletion(&self, viewer: &Viewer) -> Access {
+        let needed = (Level::Write, TokenPermission::Deletion);
+        authorize_as(viewer, Action::Own, Some(self.git_unit()), needed, self)
+    }
+}
+
 impl RemovedRepository {
     /// Decides whether the viewer may restore or purge it. It is hidden from all but its owners.
     pub fn authorize(&self, viewer: &Viewer) -> Access {
         let rights = viewer.user().map(|user| self.repository.rights_of(user));
         match rights.is_some_and(|rights| rights.contains(Rights::OWN)) {
-            true => authorize(viewer, Action::Own, Some(&self.repository)),
+            true => self.repository.authorize_deletion(viewer),
             false => Access::Hidden,
         }
     }
@@ -82,6 +91,9 @@ impl Repositories {
         if let Some(owner) = owner {
             let owned = granted_owners(owner, "r.owner_id", Rights::OWN);
             condition.push(sql!("AND")).push(owned);
+        }
+        if let Some(chosen) = chosen_repositories(viewer, "r.id") {
+            condition.push(sql!(format!("AND {chosen}")));
         }
         if someone.scopes.public_only() {
             condition.push(sql!("AND r.is_private = 0 AND u.visibility = 'public'"));

@@ -40,7 +40,7 @@ pub enum CreateTokenError {
     Expiry,
     /// A service account's token would have a scope that is for people.
     #[error(
-        "a service account's token cannot have the scopes all, write:user, read:admin or write:admin"
+        "a service account's token cannot have the scopes all, write:user, read:admin or write:admin, nor change its own account"
     )]
     PersonalScope,
     /// The token would allow more than the credentials that request it.
@@ -89,7 +89,7 @@ impl Tokens {
         let event = Event::new("token.create", &token.name)
             .owner(account)
             .detail("credential", format!("token {}", token.id))
-            .detail("scopes", token.scopes.to_text());
+            .detail("scopes", token.scopes.summary());
         change.execute(&self.db, [event]).await?;
         Ok((token, secret))
     }

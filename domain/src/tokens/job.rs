@@ -70,7 +70,10 @@ impl Scopes {
     /// independent of the stored row, which an administrator can edit.
     pub(crate) fn holder(&self, stored: User) -> User {
         match self.job {
-            None => stored,
+            None => User {
+                chosen_repositories: self.repositories.clone(),
+                ..stored
+            },
             job => User {
                 job,
                 is_restricted: true,

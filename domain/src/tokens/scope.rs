@@ -1,8 +1,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 use super::delegated::DELEGATED_PREFIX;
-use super::{JobGrant, PackageScope};
+use super::{JobGrant, PackageScope, TokenPermission};
+use crate::RepositoryKey;
+
+/// The most chosen repositories of one token.
+pub const MAX_REPOSITORIES: usize = 100;
+
+/// The start of a personal or service token's stored scopes, if they have permissions or chosen
+/// repositories. Release 1.0.0 reads them as an application's token that allows nothing, so it can
+/// still list and revoke the token.
+const NARROW_PREFIX: &str = "oauth:personal,";
+
+/// The text before the ids of the chosen repositories, which end the stored scopes.
+const REPOSITORIES: &str = ",repositories:";
 
 /// The most `package-only:` scopes of one token.
 const MAX_PACKAGE_SCOPES: usize = 32;
@@ -43,6 +56,8 @@ pub enum Level {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scopes {
     levels: BTreeMap<Category, Level>,
+    permissions: BTreeMap<TokenPermission, Level>,
+    pub(super) repositories: Option<Arc<[RepositoryKey]>>,
     public_only: bool,
     packages: BTreeSet<PackageScope>,
     pub(super) job: Option<JobGrant>,
@@ -53,7 +68,7 @@ pub struct Scopes {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ScopeError {
     /// Not one of the names.
-    #[error("unknown token scope {0:?}: use \"all\", \"public-only\", or \"read:\" or \"write:\" and one of {list}", list = Category::names())]
+    #[error("unknown token scope {0:?}: use \"all\", \"public-only\", or \"read:\" or \"write:\" and one of {list}; or a permission such as \"contents:read\"", list = Category::names())]
     Unknown(String),
     /// No scope at all.
     #[error("a token needs at least one scope, such as \"read:repository\"")]
@@ -67,6 +82,25 @@ pub enum ScopeError {
     /// More `package-only:` scopes than the limit.
     #[error("a token can have at most {MAX_PACKAGE_SCOPES} package-only scopes")]
     TooManyPackages,
+    /// A permission that does not exist.
+    #[error("unknown permission {0:?}: use one of {list}", list = TokenPermission::ALL.map(TokenPermission::name).join(", "))]
+    UnknownPermission(String),
+    /// A level that the permission cannot have.
+    #[error("the level of the permission {name} must be {levels}")]
+    Level {
+        /// The permission's name.
+        name: &'static str,
+        /// Its possible levels.
+        levels: String,
+    },
+    /// No chosen repository, or more than the limit.
+    #[error("choose 1 to {MAX_REPOSITORIES} repositories")]
+    RepositoryCount,
+    /// A scope that would undo the choice of repositories.
+    #[error(
+        "a token for chosen repositories cannot have {0}, which affects other repositories too"
+    )]
+    BeyondRepositories(String),
 }
 
 impl Category {
@@ -98,6 +132,11 @@ impl Category {
         }
     }
 
+    /// Returns whether a token's choice of repositories limits it.
+    pub fn is_in_repositories(self) -> bool {
+        matches!(self, Self::Repository | Self::Issue | Self::Package)
+    }
+
     fn names() -> String {
         Self::ALL.map(Self::name).join(", ")
     }
@@ -120,6 +159,8 @@ impl Scopes {
             .map(|category| (category, Level::Write));
         Self {
             levels: levels.collect(),
+            permissions: BTreeMap::new(),
+            repositories: None,
             public_only: false,
             packages: BTreeSet::new(),
             job: None,
@@ -164,15 +205,12 @@ impl Scopes {
     pub fn parse<'a>(names: impl IntoIterator<Item = &'a str>) -> Result<Self, ScopeError> {
         let mut scopes = Self {
             levels: BTreeMap::new(),
-            public_only: false,
-            packages: BTreeSet::new(),
-            job: None,
-            is_delegated: false,
+            ..Self::all()
         };
         for name in names {
             scopes.add(name)?;
         }
-        if scopes.levels.is_empty() {
+        if scopes.is_empty() {
             Err(ScopeError::None)
         } else {
             Ok(scopes)
@@ -191,6 +229,12 @@ impl Scopes {
                     return Err(ScopeError::TooManyPackages);
                 }
             }
+            _ if is_permission(name) => {
+                let (name, level) = name.split_once(':').unwrap_or_default();
+                let (permission, level) = parse_permission(name, level)?;
+                let held = self.permissions.entry(permission).or_insert(level);
+                *held = (*held).max(level);
+            }
             _ => {
                 let (level, category) = parse_one(name)
                     .ok_or_else(|| ScopeError::Unknown(name.chars().take(64).collect()))?;
@@ -201,7 +245,59 @@ impl Scopes {
         Ok(())
     }
 
-    /// Their names, as few as say it.
+    /// Limits them to some repositories. Elsewhere the token only reads what is public.
+    pub fn limited_to(mut self, repositories: BTreeSet<RepositoryKey>) -> Result<Self, ScopeError> {
+        if !(1..=MAX_REPOSITORIES).contains(&repositories.len()) {
+            return Err(ScopeError::RepositoryCount);
+        }
+        for (category, level) in &self.levels {
+            if let (Category::Admin, _) | (Category::Organization | Category::User, Level::Write) =
+                (category, level)
+            {
+                return Err(ScopeError::BeyondRepositories(format!(
+                    "{level}:{}",
+                    category.name()
+                )));
+            }
+        }
+        for (permission, level) in &self.permissions {
+            let is_harmless = matches!(
+                (permission, level),
+                (TokenPermission::Members, Level::Read)
+                    | (TokenPermission::OrganizationProjects, _)
+            );
+            if permission.category() == Category::Organization && !is_harmless {
+                return Err(ScopeError::BeyondRepositories(format!(
+                    "{}:{level}",
+                    permission.name()
+                )));
+            }
+        }
+        self.repositories = Some(repositories.into_iter().collect());
+        Ok(self)
+    }
+
+    /// Returns the chosen repositories, or `None` if the token is for all.
+    pub fn repositories(&self) -> Option<&[RepositoryKey]> {
+        self.repositories.as_deref()
+    }
+
+    /// Returns the permissions that were granted by name.
+    pub fn permissions(&self) -> &BTreeMap<TokenPermission, Level> {
+        &self.permissions
+    }
+
+    /// Returns the level at which a category was granted by name.
+    pub fn level(&self, category: Category) -> Option<Level> {
+        self.levels.get(&category).copied()
+    }
+
+    /// Returns whether they allow nothing.
+    pub fn is_empty(&self) -> bool {
+        self.levels.is_empty() && self.permissions.is_empty()
+    }
+
+    /// Returns their names. The chosen repositories have none.
     pub fn names(&self) -> Vec<String> {
         let mut names = Vec::new();
         if self.public_only {
@@ -214,6 +310,11 @@ impl Scopes {
                 |(category, level): (&Category, &Level)| format!("{level}:{}", category.name());
             names.extend(self.levels.iter().map(one));
         }
+        names.extend(
+            self.permissions
+                .iter()
+                .map(|(it, level)| format!("{}:{level}", it.name())),
+        );
         names.extend(self.packages.iter().map(ToString::to_string));
         names
     }
@@ -231,7 +332,11 @@ impl Scopes {
 
     /// Returns the same scopes without the right to write.
     pub(crate) fn read_only(mut self) -> Self {
-        for level in self.levels.values_mut() {
+        for level in self
+            .levels
+            .values_mut()
+            .chain(self.permissions.values_mut())
+        {
             *level = Level::Read;
         }
         self
@@ -242,35 +347,78 @@ impl Scopes {
         *self == Self::all()
     }
 
-    /// Whether they include this much of that category.
-    pub fn allow(&self, level: Level, category: Category) -> bool {
-        self.levels
-            .get(&category)
-            .is_some_and(|held| *held >= level)
-    }
-
     /// Whether private things stay hidden.
     pub fn public_only(&self) -> bool {
         self.public_only
     }
 
+    /// Returns their names and the ids of the chosen repositories, as the audit log shows them.
+    pub(super) fn summary(&self) -> String {
+        let names = self.names().join(",");
+        let Some(keys) = self.repositories() else {
+            return names;
+        };
+        let ids: Vec<_> = keys.iter().map(ToString::to_string).collect();
+        format!("{names}{REPOSITORIES}{}", ids.join(" "))
+    }
+
     /// As they are stored.
     pub(crate) fn to_text(&self) -> String {
-        let prefix = if self.is_delegated {
-            DELEGATED_PREFIX
-        } else {
-            ""
+        let prefix = match self.job {
+            Some(job) => return job.to_text(),
+            None if self.is_delegated => DELEGATED_PREFIX,
+            None if self.permissions.is_empty() && self.repositories.is_none() => "",
+            None => NARROW_PREFIX,
         };
-        let names = || format!("{prefix}{}", self.names().join(","));
-        self.job.map_or_else(names, JobGrant::to_text)
+        format!("{prefix}{}", self.summary())
     }
 
     pub(crate) fn from_text(text: &str) -> Option<Self> {
-        if let Some(names) = text.strip_prefix(DELEGATED_PREFIX) {
-            return Some(Self::delegated(Self::parse(names.split(',')).ok()));
+        if let Some(scopes) = text
+            .strip_prefix(NARROW_PREFIX)
+            .and_then(Self::from_summary)
+        {
+            return Some(scopes);
+        }
+        if let Some(summary) = text.strip_prefix(DELEGATED_PREFIX) {
+            return Some(Self::delegated(Self::from_summary(summary)));
         }
         let job = JobGrant::from_text(text).map(Self::of_job);
-        job.or_else(|| Self::parse(text.split(',')).ok())
+        job.or_else(|| Self::from_summary(text))
+    }
+
+    fn from_summary(text: &str) -> Option<Self> {
+        let Some((names, ids)) = text.split_once(REPOSITORIES) else {
+            return Self::parse(text.split(',')).ok();
+        };
+        let keys = ids.split(' ').map(|id| id.parse().ok().map(RepositoryKey));
+        Self::parse(names.split(','))
+            .ok()?
+            .limited_to(keys.collect::<Option<_>>()?)
+            .ok()
+    }
+}
+
+/// Returns whether a scope has the form `permission:level`, in which either part may be misspelt.
+fn is_permission(scope: &str) -> bool {
+    scope.split_once(':').is_some_and(|(name, level)| {
+        TokenPermission::parse(name).is_some() || ["read", "write"].contains(&level)
+    })
+}
+
+fn parse_permission(name: &str, level: &str) -> Result<(TokenPermission, Level), ScopeError> {
+    let permission = TokenPermission::parse(name)
+        .ok_or_else(|| ScopeError::UnknownPermission(name.chars().take(64).collect()))?;
+    let levels = permission.levels();
+    match levels
+        .iter()
+        .find(|it| it.to_string().eq_ignore_ascii_case(level.trim()))
+    {
+        Some(level) => Ok((permission, *level)),
+        None => Err(ScopeError::Level {
+            name: permission.name(),
+            levels: Vec::from_iter(levels.iter().map(ToString::to_string)).join(" or "),
+        }),
     }
 }
 

@@ -4,6 +4,7 @@ use platform_db::{DbError, sql};
 use storage_node_api::Timestamp;
 
 use crate::audit::Event;
+use crate::automations::{Automations, Kind, NewAutomation, Origin, Place, Source};
 use crate::limits::SERVICE_TOKEN_LIFE;
 use crate::organizations::{Change, ServiceAccount};
 use crate::tokens::token::{TOKEN_COLUMNS, read_token};
@@ -11,9 +12,36 @@ use crate::tokens::{
     Category, CreateTokenError, Level, NewToken, RevokeTokenError, Scopes, Token, TokenSecret,
     Tokens,
 };
-use crate::{TokenId, Viewer};
+use crate::{AccountId, TokenId, Viewer};
 
 const DELETE: &str = "DELETE FROM tokens WHERE id = $1";
+
+/// Service tokens as automations, for which their issuers are responsible. `detail` is the issuer if
+/// the account has only ever had one.
+pub(crate) const SERVICE_TOKENS: Source = Source {
+    kind: Kind::ServiceToken,
+    rows: "SELECT t.id, 0 AS repository_id, u.service_of AS owner_id, t.created, \
+           u.name || ': ' || t.name AS name, \
+           (SELECT CASE WHEN count(*) = 1 THEN CAST(min(i.issuer_id) AS TEXT) ELSE '' END \
+           FROM service_token_issuers i WHERE i.account_id = u.id) AS detail \
+           FROM users u CROSS JOIN tokens t WHERE u.service_of > 0 AND t.user_id = u.id",
+    exists: "SELECT 1 FROM tokens t WHERE t.id = au.id",
+    describe: |row| {
+        let (_, token) = row.name.split_once(": ").unwrap_or_default();
+        let origin = match row.detail.parse() {
+            Ok(issuer) => Origin::Stored(Some(AccountId(issuer))),
+            Err(_) => Origin::AuditedEither(
+                [
+                    "service_account.create_token",
+                    "service_account.rotate_token",
+                ],
+                vec![("token", token.to_owned())],
+            ),
+        };
+        (row.name.clone(), origin)
+    },
+    on_take_over: None,
+};
 
 impl Tokens {
     /// Creates a token of a service account. The secret is stored nowhere: show it once.
@@ -53,6 +81,7 @@ impl Tokens {
         };
         let mut change = Change::new();
         change.require(sql!(DELETE, id), CreateTokenError::NotFound("token"));
+        change.batch.push(Automations::forget(id.0));
         let (token, secret) = self.plan_service_token(issuer, account, new, &mut change)?;
         let event = event("service_account.rotate_token", account, &token);
         change.execute(&self.db, [event]).await?;
@@ -73,6 +102,7 @@ impl Tokens {
             .ok_or_else(not_found)?;
         let mut change = Change::new();
         change.require(sql!(DELETE, id), not_found());
+        change.batch.push(Automations::forget(id.0));
         let event = event("service_account.revoke_token", account, &token);
         change.execute(&self.db, [event]).await
     }
@@ -105,7 +135,10 @@ impl Tokens {
         {
             return Err(CreateTokenError::Expiry);
         }
+        let mut permissions = new.scopes.permissions().iter();
         if new.scopes.allow(Level::Write, Category::User)
+            || permissions
+                .any(|(it, level)| (it.category(), *level) == (Category::User, Level::Write))
             || new.scopes.allow(Level::Read, Category::Admin)
         {
             return Err(CreateTokenError::PersonalScope);
@@ -123,28 +156,32 @@ impl Tokens {
         for person in issuer.sudo_by.as_deref().into_iter().chain([&issuer.user]) {
             change.batch.push(sql!(record, id, person.id));
         }
-        self.plan_token(id, new, change)
+        let (token, secret) = self.plan_token(id, new, change)?;
+        let automation = NewAutomation {
+            id: token.id.0,
+            kind: Kind::ServiceToken,
+            place: Place::Owner(account.organization),
+            name: &format!("{}: {}", account.user.name, token.name),
+            by: Some(issuer.sudo_by.as_deref().unwrap_or(&issuer.user).id),
+        };
+        change
+            .batch
+            .push(automation.insert(token.created, "DO NOTHING"));
+        Ok((token, secret))
     }
 }
 
 /// Returns whether credentials with the scopes `held` may obtain a token with the scopes `wanted`.
 fn may_issue(held: &Scopes, wanted: &Scopes) -> bool {
-    let covers = |category| {
-        let mut levels = [Level::Read, Level::Write].into_iter();
-        levels.all(|level| held.allow(level, category) || !wanted.allow(level, category))
-    };
     let covers_packages = held.packages().is_empty()
-        || !wanted.allow(Level::Read, Category::Package)
+        || !wanted.browse(Category::Package)
         || (!wanted.packages().is_empty() && wanted.packages().is_subset(held.packages()));
-    !held.is_delegated()
-        && !held.public_only()
-        && covers_packages
-        && Category::ALL.into_iter().all(covers)
+    !held.is_delegated() && !held.public_only() && covers_packages && held.cover(wanted)
 }
 
 fn event(action: &'static str, account: &ServiceAccount, token: &Token) -> Event {
     account
         .event(action)
         .detail("token", &token.name)
-        .detail("scopes", token.scopes.to_text())
+        .detail("scopes", token.scopes.summary())
 }

@@ -9,6 +9,7 @@ mod permissions;
 mod rate_limit;
 mod security;
 mod service_account;
+mod token_access;
 
 use std::sync::Arc;
 
@@ -21,7 +22,7 @@ use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use crate::rate_limit::RateLimits;
 
 pub use jobs::JobsModule;
-pub use permissions::{authorize_new_key, profile_reader};
+pub use permissions::{authorize_new_key, key_holder, profile_reader};
 pub use security::{
     SecurityModule, complete_sign_in, confirm_identity, confirmation_field, open_session,
     serve_public_keys, uses_password,

@@ -1,9 +1,10 @@
 //! The rules for profiles and keys that all APIs share.
 
 use domain::permissions::authorize_browsing;
-use domain::tokens::Category;
-use domain::{Access, Viewer};
+use domain::tokens::{Category, Level, TokenPermission};
+use domain::{Access, User, Viewer};
 use frontend_core::api::ApiError;
+use frontend_core::api::lookup::{permitted, signed_in};
 use http::StatusCode;
 
 /// Returns the viewer for looking up a profile. Any token finds public ones; the others need `read:user`.
@@ -21,4 +22,12 @@ pub fn authorize_new_key(viewer: &Viewer) -> Result<(), ApiError> {
     }
     let message = "a key may do all that its account may: add it with the password, or with a token of scope \"all\"";
     Err(ApiError::new(StatusCode::FORBIDDEN, message))
+}
+
+/// Returns the viewer's account if its credentials may list its SSH keys, or change them.
+pub fn key_holder(viewer: &Viewer, level: Level) -> Result<&User, ApiError> {
+    match level {
+        Level::Read => permitted(viewer, level, TokenPermission::SshKeys),
+        Level::Write => signed_in(viewer, level, Category::User),
+    }
 }

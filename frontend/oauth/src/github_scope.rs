@@ -4,37 +4,57 @@ use crate::error::ProtocolError;
 use crate::scope::Scope;
 
 /// Comes with each of GitHub's names, because every GitHub token can read its own user.
-const BASE: &str = "read:user read:misc";
+const BASE: &str = "profile:read read:misc";
 
-const REPO: &str = "write:repository write:issue write:notification";
+/// Every permission of `write:repository` but deletion and workflows, which GitHub grants apart.
+pub(crate) const REPO: &str = "contents:write pull-requests:write statuses:write checks:write actions:write \
+    deployments:write security-events:write repository-projects:write administration:write \
+    webhooks:write secrets:write";
 
 /// GitHub's names, and the scopes that each of them stands for. The last group is for features that
-/// do not exist here or are closed to applications.
-const NAMES: [(&str, &str); 12] = [
+/// do not exist here.
+const NAMES: [(&str, &str); 28] = [
     ("repo public_repo", REPO),
+    ("repo:status", "statuses:write"),
+    ("repo_deployment", "deployments:write"),
+    ("security_events", "security-events:write"),
+    ("workflow", "workflows:write"),
+    ("delete_repo", "repository-deletion:write"),
     (
-        "repo:status repo_deployment repo:invite security_events workflow delete_repo project \
-         admin:repo_hook write:repo_hook",
-        "write:repository",
+        "project",
+        "repository-projects:write organization-projects:write",
     ),
-    ("read:repo_hook read:project", "read:repository"),
-    ("read:org", "read:organization"),
     (
-        "write:org admin:org admin:org_hook manage_runners:org",
-        "write:organization",
+        "read:project",
+        "repository-projects:read organization-projects:read",
     ),
-    ("read:packages", "read:package"),
-    ("write:packages delete:packages", "write:package"),
+    ("admin:repo_hook write:repo_hook", "webhooks:write"),
+    ("read:repo_hook", "webhooks:read"),
+    ("read:org", "members:read organization-projects:read"),
+    ("write:org", "members:write organization-projects:write"),
+    ("admin:org", "write:organization"),
+    ("admin:org_hook", "organization-webhooks:write"),
+    ("manage_runners:org", "organization-runners:write"),
+    ("read:packages", "packages:read"),
+    ("write:packages", "packages:write"),
+    ("delete:packages", "packages:write package-deletion:write"),
     ("notifications", "write:notification"),
-    ("user:follow write:gpg_key admin:gpg_key", "write:user"),
+    ("user:follow", "followers:write"),
+    ("user:email", "emails:read"),
+    ("write:gpg_key admin:gpg_key", "gpg-keys:write"),
+    ("read:gpg_key", "gpg-keys:read"),
     (
-        "user:email read:public_key read:gpg_key read:ssh_signing_key",
-        "read:user",
+        "read:public_key write:public_key admin:public_key",
+        "ssh-keys:read",
     ),
-    ("site_admin read:audit_log", "read:admin"),
     (
-        "gist codespace read:discussion write:discussion write:public_key admin:public_key \
-         write:ssh_signing_key admin:ssh_signing_key",
+        "read:ssh_signing_key write:ssh_signing_key admin:ssh_signing_key",
+        "ssh-keys:read",
+    ),
+    ("site_admin", "read:admin"),
+    ("read:audit_log", "audit-log:read"),
+    (
+        "gist codespace read:discussion write:discussion repo:invite",
         "",
     ),
 ];
@@ -48,6 +68,7 @@ pub(crate) fn parse(text: &str) -> Result<Scope, ProtocolError> {
             .iter()
             .find(|(known, _)| known.split(' ').any(|it| it == name))
         {
+            Some(&(_, REPO)) => names.extend([BASE, REPO, "write:issue write:notification"]),
             Some(&(_, meaning)) => names.extend([BASE, meaning]),
             None => names.push(name),
         }

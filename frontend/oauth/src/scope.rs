@@ -22,11 +22,13 @@ const DEFAULT: &str = "profile email groups all";
 const WITHOUT_EFFECT: [&str; 3] = ["offline_access", "address", "phone"];
 
 /// Names that clients send to Gitea and GitHub alike.
-const ALIASES: [(&str, &str); 4] = [
-    ("repo", "write:repository"),
-    ("repo:status", "write:repository"),
-    ("user:email", "read:user"),
-    ("read:org", "read:organization"),
+const ALIASES: [(&str, &str); 5] = [
+    ("repo", crate::github_scope::REPO),
+    // A client that is written for Gitea cannot ask for workflows apart.
+    ("repo", "workflows:write"),
+    ("repo:status", "statuses:write"),
+    ("user:email", "profile:read emails:read"),
+    ("read:org", "members:read organization-projects:read"),
 ];
 
 /// A normalised scope.
@@ -77,27 +79,24 @@ impl Scope {
         self.is_public_only
     }
 
-    /// Returns the highest level that it allows in a category.
+    /// Returns the level at which it names a category.
     pub(crate) fn level(&self, category: Category) -> Option<Level> {
-        let access = self.access.as_ref()?;
-        let mut levels = [Level::Write, Level::Read].into_iter();
-        levels.find(|level| access.allow(*level, category))
+        self.access.as_ref()?.level(category)
     }
 
     /// Returns whether `other` allows nothing that this scope does not.
     pub(crate) fn covers(&self, other: &Self) -> bool {
-        let is_within = |category| other.level(category) <= self.level(category);
+        let is_within = |wanted| self.access.as_ref().is_some_and(|it| it.cover(wanted));
         // The groups claim of a public-only scope omits private organisations.
         let reads_private = other.access.is_some() || other.has("groups");
         self.identity.is_superset(&other.identity)
-            && Category::ALL.into_iter().all(is_within)
+            && other.access.as_ref().is_none_or(is_within)
             && (!self.is_public_only() || other.is_public_only() || !reads_private)
     }
 
     /// Returns the same claims with other access.
     pub(crate) fn with_access(&self, access: Option<Scopes>) -> Self {
-        let allows_any = |it: &Scopes| Category::ALL.iter().any(|c| it.allow(Level::Read, *c));
-        let access = access.filter(allows_any);
+        let access = access.filter(|it| !it.is_empty());
         Self {
             identity: self.identity.clone(),
             is_public_only: self.is_public_only || access.as_ref().is_some_and(Scopes::public_only),
@@ -119,9 +118,16 @@ impl Scope {
 /// which it could create accounts and set passwords.
 fn access_names(name: &str) -> Result<Vec<String>, ProtocolError> {
     let is_category = |name: &str| Category::ALL.iter().any(|known| known.name() == name);
-    let alias = ALIASES.iter().find(|(alias, _)| *alias == name);
-    let name = alias.map_or(name, |(_, meaning)| *meaning);
+    let aliases = ALIASES.iter().filter(|(alias, _)| *alias == name);
+    let meant = Vec::from_iter(
+        aliases
+            .flat_map(|(_, names)| names.split(' '))
+            .map(str::to_owned),
+    );
+    let is_permission = Scopes::parse([name]).is_ok_and(|it| !it.permissions().is_empty());
     Ok(match (name, name.split_once(':')) {
+        _ if !meant.is_empty() => meant,
+        _ if is_permission => vec![name.to_owned()],
         ("all", _) => (Category::ALL.iter())
             .filter(|category| **category != Category::Admin)
             .map(|category| format!("write:{}", category.name()))
@@ -133,7 +139,7 @@ fn access_names(name: &str) -> Result<Vec<String>, ProtocolError> {
         _ => {
             let categories = Category::ALL.map(Category::name).join(", ");
             let message = format!(
-                "unknown scope {name:.64}: use {}, all, public-only, or read: or write: with one of {categories}",
+                "unknown scope {name:.64}: use {}, all, public-only, a permission such as contents:read, or read: or write: with one of {categories}",
                 IDENTITY.join(", ")
             );
             return Err(ProtocolError::new("invalid_scope", message));

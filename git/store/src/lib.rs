@@ -52,3 +52,7 @@ pub use site_signer::SiteSigner;
 pub use storage_repository::StorageRepository;
 pub use store::GitStore;
 pub use view::{View, ViewError};
+
+/// The option that marks a push by a token for chosen repositories. What follows from such a push must
+/// stay in its repository.
+pub const CONFINED_PUSH: &str = "devflow.confined";

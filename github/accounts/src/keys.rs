@@ -3,9 +3,9 @@
 use axum::extract::Path;
 use domain::KeyId;
 use domain::keys::{AddKeyError, Key, KeyOwner, NewKey};
-use domain::tokens::{Category, Level};
+use domain::tokens::Level;
 use frontend_accounts::{authorize_new_key, profile_reader};
-use frontend_core::api::lookup::{self, signed_in};
+use frontend_core::api::lookup::{self};
 use github_core::{Body, Context, Error, Paging, Result, Routes, Time, created, no_content, ok};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -49,7 +49,7 @@ impl OwnKey {
 
 fn own_account(cx: &Context, level: Level) -> Result<KeyOwner> {
     Ok(KeyOwner::Account(
-        signed_in(&cx.viewer, level, Category::User)?.id,
+        frontend_accounts::key_holder(&cx.viewer, level)?.id,
     ))
 }
 

@@ -13,6 +13,7 @@ mod team_grants;
 mod teams;
 mod users;
 
+use domain::tokens::TokenPermission;
 use github_core::Routes;
 
 pub use hooks::hook_routes;
@@ -24,9 +25,9 @@ pub fn routes() -> Routes {
         .merge(keys::routes())
         .merge(search::routes())
         .merge(organizations::routes())
-        .merge(members::routes())
-        .merge(memberships::routes())
-        .merge(teams::routes())
+        .merge(members::routes().with(TokenPermission::Members))
+        .merge(memberships::routes().with(TokenPermission::Members))
+        .merge(teams::routes().with(TokenPermission::Members))
         .merge(team_grants::routes())
         .merge(collaborators::routes())
 }

@@ -3,9 +3,9 @@
 use axum::extract::Path;
 use domain::organizations::{self, InvitationFilter, Role};
 use domain::permissions::Audience;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Level, TokenPermission};
 use domain::{AccountId, User};
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::permitted;
 use frontend_core::permission::{Anyone, Org, Owners};
 use github_core::models::{SimpleOrganization, SimpleUser};
 use github_core::{Body, Context, Error, Paging, Query, Result, Routes, ok};
@@ -119,7 +119,7 @@ async fn set_role(
 }
 
 fn own_account(cx: &Context, level: Level) -> Result<&User> {
-    signed_in(&cx.viewer, level, Category::Organization)?;
+    permitted(&cx.viewer, level, TokenPermission::Members)?;
     Ok(caller(cx).privileged_user()?)
 }
 

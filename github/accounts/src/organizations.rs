@@ -7,9 +7,9 @@ use domain::AccountId;
 use domain::accounts::Owner;
 use domain::organizations::{OrganizationEdit, OrganizationFilter};
 use domain::permissions::{AccessLevel, authorize_browsing};
-use domain::tokens::{Category, Level};
+use domain::tokens::Category;
 use frontend_core::api::json::{parse, read};
-use frontend_core::api::lookup::{self, signed_in};
+use frontend_core::api::lookup::{self, browsing};
 use frontend_core::limits::JSON_BYTES;
 use frontend_core::permission::{Anyone, Org, Owners};
 use github_core::models::{AccountType, SimpleOrganization};
@@ -191,7 +191,7 @@ async fn list(cx: Context, Query(since): Query<Since>, paging: Paging) -> Result
 }
 
 async fn list_own(cx: Context, paging: Paging) -> Result {
-    let user = signed_in(&cx.viewer, Level::Read, Category::Organization)?;
+    let user = browsing(&cx.viewer, Category::Organization)?;
     list_of_member(&cx, user.id, &paging).await
 }
 

@@ -7,6 +7,7 @@ use axum::response::Response;
 use domain::organizations::{InvitationFilter, Role, Team};
 use domain::permissions::{AccessLevel, Audience};
 use domain::repositories::Filter;
+use domain::tokens::TokenPermission;
 use domain::{Namespace, Page, Unit, User};
 use frontend_core::permission::{Members, Org, Owners};
 use github_core::models::Repository;
@@ -27,6 +28,7 @@ pub(crate) fn routes() -> Routes {
         .get(membership, show_membership)
         .put(membership, add_member)
         .delete(membership, remove_member)
+        .with(TokenPermission::Members)
         .get("/orgs/{org}/teams/{team_slug}/repos", list_repositories)
         .get(repository, check_repository)
         .put(repository, add_repository)
@@ -147,7 +149,7 @@ async fn list_repositories(
     };
     let repositories = &cx.state.forge.repositories;
     let page = repositories
-        .list(&cx.viewer, &filter, paging.slice())
+        .list(caller(&cx).repository_reader(), &filter, paging.slice())
         .await?;
     let models = Repository::load_all(&cx, &page.items).await?.into_iter();
     let models = models.map(|model| model.with_permissions(level_of(&team)));
@@ -179,9 +181,10 @@ async fn check_repository(
 ) -> Result {
     let (team, repository) = path.find(&cx, &org).await?;
     let organizations = &cx.state.forge.organizations;
-    if !organizations
-        .team_has_repository(&team, repository.key)
-        .await?
+    if !repository.is_visible_to(caller(&cx).repository_reader())
+        || !organizations
+            .team_has_repository(&team, repository.key)
+            .await?
     {
         return Err(Error::not_found());
     }

@@ -2,10 +2,10 @@
 
 use axum::extract::Path;
 use domain::permissions::authorize_browsing;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Category, Level, TokenPermission};
 use domain::{AccountId, User};
 use frontend_accounts::profile_reader;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::permitted;
 use frontend_core::api::user::sees_all;
 use github_core::models::{SimpleUser, non_empty};
 use github_core::{Context, Error, Paging, Query, Result, Routes, Time, ok};
@@ -78,7 +78,7 @@ async fn show_own(cx: Context) -> Result {
     if cx.user()?.job.is_some() {
         return Err(Error::forbidden("Resource not accessible by integration"));
     }
-    let user = signed_in(&cx.viewer, Level::Read, Category::User)?;
+    let user = permitted(&cx.viewer, Level::Read, TokenPermission::Profile)?;
     respond_with_profile(&cx, user.clone()).await
 }
 
@@ -130,7 +130,7 @@ struct Email {
 }
 
 async fn list_emails(cx: Context, paging: Paging) -> Result {
-    let user = signed_in(&cx.viewer, Level::Read, Category::User)?;
+    let user = permitted(&cx.viewer, Level::Read, TokenPermission::Emails)?;
     let (addresses, total) = paging.cut(cx.state.forge.accounts.emails(user.id).await?);
     let visibility = user.public_email().map_or("private", |_| "public");
     let emails = addresses.into_iter().map(|address| Email {

@@ -10,7 +10,9 @@ use ci_engine::{Job, JobId, Run, RunId};
 use ci_runs::{Attempt, Control, Lists};
 use domain::{Access, Action, Repository, Viewer};
 use frontend_core::AppState;
-use frontend_core::permission::{Actions, AnyUnit, Code, Read, Repo, Write, path_parameters};
+use frontend_core::permission::{
+    Actions, AnyUnit, Code, Read, Repo, SecurityEvents, Write, path_parameters,
+};
 use github_core::{Context, Error, Result};
 use http::StatusCode;
 use http::request::Parts;
@@ -48,6 +50,7 @@ extractors! {
     WriteActions: Repo<Write, Actions>;
     ReviewDeployments: Repo<Read, Actions> => |it| it.control().review_access();
     WriteCode: Repo<Write, Code>;
+    WriteAlerts: Repo<Write, SecurityEvents>;
     ReadMetadata: Repo<Read, AnyUnit>;
     ReadAlerts: Repo<Read, AnyUnit> => |it| review_findings::authorize_alerts(it.viewer(), &it.repo);
     ReadDeployments: Repo<Read, AnyUnit> => |it| ci_deployments::authorize(it.viewer(), Action::Read, &it.repo);

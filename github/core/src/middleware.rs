@@ -8,7 +8,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use domain::Viewer;
 use domain::permissions::Means;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Category, Level, TokenPermission};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use http::{HeaderValue, StatusCode, header};
@@ -26,19 +26,53 @@ pub const RATE_LIMIT: u64 = 5000;
 const TAGGED_BYTES: usize = 8 << 20;
 
 /// GitHub's scopes, each with the scope of ours that stands for it.
-const SCOPES: [(&str, Level, Category); 11] = [
-    ("admin:org", Level::Write, Category::Organization),
-    ("delete_repo", Level::Write, Category::Repository),
-    ("notifications", Level::Read, Category::Notification),
-    ("read:org", Level::Read, Category::Organization),
-    ("read:packages", Level::Read, Category::Package),
-    ("read:user", Level::Read, Category::User),
-    ("repo", Level::Write, Category::Repository),
-    ("user", Level::Write, Category::User),
-    ("user:email", Level::Read, Category::User),
-    ("workflow", Level::Write, Category::Repository),
-    ("write:packages", Level::Write, Category::Package),
+const SCOPES: [(&str, Level, Need); 11] = [
+    ("admin:org", Level::Write, Need::All(Category::Organization)),
+    (
+        "delete_repo",
+        Level::Write,
+        Need::One(TokenPermission::Deletion),
+    ),
+    (
+        "notifications",
+        Level::Read,
+        Need::All(Category::Notification),
+    ),
+    ("read:org", Level::Read, Need::One(TokenPermission::Members)),
+    (
+        "read:packages",
+        Level::Read,
+        Need::One(TokenPermission::Packages),
+    ),
+    (
+        "read:user",
+        Level::Read,
+        Need::One(TokenPermission::Profile),
+    ),
+    ("repo", Level::Write, Need::All(Category::Repository)),
+    ("user", Level::Write, Need::All(Category::User)),
+    (
+        "user:email",
+        Level::Read,
+        Need::One(TokenPermission::Emails),
+    ),
+    (
+        "workflow",
+        Level::Write,
+        Need::One(TokenPermission::Workflows),
+    ),
+    (
+        "write:packages",
+        Level::Write,
+        Need::One(TokenPermission::Packages),
+    ),
 ];
+
+/// A whole category, or one permission.
+enum Need {
+    All(Category),
+    One(TokenPermission),
+}
 
 /// Returns the end of the current hour, in seconds since the Unix epoch.
 pub fn rate_limit_reset(state: &AppState) -> u64 {
@@ -68,9 +102,10 @@ pub(crate) async fn annotate(request: Request, next: Next) -> Response {
 /// `read:org`, so a narrower token reports none, like a fine-grained one on GitHub.
 fn oauth_scopes(viewer: &Viewer) -> Option<HeaderValue> {
     let caller = viewer.signed_in()?;
-    let held = SCOPES
-        .iter()
-        .filter(|(_, level, category)| caller.scopes.allow(*level, *category));
+    let held = SCOPES.iter().filter(|(_, level, need)| match need {
+        Need::All(category) => caller.scopes.allow(*level, *category),
+        Need::One(permission) => caller.scopes.has(*level, *permission),
+    });
     let names: Vec<_> = held.map(|(name, ..)| *name).collect();
     let is_classic = matches!(caller.means, Means::Token(_))
         && !caller.scopes.public_only()

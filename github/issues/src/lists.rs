@@ -3,8 +3,8 @@
 use axum::extract::Path;
 use domain::Repository;
 use domain::permissions::authorize_browsing;
-use domain::tokens::{Category, Level};
-use frontend_core::api::lookup::signed_in;
+use domain::tokens::Category;
+use frontend_core::api::lookup::browsing;
 use frontend_core::permission::Read;
 use github_core::{Direction, Error, Paging, Query, Result, Routes, Time, Unsupported, comma_list};
 use github_models::issues::{Issue, IssueSearch, find_login, parse_sort};
@@ -171,7 +171,7 @@ async fn list_own(
     more: &UserQuery,
     paging: &Paging,
 ) -> Result {
-    let account = signed_in(api.viewer(), Level::Read, Category::Issue)?.id;
+    let account = browsing(api.viewer(), Category::Issue)?.id;
     for (name, value) in [
         ("collab", more.collab),
         ("orgs", more.orgs),

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use axum::extract::{FromRequestParts, Path};
 use axum::{Extension, Json};
 use domain::Viewer;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Level, TokenPermission};
 use frontend_content::{
     Contents, ContentsDetails, PathContents, RepoUrls, read_path, resolve_commit,
 };
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::permitted;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Repo};
 use frontend_core::request::BaseUrl;
@@ -236,6 +236,6 @@ pub(crate) async fn post_files(
     Query(query): Query<RefQuery>,
     Body(options): Body<GetFilesOptions>,
 ) -> Result<Json<Vec<Option<Contents>>>, ApiError> {
-    signed_in(&viewer, Level::Write, Category::Repository)?;
+    permitted(&viewer, Level::Write, TokenPermission::Contents)?;
     code.files(&query.revision, &options.files).await
 }

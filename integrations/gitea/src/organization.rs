@@ -6,13 +6,12 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::State;
 use domain::audit::Actor;
-use domain::permissions::authorize_unit;
 use domain::repositories::{DeleteRepositoryError, Filter};
-use domain::tokens::{Category, Level};
-use domain::{AccountId, Action, RepositoryKey, Slice, Unit, Viewer};
+use domain::tokens::{Level, TokenPermission};
+use domain::{AccountId, RepositoryKey, Slice, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::permitted;
 use frontend_core::permission::{Org, Owners};
 use http::StatusCode;
 use platform_db::Batch;
@@ -87,8 +86,7 @@ async fn deletable(
             .list(viewer, &filter, Slice { limit, offset })
             .await?;
         for repository in &page.items {
-            let access = authorize_unit(viewer, Action::Own, Some(Unit::Code), Some(repository));
-            ApiError::require(access)?;
+            ApiError::require(repository.authorize_deletion(viewer))?;
             keys.push(repository.key);
         }
         if page.items.len() < limit as usize {
@@ -112,7 +110,7 @@ pub(crate) async fn delete_repositories(
     Extension(viewer): Extension<Viewer>,
     org: Org<Owners>,
 ) -> Result<StatusCode, ApiError> {
-    signed_in(&viewer, Level::Write, Category::Repository)?;
+    permitted(&viewer, Level::Write, TokenPermission::Deletion)?;
     let keys = deletable(&state, &viewer, org.owner.id).await?;
     for repositories in keys.chunks(REPOSITORIES_PER_JOB as usize) {
         let (actor, mut batch) = (Actor::current(), Batch::new());

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use domain::permissions::Reason;
-use domain::tokens::{Category, Level};
+use domain::permissions::{Reason, authorize_unlimited};
+use domain::tokens::{Category, Level, TokenPermission};
 use domain::{AccountId, Viewer};
 use frontend_core::AppState;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::{permitted, signed_in};
 use frontend_core::api::{ApiError, SiteAdmin};
-use frontend_core::permission::{Administer, Org, Owners, Repo, path_parameters};
+use frontend_core::permission::{Administer, Org, Owners, Repo, Webhooks, path_parameters};
 use frontend_core::request::BaseUrl;
 use http::Method;
 use http::request::Parts;
@@ -52,14 +52,18 @@ impl FromRequestParts<Arc<AppState>> for Context {
         let kind = parts.extensions.get::<ScopeKind>().copied();
         let scope = match kind.ok_or_else(ApiError::not_found)? {
             ScopeKind::Repository => {
-                let repo = Repo::<Administer>::from_request_parts(parts, state).await?;
+                let repo = Repo::<Administer, Webhooks>::from_request_parts(parts, state).await?;
                 Scope::Repository(Box::new(repo.into_inner()))
             }
             ScopeKind::Organization => {
+                parts
+                    .extensions
+                    .insert(TokenPermission::OrganizationWebhooks);
                 let org = Org::<Owners>::from_request_parts(parts, state).await?;
                 Scope::Organization(Box::new(org.into_inner()))
             }
             ScopeKind::User => {
+                ApiError::require(authorize_unlimited(&viewer))?;
                 let level = match parts.method.is_safe() {
                     true => Level::Read,
                     false => Level::Write,
@@ -79,8 +83,9 @@ impl FromRequestParts<Arc<AppState>> for Context {
         // The scopes for an account's settings alone must not reveal its repositories or packages.
         let is_change = matches!(parts.method, Method::POST | Method::PATCH);
         if kind != Some(ScopeKind::Repository) && (is_change || ids.delivery_id.is_some()) {
-            for category in [Category::Repository, Category::Issue, Category::Package] {
-                signed_in(&viewer, Level::Read, category)?;
+            signed_in(&viewer, Level::Read, Category::Repository)?;
+            for permission in [TokenPermission::Issues, TokenPermission::Packages] {
+                permitted(&viewer, Level::Read, permission)?;
             }
         }
         let webhooks = parts.extensions.get::<WebhooksModule>().cloned();

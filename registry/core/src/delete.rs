@@ -57,6 +57,7 @@ impl Registry {
         name: &str,
         cascade: Cascade,
     ) -> Result<(), RegistryError> {
+        RegistryError::require(crate::permission::authorize_deletion(&target.viewer))?;
         for _ in 0..MAX_ATTEMPTS {
             let version = self.version(&target, name).await?;
             let mut batch = self

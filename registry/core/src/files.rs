@@ -18,6 +18,7 @@ impl Registry {
         version: &str,
         files: &[String],
     ) -> Result<(), RegistryError> {
+        RegistryError::require(crate::permission::authorize_deletion(&target.viewer))?;
         RegistryError::check_count("files", files.len(), MAX_VERSION_ITEMS)?;
         for _ in 0..MAX_ATTEMPTS {
             let found = self.mutable_version(&target, version).await?;
@@ -61,6 +62,7 @@ impl Registry {
         file: &str,
         tombstone: &str,
     ) -> Result<(), RegistryError> {
+        RegistryError::require(crate::permission::authorize_deletion(&target.viewer))?;
         check_name("file name", tombstone)?;
         let found = self.mutable_version(target, version).await?;
         let rename = "UPDATE registry_files SET name = $1 WHERE version_id = $2 AND name = $3";

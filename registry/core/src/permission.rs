@@ -5,7 +5,7 @@ use domain::permissions::{
     AccessLevel, Grant, JobPermission, Reason, Rights, granted_owners, granted_repositories,
     privileged_user,
 };
-use domain::tokens::{Category, JobGrant, Level};
+use domain::tokens::{Category, JobGrant, Level, TokenPermission};
 use domain::{Access, AccountId, Action, RepositoryKey, Unit, User, Viewer};
 use platform_db::{SqlBuilder, Statement, sql};
 
@@ -91,8 +91,11 @@ pub(crate) fn authorize(viewer: &Viewer, action: Action, package: &Protection) -
 }
 
 fn decide(viewer: &Viewer, action: Action, package: &Protection) -> Access {
+    let is_in_scope = package.is_in_scope
+        && limiting_repositories(viewer)
+            .is_none_or(|keys| package.repository.is_some_and(|it| keys.contains(&it)));
     let is_visible = package.visibility == Visibility::Public
-        || package.is_in_scope
+        || is_in_scope
             && privileged_user(viewer).is_some_and(|user| {
                 (package.visibility == Visibility::Internal && !user.is_restricted)
                     || package.level_of(user) >= AccessLevel::Read
@@ -111,7 +114,7 @@ fn decide(viewer: &Viewer, action: Action, package: &Protection) -> Access {
         Action::Write => AccessLevel::Write,
         Action::Administer | Action::Own => AccessLevel::Admin,
     };
-    if package.level_of(&account.user) < needed || action != Action::Read && !package.is_in_scope {
+    if package.level_of(&account.user) < needed || action != Action::Read && !is_in_scope {
         let is_own = account.user.job.is_some_and(|job| package.is_of_job(&job));
         return Access::Forbidden(match is_own && action == Action::Write {
             true => Reason::JobPermission {
@@ -121,18 +124,49 @@ fn decide(viewer: &Viewer, action: Action, package: &Protection) -> Access {
             false => Reason::NotPermitted,
         });
     }
-    let extra = (needed == AccessLevel::Admin).then_some((Level::Write, Category::User));
-    let mut scopes = [(action.scope_level(), Category::Package)]
-        .into_iter()
-        .chain(extra);
-    match scopes.find(|(level, category)| !account.scopes.allow(*level, *category)) {
-        Some((level, category)) => Access::Forbidden(Reason::Scope { level, category }),
-        None => Access::Granted,
+    let (level, category) = (Level::Write, Category::User);
+    match account
+        .scopes
+        .lack(action.scope_level(), TokenPermission::Packages)
+    {
+        Some(reason) => Access::Forbidden(reason),
+        None if needed != AccessLevel::Admin => Access::Granted,
+        None if !account.scopes.allow(level, category) => {
+            Access::Forbidden(Reason::Scope { level, category })
+        }
+        // Purging and retention rules delete.
+        None => authorize_deletion(viewer),
     }
+}
+
+/// Decides whether the credentials of a package's writer may also delete.
+pub(crate) fn authorize_deletion(viewer: &Viewer) -> Access {
+    let lack = viewer.signed_in().and_then(|it| {
+        it.scopes
+            .lack(Level::Write, TokenPermission::PackageDeletion)
+    });
+    lack.map_or(Access::Granted, Access::Forbidden)
+}
+
+/// Returns the repositories to whose linked packages a token is limited. Its `package-only:` scopes
+/// take their place.
+fn limiting_repositories(viewer: &Viewer) -> Option<&[RepositoryKey]> {
+    let scopes = &viewer.signed_in()?.scopes;
+    scopes
+        .repositories()
+        .filter(|_| scopes.packages().is_empty())
 }
 
 /// Returns the condition that the viewer sees the package `p`, whose owner is `o`.
 pub fn visible_packages(viewer: &Viewer) -> Statement {
+    if let Some(keys) = limiting_repositories(viewer) {
+        return SqlBuilder::new(sql!(format!("(({VISIBILITY} = 'public' OR")))
+            .push_in(GRANTING_REPOSITORY, keys)
+            .push(sql!(") AND"))
+            .push(visible_to_account(viewer))
+            .push(sql!(")"))
+            .build();
+    }
     let scopes = viewer.signed_in().map(|account| account.scopes.packages());
     let Some(scopes) = scopes.filter(|scopes| !scopes.is_empty()) else {
         return visible_to_account(viewer);

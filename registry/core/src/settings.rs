@@ -154,6 +154,7 @@ impl Registry {
     /// Deletes a package and frees its name. It can be restored until the undelete window ends.
     #[boxed::future]
     pub async fn delete_package(&self, target: &Authorized<Write>) -> Result<(), RegistryError> {
+        RegistryError::require(crate::permission::authorize_deletion(&target.viewer))?;
         let package = target.package()?;
         if !package.immutable_tags.as_str().is_empty() {
             return Err(RegistryError::ImmutablePackage);

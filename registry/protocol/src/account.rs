@@ -10,7 +10,7 @@ use domain::audit::Actor;
 use domain::limits::TOKENS_PER_ACCOUNT;
 use domain::permissions::{Means, SignedIn};
 use domain::tokens::{
-    AuthenticateError, Category, Level, NewToken, PackageScope, Token, TokenSecret,
+    AuthenticateError, Category, Level, NewToken, PackageScope, Token, TokenPermission, TokenSecret,
 };
 use domain::{Scopes, Slice, Tokens, User, Viewer};
 use frontend_core::auth::{AuthError, authenticate_token, check_password, check_second_factor};
@@ -66,7 +66,7 @@ impl From<Token> for TokenInfo {
         Self {
             key: token.id.0.to_string(),
             name: token.name,
-            may_write: token.scopes.allow(Level::Write, Category::Package),
+            may_write: token.scopes.has(Level::Write, TokenPermission::Packages),
             created: token.created,
             expires: token.expires,
         }
@@ -109,6 +109,8 @@ fn is_within(inner: &Scopes, outer: &Scopes, package_type: &str) -> bool {
             && outer.cover_package(package_type, owner.unwrap_or(""), name.unwrap_or("*"))
     };
     Category::ALL.into_iter().all(has_level)
+        && inner.permissions().is_empty()
+        && inner.repositories().is_none()
         && (inner.public_only() || !outer.public_only())
         && !inner.packages().is_empty()
         && inner.packages().iter().all(is_covered)

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use chunking::{DigestSet, Digests, Hashes};
-use domain::tokens::{Category, Level};
+use domain::tokens::{Level, TokenPermission};
 use frontend_core::request::{BodyStream, read_body};
 use futures_util::{Stream, StreamExt, TryStreamExt};
 use http::header;
@@ -263,7 +263,7 @@ impl Context {
     pub(crate) fn start_upload(&self, limit: u64) -> Result<BodyStream> {
         self.check_writable()?;
         if (self.viewer.signed_in())
-            .is_some_and(|it| !it.scopes.allow(Level::Write, Category::Package))
+            .is_some_and(|it| !it.scopes.has(Level::Write, TokenPermission::Packages))
         {
             return Err(Error::forbidden("the token needs the scope write:package"));
         }

@@ -12,7 +12,7 @@ use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
-use frontend_core::permission::{Read, Repo, Write};
+use frontend_core::permission::{Read, Repo, Statuses, Write};
 use frontend_core::request::{BaseUrl, read_body};
 use frontend_core::routes;
 use frontend_core::routing::ApiRouter;
@@ -154,7 +154,7 @@ async fn upload_coverage(
     if !job.is_some_and(|it| {
         it.may_set_statuses && it.repository == repo.key && repo.archived.is_none()
     }) {
-        Repo::<Write>::from_request_parts(&mut parts, &state).await?;
+        Repo::<Write, Statuses>::from_request_parts(&mut parts, &state).await?;
     }
     let report = read_body(body, &state.runtime, REPORT_BYTES).await?;
     let view = View::open(&state.git, &repo).await?;

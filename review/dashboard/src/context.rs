@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use domain::permissions::{Reason, Rights, granted_repositories, readable_repositories};
-use domain::tokens::{Category as TokenCategory, Level};
-use domain::{Action, Namespace, Repository, Unit, User, Viewer, authorize};
+use domain::permissions::{
+    Reason, Rights, authorize_as, authorize_unlimited, granted_repositories, readable_repositories,
+};
+use domain::tokens::{Category as TokenCategory, Level, TokenPermission};
+use domain::{Action, Namespace, Repository, Unit, User, Viewer};
 use frontend_core::AppState;
-use frontend_core::api::lookup::{namespace, signed_in};
+use frontend_core::api::lookup::{namespace, permitted, signed_in};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{AnyUnit, Anyone, Org, Owners, Read, Repo, path_parameters};
 use frontend_core::request::BaseUrl;
@@ -37,7 +39,7 @@ struct Parameters {
 /// write access to the code.
 pub(crate) struct Context {
     pub(crate) findings: Findings,
-    pulls: Pulls,
+    pub(crate) pulls: Pulls,
     pub(crate) updates: Option<Updates>,
     pub(crate) viewer: Viewer,
     pub(crate) base: BaseUrl,
@@ -90,10 +92,24 @@ impl Context {
             updates,
         } = module.ok_or_else(ApiError::not_found)?;
         let (path, mut repository) = (path_parameters::<Parameters>(parts).await?, None);
+        let level = match parts.method.is_safe() {
+            true => Level::Read,
+            false => Level::Write,
+        };
         let namespace = if path.repo.is_some() {
             let repo = Repo::<Read, AnyUnit>::from_request_parts(parts, state).await?;
             if action != Action::Read {
-                ApiError::require(authorize(&viewer, action, Some(&repo)))?;
+                let permission = match action {
+                    Action::Administer => TokenPermission::Administration,
+                    _ => TokenPermission::SecurityEvents,
+                };
+                ApiError::require(authorize_as(
+                    &viewer,
+                    action,
+                    Some(Unit::Code),
+                    (level, permission),
+                    &repo,
+                ))?;
             }
             repository.insert(repo.into_inner()).owner.clone().into()
         } else if path.org.is_some() && action == Action::Read {
@@ -105,10 +121,7 @@ impl Context {
         } else if let Some(name) = path.owner.filter(|_| action == Action::Read) {
             namespace(state, &viewer, &name).await?
         } else {
-            let level = match parts.method.is_safe() {
-                true => Level::Read,
-                false => Level::Write,
-            };
+            ApiError::require(authorize_unlimited(&viewer))?;
             signed_in(&viewer, level, TokenCategory::User)?.into()
         };
         let context = Self {
@@ -133,7 +146,7 @@ impl Context {
     }
 
     fn refusal(&self) -> ApiError {
-        let anonymous = signed_in(&self.viewer, Level::Read, TokenCategory::Repository).err();
+        let anonymous = permitted(&self.viewer, Level::Read, TokenPermission::SecurityEvents).err();
         anonymous.unwrap_or_else(|| ApiError::forbidden(Reason::NotPermitted))
     }
 

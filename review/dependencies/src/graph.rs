@@ -11,7 +11,7 @@ use domain::{DbError, Repository, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
-use frontend_core::permission::{Read, Repo};
+use frontend_core::permission::{Read, Repo, SecurityEvents};
 use frontend_core::request::encode_path;
 use frontend_core::time::rfc3339;
 use frontend_ui::components::{
@@ -27,7 +27,7 @@ use http::{StatusCode, header};
 use maud::{Markup, html};
 use review_findings::limits::LISTED_SKIPS;
 use review_findings::may_read;
-use review_findings_ui::{frame, severity_badge};
+use review_findings_ui::{frame, rating_badge};
 use scan_core::Skipped;
 use scan_dependencies::{Vulnerability, cyclonedx};
 use serde::{Deserialize, Serialize};
@@ -67,7 +67,7 @@ impl FromRequestParts<Arc<AppState>> for Graph {
         parts: &mut Parts,
         state: &Arc<AppState>,
     ) -> Result<Self, ApiError> {
-        let repository = Repo::<Read>::from_request_parts(parts, state)
+        let repository = Repo::<Read, SecurityEvents>::from_request_parts(parts, state)
             .await?
             .into_inner();
         if !may_read(
@@ -134,7 +134,8 @@ pub(crate) struct Row {
     license: Option<String>,
     /// The latest version of a direct dependency, if a registry has a newer one.
     newer_version: Option<String>,
-    /// Each has `id`, `aliases`, `summary`, `severity` and `fixed_version`. The most severe is first.
+    /// Each has `id`, `aliases`, `summary`, `severity` and `fixed_version`, and `unrated` if nothing rates it.
+    /// The most severe is first.
     #[schema(value_type = Vec<Object>)]
     vulnerabilities: Vec<Vulnerability>,
     /// False if its version is unknown, or advisories for its file are missing or stale.
@@ -234,7 +235,7 @@ impl Graph {
             }
             @for it in it.vulnerabilities.iter().take(SHOWN_VULNERABILITIES) {
                 p.wrap {
-                    (severity_badge(it.severity)) " " a href=(it.url()) rel="noreferrer" { (it.id) } " " (it.summary)
+                    (rating_badge(it.severity, it.unrated)) " " a href=(it.url()) rel="noreferrer" { (it.id) } " " (it.summary)
                     @if let Some(fixed) = &it.fixed_version { " (fixed in " (fixed) ")" }
                 }
             }

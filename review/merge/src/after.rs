@@ -55,6 +55,8 @@ pub(crate) struct AfterMerge {
     actor: AccountId,
     delete_branch: bool,
     job_rights: Option<JobRights>,
+    #[serde(default)]
+    is_confined: bool,
 }
 
 impl Job for AfterMerge {
@@ -69,6 +71,7 @@ impl AfterMerge {
             actor: intent.actor,
             delete_branch: intent.delete_branch,
             job_rights: intent.job_rights,
+            is_confined: intent.is_confined,
         }
     }
 }
@@ -89,10 +92,19 @@ pub(crate) async fn run(merger: Merger, job: AfterMerge) -> Result<Progress, Job
                     .close_referenced_as(&viewer, &repository, issue)
                     .await?
             }
+            None if job.is_confined => {
+                let (mut viewer, repository) = merger.act_as(job.actor, job.repository).await?;
+                if let Viewer::SignedIn(it) = &mut viewer {
+                    it.user.chosen_repositories = Some([job.repository].into());
+                }
+                tracker
+                    .close_referenced_as(&viewer, &repository, issue)
+                    .await?
+            }
             None => tracker.close_referenced(issue, job.actor).await?,
         }
     }
-    if job.delete_branch {
+    if job.delete_branch && !(job.is_confined && pull.is_from_fork()) {
         unless_refused(Box::pin(merger.delete_head(&pull, job.actor)).await)?;
     }
     Ok(Progress::Done)

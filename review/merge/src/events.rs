@@ -106,6 +106,9 @@ pub(crate) async fn refs_pushed(merger: Merger, push: RefsPushed) -> Result<Prog
         return Ok(Progress::Done);
     };
     let actor = domain::AccountId(push.actor.cast_signed());
+    // The later events of a large push lack its options.
+    let is_confined = push.options.iter().any(|it| it == git_store::CONFINED_PUSH)
+        || push.adjacent != Default::default();
     for (branch, old, new) in changes {
         merger
             .wake_all(&merger.queue_rows(repository.key, branch, 1).await?)
@@ -113,7 +116,7 @@ pub(crate) async fn refs_pushed(merger: Merger, push: RefsPushed) -> Result<Prog
         match new {
             Some(new) => {
                 merger
-                    .detect_merges(&repository, branch, [old, new], actor)
+                    .detect_merges(&repository, branch, [old, new], actor, is_confined)
                     .await?
             }
             None => {

@@ -234,6 +234,7 @@ impl Merger {
         let commits = [group.parent, group.commit];
         let intent = Intent {
             delete_branch: row.options()?.deletes_branch(&repository),
+            is_confined: row.is_confined()?,
             ..Intent::new(self.db().new_id(), &candidate.pull, row.actor_id, commits)
         };
         let pack = intent

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use domain::accounts::Owner;
 use domain::permissions::{ACCESS_IN_EFFECT, AccessLevel, Rights};
 use domain::repositories::RepositoryVisibility;
+use domain::tokens::{Level, TokenPermission};
 use domain::{AccountId, Action, DbError, Repository, TeamId, Unit, Viewer};
 use platform_db::{SqlBuilder, Statement, ToValue, sql};
 use serde::de::DeserializeOwned;
@@ -112,7 +113,8 @@ impl Protection {
         self.store.people(repository, accounts).await
     }
 
-    /// Loads a viewer as a repository's rules see it. Token scopes are not considered.
+    /// Loads a viewer as a repository's rules see it. A token that may push but not administer
+    /// gets none of an administrator's exemptions.
     #[boxed::future]
     pub async fn person(
         &self,
@@ -159,7 +161,15 @@ impl RuleStore {
             });
         }
         let mut people = self.people(repository, &[user.id]).await?;
-        Ok(people.remove(&user.id).unwrap_or_default())
+        let mut person = people.remove(&user.id).unwrap_or_default();
+        let only_pushes = viewer.signed_in().is_some_and(|it| {
+            it.scopes.has(Level::Write, TokenPermission::Contents)
+                && !it.scopes.has(Level::Write, TokenPermission::Administration)
+        });
+        if only_pushes {
+            person.level = person.level.min(AccessLevel::Write);
+        }
+        Ok(person)
     }
 
     pub(crate) async fn people(

@@ -25,7 +25,9 @@ impl BranchDelegation for MaintainerBranches {
         let forge = &self.0;
         // A job's token is confined to its repository. While a cluster upgrade delays the blob tables,
         // this module has none either.
-        if viewer.user().is_none_or(|user| user.job.is_some())
+        if viewer
+            .user()
+            .is_none_or(|user| user.job.is_some() || !repository.is_chosen_by(user))
             || repository.fork_of.is_none()
             || !forge.blobs.is_ready().await.unwrap_or(false)
         {

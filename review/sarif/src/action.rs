@@ -4,7 +4,7 @@ use axum::extract::Request;
 use axum::{Extension, Json};
 use domain::Viewer;
 use frontend_core::api::ApiError;
-use frontend_core::permission::{Read, Repo};
+use frontend_core::permission::{Read, Repo, SecurityEvents};
 use http::StatusCode;
 use serde_json::{Value, json};
 
@@ -32,7 +32,7 @@ pub(crate) async fn meta() -> Json<Value> {
     operation_id = "repoGetSarifActionFeatures",
     responses((status = 200, body = Object)),
 )]
-pub(crate) async fn features(_: Repo<Read>) -> Json<Value> {
+pub(crate) async fn features(_: Repo<Read, SecurityEvents>) -> Json<Value> {
     Json(json!({}))
 }
 
@@ -46,7 +46,7 @@ pub(crate) async fn features(_: Repo<Read>) -> Json<Value> {
     responses((status = 202, body = SarifReceipt)),
 )]
 pub(crate) async fn upload(
-    repo: Repo<Read>,
+    repo: Repo<Read, SecurityEvents>,
     viewer: Extension<Viewer>,
     module: Extension<SarifModule>,
     request: Request,
@@ -63,7 +63,7 @@ pub(crate) async fn upload(
     responses((status = 204)),
 )]
 pub(crate) async fn status(
-    repo: Repo<Read>,
+    repo: Repo<Read, SecurityEvents>,
     Extension(viewer): Extension<Viewer>,
     Extension(module): Extension<SarifModule>,
     request: Request,

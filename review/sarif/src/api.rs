@@ -4,7 +4,7 @@ use axum::extract::{Path, Request};
 use axum::{Extension, Json};
 use domain::Viewer;
 use frontend_core::api::{ApiError, Query};
-use frontend_core::permission::{Read, Repo, Write};
+use frontend_core::permission::{Read, Repo, SecurityEvents, Write};
 use frontend_core::request::BaseUrl;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
@@ -50,7 +50,7 @@ pub(crate) struct SourceQuery {
     responses((status = 202, body = SarifReceipt)),
 )]
 pub(crate) async fn upload(
-    repo: Repo<Read>,
+    repo: Repo<Read, SecurityEvents>,
     Extension(viewer): Extension<Viewer>,
     Extension(module): Extension<SarifModule>,
     request: Request,
@@ -84,7 +84,7 @@ pub(crate) async fn upload(
     responses((status = 204)),
 )]
 pub(crate) async fn remove_source(
-    repo: Repo<Write>,
+    repo: Repo<Write, SecurityEvents>,
     Extension(module): Extension<SarifModule>,
     Query(query): Query<SourceQuery>,
 ) -> Result<StatusCode, ApiError> {
@@ -102,7 +102,7 @@ pub(crate) async fn remove_source(
     responses((status = 200, body = SarifStatus)),
 )]
 pub(crate) async fn status(
-    repo: Repo<Read>,
+    repo: Repo<Read, SecurityEvents>,
     Extension(viewer): Extension<Viewer>,
     Extension(module): Extension<SarifModule>,
     Path((_, _, id)): Path<(String, String, String)>,

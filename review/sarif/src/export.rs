@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use domain::permissions::{Reason, privileged_user};
 use domain::{Slice, Viewer};
 use frontend_core::api::ApiError;
-use frontend_core::permission::{Read, Repo};
+use frontend_core::permission::{Read, Repo, SecurityEvents};
 use frontend_core::request::encode_path;
 use http::header;
 use review_findings::{Filter, Scope, StoredFinding};
@@ -88,7 +88,7 @@ fn result(id: &str, finding: &StoredFinding) -> Value {
     responses((status = 200, content_type = "application/sarif+json", body = Object)),
 )]
 pub(crate) async fn report(
-    repo: Repo<Read>,
+    repo: Repo<Read, SecurityEvents>,
     Extension(viewer): Extension<Viewer>,
     Extension(module): Extension<SarifModule>,
 ) -> Result<Response, ApiError> {

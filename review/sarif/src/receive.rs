@@ -6,7 +6,8 @@ use std::sync::Arc;
 use axum::extract::Request;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use domain::permissions::{AccessLevel, Reason, authorize_unit};
+use domain::permissions::{AccessLevel, Reason, authorize_account_permission, authorize_as};
+use domain::tokens::{Level, TokenPermission};
 use domain::{Access, Action, Repository, Unit, Viewer};
 use flate2::read::MultiGzDecoder;
 use frontend_core::api::{ApiError, json};
@@ -73,7 +74,13 @@ fn require_uploader(viewer: &Viewer, repo: &Repository) -> Result<(), ApiError> 
         return Ok(());
     }
     let is_job = viewer.user().is_some_and(|user| user.job.is_some());
-    match authorize_unit(viewer, Action::Write, Some(Unit::Code), Some(repo)) {
+    match authorize_as(
+        viewer,
+        Action::Write,
+        Some(Unit::Code),
+        (Level::Write, TokenPermission::SecurityEvents),
+        repo,
+    ) {
         Access::Forbidden(_) if is_job && repo.archived.is_none() => Err(ApiError::new(
             StatusCode::FORBIDDEN,
             "a job needs the permission `security-events: write` in this repository, which jobs of forks lack",
@@ -90,7 +97,9 @@ pub(crate) fn require_writer(viewer: &Viewer, repo: &Repository) -> Result<(), A
             .map(|user| repo.rights_of(user).level_on(Unit::Code))
         {
             None => Access::SignIn,
-            Some(level) if level >= AccessLevel::Write => Access::Granted,
+            Some(level) if level >= AccessLevel::Write => {
+                authorize_account_permission(viewer, Level::Read, TokenPermission::SecurityEvents)
+            }
             Some(_) => Access::Forbidden(Reason::NotPermitted),
         },
     )

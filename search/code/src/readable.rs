@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use domain::permissions::{authorize_browsing, listed_owners, readable_repositories};
-use domain::tokens::Category;
+use domain::permissions::{authorize_account_permission, listed_owners, readable_repositories};
+use domain::tokens::{Level, TokenPermission};
 use domain::{Access, Action, Forge, Repository, RepositoryKey, Unit, Viewer};
 use platform_db::{SqlBuilder, sql};
 use search_index::Source;
@@ -17,7 +17,7 @@ type Row = (i64, String, Option<i64>, Option<i64>, i64);
 
 /// Refuses credentials that may read no code at all.
 pub(crate) fn check(viewer: &Viewer) -> Result<(), SearchError> {
-    match authorize_browsing(viewer, Category::Repository) {
+    match authorize_account_permission(viewer, Level::Read, TokenPermission::Contents) {
         Access::Forbidden(reason) => Err(SearchError::Forbidden(reason)),
         _ => Ok(()),
     }

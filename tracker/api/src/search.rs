@@ -2,7 +2,7 @@
 
 use domain::Repository;
 use domain::permissions::{Audience, authorize_browsing};
-use domain::tokens::{Category, Level};
+use domain::tokens::Category;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, lookup};
 use frontend_core::permission::Read;
@@ -191,8 +191,7 @@ async fn search(cx: Caller, uri: Uri, paging: Paging) -> ApiResult {
     let Query(query) = Query::<SearchQuery>::parse(&uri)?;
     let mut filter = filter(&cx, None, &uri).await?;
     let own = |flag: Option<bool>| {
-        let user =
-            || lookup::signed_in(&cx.viewer, Level::Read, Category::Issue).map(|user| user.id);
+        let user = || lookup::browsing(&cx.viewer, Category::Issue).map(|user| user.id);
         flag.unwrap_or_default().then(user).transpose()
     };
     filter.author = own(query.created)?.or(filter.author);

@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::Path;
 use domain::permissions::Reason;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Level, TokenPermission};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::user::User;
 use frontend_core::api::{ApiError, lookup};
@@ -76,7 +76,7 @@ async fn check(cx: Target<Read>) -> ApiResult<Json<IssueWatchInfo>> {
 
 impl Target<Read> {
     async fn subscribe(&self, name: &str, is_subscribed: bool) -> ApiResult<StatusCode> {
-        let own = lookup::signed_in(&self.viewer, Level::Write, Category::Issue)?;
+        let own = lookup::permitted(&self.viewer, Level::Write, TokenPermission::Issues)?;
         let account = match own.name.eq_ignore_ascii_case(name) {
             true => own.id,
             false if own.is_admin => {

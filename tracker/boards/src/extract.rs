@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
+use domain::tokens::TokenPermission;
 use domain::{Action, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
@@ -53,6 +54,9 @@ impl FromRequestParts<Arc<AppState>> for Scope {
             let repository = Repo::<Read, Projects>::from_request_parts(parts, state).await?;
             Self::of_repository(&tracker, &viewer, repository.into_inner())
         } else {
+            parts
+                .extensions
+                .insert(TokenPermission::OrganizationProjects);
             let organization = match &names.owner {
                 Some(name) => {
                     let found = state.forge.organizations.namespace(&viewer, name).await?;

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use domain::permissions::{
-    AccessLevel, Audience, Reason, Rights, authorize_organization, authorize_unit, privileged_user,
+    AccessLevel, Audience, Reason, Rights, authorize_organization_part, authorize_unit,
+    privileged_user,
 };
-use domain::tokens::Level;
+use domain::tokens::{Level, TokenPermission};
 use domain::{Access, Action, Namespace, Repository, Unit, Viewer};
 use platform_db::{Counter, Statement, sql};
 use tracker_core::{Tracker, TrackerError};
@@ -94,7 +95,14 @@ impl Scope {
             }
             BoardOwner::Organization(namespace, level) => {
                 let needed = action.scope_level();
-                match authorize_organization(viewer, Audience::Anyone, needed, namespace) {
+                let permission = Some(TokenPermission::OrganizationProjects);
+                match authorize_organization_part(
+                    viewer,
+                    Audience::Anyone,
+                    needed,
+                    permission,
+                    namespace,
+                ) {
                     Access::Granted if namespace.grant.is_withheld() => {
                         Access::Forbidden(Reason::TwoFactor)
                     }

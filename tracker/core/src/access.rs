@@ -2,11 +2,11 @@
 
 use domain::accounts::Visibility;
 use domain::permissions::{
-    ACCESS_IN_EFFECT, AccessLevel, JobPermission, Reason, Rights, authorize_unit, listed_owners,
+    ACCESS_IN_EFFECT, AccessLevel, Reason, Rights, authorize_unit, listed_owners,
     readable_repositories,
 };
 use domain::repositories::RepositoryVisibility;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Category, Level, TokenPermission};
 use domain::{Access, AccountId, Action, DbError, Repository, Unit, Viewer};
 use platform_db::{Statement, sql};
 
@@ -33,8 +33,8 @@ pub(crate) fn has_scope(viewer: &Viewer, unit: Unit, level: Level) -> bool {
         Viewer::Anonymous => true,
         Viewer::DeployKey(_) => false,
         Viewer::SignedIn(someone) => {
-            someone.scopes.allow(level, unit.category())
-                || (unit == Unit::Pulls && someone.scopes.allow(level, Category::Issue))
+            someone.scopes.has(level, TokenPermission::of_unit(unit))
+                || (unit == Unit::Pulls && someone.scopes.include(level, Category::Issue))
         }
     }
 }
@@ -54,8 +54,13 @@ pub fn authorize(
     action: Action,
 ) -> Result<()> {
     match authorize_unit(viewer, action, Some(kind.unit()), Some(repository)) {
-        Access::Forbidden(Reason::Scope { level, .. }) if has_scope(viewer, kind.unit(), level) => {
-        }
+        Access::Forbidden(
+            Reason::Scope { level, .. }
+            | Reason::Permission {
+                level,
+                permission: TokenPermission::PullRequests,
+            },
+        ) if has_scope(viewer, kind.unit(), level) => {}
         access => require(access)?,
     }
     match action {
@@ -96,12 +101,18 @@ pub(crate) fn authorize_account(
     kind: Kind,
 ) -> Result<AccountId> {
     let (level, category) = (Level::Write, kind.unit().category());
+    let permission = TokenPermission::of_unit(kind.unit());
     let is_readable = authorize(viewer, repository, kind, Action::Read);
     if !matches!(is_readable, Err(TrackerError::NotFound)) && !has_scope(viewer, kind.unit(), level)
     {
-        return Err(TrackerError::Forbidden(Reason::Scope { level, category }));
+        let reason = viewer
+            .signed_in()
+            .and_then(|it| it.scopes.lack(level, permission));
+        return Err(TrackerError::Forbidden(
+            reason.unwrap_or(Reason::Scope { level, category }),
+        ));
     }
-    let permission = JobPermission::of_unit(kind.unit());
+
     let lacks_permission = TrackerError::Forbidden(Reason::JobPermission { permission, level });
     if let Err(TrackerError::Forbidden(Reason::JobPermission { .. })) = is_readable {
         return Err(lacks_permission);
@@ -110,6 +121,9 @@ pub(crate) fn authorize_account(
     let user = viewer.user().ok_or(TrackerError::SignIn)?;
     // People take part wherever they can read, but a job only where it may write.
     match user.job {
+        None if !repository.is_chosen_by(user) => {
+            Err(TrackerError::Forbidden(Reason::ChosenRepositories))
+        }
         Some(job) if job.repository != repository.key => Err(NOT_PERMITTED),
         Some(job) if job.level_on(repository.key, kind.unit()) < AccessLevel::Write => {
             Err(lacks_permission)
@@ -128,7 +142,8 @@ pub(crate) fn sees_teams(viewer: &Viewer, repository: &Repository) -> bool {
 /// be assigned, which reveals concealed members and private accounts.
 pub fn is_insider(viewer: &Viewer, repository: &Repository) -> bool {
     domain::permissions::privileged_user(viewer).is_some_and(|user| {
-        repository.grant.rights_of(user.id).level() > AccessLevel::None
+        (repository.is_chosen_by(user)
+            && repository.grant.rights_of(user.id).level() > AccessLevel::None)
             || repository.rights_of(user).contains(Rights::OWN)
     })
 }

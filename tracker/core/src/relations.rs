@@ -152,7 +152,10 @@ impl Tracker {
     #[boxed::future]
     pub async fn open_blockers(&self, viewer: &Viewer, issue: &Issue) -> Result<u64, DbError> {
         // A token's scopes limit what it shows, not which rules apply to its account.
-        let account = viewer.user().cloned().map(Viewer::with_password);
+        let account = viewer.user().cloned().map(|mut user| {
+            user.chosen_repositories = None;
+            Viewer::with_password(user)
+        });
         let others = readable_others(
             account.as_ref().unwrap_or(viewer),
             issue,

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use ci_engine::RunId;
 use domain::accounts::USER_IS_LISTED;
-use domain::permissions::{Rights, granted_repositories, privileged_user, readable_repositories};
+use domain::permissions::{Rights, granted_repositories, notifying_repositories, privileged_user};
 use domain::{AccountId, DbError, Page, Repository, RepositoryKey, Slice, Unit, Viewer};
 use frontend_core::AppState;
 use platform_db::{Batch, SqlBuilder, Statement, sql, text_enum};
@@ -124,18 +124,18 @@ impl Inbox<'_> {
         // Unlike the tracker's own condition, this needs no token scope for issues.
         let mut query = SqlBuilder::new(sql!(select, self.account));
         query
-            .push(readable_repositories(self.viewer, Unit::Pulls))
+            .push(notifying_repositories(self.viewer, Unit::Pulls))
             .push(sql!("WHEN i.is_pull = 0 THEN"));
-        query.push(readable_repositories(self.viewer, Unit::Issues));
+        query.push(notifying_repositories(self.viewer, Unit::Issues));
         if self.includes_runs {
             query
                 .push(sql!("WHEN n.run_id IS NOT NULL THEN"))
-                .push(readable_repositories(self.viewer, Unit::Actions));
+                .push(notifying_repositories(self.viewer, Unit::Actions));
         }
         if let Some(user) = privileged_user(self.viewer).filter(|it| it.job.is_none()) {
             query
                 .push(sql!("WHEN n.reason = $1 THEN", Reason::SecurityAlert))
-                .push(readable_repositories(self.viewer, Unit::Code))
+                .push(notifying_repositories(self.viewer, Unit::Code))
                 .push(sql!("AND"))
                 .push(granted_repositories(user.id, Rights::to_write(Unit::Code)));
         }

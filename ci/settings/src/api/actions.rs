@@ -2,9 +2,9 @@
 
 use axum::response::Response;
 use ci_actions::ActionUsage;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Level, TokenPermission};
 use frontend_core::api::ApiError;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::permitted;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::routes;
 
@@ -21,7 +21,7 @@ pub(super) fn routes() -> Routes {
 async fn list(context: Context, paging: Paging) -> Result<Response, ApiError> {
     // The list names private repositories and their files.
     if context.kind != ScopeKind::Site {
-        signed_in(&context.viewer, Level::Read, Category::Repository)?;
+        permitted(&context.viewer, Level::Read, TokenPermission::Actions)?;
     }
     let page = context.action_usage(paging.slice()).await?;
     Ok(paging.respond(&page.items, page.total))

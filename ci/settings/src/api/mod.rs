@@ -9,6 +9,7 @@ mod rules;
 mod runners;
 mod variables;
 
+use domain::tokens::TokenPermission;
 use frontend_core::routing::{ApiRouter, extension};
 use utoipa::PartialSchema;
 use utoipa::openapi::Required;
@@ -19,14 +20,16 @@ use crate::context::ScopeKind;
 type Routes = ApiRouter;
 
 pub(crate) fn routes() -> Routes {
+    let secrets = || variables::routes().layer(extension(TokenPermission::Secrets));
+    let of_runners = || extension(TokenPermission::OrganizationRunners);
     let of_repository = || {
-        variables::routes()
-            .merge(runners::routes())
+        secrets()
+            .merge(runners::routes().layer(of_runners()))
             .merge(policy::routes())
             .merge(actions::routes())
             .merge(rules::routes())
     };
-    let of_owner = || of_repository().merge(groups::routes());
+    let of_owner = || of_repository().merge(groups::routes().layer(of_runners()));
     let environment = "/repos/{owner}/{repo}/environments/{environment_name}";
     let scopes = [
         (
@@ -54,7 +57,7 @@ pub(crate) fn routes() -> Routes {
             "/repos/{owner}/{repo}",
             environments::routes(),
         ),
-        (ScopeKind::Environment, environment, variables::routes()),
+        (ScopeKind::Environment, environment, secrets()),
     ];
     scopes
         .into_iter()

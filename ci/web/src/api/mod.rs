@@ -7,10 +7,9 @@ mod runs;
 
 use axum::response::Response;
 use ci_runs::Within;
-use domain::permissions::authorize_account;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Category, Level, TokenPermission};
 use frontend_core::api::ApiError;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::{permitted, signed_in};
 use frontend_core::permission::{Members, Org};
 use frontend_core::routes;
 use frontend_core::routing::ApiRouter;
@@ -59,17 +58,13 @@ fn list_error(error: ci_engine::Error) -> ApiError {
 /// An owner's lists show commit messages and branches, so they need the scope for repositories too.
 impl Caller {
     fn in_organization(&self, org: &Org<Members>) -> Result<Within, ApiError> {
-        ApiError::require(authorize_account(
-            &self.viewer,
-            Level::Read,
-            Category::Repository,
-        ))?;
+        permitted(&self.viewer, Level::Read, TokenPermission::Actions)?;
         Ok(Within::Owner(org.owner.id))
     }
 
     fn in_own_repositories(&self) -> Result<Within, ApiError> {
         signed_in(&self.viewer, Level::Read, Category::User)?;
-        let user = signed_in(&self.viewer, Level::Read, Category::Repository)?;
+        let user = permitted(&self.viewer, Level::Read, TokenPermission::Actions)?;
         Ok(Within::Owner(user.id))
     }
 }

@@ -15,7 +15,7 @@ pub(super) const SECRET: &str = "classified";
 /// The digest of `{}`.
 const DIGEST: &str = "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
 
-pub(super) struct Fixture {
+pub(crate) struct Fixture {
     pub(super) address: SocketAddr,
     pub(super) tokens: Vec<(Caller, String)>,
     /// The id that follows each of these path segments.
@@ -251,9 +251,13 @@ impl Fixture {
 
     pub(super) async fn token(&self, user: &str, scopes: &str) -> String {
         let body = json!({ "name": scopes, "scopes": scopes.split(' ').collect::<Vec<_>>() });
+        self.token_with(user, &body).await
+    }
+
+    pub(super) async fn token_with(&self, user: &str, options: &Value) -> String {
         let request = Request::new("POST", &format!("/api/v1/users/{user}/tokens"));
         let response = self
-            .send(request.basic(user, PASSWORD).json(&body), "")
+            .send(request.basic(user, PASSWORD).json(options), "")
             .await;
         assert_eq!(response.status, 201, "{}", response.text());
         response.json()["sha1"].as_str().unwrap().to_owned()

@@ -10,6 +10,8 @@ mod backup;
 mod fixture;
 mod github;
 mod operation;
+mod permissions;
+mod token_limits;
 
 use platform_testkit::Request;
 

@@ -6,11 +6,11 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::accounts::EmailAddress;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Category, Level, TokenPermission};
 use domain::{User, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::{permitted, signed_in};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, SiteAdmin};
 use http::StatusCode;
@@ -72,7 +72,11 @@ pub(super) async fn list(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
 ) -> Result<Json<Vec<Email>>, ApiError> {
-    own(&state, signed_in(&viewer, Level::Read, Category::User)?).await
+    own(
+        &state,
+        permitted(&viewer, Level::Read, TokenPermission::Emails)?,
+    )
+    .await
 }
 
 /// Adds email addresses.

@@ -9,12 +9,11 @@ use axum::response::Response;
 use domain::keys::{Key, KeyOwner};
 use domain::permissions::authorize_administration;
 use domain::site_policy::SitePolicy;
-use domain::tokens::{Category, Level};
+use domain::tokens::Level;
 use domain::{Access, DbError, KeyId, User as Account, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::keys::{CreateKeyOption, KeyQuery, list_keys};
-use frontend_core::api::lookup::signed_in;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, SiteAdmin, lookup};
 use frontend_core::request::BaseUrl;
@@ -49,7 +48,7 @@ impl FromRequestParts<Arc<AppState>> for KeyContext {
 
 impl KeyContext {
     fn current_user(&self, level: Level) -> Result<Account, ApiError> {
-        signed_in(&self.viewer, level, Category::User).cloned()
+        crate::key_holder(&self.viewer, level).cloned()
     }
 
     async fn find_user(&self, name: &str) -> Result<Account, ApiError> {

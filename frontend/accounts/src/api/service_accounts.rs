@@ -1,5 +1,6 @@
 //! REST routes for an organisation's service accounts and their tokens. Gitea has none of them.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
@@ -23,6 +24,7 @@ use utoipa::ToSchema;
 use crate::api::model::AccessToken;
 use crate::api::tokens::{parse_expiry, parse_scopes};
 use crate::service_account::{AccountPath, ManagedAccount};
+use crate::token_access::limit;
 
 /// An account for a program, which belongs to an organization.
 #[derive(Serialize, ToSchema)]
@@ -82,7 +84,12 @@ struct EditServiceAccountOption {
 struct CreateServiceTokenOption {
     name: String,
     /// Scopes such as `read:repository`, except `all`, `write:user` and those of `admin`.
+    #[serde(default)]
     scopes: Vec<String>,
+    /// Single permissions with their levels, such as `{"contents": "write"}`. They add to `scopes`.
+    permissions: Option<BTreeMap<String, String>>,
+    /// The only repositories that the token is for, as `owner/name`. By default it is for all.
+    repositories: Option<Vec<String>>,
     /// The expiry time in RFC 3339 format, within 366 days.
     expires_at: String,
 }
@@ -229,16 +236,13 @@ async fn delete(
 )]
 async fn list_tokens(
     State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
     managed: ManagedAccount,
     paging: Paging,
 ) -> Result<Response, ApiError> {
     let tokens = &state.forge.tokens;
     let page = tokens.list(managed.account.user.id, paging.slice()).await?;
-    let items: Vec<_> = page
-        .items
-        .iter()
-        .map(|token| AccessToken::new(token, None))
-        .collect();
+    let items = AccessToken::list(&state, &viewer, &page.items).await?;
     Ok(paging.respond(&items, page.total))
 }
 
@@ -260,9 +264,13 @@ async fn create_token(
     managed: ManagedAccount,
     Body(body): Body<CreateServiceTokenOption>,
 ) -> Result<(StatusCode, Json<AccessToken>), ApiError> {
+    let mut scopes = parse_scopes(body.scopes, body.permissions)?;
+    if let Some(names) = &body.repositories {
+        scopes = limit(&state, &viewer, &managed.account.user, scopes, names).await?;
+    }
     let new = NewToken {
         name: &body.name,
-        scopes: parse_scopes(&body.scopes)?,
+        scopes,
         expires: Some(parse_expiry(&body.expires_at, state.runtime.clock.now())?),
     };
     let tokens = &state.forge.tokens;
@@ -271,7 +279,7 @@ async fn create_token(
         .await?;
     Ok((
         StatusCode::CREATED,
-        Json(AccessToken::new(&token, Some(&secret))),
+        Json(AccessToken::created(&state, &viewer, &token, &secret).await),
     ))
 }
 
@@ -304,7 +312,7 @@ async fn rotate_token(
         .await?;
     Ok((
         StatusCode::CREATED,
-        Json(AccessToken::new(&token, Some(&secret))),
+        Json(AccessToken::created(&state, &viewer, &token, &secret).await),
     ))
 }
 

@@ -1,10 +1,11 @@
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::permissions::{Means, Reason};
-use domain::tokens::{NewToken, Scopes};
+use domain::tokens::{NewToken, ScopeError, Scopes, TokenPermission};
 use domain::{User, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
@@ -17,6 +18,7 @@ use storage_node_api::Timestamp;
 use utoipa::ToSchema;
 
 use crate::api::model::AccessToken;
+use crate::token_access::limit;
 
 /// Options for creating an access token.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -25,6 +27,10 @@ pub(super) struct CreateAccessTokenOption {
     /// The token's scopes, such as `read:repository` or `all`.
     #[serde(default)]
     scopes: Vec<String>,
+    /// Single permissions with their levels, such as `{"contents": "write"}`. They add to `scopes`.
+    permissions: Option<BTreeMap<String, String>>,
+    /// The only repositories that the token is for, as `owner/name`. By default it is for all.
+    repositories: Option<Vec<String>>,
     /// The expiry time in RFC 3339 format; by default the token does not expire.
     expires_at: Option<String>,
 }
@@ -67,11 +73,7 @@ pub(super) async fn list(
 ) -> Result<Response, ApiError> {
     let owner = token_owner(&state, &viewer, &name).await?;
     let page = state.forge.tokens.list(owner.id, paging.slice()).await?;
-    let items: Vec<_> = page
-        .items
-        .iter()
-        .map(|token| AccessToken::new(token, None))
-        .collect();
+    let items = AccessToken::list(&state, &viewer, &page.items).await?;
     Ok(paging.respond(&items, page.total))
 }
 
@@ -94,7 +96,10 @@ pub(super) async fn create(
     Body(body): Body<CreateAccessTokenOption>,
 ) -> Result<(StatusCode, Json<AccessToken>), ApiError> {
     let owner = token_owner(&state, &viewer, &name).await?;
-    let scopes = parse_scopes(&body.scopes)?;
+    let mut scopes = parse_scopes(body.scopes, body.permissions)?;
+    if let Some(names) = &body.repositories {
+        scopes = limit(&state, &viewer, &owner, scopes, names).await?;
+    }
     let expires = match body.expires_at.as_deref() {
         None | Some("") => None,
         Some(text) => Some(parse_expiry(text, state.runtime.clock.now())?),
@@ -107,11 +112,29 @@ pub(super) async fn create(
     let (token, secret) = state.forge.tokens.create(owner.id, new).await?;
     Ok((
         StatusCode::CREATED,
-        Json(AccessToken::new(&token, Some(&secret))),
+        Json(AccessToken::created(&state, &viewer, &token, &secret).await),
     ))
 }
 
-pub(super) fn parse_scopes(names: &[String]) -> Result<Scopes, ApiError> {
+/// Parses the fields `scopes` and `permissions`. The level `none` grants nothing.
+pub(super) fn parse_scopes(
+    mut names: Vec<String>,
+    permissions: Option<BTreeMap<String, String>>,
+) -> Result<Scopes, ApiError> {
+    let invalid =
+        |error: ScopeError| ApiError::invalid(format!("invalid field `permissions`: {error}"));
+    for (name, level) in permissions.unwrap_or_default() {
+        if TokenPermission::parse(&name).is_none() {
+            return Err(invalid(ScopeError::UnknownPermission(format!(
+                "{name:.64}"
+            ))));
+        }
+        if !level.eq_ignore_ascii_case("none") {
+            let scope = format!("{name}:{level}");
+            Scopes::parse([scope.as_str()]).map_err(invalid)?;
+            names.push(scope);
+        }
+    }
     let scopes = Scopes::parse(names.iter().map(String::as_str));
     scopes.map_err(|error| ApiError::invalid(format!("invalid field `scopes`: {error}")))
 }

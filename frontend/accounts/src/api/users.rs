@@ -5,10 +5,10 @@ use axum::response::Response;
 use axum::{Extension, Json};
 use domain::accounts::UserFilter;
 use domain::site_policy::SitePolicy;
-use domain::tokens::{Category, Level};
+use domain::tokens::Category;
 use domain::{AccountId, Viewer};
 use frontend_core::AppState;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::browsing;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::user::User;
 use frontend_core::api::{ApiError, Query, lookup};
@@ -29,7 +29,7 @@ pub(super) async fn current(
     Extension(viewer): Extension<Viewer>,
     Extension(base): Extension<BaseUrl>,
 ) -> Result<Json<User>, ApiError> {
-    let mut user = signed_in(&viewer, Level::Read, Category::User)?.clone();
+    let mut user = browsing(&viewer, Category::User)?.clone();
     let counts = vec![(user.id, &mut user.social)];
     state
         .forge
@@ -107,7 +107,7 @@ pub(super) async fn search(
     paging: Paging,
 ) -> Result<Response, ApiError> {
     if viewer != Viewer::Anonymous {
-        signed_in(&viewer, Level::Read, Category::User)?;
+        browsing(&viewer, Category::User)?;
     }
     let filter = UserFilter {
         text: query.q.trim(),

@@ -24,6 +24,7 @@ use serde::Deserialize;
 use crate::pages::paths;
 use crate::pages::tokens::{self, RevokeForm, TokenForm};
 use crate::service_account::ManagedAccount;
+use crate::token_access::TokenDetails;
 
 /// The teams and repositories that the page names.
 const SHOWN: Slice = Slice {
@@ -71,7 +72,10 @@ async fn create_token(
     CsrfForm(form): CsrfForm<TokenForm>,
 ) -> Result<Response, PageError> {
     let created = async {
-        let (tokens, new) = (&visitor.state().forge.tokens, form.to_new(&visitor)?);
+        let (tokens, new) = (
+            &visitor.state().forge.tokens,
+            form.to_new(&visitor, &managed.account.user).await?,
+        );
         let created = tokens
             .create_for_service(&visitor.viewer, &managed.account, new)
             .await;
@@ -123,9 +127,9 @@ async fn edit(
     CsrfForm(form): CsrfForm<SettingsForm>,
 ) -> Redirect {
     let edit = ServiceAccountEdit {
-        full_name: Some(&form.full_name),
-        description: Some(&form.description),
-        is_active: Some(form.active),
+        full_name: visitor.if_edited("full_name", form.full_name.as_str()),
+        description: visitor.if_edited("description", form.description.as_str()),
+        is_active: visitor.if_edited("active", form.active),
     };
     let organizations = &visitor.state().forge.organizations;
     match organizations
@@ -157,7 +161,7 @@ async fn fresh_page(
     page(
         visitor,
         managed,
-        &TokenForm::initial(),
+        &TokenForm::initial(visitor),
         &Errors::new(),
         secret,
     )
@@ -178,6 +182,7 @@ async fn page(
     );
     let (forge, pager) = (&visitor.state().forge, Pager::new(visitor));
     let listed = forge.tokens.list(user.id, pager.slice()).await?;
+    let details = TokenDetails::load(visitor.state(), &visitor.viewer, &listed.items).await?;
     let rights = rights(visitor, managed).await?;
     let title = &user.name;
     let content = html! {
@@ -190,7 +195,7 @@ async fn page(
             @if listed.items.is_empty() {
                 (EmptyState::new(icons::LuKeyRound, "No tokens yet", "Create one below."))
             } @else {
-                ul.list { @for token in &listed.items { (token_row(visitor, &path, token)) } }
+                ul.list { @for token in &listed.items { (token_row(visitor, &path, token, &details)) } }
             }
         }
         (pager.links(listed.total))
@@ -244,7 +249,7 @@ async fn rights(visitor: &Visitor, managed: &ManagedAccount) -> Result<Markup, P
     })
 }
 
-fn token_row(visitor: &Visitor, path: &str, token: &Token) -> Markup {
+fn token_row(visitor: &Visitor, path: &str, token: &Token, details: &TokenDetails) -> Markup {
     let trigger = Button::plain("Rotate")
         .small()
         .aria_label(format!("Rotate {}", token.name));
@@ -256,6 +261,7 @@ fn token_row(visitor: &Visitor, path: &str, token: &Token) -> Markup {
     tokens::row(
         visitor,
         token,
+        details,
         &format!("{path}/revoke"),
         &html! { (rotate) },
     )
@@ -264,6 +270,7 @@ fn token_row(visitor: &Visitor, path: &str, token: &Token) -> Markup {
 fn settings(visitor: &Visitor, managed: &ManagedAccount) -> Markup {
     let (user, path) = (&managed.account.user, path(managed));
     let form = Form::post(visitor, format!("{path}/edit"))
+        .edit_on(&path)
         .field(Field::text("full_name", "Display name").value(&user.full_name))
         .field(Field::text("description", "Description").value(&user.description))
         .field(Field::checkbox("active", "Enabled", user.is_active))

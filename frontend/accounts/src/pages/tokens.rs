@@ -6,7 +6,10 @@ use std::time::Duration;
 use axum::response::{IntoResponse, Response};
 use domain::User;
 use domain::limits::TOKEN_NAME;
-use domain::tokens::{Category, NewToken, PackageScope, ScopeError, Scopes, Token, TokenSecret};
+use domain::tokens::{
+    Category, Level, NewToken, PackageScope, ScopeError, Scopes, Token, TokenPermission,
+    TokenSecret,
+};
 use frontend_ui::components::{
     Alert, Button, EmptyState, Heading, Pager, Tone, badge, code_block, copy_field, relative_time,
 };
@@ -20,6 +23,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 
 use crate::pages::paths::{REVOKE_TOKEN, TOKENS};
+use crate::token_access::{TokenDetails, limit};
 
 /// The lifetimes on offer, in days.
 const LIFETIMES: [(&str, &str); 5] = [
@@ -28,6 +32,12 @@ const LIFETIMES: [(&str, &str); 5] = [
     ("90", "In 90 days"),
     ("365", "In a year"),
     ("never", "Never"),
+];
+
+const LEVELS: [(&str, &str); 3] = [
+    ("", "No access"),
+    ("read", "Read"),
+    ("write", "Read and write"),
 ];
 
 /// The categories of scopes, the most used first.
@@ -43,8 +53,8 @@ const CATEGORIES: [(Category, &str); Category::ALL.len()] = [
     (Category::Admin, "Site administration"),
 ];
 
-/// The fields `name`, `expires`, `public_only` and `package_only`, and a level under each category's
-/// name.
+/// The fields `name`, `expires`, `access`, `repositories`, `public_only` and `package_only`, and a level
+/// under the name of each category or permission.
 #[derive(Deserialize)]
 #[serde(transparent)]
 pub(super) struct TokenForm(BTreeMap<String, String>);
@@ -55,8 +65,19 @@ pub(super) struct RevokeForm {
 }
 
 impl TokenForm {
-    pub(super) fn initial() -> Self {
-        let fields = [("expires", "90"), ("repository", "write")];
+    pub(super) fn initial(visitor: &Visitor) -> Self {
+        let fields = match visitor.query("access").as_deref() {
+            Some("permissions") => [
+                ("expires", "90"),
+                ("access", "permissions"),
+                ("profile", "read"),
+            ],
+            _ => [
+                ("expires", "90"),
+                ("access", "categories"),
+                ("repository", "write"),
+            ],
+        };
         Self(
             fields
                 .map(|(name, value)| (name.to_owned(), value.to_owned()))
@@ -82,7 +103,26 @@ impl TokenForm {
             .collect()
     }
 
-    pub(super) fn to_new(&self, visitor: &Visitor) -> Result<NewToken<'_>, Errors> {
+    pub(super) async fn to_new(
+        &self,
+        visitor: &Visitor,
+        holder: &User,
+    ) -> Result<NewToken<'_>, Errors> {
+        let mut new = self.parse(visitor)?;
+        let names: Vec<String> = self
+            .get("repositories")
+            .replace(',', " ")
+            .split_whitespace()
+            .map(str::to_owned)
+            .collect();
+        if !names.is_empty() {
+            let limited = limit(visitor.state(), &visitor.viewer, holder, new.scopes, &names).await;
+            new.scopes = limited.map_err(|error| Errors::of("repositories", error.message()))?;
+        }
+        Ok(new)
+    }
+
+    fn parse(&self, visitor: &Visitor) -> Result<NewToken<'_>, Errors> {
         let levels = Category::ALL.map(|category| (self.get(category.name()), category.name()));
         let levels = levels.into_iter().filter(|(level, _)| !level.is_empty());
         let mut names: Vec<_> = levels
@@ -90,11 +130,18 @@ impl TokenForm {
             .collect();
         names.extend(self.is_public_only().then(|| "public-only".to_owned()));
         names.extend(self.package_scopes());
+        let permissions = TokenPermission::ALL.map(TokenPermission::name).into_iter();
+        names.extend(
+            permissions
+                .filter(|name| !self.get(name).is_empty())
+                .map(|name| format!("{name}:{}", self.get(name))),
+        );
         let scopes =
             Scopes::parse(names.iter().map(String::as_str)).map_err(|error| match error {
-                ScopeError::None => {
-                    Errors::of("", "give the token access to at least one category")
-                }
+                ScopeError::None => Errors::of(
+                    "",
+                    "give the token access to at least one category or permission",
+                ),
                 ScopeError::Package(_) | ScopeError::TooManyPackages => {
                     Errors::of("package_only", error.to_string())
                 }
@@ -117,7 +164,14 @@ pub(super) async fn show(
     visitor: Visitor,
     CurrentUser(user): CurrentUser,
 ) -> Result<Response, PageError> {
-    page(&visitor, &user, &TokenForm::initial(), &Errors::new(), None).await
+    page(
+        &visitor,
+        &user,
+        &TokenForm::initial(&visitor),
+        &Errors::new(),
+        None,
+    )
+    .await
 }
 
 /// Creates a token. The response itself shows the secret, so that no cookie or address carries it.
@@ -128,7 +182,9 @@ pub(super) async fn create(
 ) -> Result<Response, PageError> {
     let created = async {
         let tokens = &visitor.state().forge.tokens;
-        let created = tokens.create(user.id, form.to_new(&visitor)?).await;
+        let created = tokens
+            .create(user.id, form.to_new(&visitor, &user).await?)
+            .await;
         created.map_err(|error| Errors::from_failure("name", &error))
     };
     match created.await {
@@ -136,7 +192,7 @@ pub(super) async fn create(
             page(
                 &visitor,
                 &user,
-                &TokenForm::initial(),
+                &TokenForm::initial(&visitor),
                 &Errors::new(),
                 Some(&secret),
             )
@@ -170,6 +226,7 @@ async fn page(
         .tokens
         .list(user.id, pager.slice())
         .await?;
+    let details = TokenDetails::load(visitor.state(), &visitor.viewer, &tokens.items).await?;
     let content = html! {
         (Heading::page(title).description(
             "A token takes the place of your password for git over HTTP, packages and the REST API.",
@@ -179,7 +236,7 @@ async fn page(
             @if tokens.items.is_empty() {
                 (EmptyState::new(icons::LuKeyRound, "No access tokens yet", "Create one below."))
             } @else {
-                ul.list { @for token in &tokens.items { (row(visitor, token, REVOKE_TOKEN, &html! {})) } }
+                ul.list { @for token in &tokens.items { (row(visitor, token, &details, REVOKE_TOKEN, &html! {})) } }
             }
         }
         (pager.links(tokens.total))
@@ -216,7 +273,13 @@ pub(super) fn new_secret(
 }
 
 /// Renders a token, with `actions` before the button that posts to `revoke_path`.
-pub(super) fn row(visitor: &Visitor, token: &Token, revoke_path: &str, actions: &Markup) -> Markup {
+pub(super) fn row(
+    visitor: &Visitor,
+    token: &Token,
+    details: &TokenDetails,
+    revoke_path: &str,
+    actions: &Markup,
+) -> Markup {
     let is_expired = token.expires.is_some_and(|time| time <= visitor.now());
     let trigger = Button::plain("Revoke").small().danger();
     let revoke = Confirm::new(visitor, revoke_path, "Revoke token")
@@ -230,10 +293,19 @@ pub(super) fn row(visitor: &Visitor, token: &Token, revoke_path: &str, actions: 
                 div.row {
                     strong.wrap { (token.name) }
                     @if is_expired { (badge(Tone::Danger, "Expired")) }
+                    @if !is_expired && details.issued(token).is_some_and(|it| it.needs_rotation) {
+                        (badge(Tone::Danger, "Rotate: its issuer has left"))
+                    }
                     @for scope in token.scopes.names() { (badge(Tone::Neutral, scope)) }
                 }
                 div.meta {
                     span.mono { "…" (token.last_eight) }
+                    @if let Some(names) = details.repositories(token) {
+                        span.wrap { @if names.is_empty() { "Its repositories are gone" } @else { "Only " (names.join(", ")) } }
+                    }
+                    @if let Some(issuer) = details.issued(token).and_then(|it| it.creator.as_ref()) {
+                        span { "Issued by " (issuer) }
+                    }
                     span { "Created " (relative_time(visitor, token.created)) }
                     span { @match token.last_used {
                         Some(time) => { "Last used " (relative_time(visitor, time)) }
@@ -263,23 +335,16 @@ pub(super) fn form(
     let lifetimes = LIFETIMES
         .into_iter()
         .filter(|(days, _)| !is_service || *days != "never");
-    let levels = [
-        ("", "No access"),
-        ("read", "Read"),
-        ("write", "Read and write"),
-    ];
-    let access = html! {
-        fieldset.field {
-            legend { "Access" }
-            div.token-scopes { @for (category, label) in CATEGORIES {
-                @if category == Category::User && is_service {
-                    (Field::select(category.name(), "Its account", [levels[0], levels[1]]).value(values.get(category.name())))
-                } @else if category != Category::Admin || user.is_admin {
-                    (Field::select(category.name(), label, levels).value(values.get(category.name())))
-                }
-            } }
-        }
+    let access = match values.get("access") {
+        "permissions" => permission_fields(action, user, values),
+        _ => category_fields(action, user, values),
     };
+    let repositories = Field::textarea("repositories", "Limit to repositories")
+        .value(values.get("repositories"))
+        .rows(2)
+        .placeholder(format!("{owner}/app {owner}/docs"))
+        .hint("Optional. Elsewhere the token then reads only what is public.")
+        .monospace();
     let name = Field::text("name", "Name").value(values.get("name"));
     let public_only = "Only public repositories, packages and accounts";
     let package_only = Field::text("package_only", "Limit package access")
@@ -298,7 +363,9 @@ pub(super) fn form(
                 .required(),
         )
         .field(Field::select("expires", "Expires", lifetimes).value(values.get("expires")))
+        .hidden("access", values.get("access"))
         .markup(access)
+        .field(repositories)
         .field(package_only)
         .field(Field::checkbox(
             "public_only",
@@ -306,4 +373,53 @@ pub(super) fn form(
             values.is_public_only(),
         ))
         .submit("Create token")
+}
+
+fn category_fields(path: &str, user: &User, values: &TokenForm) -> Markup {
+    html! {
+        fieldset.field {
+            legend { "Access" }
+            p.small {
+                "Writing a category includes its settings and deletion. For less, "
+                a href={ (path) "?access=permissions" } { "choose single permissions" } "."
+            }
+            div.token-scopes { @for (category, label) in CATEGORIES {
+                @if category == Category::User && user.service_of.is_some() {
+                    (Field::select(category.name(), "Its account", [LEVELS[0], LEVELS[1]]).value(values.get(category.name())))
+                } @else if category != Category::Admin || user.is_admin {
+                    (Field::select(category.name(), label, LEVELS).value(values.get(category.name())))
+                }
+            } }
+        }
+    }
+}
+
+fn permission_fields(path: &str, user: &User, values: &TokenForm) -> Markup {
+    let group = |permission: TokenPermission| match permission.category() {
+        Category::Organization => "Organisations",
+        Category::User => "Account",
+        _ if permission.is_administrative() => "Administration",
+        _ => "Repositories",
+    };
+    let field = |permission: TokenPermission| {
+        let only_reads = user.service_of.is_some() && permission.category() == Category::User;
+        let choices = match permission.levels() {
+            [Level::Write] => vec![LEVELS[0], ("write", "Allowed")],
+            [_, _] if !only_reads => LEVELS.to_vec(),
+            _ => LEVELS[..2].to_vec(),
+        };
+        let name = permission.name();
+        Field::select(name, name, choices)
+            .value(values.get(name))
+            .hint(permission.description())
+    };
+    html! {
+        p.small { "The token gets only what you choose here. You can also " a href=(path) { "choose whole categories" } "." }
+        @for permissions in TokenPermission::ALL.chunk_by(|one, next| group(*one) == group(*next)) {
+            fieldset.field {
+                legend { (group(permissions[0])) }
+                div.token-scopes { @for permission in permissions { (field(*permission)) } }
+            }
+        }
+    }
 }

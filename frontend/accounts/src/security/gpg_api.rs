@@ -7,12 +7,12 @@ use axum::response::Response;
 use axum::{Extension, Json};
 use domain::gpg_keys::{Component, GpgKey, NewGpgKey};
 use domain::permissions::authorize_browsing;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Category, Level, TokenPermission};
 use domain::{KeyId, User, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::{self, signed_in};
+use frontend_core::api::lookup::{self, permitted};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::routes;
 use frontend_core::routing::ApiRouter;
@@ -155,7 +155,7 @@ async fn list_own(
     Extension(viewer): Extension<Viewer>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    let user = signed_in(&viewer, Level::Read, Category::User)?;
+    let user = permitted(&viewer, Level::Read, TokenPermission::GpgKeys)?;
     list(&state, user, &paging).await
 }
 
@@ -193,7 +193,7 @@ async fn get(
     Extension(viewer): Extension<Viewer>,
     Path(id): Path<i64>,
 ) -> Result<Json<KeyModel>, ApiError> {
-    let user = signed_in(&viewer, Level::Read, Category::User)?;
+    let user = permitted(&viewer, Level::Read, TokenPermission::GpgKeys)?;
     let keys = state.forge.gpg_keys.list(user.id).await?;
     let key = keys.iter().find(|key| key.id.0 == id);
     let key = key.ok_or_else(ApiError::not_found)?;
@@ -256,7 +256,7 @@ async fn token(
     State(state): State<Arc<AppState>>,
     Extension(viewer): Extension<Viewer>,
 ) -> Result<String, ApiError> {
-    let user = signed_in(&viewer, Level::Read, Category::User)?;
+    let user = permitted(&viewer, Level::Read, TokenPermission::GpgKeys)?;
     Ok(state.forge.gpg_keys.token(user))
 }
 
@@ -291,7 +291,7 @@ impl<S: Sync> FromRequestParts<S> for KeyWriter {
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
         let viewer = parts.extensions.get().unwrap_or(&Viewer::Anonymous);
         Ok(Self(
-            signed_in(viewer, Level::Write, Category::User)?.clone(),
+            permitted(viewer, Level::Write, TokenPermission::GpgKeys)?.clone(),
         ))
     }
 }

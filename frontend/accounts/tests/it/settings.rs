@@ -152,6 +152,57 @@ async fn a_token_is_shown_once_and_works_until_it_expires_or_is_revoked() {
 }
 
 #[tokio::test]
+async fn a_token_can_have_single_permissions_in_chosen_repositories() {
+    let forge = site::start().await;
+    forge.user("alice").await;
+    send(
+        &forge,
+        "alice",
+        "POST /user/repos",
+        json!({"name": "app"}),
+        201,
+    )
+    .await;
+    let alice = Browser::sign_in(&forge, "alice").await;
+    let create = async |repositories: &str| {
+        let fields = [
+            ("name", "ci"),
+            ("contents", "write"),
+            ("repositories", repositories),
+        ];
+        alice
+            .submit(&format!("{TOKENS}?access=permissions"), TOKENS, &fields)
+            .await
+    };
+    let refused = create("alice/missing").await;
+    assert_page(&refused, 422, "was not found");
+    assert_page(&refused, 422, "name=\"contents\"");
+    assert_page(&create("Alice/App\r\napp").await, 200, "Only alice/app");
+    let listed = get(&forge, "alice", "/users/alice/tokens").await;
+    assert_eq!(
+        listed[0]["scopes"],
+        json!(["contents:write", "profile:read"])
+    );
+    assert_eq!(listed[0]["repositories"], json!(["alice/app"]));
+    for (mut options, status) in [
+        (json!({"permissions": {"content": "read"}}), 422),
+        (json!({"permissions": {"metadata": "write"}}), 422),
+        (
+            json!({"permissions": {"issues": "read"}, "repositories": []}),
+            422,
+        ),
+        (json!({"scopes": ["all"], "repositories": ["app"]}), 422),
+        (
+            json!({"permissions": {"pull_requests": "Write", "issues": "none"}}),
+            201,
+        ),
+    ] {
+        options["name"] = "rest".into();
+        send(&forge, "alice", "POST /users/alice/tokens", options, status).await;
+    }
+}
+
+#[tokio::test]
 async fn a_token_can_be_limited_to_some_packages() {
     let forge = site::start().await;
     forge.user("alice").await;

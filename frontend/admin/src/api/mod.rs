@@ -6,7 +6,7 @@ mod membership_policy;
 mod reserved_names;
 mod settings;
 
-use domain::permissions::Reason;
+use domain::permissions::{Reason, authorize_unlimited};
 use domain::tokens::{Category, Level};
 use domain::{User, Viewer};
 use frontend_core::api::{ApiError, lookup};
@@ -31,6 +31,7 @@ pub(crate) fn routes() -> ApiRouter {
 /// Returns the viewer's account for reading data that covers its private repositories.
 pub(crate) fn own_account(viewer: &Viewer) -> Result<&User, ApiError> {
     let user = lookup::signed_in(viewer, Level::Read, Category::User)?;
+    ApiError::require(authorize_unlimited(viewer))?;
     match viewer.signed_in().is_some_and(|it| it.scopes.public_only()) {
         true => Err(ApiError::forbidden(Reason::PublicOnly)),
         false => Ok(user),

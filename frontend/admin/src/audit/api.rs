@@ -7,13 +7,14 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use domain::Viewer;
 use domain::audit::{AuditLog, Scope};
+use domain::tokens::TokenPermission;
 use frontend_core::AppState;
 use frontend_core::api::{ApiError, Query, SiteAdmin};
 use frontend_core::limits::{PAGE_DEFAULT, PAGE_MAX};
 use frontend_core::permission::{Org, Owners};
 use frontend_core::request::BaseUrl;
 use frontend_core::routes;
-use frontend_core::routing::ApiRouter;
+use frontend_core::routing::{ApiRouter, extension};
 use http::request::Parts;
 use http::{Uri, header};
 use serde::Deserialize;
@@ -29,6 +30,7 @@ pub(crate) fn routes() -> ApiRouter {
         .routes(routes!(export_site))
         .routes(routes!(search_organization))
         .routes(routes!(export_organization))
+        .layer(extension(TokenPermission::AuditLog))
         .routes(routes!(search_user))
         .routes(routes!(export_user))
 }

@@ -6,7 +6,9 @@ use domain::User;
 use domain::accounts::{AccountEdit, EditAccountError, Visibility};
 use domain::automations::Place;
 use frontend_core::error::public_message;
-use frontend_ui::components::{Alert, Button, DangerZone, Heading, date, describe_automations};
+use frontend_ui::components::{
+    Alert, Button, DangerZone, Heading, date, describe_automations, issued_tokens,
+};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form, check_confirmation};
 use frontend_ui::layout::Page;
@@ -90,13 +92,14 @@ pub(super) async fn edit(
 ) -> Result<Response, PageError> {
     let user = find(&visitor, &name).await?;
     let edit = AccountEdit {
-        email: Some(form.email.trim()),
-        full_name: Some(form.full_name.trim()),
-        visibility: Some(form.visibility),
-        is_active: Some(form.active),
-        is_admin: Some(form.admin),
-        is_restricted: Some(form.restricted),
-        may_create_organizations: Some(form.creates_organizations),
+        email: visitor.if_edited("email", form.email.trim()),
+        full_name: visitor.if_edited("full_name", form.full_name.trim()),
+        visibility: visitor.if_edited("visibility", form.visibility),
+        is_active: visitor.if_edited("active", form.active),
+        is_admin: visitor.if_edited("admin", form.admin),
+        is_restricted: visitor.if_edited("restricted", form.restricted),
+        may_create_organizations: visitor
+            .if_edited("creates_organizations", form.creates_organizations),
         ..AccountEdit::default()
     };
     let Err(error) = visitor.state().forge.accounts.edit(&user, edit).await else {
@@ -240,6 +243,7 @@ async fn page(
         .button(Button::submit("Reset password"));
     let content = html! {
         (heading)
+        (issued_tokens(&automations, user.id, &automations_path))
         @if let Some(summary) = describe_automations(&automations, user.id) {
             (Alert::info(html! {
                 "Disabling or deleting this account pauses " strong { (summary) } ". "
@@ -274,7 +278,7 @@ fn account_form(visitor: &Visitor, user: &User, values: &AccountForm) -> Form {
         ("limited", "Limited: signed-in users"),
         ("private", "Private: only administrators"),
     ];
-    Form::post(visitor, user_path(user))
+    Form::post(visitor, user_path(user)).edit()
         .field(
             Field::email("email", "Email address")
                 .value(&values.email)

@@ -14,7 +14,7 @@ use axum::extract::FromRequestParts;
 use domain::accounts::OwnedData;
 use domain::permissions::Reason;
 use domain::repositories::{DeleteRepositoryError, DeletionPolicy};
-use domain::tokens::{Category, Level};
+use domain::tokens::{Category, Level, TokenPermission};
 use domain::{Namespace, Repository, Viewer};
 use frontend_core::api::{ApiError, lookup};
 use frontend_core::permission::{Org, Owners};
@@ -146,6 +146,9 @@ impl FromRequestParts<Arc<AppState>> for Holder {
         };
         // A policy names private repositories, and can delete them.
         lookup::signed_in(&viewer, level, Category::Repository)?;
+        if level == Level::Write {
+            lookup::permitted(&viewer, level, TokenPermission::Deletion)?;
+        }
         match viewer.signed_in().is_some_and(|it| it.scopes.public_only()) {
             true => Err(ApiError::forbidden(Reason::PublicOnly)),
             false => Ok(Self(namespace)),

@@ -1,12 +1,13 @@
 use axum::extract::FromRequestParts;
-use domain::Viewer;
-use domain::permissions::authorize_administration;
-use domain::tokens::Level;
+use domain::permissions::{Reason, authorize_administration};
+use domain::tokens::{Level, TokenPermission};
+use domain::{Access, Viewer};
 use http::request::Parts;
 
 use crate::api::ApiError;
 
-/// An extractor that admits only site administrators whose credentials have the admin scope.
+/// An extractor that admits only site administrators whose credentials have the admin scope. On the
+/// routes of the audit log, its permission suffices.
 #[derive(Clone, Copy, Debug)]
 pub struct SiteAdmin;
 
@@ -19,6 +20,15 @@ impl<S: Send + Sync> FromRequestParts<S> for SiteAdmin {
             true => Level::Read,
             false => Level::Write,
         };
-        ApiError::require(authorize_administration(viewer, level)).map(|()| Self)
+        let log = &TokenPermission::AuditLog;
+        let reads_log = level == Level::Read
+            && parts.extensions.get::<TokenPermission>() == Some(log)
+            && viewer
+                .signed_in()
+                .is_some_and(|it| it.scopes.permissions().contains_key(log));
+        match authorize_administration(viewer, level) {
+            Access::Forbidden(Reason::Scope { .. }) if reads_log => Ok(Self),
+            access => ApiError::require(access).map(|()| Self),
+        }
     }
 }

@@ -1,8 +1,8 @@
 //! The JSON model of a user.
 
 use domain::accounts::{NO_REPLY_SUFFIX, Owner};
-use domain::permissions::{authorize_account, authorize_administration};
-use domain::tokens::{Category, Level};
+use domain::permissions::{authorize_account_permission, authorize_administration};
+use domain::tokens::{Level, TokenPermission};
 use domain::{Access, User as Account, Viewer};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -61,7 +61,9 @@ pub fn sees_all(viewer: &Viewer, account: &Account) -> bool {
     let current = viewer.user();
     let is_self_or_admin =
         current.is_some_and(|current| current.id == account.id || current.is_admin);
-    (is_self_or_admin && authorize_account(viewer, Level::Read, Category::User) == Access::Granted)
+    (is_self_or_admin
+        && authorize_account_permission(viewer, Level::Read, TokenPermission::Emails)
+            == Access::Granted)
         || authorize_administration(viewer, Level::Read) == Access::Granted
 }
 

@@ -10,7 +10,8 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use axum::extract::{FromRequestParts, OriginalUri, Path};
-use domain::permissions::authorize_unit;
+use domain::permissions::{authorize_as, authorize_unit};
+use domain::tokens::{Level, TokenPermission};
 use domain::{Action, Repository, Unit, Viewer};
 pub use downloadable::{Downloadable, authenticate_download};
 pub use former_name::redirect_former_name;
@@ -35,6 +36,8 @@ pub trait Permission: Send + Sync {
 pub trait RepoUnit: Send + Sync {
     /// The unit, or `None` for any unit.
     const UNIT: Option<Unit>;
+    /// The permission that a token needs in place of the unit's.
+    const TOKEN: Option<TokenPermission> = None;
 }
 
 /// Defines types that stand for the values of a trait's constant.
@@ -59,7 +62,7 @@ markers! {
     Write = Action::Write;
     /// Permission to change a repository's settings and collaborators.
     Administer = Action::Administer;
-    /// Permission to delete or transfer a repository.
+    /// Permission to transfer a repository, or with [`Deletion`] to delete it.
     Own = Action::Own;
 }
 
@@ -77,6 +80,43 @@ markers! {
     Wiki = Some(Unit::Wiki);
     /// Project boards.
     Projects = Some(Unit::Projects);
+}
+
+/// Defines parts of a repository that people use by their rights on the code, and for which tokens
+/// have a permission of the same name.
+macro_rules! token_parts {
+    ($($(#[$doc:meta])* $name:ident;)*) => {$(
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug)]
+        pub struct $name;
+
+        impl RepoUnit for $name {
+            const UNIT: Option<Unit> = Some(Unit::Code);
+            const TOKEN: Option<TokenPermission> = Some(TokenPermission::$name);
+        }
+    )*};
+}
+
+token_parts! {
+    /// Commit statuses.
+    Statuses;
+    /// Deployments.
+    Deployments;
+    /// Security findings.
+    SecurityEvents;
+    /// Webhooks.
+    Webhooks;
+    /// The deletion of the repository.
+    Deletion;
+}
+
+/// The CI secrets and variables.
+#[derive(Clone, Copy, Debug)]
+pub struct Secrets;
+
+impl RepoUnit for Secrets {
+    const UNIT: Option<Unit> = Some(Unit::Actions);
+    const TOKEN: Option<TokenPermission> = Some(TokenPermission::Secrets);
 }
 
 /// The repository named by the path parameters `owner` and `repo`, on whose unit `U` the viewer has
@@ -116,7 +156,7 @@ impl<P: Permission, U: RepoUnit> FromRequestParts<Arc<AppState>> for Repo<P, U> 
         parts: &mut Parts,
         state: &Arc<AppState>,
     ) -> Result<Self, ApiError> {
-        let repository = find_permitted(parts, state, P::ACTION, U::UNIT).await?;
+        let repository = find_permitted(parts, state, P::ACTION, U::UNIT, U::TOKEN).await?;
         Ok(Self {
             repository,
             permission: PhantomData,
@@ -130,13 +170,24 @@ async fn find_permitted(
     state: &AppState,
     action: Action,
     unit: Option<Unit>,
+    permission: Option<TokenPermission>,
 ) -> Result<Repository, ApiError> {
     let RepoPath { owner, repo } = path_parameters(parts).await?;
     let viewer: &Viewer = parts.extensions.get().unwrap_or(&Viewer::Anonymous);
     let repositories = &state.forge.repositories;
     let repository = repositories.find_as(viewer, &owner, &repo).await?;
-    ApiError::require(authorize_unit(viewer, action, unit, repository.as_ref()))?;
     let repository = repository.ok_or_else(ApiError::not_found)?;
+    let needed = match action {
+        Action::Administer if parts.method.is_safe() => Some((
+            Level::Read,
+            permission.unwrap_or(TokenPermission::Administration),
+        )),
+        _ => permission.map(|it| (action.scope_level(), it)),
+    };
+    ApiError::require(match needed {
+        Some(needed) => authorize_as(viewer, action, unit, needed, &repository),
+        None => authorize_unit(viewer, action, unit, Some(&repository)),
+    })?;
     if !repository.is_at(&owner, &repo) {
         let present = [repository.owner.name.as_str(), &repository.name];
         return Err(redirect(parts, "repository", &[&owner, &repo], &present));

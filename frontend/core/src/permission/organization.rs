@@ -3,8 +3,8 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
-use domain::permissions::{Audience, authorize_organization};
-use domain::tokens::Level;
+use domain::permissions::{Audience, authorize_organization_part};
+use domain::tokens::{Category, Level, TokenPermission};
 use domain::{Namespace, Viewer};
 use http::request::Parts;
 use serde::Deserialize;
@@ -32,8 +32,8 @@ markers! {
 }
 
 /// The organisation named by the path parameter `org`, in whose audience `A` the viewer is. A token
-/// needs `read:organization` for GET and HEAD, and `write:organization` for other methods. A former
-/// name is redirected.
+/// needs `read:organization` for GET and HEAD, and `write:organization` for other methods, or the
+/// [`TokenPermission`] that is among the route's extensions. A former name is redirected.
 #[derive(Clone, Debug)]
 pub struct Org<A> {
     namespace: Namespace,
@@ -50,10 +50,12 @@ impl<A: OrgAudience> Org<A> {
             true => Level::Read,
             false => Level::Write,
         };
-        ApiError::require(authorize_organization(
+        let permission = parts.extensions.get::<TokenPermission>().copied();
+        ApiError::require(authorize_organization_part(
             viewer,
             A::AUDIENCE,
             level,
+            permission.filter(|it| it.category() == Category::Organization),
             &namespace,
         ))?;
         Ok(Self {

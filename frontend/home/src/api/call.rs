@@ -6,7 +6,7 @@ use axum::response::Response;
 use domain::accounts::Owner;
 use domain::permissions::authorize_browsing;
 use domain::social::Social;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Category, Level, TokenPermission};
 use domain::{Page, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::paging::Paging;
@@ -45,6 +45,11 @@ impl Call {
     /// Returns the signed-in user, whose token needs the `user` scope.
     pub(super) fn user(&self, level: Level) -> Result<&domain::User, ApiError> {
         lookup::signed_in(&self.viewer, level, Category::User)
+    }
+
+    /// Returns the signed-in user, whose token needs the permission `followers`.
+    pub(super) fn follower(&self, level: Level) -> Result<&domain::User, ApiError> {
+        lookup::permitted(&self.viewer, level, TokenPermission::Followers)
     }
 
     /// Requires a token, if there is one, to have the scope for reading.

@@ -20,7 +20,7 @@ use crate::api::call::{Call, found_if};
     responses((status = 200, body = [User])),
 )]
 pub(super) async fn own_followers(call: Call, paging: Paging) -> Result<Response, ApiError> {
-    let id = call.user(Level::Read)?.id;
+    let id = call.follower(Level::Read)?.id;
     let page = call.social.followers(&call.viewer, id, paging.slice());
     Ok(call.users(&page.await?, &paging))
 }
@@ -54,7 +54,7 @@ pub(super) async fn followers(
     responses((status = 200, body = [User])),
 )]
 pub(super) async fn own_following(call: Call, paging: Paging) -> Result<Response, ApiError> {
-    let id = call.user(Level::Read)?.id;
+    let id = call.follower(Level::Read)?.id;
     let page = call.social.following(&call.viewer, id, paging.slice());
     Ok(call.users(&page.await?, &paging))
 }
@@ -108,7 +108,7 @@ pub(super) async fn check_own(
     call: Call,
     Path(name): Path<String>,
 ) -> Result<StatusCode, ApiError> {
-    let (user, target) = (call.user(Level::Read)?, call.account(&name).await?);
+    let (user, target) = (call.follower(Level::Read)?, call.account(&name).await?);
     found_if(call.social.is_following(user.id, target.id).await?)
 }
 
@@ -122,7 +122,7 @@ pub(super) async fn check_own(
     responses((status = 204)),
 )]
 pub(super) async fn follow(call: Call, Path(name): Path<String>) -> Result<StatusCode, ApiError> {
-    let (user, target) = (call.user(Level::Write)?, call.account(&name).await?);
+    let (user, target) = (call.follower(Level::Write)?, call.account(&name).await?);
     call.social.set_following(user.id, target.id, true).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -137,7 +137,7 @@ pub(super) async fn follow(call: Call, Path(name): Path<String>) -> Result<Statu
     responses((status = 204)),
 )]
 pub(super) async fn unfollow(call: Call, Path(name): Path<String>) -> Result<StatusCode, ApiError> {
-    let (user, target) = (call.user(Level::Write)?, call.account(&name).await?);
+    let (user, target) = (call.follower(Level::Write)?, call.account(&name).await?);
     call.social.set_following(user.id, target.id, false).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -7,7 +7,7 @@ use domain::AccountId;
 use domain::social::Mark;
 use domain::tokens::{Category, Level};
 use frontend_core::api::ApiError;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::{browsing, signed_in};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::repository::{Repository, describe_all};
 use frontend_core::api::user::User;
@@ -243,7 +243,7 @@ pub(super) async fn check_watch(
     call: Call,
     repo: Repo<Read, AnyUnit>,
 ) -> Result<Json<WatchInfo>, ApiError> {
-    let user = signed_in(&call.viewer, Level::Read, Category::Repository)?;
+    let user = browsing(&call.viewer, Category::Repository)?;
     call.watch_info(user.id, &repo).await
 }
 

@@ -14,7 +14,7 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json, Router};
 use domain::Viewer;
 use domain::audit::Actor;
-use domain::tokens::Category;
+use domain::tokens::{Category, TokenPermission};
 use frontend_core::AppState;
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
@@ -96,6 +96,10 @@ async fn discovery(Extension(base): Extension<BaseUrl>) -> Json<Value> {
     for category in Category::ALL {
         scopes.push(format!("read:{}", category.name()));
         scopes.extend((category != Category::Admin).then(|| format!("write:{}", category.name())));
+    }
+    for permission in TokenPermission::ALL {
+        let levels = permission.levels().iter();
+        scopes.extend(levels.map(|level| format!("{}:{level}", permission.name())));
     }
     let methods = ["client_secret_basic", "client_secret_post", "none"];
     Json(json!({

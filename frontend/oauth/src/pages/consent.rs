@@ -105,6 +105,17 @@ pub(super) fn page(
     .narrow(visitor)
 }
 
+/// Returns what a category allows beyond reading and changing, as the end of a sentence.
+fn consequence(category: Category, level: Level) -> &'static str {
+    match (category, level) {
+        (Category::Repository, Level::Write) => "; transfer and delete repositories",
+        (Category::Package | Category::Issue, Level::Write) => ", and delete them",
+        (Category::Organization, Level::Write) => "; change their settings and delete them",
+        (Category::Organization, Level::Read) => ", and the settings of those that you own",
+        _ => "",
+    }
+}
+
 fn scope_list(scope: &Scope) -> Markup {
     let identity = IDENTITY.iter().filter(|(name, _)| scope.has(name));
     let identity =
@@ -118,11 +129,24 @@ fn scope_list(scope: &Scope) -> Markup {
         Some((
             picture,
             format!("{level}:{}", category.name()),
-            format!("{verb} {noun}"),
+            format!("{verb} {noun}{}", consequence(*category, level)),
         ))
     });
+    let permissions = scope.access.iter().flat_map(|it| it.permissions());
+    let permissions = permissions.map(|(permission, level)| {
+        let text = permission.description();
+        let (picture, text) = match (level, permission.levels()) {
+            (Level::Read, _) => (icons::LuEye, format!("Read {text}")),
+            (_, [Level::Write]) => (
+                icons::LuPencil,
+                format!("{}{}", text[..1].to_uppercase(), &text[1..]),
+            ),
+            _ => (icons::LuPencil, format!("Read and change {text}")),
+        };
+        (picture, format!("{}:{level}", permission.name()), text)
+    });
     html! {
-        ul.oauth-scopes { @for (picture, name, text) in identity.chain(access) {
+        ul.oauth-scopes { @for (picture, name, text) in identity.chain(permissions).chain(access) {
             li { (icon(picture)) span { (text) code.faint.small { (name) } } }
         } }
     }

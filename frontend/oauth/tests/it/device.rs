@@ -80,7 +80,8 @@ async fn gh_gets_a_token_that_works_for_a_year() {
     for shown in [
         "GitHub CLI",
         "write:issue",
-        "read:organization",
+        "members:read",
+        "Add and change workflow files",
         "127.0.0.1",
         "for a year",
     ] {
@@ -245,5 +246,39 @@ async fn a_registered_client_gets_json_and_the_usual_tokens() {
     for uri in ["", "http://127.0.0.1/"] {
         let path = world.request(&[("client_id", GH), ("redirect_uri", uri)]);
         assert_eq!(world.browser.get(&path).await.status, 400);
+    }
+}
+
+#[tokio::test]
+async fn each_of_githubs_scopes_allows_only_what_it_names() {
+    let world = World::start().await;
+    let (repo, body) = (
+        world.device_token("repo").await,
+        json!({"name": "app", "private": true, "auto_init": true}),
+    );
+    assert_eq!(
+        world.call(&repo, "POST /user/repos", body).await.status,
+        201
+    );
+    let scopes = "repo repo:status repo_deployment repo:invite security_events workflow project admin:repo_hook \
+        write:org user:follow user:email delete_repo";
+    for scope in scopes.split(' ') {
+        let token = world.device_token(scope).await;
+        for (line, allowed_by) in [
+            ("GET /user", scope),
+            ("GET /user/emails", "user:email"),
+            ("PATCH /user/settings", "user"),
+            ("GET /repos/alice/app/raw/README.md", "repo"),
+            ("PATCH /repos/alice/app", "repo"),
+            ("DELETE /repos/alice/app", "delete_repo"),
+        ] {
+            let status = world.call(&token, line, json!({})).await.status;
+            let is_right = if scope == allowed_by {
+                status < 300
+            } else {
+                status == 403
+            };
+            assert!(is_right, "{scope}: {line}: {status}");
+        }
     }
 }

@@ -4,11 +4,11 @@ use axum::Json;
 use axum::extract::Path;
 use axum::response::Response;
 use domain::permissions::{AccessLevel, Reason, Rights};
-use domain::tokens::{Category, Level};
+use domain::tokens::Category;
 use domain::{Repository, Slice, Unit};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::browsing;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::user::User;
 use frontend_core::permission::{Administer, AnyUnit, Read, Repo};
@@ -207,7 +207,7 @@ pub(super) async fn permission(
     repo: Repo<Read, AnyUnit>,
     Path(path): Path<CollaboratorPath>,
 ) -> Result<Json<RepoCollaboratorPermission>, ApiError> {
-    let viewer = signed_in(&api.viewer, Level::Read, Category::Repository)?;
+    let viewer = browsing(&api.viewer, Category::Repository)?;
     let user = if viewer.name.eq_ignore_ascii_case(&path.collaborator) {
         viewer.clone()
     } else if repo.rights_of(api.privileged_user()?).level() >= AccessLevel::Admin {

@@ -107,7 +107,7 @@ impl Api {
     ) -> Result<Response, ApiError> {
         let page = self
             .repositories()
-            .list(&self.viewer, filter, paging.slice())
+            .list(self.caller().repository_reader(), filter, paging.slice())
             .await?;
         let items = describe_all(&self.state, &page.items, &self.viewer, &self.base).await?;
         Ok(paging.respond(&items, page.total))

@@ -6,10 +6,10 @@ use axum::response::{IntoResponse, Response};
 use domain::organizations::{
     Admission, InvitationFilter, MemberInvitation, MemberInvitationId, Role, TeamFilter,
 };
-use domain::tokens::{Category, Level};
+use domain::tokens::{Level, TokenPermission};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::permitted;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::{Org, Owners};
 use frontend_core::time::rfc3339;
@@ -83,7 +83,7 @@ pub(super) fn respond_with_invitation(
 
 impl Api {
     fn invitee(&self, level: Level) -> Result<&domain::User, ApiError> {
-        signed_in(&self.viewer, level, Category::Organization)?;
+        permitted(&self.viewer, level, TokenPermission::Members)?;
         self.privileged_user()
     }
 

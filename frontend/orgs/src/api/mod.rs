@@ -13,8 +13,9 @@ mod team_options;
 mod teams;
 mod transfers;
 
+use domain::tokens::TokenPermission;
 use frontend_core::routes;
-use frontend_core::routing::ApiRouter;
+use frontend_core::routing::{ApiRouter, extension};
 
 pub(crate) fn routes() -> ApiRouter {
     ApiRouter::new()
@@ -29,31 +30,7 @@ pub(crate) fn routes() -> ApiRouter {
         .routes(routes!(organizations::list_of_user))
         .routes(routes!(organizations::list_all))
         .routes(routes!(organizations::create_for_user))
-        .routes(routes!(invitations::list, invitations::create))
-        .routes(routes!(invitations::cancel))
-        .routes(routes!(invitations::list_own))
-        .routes(routes!(invitations::accept))
-        .routes(routes!(invitations::decline))
-        .routes(routes!(members::list))
-        .routes(routes!(members::check, members::remove))
-        .routes(routes!(members::membership, members::set_role))
-        .routes(routes!(members::list_public))
-        .routes(routes!(
-            members::check_public,
-            members::publicize,
-            members::conceal
-        ))
-        .routes(routes!(members::permissions))
-        .routes(routes!(teams::list, teams::create))
-        .routes(routes!(teams::search))
-        .routes(routes!(teams::list_own))
-        .routes(routes!(teams::get, teams::edit, teams::delete))
-        .routes(routes!(team_grants::members))
-        .routes(routes!(
-            team_grants::member,
-            team_grants::add_member,
-            team_grants::remove_member
-        ))
+        .merge(member_routes())
         .routes(routes!(team_grants::repositories))
         .routes(routes!(
             team_grants::repository,
@@ -80,4 +57,35 @@ pub(crate) fn routes() -> ApiRouter {
         .routes(routes!(transfers::accept))
         .routes(routes!(transfers::reject))
         .routes(routes!(transfers::incoming))
+}
+
+/// Returns the routes for which a token needs only the permission `members`.
+fn member_routes() -> ApiRouter {
+    ApiRouter::new()
+        .routes(routes!(invitations::list, invitations::create))
+        .routes(routes!(invitations::cancel))
+        .routes(routes!(invitations::list_own))
+        .routes(routes!(invitations::accept))
+        .routes(routes!(invitations::decline))
+        .routes(routes!(members::list))
+        .routes(routes!(members::check, members::remove))
+        .routes(routes!(members::membership, members::set_role))
+        .routes(routes!(members::list_public))
+        .routes(routes!(
+            members::check_public,
+            members::publicize,
+            members::conceal
+        ))
+        .routes(routes!(members::permissions))
+        .routes(routes!(teams::list, teams::create))
+        .routes(routes!(teams::search))
+        .routes(routes!(teams::list_own))
+        .routes(routes!(teams::get, teams::edit, teams::delete))
+        .routes(routes!(team_grants::members))
+        .routes(routes!(
+            team_grants::member,
+            team_grants::add_member,
+            team_grants::remove_member
+        ))
+        .layer(extension(TokenPermission::Members))
 }

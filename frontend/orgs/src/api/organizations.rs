@@ -10,7 +10,7 @@ use domain::repositories::Filter;
 use domain::tokens::{Category, Level};
 use domain::{AccountId, User};
 use frontend_core::api::json::{Body, parse, read};
-use frontend_core::api::lookup::{self, signed_in};
+use frontend_core::api::lookup::{self, browsing, signed_in};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::repository::Repository;
 use frontend_core::api::{ApiError, SiteAdmin};
@@ -118,7 +118,7 @@ pub(super) async fn list_all(_: SiteAdmin, api: Api, paging: Paging) -> Result<R
     responses((status = 200, body = [Organization])),
 )]
 pub(super) async fn list_own(api: Api, paging: Paging) -> Result<Response, ApiError> {
-    let user = signed_in(&api.viewer, Level::Read, Category::Organization)?;
+    let user = browsing(&api.viewer, Category::Organization)?;
     respond_with_list(&api, Some(user.id), &paging).await
 }
 

@@ -172,10 +172,10 @@ pub(super) async fn repository(
         .team_has_repository(&access.team, repository.key)
         .await?
     {
-        true => Ok(Json(
+        true if repository.is_visible_to(api.caller().repository_reader()) => Ok(Json(
             describe(&api.state, &repository, &api.viewer, &api.base).await?,
         )),
-        false => Err(ApiError::not_found()),
+        _ => Err(ApiError::not_found()),
     }
 }
 

@@ -49,7 +49,7 @@ struct AutomationModel {
     /// The id of the webhook, key, rule, workflow or runner itself.
     id: i64,
     /// `webhook`, `push_mirror`, `pull_mirror`, `deploy_key`, `package_replication`, `schedule`,
-    /// `runner` or `runner_token`.
+    /// `runner`, `runner_token` or `service_token`.
     kind: &'static str,
     /// Its destination or title.
     name: String,
@@ -65,6 +65,8 @@ struct AutomationModel {
     /// responsible user is the new owner or one of its owners.
     sends_content: bool,
     paused: bool,
+    /// Whether it is a service token whose issuer has left. It works until an owner rotates it.
+    needs_rotation: bool,
     /// `owner_disabled`, `user_deleted`, `user_disabled`, `transferred` or `access_lost`.
     paused_reason: Option<&'static str>,
     /// That reason in words.
@@ -88,6 +90,7 @@ impl AutomationModel {
             responsible: automation.responsible,
             sends_content: kind.sends_content(),
             paused: pause.is_some(),
+            needs_rotation: automation.needs_rotation,
             paused_reason: pause.map(Pause::as_str),
             paused_message: pause.map(|pause| pause.refusal(kind.noun())),
             html_url: page.map(|path| format!("{}{path}", base.as_str())),

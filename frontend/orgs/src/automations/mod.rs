@@ -11,7 +11,9 @@ use domain::permissions::Reason;
 use domain::tokens::{Category, Level};
 use domain::{AccountId, Namespace, Repository, Slice, Viewer};
 use frontend_core::AppState;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::{
+    browsing, require_git_permissions, signed_in, with_all_permissions,
+};
 use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::permission::{Administer, Org, Owners, Repo};
 use http::request::Parts;
@@ -71,13 +73,18 @@ impl FromRequestParts<Arc<AppState>> for Context {
             }
         };
         // Every scope includes repositories, also private ones.
-        let user = signed_in(&viewer, level, Category::Repository)?.id;
+        let user = match (&scope, level) {
+            (Scope::Repository(_), Level::Read) => browsing(&viewer, Category::Repository)?.id,
+            (Scope::Repository(_), Level::Write) => with_all_permissions(&viewer, level)?.id,
+            _ => signed_in(&viewer, level, Category::Repository)?.id,
+        };
         if viewer.signed_in().is_some_and(|it| it.scopes.public_only()) {
             return Err(ApiError::forbidden(Reason::PublicOnly));
         }
         // Credentials must not resume what they could not set up.
         if level == Level::Write {
             ApiError::refuse_delegated(&viewer)?;
+            require_git_permissions(&viewer, level)?;
             if !matches!(scope, Scope::Repository(_)) {
                 signed_in(&viewer, Level::Read, Category::Issue)?;
                 signed_in(&viewer, Level::Write, Category::Package)?;
@@ -137,6 +144,7 @@ impl Context {
     /// Returns whether taking over an automation would change anything.
     fn can_take(&self, automation: &Automation) -> bool {
         match automation.pause {
+            _ if automation.kind == Kind::ServiceToken => false,
             Some(pause) => pause != Pause::OwnerDisabled,
             None => automation.responsible_id != Some(self.user),
         }
@@ -160,6 +168,7 @@ impl Context {
         Some(match automation.kind {
             Kind::Webhook => format!("{}/hooks/{id}", settings?),
             Kind::PushMirror | Kind::PullMirror => format!("{}/mirrors", settings?),
+            Kind::ServiceToken => format!("{}/service_accounts", settings?),
             Kind::DeployKey => format!("{}/keys", settings?),
             Kind::Runner | Kind::RunnerToken => format!("{}/actions/runners", settings?),
             Kind::PackageReplication => format!("/{}/-/package-rules/replication/{id}", owner?),

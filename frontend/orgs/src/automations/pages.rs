@@ -9,8 +9,8 @@ use domain::{AccountId, DbError, Repository, Slice, User};
 use frontend_core::routing::{extension, get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::components::{
-    Button, EmptyState, Heading, Link, Pager, Tone, badge, describe_automations, relative_time,
-    tabs,
+    Button, EmptyState, Heading, Link, Pager, Tone, badge, describe_automations, issued_tokens,
+    relative_time, tabs,
 };
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm};
@@ -160,6 +160,7 @@ fn row(visitor: &Visitor, context: &Context, automation: &Automation) -> Markup 
                     }
                     (badge(Tone::Neutral, noun))
                     @if automation.pause.is_some() { (badge(Tone::Warning, "paused")) }
+                    @if automation.needs_rotation { (badge(Tone::Danger, "rotate: its issuer has left")) }
                 }
                 @if let Some(pause) = automation.pause { p { "Paused because " (pause.to_string()) "." } }
                 div.meta {
@@ -239,6 +240,7 @@ impl Dependents {
     pub(crate) fn explain(&self, user: &User, consequence: &str) -> Markup {
         html! {
             p { (consequence) " Without access they no longer count as an approver or a reviewer." }
+            (issued_tokens(&self.tallies, user.id, &of_user(&self.list, &user.name)))
             @if let Some(summary) = describe_automations(&self.tallies, user.id) {
                 p {
                     "Unless they keep their access in another way, this pauses " strong { (summary) } ". "

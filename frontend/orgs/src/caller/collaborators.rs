@@ -1,10 +1,10 @@
 //! The collaborators of a repository, and the other users who have access to it.
 
 use domain::permissions::{AccessLevel, Rights, Subject};
-use domain::tokens::{Category, JobGrant, Level};
+use domain::tokens::{JobGrant, Level, TokenPermission};
 use domain::{Action, Repository, Unit, User, authorize};
 use frontend_core::api::ApiError;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::permitted;
 use frontend_core::permission::{Administer, Repo};
 
 use crate::caller::{Caller, permit_if};
@@ -15,7 +15,8 @@ impl Caller<'_> {
     /// because it is public would learn of concealed members and private accounts.
     pub fn require_insider(&self, repository: &Repository) -> Result<(), ApiError> {
         let user = self.privileged_user()?;
-        let is_granted = repository.grant.rights_of(user.id).level() > AccessLevel::None;
+        let is_granted = repository.is_chosen_by(user)
+            && repository.grant.rights_of(user.id).level() > AccessLevel::None;
         permit_if(is_granted || repository.rights_of(user).contains(Rights::OWN))
     }
 
@@ -102,8 +103,8 @@ impl Caller<'_> {
         repository: &Repository,
         name: &str,
     ) -> Result<(), ApiError> {
-        let user = signed_in(self.viewer, Level::Write, Category::Repository)?;
-        match user.name.eq_ignore_ascii_case(name) {
+        let user = permitted(self.viewer, Level::Write, TokenPermission::Administration)?;
+        match user.name.eq_ignore_ascii_case(name) && repository.is_chosen_by(user) {
             true => Ok(()),
             false => {
                 ApiError::require(authorize(self.viewer, Action::Administer, Some(repository)))

@@ -6,7 +6,8 @@ mod collaborators;
 mod members;
 mod teams;
 
-use domain::permissions::{Reason, privileged_user};
+use domain::permissions::{Reason, authorize_browsing, privileged_user};
+use domain::tokens::Category;
 use domain::{Access, Organizations, User, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
@@ -19,6 +20,15 @@ pub struct Caller<'a> {
 }
 
 impl<'a> Caller<'a> {
+    /// Returns the viewer for the repositories of an organisation or a team. A token that covers only organisations
+    /// sees the public ones.
+    pub fn repository_reader(self) -> &'a Viewer {
+        match authorize_browsing(self.viewer, Category::Repository) {
+            Access::Granted => self.viewer,
+            _ => &Viewer::Anonymous,
+        }
+    }
+
     /// Binds the use cases to a viewer.
     pub fn new(state: &'a AppState, viewer: &'a Viewer) -> Self {
         Self { state, viewer }

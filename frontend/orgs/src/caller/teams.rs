@@ -5,7 +5,7 @@ use domain::permissions::Rights;
 use domain::tokens::{Category, Level};
 use domain::{Namespace, Page, Repository, Slice};
 use frontend_core::api::ApiError;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::{browsing, signed_in};
 use frontend_core::permission::{Org, Owners};
 use http::StatusCode;
 
@@ -18,7 +18,7 @@ impl Caller<'_> {
     pub async fn own_teams(&self, slice: Slice) -> Result<Page<Team>, ApiError> {
         // Gitea files this under the user scope.
         let of_user = signed_in(self.viewer, Level::Read, Category::User);
-        of_user.or_else(|_| signed_in(self.viewer, Level::Read, Category::Organization))?;
+        of_user.or_else(|_| browsing(self.viewer, Category::Organization))?;
         let filter = TeamFilter {
             member: Some(self.privileged_user()?.id),
             ..TeamFilter::default()

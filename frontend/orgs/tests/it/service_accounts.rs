@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use domain::automations::Kind;
 use frontend_core::time::rfc3339;
+use platform_testkit::automations::assert_recovered;
 use platform_testkit::git::{commit, git};
 use platform_testkit::{Browser, PASSWORD};
 use serde_json::Value::{self, Null};
@@ -331,4 +333,38 @@ async fn owners_manage_it_on_the_pages() {
     h.with_token(&new, APP, Null, 401).await;
     let deleted = alice.submit(page, &format!("{page}/delete"), &[]).await;
     assert!(alice.follow(&deleted).await.contains("No service accounts"));
+}
+
+#[tokio::test]
+async fn the_tokens_that_a_leaver_issued_are_listed_until_they_are_rotated() {
+    let h = Harness::with_acme().await;
+    create_account(&h).await;
+    let role = "PUT /orgs/acme/memberships/bob";
+    h.send("alice", role, json!({ "role": "owner" }), 200).await;
+    let token = h
+        .send("bob", ISSUE, options(&h, "ci", &["contents:read"], 30), 201)
+        .await
+        .json();
+    assert_eq!(
+        (&token["issuer"], &token["needs_rotation"]),
+        (&json!("bob"), &json!(false))
+    );
+    h.call("alice", "DELETE /orgs/acme/members/bob", 204).await;
+    assert_recovered(&h.forge, Kind::ServiceToken, "bob").await;
+    let (of_bob, id) = ("GET /orgs/acme/automations?responsible=bob", &token["id"]);
+    let listed = h.call("alice", of_bob, 200).await.json();
+    assert_eq!(
+        (&listed[0]["id"], &listed[0]["needs_rotation"]),
+        (id, &json!(true))
+    );
+    h.call(
+        "alice",
+        &format!("POST /orgs/acme/automations/{id}/takeover"),
+        409,
+    )
+    .await;
+    h.send("alice", &format!("{ISSUE}/{id}/rotate"), json!({}), 201)
+        .await;
+    assert_eq!(h.call("alice", of_bob, 200).await.json(), json!([]));
+    assert_recovered(&h.forge, Kind::ServiceToken, "alice").await;
 }

@@ -2,7 +2,7 @@
 
 use platform_testkit::git::{fails, git};
 use platform_testkit::two_factor::{ENROLL, enroll};
-use platform_testkit::{Browser, PASSWORD};
+use platform_testkit::{Browser, PASSWORD, Request, TestForge};
 use serde_json::Value::Null;
 use serde_json::json;
 
@@ -220,4 +220,37 @@ async fn the_site_refuses_everything_but_enrolment_and_exempts_service_accounts(
         .await;
     switch(&root, OF_SITE).await;
     h.call("carol", APP, 200).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_failed_query_lifts_the_requirement() {
+    let (builder, log) = TestForge::builder().query_log();
+    let builder = builder.modules(|state| vec![Box::new(frontend_orgs::OrgsModule::new(state))]);
+    let forge = builder.start().await;
+    forge.user("alice").await;
+    let bob = forge.user("bob").await;
+    let h = Harness { forge, bob };
+    h.send("alice", "POST /orgs", json!({ "username": "acme" }), 201)
+        .await;
+    h.send(
+        "alice",
+        "POST /orgs/acme/repos",
+        json!({ "name": "app", "private": true }),
+        201,
+    )
+    .await;
+    h.call("alice", "PUT /repos/acme/app/collaborators/bob", 204)
+        .await;
+    switch(&enrolled(&h, "alice").await, OF_ACME).await;
+    let token = h.forge.token(&h.bob, &["metadata:read"]).await;
+    log.take();
+    h.with_token(&token, APP, Null, 403).await;
+    let queries = log.take();
+    assert!(!queries.is_empty());
+    for sql in queries {
+        log.fail(&sql, 0);
+        let request = Request::get("/api/v1/repos/acme/app").token(&token);
+        assert!(request.send(h.forge.address).await.status >= 400, "{sql}");
+        log.recover();
+    }
 }

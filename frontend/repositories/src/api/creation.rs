@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use domain::Namespace;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Level, TokenPermission};
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::{self, signed_in};
+use frontend_core::api::lookup::{self, permitted};
 use frontend_core::api::{ApiError, SiteAdmin, require_one_of};
 use frontend_core::permission::{Anyone, Org, Read, Repo};
 use frontend_core::request::BaseUrl;
@@ -61,7 +61,11 @@ pub(super) async fn for_self(
     committer: Committer,
     Body(body): Body<CreateRepoOption>,
 ) -> Created {
-    let user = signed_in(&committer.viewer, Level::Write, Category::Repository)?;
+    let user = permitted(
+        &committer.viewer,
+        Level::Write,
+        TokenPermission::Administration,
+    )?;
     create(&state, &committer, &base, &setups, user.into(), &body).await
 }
 
@@ -148,7 +152,7 @@ pub(super) async fn generate(
     Body(body): Body<GenerateRepoOption>,
 ) -> Created {
     let viewer = &committer.viewer;
-    let user = signed_in(viewer, Level::Write, Category::Repository)?;
+    let user = permitted(viewer, Level::Write, TokenPermission::Administration)?;
     let namespace = match body.owner.trim() {
         "" => user.into(),
         name => lookup::namespace(&state, viewer, name).await?,

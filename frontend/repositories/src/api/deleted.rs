@@ -7,11 +7,11 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::repositories::RemovedRepository;
-use domain::tokens::{Category, Level};
+use domain::tokens::Category;
 use domain::{AccountId, RepositoryKey, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::browsing;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::request::BaseUrl;
@@ -70,7 +70,7 @@ pub(super) async fn list_own(
     Extension(viewer): Extension<Viewer>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    let user = signed_in(&viewer, Level::Read, Category::Repository)?;
+    let user = browsing(&viewer, Category::Repository)?;
     list(&state, &viewer, Some(user.id), &paging).await
 }
 

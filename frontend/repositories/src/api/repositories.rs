@@ -5,14 +5,14 @@ use axum::response::Response;
 use axum::{Extension, Json};
 use domain::permissions::{authorize_browsing, authorize_unit};
 use domain::repositories::Filter;
-use domain::tokens::{Category, Level};
+use domain::tokens::Category;
 use domain::{Action, RepositoryKey, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::browsing;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, lookup};
-use frontend_core::permission::{Administer, AnyUnit, Own, Read, Repo};
+use frontend_core::permission::{Administer, AnyUnit, Deletion, Own, Read, Repo};
 use frontend_core::request::BaseUrl;
 use http::StatusCode;
 
@@ -35,7 +35,7 @@ pub(super) async fn list_own(
     Extension(base): Extension<BaseUrl>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
-    let user = signed_in(&viewer, Level::Read, Category::Repository)?;
+    let user = browsing(&viewer, Category::Repository)?;
     let filter = Filter {
         granted_to: Some(user.id),
         ..Filter::default()
@@ -161,7 +161,7 @@ pub(super) async fn edit(
 )]
 pub(super) async fn delete(
     State(state): State<Arc<AppState>>,
-    repo: Repo<Own>,
+    repo: Repo<Own, Deletion>,
 ) -> Result<StatusCode, ApiError> {
     let window = state.config.undelete_window();
     let repositories = &state.forge.repositories;

@@ -1,11 +1,11 @@
 //! Forking a repository.
 
 use domain::permissions::authorize_namespace;
-use domain::tokens::{Category, Level};
+use domain::tokens::{Level, TokenPermission};
 use domain::{Namespace, Repository, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
-use frontend_core::api::lookup::signed_in;
+use frontend_core::api::lookup::permitted;
 
 /// Returns the named organisation or else the viewer's account, if the viewer may fork into it.
 #[boxed::future]
@@ -14,7 +14,7 @@ pub async fn fork_owner(
     viewer: &Viewer,
     organization: Option<&str>,
 ) -> Result<Namespace, ApiError> {
-    let user = signed_in(viewer, Level::Write, Category::Repository)?;
+    let user = permitted(viewer, Level::Write, TokenPermission::Administration)?;
     let namespace = match organization.unwrap_or_default().trim() {
         name if name.is_empty() || name.eq_ignore_ascii_case(&user.name) => Some(user.into()),
         name => (state.forge.organizations.namespace(viewer, name).await?)

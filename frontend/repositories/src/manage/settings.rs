@@ -2,9 +2,11 @@
 
 use domain::keys::{Key, KeyOwner, NewKey};
 use domain::repositories::Edit;
+use domain::tokens::Level;
 use domain::{Repository, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
+use frontend_core::api::lookup::require_git_permissions;
 use frontend_core::permission::{Administer, Repo};
 use http::StatusCode;
 
@@ -44,6 +46,14 @@ pub async fn add_deploy_key(
 ) -> Result<Key, ApiError> {
     let owner = deploy_key_owner(repo, viewer)?;
     ApiError::refuse_delegated(viewer)?;
+    require_git_permissions(
+        viewer,
+        if key.read_only {
+            Level::Read
+        } else {
+            Level::Write
+        },
+    )?;
     let signed_in = viewer.signed_in();
     if signed_in.is_some_and(|signed_in| signed_in.scopes.public_only()) {
         let message = "the key would go on when the repository is private, which this token does not reach: use one without \"public-only\"";

@@ -18,7 +18,7 @@ mod time;
 mod two_factor;
 
 pub use alert::{Alert, Tone, badge};
-pub use automation::{describe_automations, pause_note};
+pub use automation::{describe_automations, issued_tokens, pause_note};
 pub use avatar::Avatar;
 pub use button::Button;
 pub use chart::Chart;

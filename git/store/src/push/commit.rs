@@ -226,10 +226,15 @@ impl PushContext {
                 old: (!command.old.is_null()).then_some(command.old),
                 new,
             });
+        let mut options = push.options.clone();
+        let user = self.pusher.authorization.viewer.user();
+        if user.is_some_and(|it| it.chosen_repositories.is_some()) {
+            options.push(crate::CONFINED_PUSH.to_owned());
+        }
         Ok(Proposal {
             commands: commands.collect(),
             atomic: push.atomic,
-            options: push.options.clone(),
+            options,
             pack: push.pack.as_ref().map(|pack| (pack.checksum, pack.objects)),
         })
     }

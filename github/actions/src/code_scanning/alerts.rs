@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use super::model::{Alert, Instance, levels};
 use super::readable;
-use crate::request::{ReadAlerts, Request, WriteCode};
+use crate::request::{ReadAlerts, Request, WriteAlerts};
 
 const RESOURCE: &str = "Alert";
 
@@ -142,7 +142,7 @@ pub(super) async fn show(ReadAlerts(request): ReadAlerts) -> Result {
     Ok(ok(&Alert::new(&request, &alert, &users, &branch)))
 }
 
-pub(super) async fn edit(WriteCode(request): WriteCode, Body(body): Body<Change>) -> Result {
+pub(super) async fn edit(WriteAlerts(request): WriteAlerts, Body(body): Body<Change>) -> Result {
     require_person(request.viewer())?;
     let (alert, comment) = (
         find(&request).await?,

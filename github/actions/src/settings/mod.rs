@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use ci_management::{ScopeKind, ScopeSettings};
+use domain::tokens::TokenPermission;
 use github_core::{Error, Result, Routes};
 use http::request::Parts;
 
@@ -19,10 +20,15 @@ const REPOSITORY: &str = "/repos/{owner}/{repo}/actions";
 const ENVIRONMENT: &str = "/repos/{owner}/{repo}/environments/{environment_name}";
 
 pub(crate) fn routes() -> Routes {
-    let shared = |prefix| variables::routes(prefix).merge(runners::routes(prefix));
+    let shared = |prefix| {
+        variables::routes(prefix)
+            .with(TokenPermission::Secrets)
+            .merge(runners::routes(prefix).with(TokenPermission::OrganizationRunners))
+    };
     let of_organization = shared(ORGANIZATION).merge(selection::routes());
     let of_repository = shared(REPOSITORY).merge(environments::routes());
     variables::routes(ENVIRONMENT)
+        .with(TokenPermission::Secrets)
         .with(ScopeKind::Environment)
         .merge(of_organization.with(ScopeKind::Organization))
         .merge(of_repository.with(ScopeKind::Repository))

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use domain::{Action, Unit};
+use domain::permissions::authorize_as;
+use domain::tokens::{Level, TokenPermission};
+use domain::{Access, Action, Unit};
 use github_core::NodeId;
 use review_protection::{BranchRule, BranchSettings};
 
@@ -14,7 +16,14 @@ use crate::engine::{Field, Result, Value};
 struct RuleNode(Vec<BranchRule>);
 
 fn may_read(cx: &Context, repo: &Repo) -> bool {
-    cx.require(repo, Action::Administer, Unit::Code).is_ok()
+    let needed = (Level::Read, TokenPermission::Administration);
+    authorize_as(
+        &cx.viewer,
+        Action::Administer,
+        Some(Unit::Code),
+        needed,
+        repo,
+    ) == Access::Granted
 }
 
 async fn visible_rules(cx: &Context, repo: &Repo) -> Result<Vec<BranchRule>> {

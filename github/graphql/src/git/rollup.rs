@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, HashMap};
 
 use async_trait::async_trait;
 use ci_checks::{Rollup, Scope};
+use domain::Access;
 use domain::statuses::{Status, StatusId, StatusState};
+use domain::tokens::{Level, TokenPermission};
 use git_id::ObjectId;
 use github_core::NodeId;
 use review_protection::EffectiveRules;
@@ -39,6 +41,17 @@ fn state_name(state: StatusState) -> &'static str {
     }
 }
 
+/// Fails for a token that reads checks but no statuses, since half a rollup could look successful.
+fn require_statuses(cx: &Context) -> Result<()> {
+    let lack = cx
+        .viewer
+        .signed_in()
+        .and_then(|it| it.scopes.lack(Level::Read, TokenPermission::Statuses));
+    Ok(github_core::Error::require(
+        lack.map_or(Access::Granted, Access::Forbidden),
+    )?)
+}
+
 /// Resolves `status` or `statusCheckRollup`.
 pub(super) async fn of_commits(
     ids: &[ObjectId],
@@ -49,6 +62,7 @@ pub(super) async fn of_commits(
     let Some(scope) = scope(cx, repo)? else {
         return Ok(vec![Value::Null; ids.len()]);
     };
+    require_statuses(cx)?;
     let mut values = HashMap::new();
     for ids in ids.chunks(PAGE as usize) {
         cx.budget.load(1)?;
@@ -122,6 +136,7 @@ pub(super) async fn node(cx: &Context, repo: &Repo, id: &NodeId) -> Result<Value
     let Some((scope, commit)) = Scope::of(&cx.viewer, repo).zip(commit) else {
         return Ok(Value::Null);
     };
+    require_statuses(cx)?;
     // Reading the rollup also proves that a status belongs to this repository.
     Ok(
         match (

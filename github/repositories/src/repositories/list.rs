@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use domain::permissions::authorize_browsing;
 use domain::repositories::{Criterion, Filter, Sort};
-use domain::tokens::{Category, Level};
+use domain::tokens::Category;
 use domain::{Page, Slice, User};
-use frontend_core::api::lookup::{namespace, signed_in};
+use frontend_core::api::lookup::{browsing, namespace};
 use frontend_core::permission::{Anyone, Org, Read, Repo};
 use github_core::models::Repository;
 use github_core::{Context, Direction, Error, Paging, Query, Result, Routes, Time, comma_list};
@@ -100,7 +100,7 @@ fn affiliation(user: &User, name: &str) -> Result<Criterion> {
 }
 
 async fn own(cx: Context, Query(query): Query<ListQuery>, paging: Paging) -> Result {
-    let user = signed_in(&cx.viewer, Level::Read, Category::Repository)?;
+    let user = browsing(&cx.viewer, Category::Repository)?;
     let mut criteria = Vec::from_iter(visibility("visibility", &query.visibility)?);
     criteria.extend(match query.r#type.as_str() {
         "owner" => Some(Criterion::Owner(user.name.clone())),

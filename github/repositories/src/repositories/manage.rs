@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use domain::TeamId;
-use frontend_core::permission::{Administer, AnyUnit, Own, Read, Repo};
+use frontend_core::permission::{Administer, AnyUnit, Deletion, Own, Read, Repo};
 use frontend_orgs::{Started, start_transfer};
 use github_core::models::Repository;
 use github_core::{Body, Context, Error, Patch, Result, Routes, json, no_content, ok};
@@ -34,7 +34,7 @@ async fn edit(cx: Context, repo: Repo<Administer>, Patch(body, nulls): Patch<Set
     Ok(ok(&Repository::load_full(&cx, &repo).await?))
 }
 
-async fn delete(cx: Context, repo: Repo<Own>) -> Result {
+async fn delete(cx: Context, repo: Repo<Own, Deletion>) -> Result {
     let window = cx.state.config.undelete_window();
     cx.state
         .forge

@@ -6,7 +6,7 @@ use domain::repositories::{Filter, Sort};
 use domain::social::Mark;
 use domain::tokens::{Category, Level};
 use domain::{AccountId, Repository, RepositoryKey};
-use frontend_core::api::lookup::{namespace, signed_in};
+use frontend_core::api::lookup::{browsing, namespace, signed_in};
 use frontend_core::permission::{AnyUnit, Read, Repo};
 use github_core::models::{self, SimpleUser};
 use github_core::{
@@ -38,7 +38,7 @@ pub(super) fn routes() -> Routes {
 /// Returns the named account, or the viewer's own if the route has no name.
 async fn account(cx: &Context, name: &str) -> Result<AccountId> {
     if name.is_empty() {
-        return Ok(signed_in(&cx.viewer, Level::Read, Category::User)?.id);
+        return Ok(browsing(&cx.viewer, Category::User)?.id);
     }
     Error::require(authorize_browsing(&cx.viewer, Category::User))?;
     Ok(namespace(&cx.state, &cx.viewer, name).await?.owner.id)
@@ -122,7 +122,7 @@ async fn starred(
 }
 
 async fn check_star(cx: Context, repo: Repo<Read, AnyUnit>) -> Result {
-    let user = signed_in(&cx.viewer, Level::Read, Category::User)?;
+    let user = browsing(&cx.viewer, Category::User)?;
     marked_at(&cx, Mark::Star, user.id, &repo).await?;
     Ok(no_content())
 }
@@ -164,7 +164,7 @@ async fn watched(cx: Context, Param(name): Param, paging: Paging) -> Result {
 }
 
 async fn check_watch(cx: Context, repo: Repo<Read, AnyUnit>) -> Result {
-    let user = signed_in(&cx.viewer, Level::Read, Category::Repository)?;
+    let user = browsing(&cx.viewer, Category::Repository)?;
     let since = marked_at(&cx, Mark::Watch, user.id, &repo).await?;
     Ok(ok(&json!({
         "subscribed": true, "ignored": false, "reason": null, "created_at": since,

@@ -9,7 +9,7 @@ use domain::repositories::is_website;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
-use frontend_core::permission::{Read, Repo, Write};
+use frontend_core::permission::{Deployments, Read, Repo, Write};
 use git_id::ObjectId;
 use http::StatusCode;
 use serde::Deserialize;
@@ -75,7 +75,7 @@ pub(super) struct DeploymentStateOption {
 )]
 pub(super) async fn list(
     Extension(platform): Extension<Platform>,
-    repo: Repo<Read>,
+    repo: Repo<Read, Deployments>,
     paging: Paging,
     Query(query): Query<DeploymentQuery>,
 ) -> Result<Response, ApiError> {
@@ -105,7 +105,7 @@ pub(super) async fn list(
 pub(super) async fn create(
     Extension(platform): Extension<Platform>,
     Extension(viewer): Extension<domain::Viewer>,
-    repo: Repo<Write>,
+    repo: Repo<Write, Deployments>,
     Body(option): Body<CreateDeploymentOption>,
 ) -> Result<(StatusCode, Json<Model>), ApiError> {
     if viewer.user().is_some_and(|user| user.job.is_some()) {
@@ -127,7 +127,7 @@ pub(super) async fn create(
 )]
 pub(super) async fn get(
     Extension(platform): Extension<Platform>,
-    repo: Repo<Read>,
+    repo: Repo<Read, Deployments>,
     Path(path): Path<DeploymentPath>,
 ) -> Result<Json<Model>, ApiError> {
     Ok(Json(platform.deployment(repo.key, path.id).await?.into()))
@@ -144,7 +144,7 @@ pub(super) async fn get(
     responses((status = 200, body = Model), (status = 409, description = "It has ended or has not started")),
 )]
 pub(super) async fn set_state(
-    repo: Repo<Write>,
+    repo: Repo<Write, Deployments>,
     runtime: FromRuntime,
     Path(path): Path<DeploymentPath>,
     Body(option): Body<DeploymentStateOption>,
@@ -186,7 +186,7 @@ pub(super) async fn set_state(
     responses((status = 204)),
 )]
 pub(super) async fn set_values(
-    repo: Repo<Write>,
+    repo: Repo<Write, Deployments>,
     runtime: FromRuntime,
     Path(path): Path<EnvironmentPath>,
     Body(values): Body<Values, VALUES_BYTES>,
@@ -210,7 +210,7 @@ pub(super) async fn set_values(
 pub(super) async fn delete_values(
     Extension(platform): Extension<Platform>,
     Extension(viewer): Extension<domain::Viewer>,
-    repo: Repo<Write>,
+    repo: Repo<Write, Deployments>,
     Path(path): Path<EnvironmentPath>,
 ) -> Result<StatusCode, ApiError> {
     if platform

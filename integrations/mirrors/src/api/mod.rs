@@ -5,9 +5,11 @@ mod model;
 use axum::extract::Path;
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::Repository;
+use domain::tokens::Level;
+use domain::{Repository, Viewer};
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
+use frontend_core::api::lookup::require_git_permissions;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::permission::{Administer, Repo, Write};
 use frontend_core::request::BaseUrl;
@@ -87,8 +89,10 @@ async fn set_pull(
     Extension(module): Extension<MirrorsModule>,
     Extension(base): Extension<BaseUrl>,
     repo: Repo<Administer>,
+    Extension(viewer): Extension<Viewer>,
     Body(body): Body<SetPullMirrorOption>,
 ) -> Result<Json<PullMirror>, ApiError> {
+    require_git_permissions(&viewer, Level::Write)?;
     let old = module.pull_mirror(&repo).await?;
     let present = (old.as_ref()).map_or_else(Input::initial, |old| Input::of(old, &repo));
     let settings = body.apply_to(present).check(Direction::Pull)?;
@@ -175,8 +179,10 @@ async fn list_push(
 async fn add_push(
     Extension(module): Extension<MirrorsModule>,
     repo: Repo<Administer>,
+    Extension(viewer): Extension<Viewer>,
     Body(body): Body<CreatePushMirrorOption>,
 ) -> Result<Json<PushMirror>, ApiError> {
+    require_git_permissions(&viewer, Level::Read)?;
     // Gitea's status for an invalid field of this route.
     let refuse = |error: MirrorError| match error {
         MirrorError::Invalid { .. } => ApiError::new(StatusCode::BAD_REQUEST, error.to_string()),

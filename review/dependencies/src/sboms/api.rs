@@ -6,11 +6,12 @@ use axum::extract::{Path, Request};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::audit::Event;
-use domain::permissions::authorize_unit;
+use domain::permissions::authorize_as;
+use domain::tokens::{Level, TokenPermission};
 use domain::{Access, Action, DbError, Repository, RepositoryKey, Unit, Viewer};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
-use frontend_core::permission::{Read, Repo, Write};
+use frontend_core::permission::{Read, Repo, SecurityEvents, Write};
 use frontend_core::request::read_body;
 use frontend_core::time::rfc3339;
 use git_id::{ObjectId, RefName};
@@ -81,7 +82,13 @@ fn require_uploader(viewer: &Viewer, repo: &Repository) -> Result<(), ApiError> 
         .and_then(|user| user.job)
         .filter(|_| repo.archived.is_none());
     match (
-        authorize_unit(viewer, Action::Write, Some(Unit::Code), Some(repo)),
+        authorize_as(
+            viewer,
+            Action::Write,
+            Some(Unit::Code),
+            (Level::Write, TokenPermission::SecurityEvents),
+            repo,
+        ),
         job,
     ) {
         (_, Some(job)) if job.may_upload_findings && job.repository == repo.key => Ok(()),
@@ -223,7 +230,7 @@ impl Advisories {
     responses((status = 201, body = UploadedSbom)),
 )]
 pub(crate) async fn upload(
-    repo: Repo<Read>,
+    repo: Repo<Read, SecurityEvents>,
     Extension(viewer): Extension<Viewer>,
     Extension(advisories): Extension<Advisories>,
     Path((_, _, name)): Path<(String, String, String)>,
@@ -294,7 +301,7 @@ pub(crate) async fn upload(
     responses((status = 200, body = [UploadedSbom])),
 )]
 pub(crate) async fn list(
-    repo: Repo<Read>,
+    repo: Repo<Read, SecurityEvents>,
     Extension(viewer): Extension<Viewer>,
     Extension(advisories): Extension<Advisories>,
     paging: Paging,
@@ -319,7 +326,7 @@ pub(crate) async fn list(
     responses((status = 204)),
 )]
 pub(crate) async fn delete(
-    repo: Repo<Write>,
+    repo: Repo<Write, SecurityEvents>,
     Extension(advisories): Extension<Advisories>,
     Path((_, _, name)): Path<(String, String, String)>,
 ) -> Result<StatusCode, ApiError> {

@@ -169,3 +169,68 @@ async fn a_commit_that_names_the_merger_as_its_author_closes_nothing_elsewhere()
         assert_eq!(issue.is_closed, proposer == "alice", "{branch}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_limits_of_a_token_outlast_its_request_to_merge() {
+    let world = World::start().await;
+    let (site, forge) = (&world.forge, &world.forge.forge);
+    let plans = json!({"name": "plans"});
+    api::send(site, "alice", "POST /user/repos", plans, 201).await;
+    let options = json!({"name": "a", "scopes": ["contents:write", "pull-requests:write"], "repositories": ["project"]});
+    let token = api::send(site, "alice", "POST /users/alice/tokens", options, 201)
+        .await
+        .json();
+    let post = async |path: &str, body: serde_json::Value| {
+        let request =
+            platform_testkit::Request::new("POST", &format!("/api/v1/repos/alice/project{path}"));
+        let response = request
+            .token(token["sha1"].as_str().unwrap())
+            .json(&body)
+            .send(site.address)
+            .await;
+        site.run_jobs().await;
+        response.status
+    };
+    let tracker = world.merger().reviews.pulls.tracker.clone();
+    let alice =
+        domain::Viewer::with_password(forge.accounts.by_name("alice").await.unwrap().unwrap());
+    let plans = forge
+        .repositories
+        .find_as(&alice, "alice", "plans")
+        .await
+        .unwrap()
+        .unwrap();
+    let new = NewIssue {
+        title: "Plan".to_owned(),
+        ..NewIssue::default()
+    };
+    tracker.create_issue(&alice, &plans, new).await.unwrap();
+
+    let text = "Fixes alice/plans#1";
+    let file = json!({"content": "eA==", "message": text});
+    assert_eq!(post("/contents/direct", file).await, 201);
+    world.protect(json!({"required_approvals": 1})).await;
+    let file = json!({"content": "eA==", "message": text, "new_branch": "fix"});
+    assert_eq!(post("/contents/fix", file).await, 201);
+    assert_eq!(
+        post(
+            "/pulls",
+            json!({"title": text, "head": "fix", "base": "main"})
+        )
+        .await,
+        201
+    );
+    let later = json!({"do": "merge", "merge_when_checks_succeed": true});
+    assert!(post("/pulls/1/merge", later.clone()).await < 300);
+    world.review("bob", 1, "APPROVED").await;
+    assert!(world.is_merged(1).await);
+    site.run_jobs().await;
+    assert!(!tracker.issue(&alice, &plans, 1).await.unwrap().is_closed);
+
+    let file = json!({"content": "eA==", "new_branch": "ci"});
+    world
+        .send("bob", "POST /contents/.github/workflows/a.yml", file, 201)
+        .await;
+    let number = world.open("bob", "ci").await;
+    assert_eq!(post(&format!("/pulls/{number}/merge"), later).await, 403);
+}

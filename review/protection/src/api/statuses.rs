@@ -18,7 +18,7 @@ use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::repository::{self, describe};
 use frontend_core::api::user::User;
 use frontend_core::api::{ApiError, Query};
-use frontend_core::permission::{AnyUnit, Permission, Read, Repo, Write};
+use frontend_core::permission::{AnyUnit, Permission, Read, Repo, Statuses, Write};
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
 use git_id::ObjectId;
@@ -134,7 +134,7 @@ impl<P: Permission> FromRequestParts<Arc<AppState>> for Target<P> {
             .get::<Viewer>()
             .and_then(|viewer| viewer.user()?.job);
         let repo = match job.filter(|_| P::ACTION == Action::Write) {
-            None => Repo::<P>::from_request_parts(parts, state)
+            None => Repo::<P, Statuses>::from_request_parts(parts, state)
                 .await?
                 .into_inner(),
             Some(_) => {

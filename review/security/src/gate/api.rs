@@ -4,7 +4,7 @@ use axum::extract::Path;
 use axum::{Extension, Json};
 use domain::Viewer;
 use frontend_core::api::ApiError;
-use frontend_core::permission::{Read, Repo};
+use frontend_core::permission::{Read, Repo, SecurityEvents};
 use frontend_core::time::rfc3339;
 use git_id::ObjectId;
 use http::StatusCode;
@@ -53,7 +53,7 @@ struct DeploymentFinding {
 pub(super) async fn get(
     Extension(gate): Extension<GateModule>,
     Extension(viewer): Extension<Viewer>,
-    repository: Repo<Read>,
+    repository: Repo<Read, SecurityEvents>,
     Path(CommitPath { sha }): Path<CommitPath>,
 ) -> Result<Json<DeploymentScan>, ApiError> {
     if !review_findings::may_read(&viewer, &repository) {

@@ -213,8 +213,12 @@ impl Tracker {
         let keys =
             "SELECT id FROM keys WHERE user_id = $1 AND repository_id = $2 AND read_only = 0";
         let is_own = |target: &Issue| target.repository_id == repository.key;
+        // Nor must a token for chosen repositories. The later events of a large push lack its options.
+        let is_confined = push.options.iter().any(|it| it == git_store::CONFINED_PUSH)
+            || push.adjacent != Default::default();
         if !targets.values().all(|it| is_own(&it.1))
-            && exists(&self.db, sql!(keys, viewer.account(), repository.key)).await?
+            && (is_confined
+                || exists(&self.db, sql!(keys, viewer.account(), repository.key)).await?)
         {
             targets.retain(|_, it| is_own(&it.1));
         }

@@ -1,7 +1,7 @@
 //! The same walk over every route of `/api/v3`, which the server lists itself.
 
 mod docs;
-mod route;
+pub(super) mod route;
 
 use crate::routes::account_policies::{SERVE, require_two_factor};
 use crate::routes::fixture::{Fixture, SECRET};

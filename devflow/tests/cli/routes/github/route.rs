@@ -6,15 +6,15 @@ use serde_json::json;
 
 use crate::routes::fixture::{Fixture, SECRET};
 
-pub(super) struct Route {
-    pub(super) method: String,
+pub(crate) struct Route {
+    pub(crate) method: String,
     /// The template, with `~` for `/repos/{owner}/{repo}`.
-    pub(super) path: String,
+    pub(crate) path: String,
 }
 
 impl Route {
     /// Returns the REST routes that the server lists, ordered by path.
-    pub(super) async fn all(address: std::net::SocketAddr) -> Vec<Self> {
+    pub(crate) async fn all(address: std::net::SocketAddr) -> Vec<Self> {
         let lines = Request::get("/api/v3/routes").send(address).await.json();
         let routes = lines.as_array().unwrap().iter().map(|line| {
             let line = line
@@ -30,19 +30,19 @@ impl Route {
         routes.filter(|route| route.path != "/graphql").collect()
     }
 
-    pub(super) fn is_change(&self) -> bool {
+    pub(crate) fn is_change(&self) -> bool {
         self.method != "GET"
     }
 
     /// Returns whether it concerns the fixture's organisation or repository.
-    pub(super) fn is_private(&self) -> bool {
+    pub(crate) fn is_private(&self) -> bool {
         ["~", "{org}", "repo}", "{repository_id}"]
             .iter()
             .any(|part| self.path.contains(part))
     }
 
     /// Returns whether it matches a line such as `GET ~/hooks*`. Without a method, any matches.
-    pub(super) fn is_among(&self, patterns: &[&str]) -> bool {
+    pub(crate) fn is_among(&self, patterns: &[&str]) -> bool {
         patterns.iter().any(|pattern| {
             let (method, path) = pattern.split_once(' ').unwrap_or((&self.method, pattern));
             let is_below = path
@@ -52,7 +52,7 @@ impl Route {
         })
     }
 
-    pub(super) fn url(&self, fixture: &Fixture) -> String {
+    pub(crate) fn url(&self, fixture: &Fixture) -> String {
         let path = self.path.replace('~', "/repos/{owner}/{repo}");
         let segments = path
             .split('/')
@@ -100,7 +100,7 @@ impl Route {
     }
 
     /// Returns a request whose body has the fields that most routes require.
-    pub(super) fn request(&self, url: &str) -> Request {
+    pub(crate) fn request(&self, url: &str) -> Request {
         let request = Request::new(&self.method, url);
         let mut body = match self.path.rsplit('/').next().unwrap() {
             _ if !self.is_change() => return request,

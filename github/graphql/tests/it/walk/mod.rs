@@ -6,7 +6,7 @@ mod schema;
 use std::collections::BTreeSet;
 
 use domain::permissions::JobPermission;
-use domain::tokens::Level;
+use domain::tokens::{Level, NewToken, TokenPermission};
 use github_core::NodeId;
 use github_testkit::Client;
 use schema::{Schema, items, name};
@@ -121,8 +121,21 @@ async fn outsiders(site: &Fixture) -> Vec<(&'static str, Client)> {
         JobPermission::PullRequests,
         JobPermission::Checks,
     ];
+    let forge = &site.project.forge.forge;
+    let scopes = domain::Scopes::parse(["write:repository", "write:issue"]).unwrap();
+    let new = NewToken {
+        name: "elsewhere",
+        scopes: scopes.limited_to([open.key].into()).unwrap(),
+        expires: None,
+    };
+    let alice = forge.accounts.by_name("alice").await.unwrap().unwrap();
+    let (_, elsewhere) = forge.tokens.create(alice.id, new).await.unwrap();
     vec![
         ("an outsider", site.client("carol")),
+        (
+            "a token for another repository",
+            site.alice.token(elsewhere.reveal()),
+        ),
         (
             "a public-only token",
             site.token("alice", &["all", "public-only"]).await,
@@ -268,7 +281,28 @@ async fn check_units(site: &Fixture, schema: &Schema, start: &NodeId) {
     let pulls = site
         .job(&repository, &[(JobPermission::PullRequests, Level::Read)])
         .await;
+    let private = [
+        TokenPermission::Contents,
+        TokenPermission::Issues,
+        TokenPermission::PullRequests,
+        TokenPermission::Checks,
+    ];
     for (client, shown, hidden) in [
+        (
+            token_without(site, &private, Level::Read).await,
+            "Repository",
+            "Blob CheckRun Issue IssueComment Label PullRequest PullRequestReview Release Tree",
+        ),
+        (
+            site.token("alice", &["contents:read"]).await,
+            "Tree",
+            "BranchProtectionRule CheckRun Issue Label PullRequest StatusContext",
+        ),
+        (
+            site.token("alice", &["issues:read"]).await,
+            "Issue",
+            "Blob CheckRun Commit PullRequest Release Tree",
+        ),
         (
             issues,
             "Issue",
@@ -293,4 +327,17 @@ async fn check_units(site: &Fixture, schema: &Schema, start: &NodeId) {
             "{hidden}: {types:?}"
         );
     }
+}
+
+/// Returns the owner's client with every permission, but with those of `lacking` only below `level`.
+async fn token_without(site: &Fixture, lacking: &[TokenPermission], level: Level) -> Client {
+    let names = Vec::from_iter(TokenPermission::ALL.into_iter().filter_map(|it| {
+        let held = it
+            .levels()
+            .iter()
+            .rfind(|held| !lacking.contains(&it) || **held < level)?;
+        Some(format!("{}:{held}", it.name()))
+    }));
+    site.token("alice", &Vec::from_iter(names.iter().map(String::as_str)))
+        .await
 }

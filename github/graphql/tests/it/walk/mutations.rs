@@ -1,14 +1,14 @@
 //! Calls every mutation with an input that is built from its type.
 
 use domain::permissions::JobPermission;
-use domain::tokens::Level;
+use domain::tokens::{Level, TokenPermission};
 use github_core::NodeId;
 use github_testkit::Client;
 use serde_json::{Value, json};
 
 use super::schema::{Schema, is_required, items, name};
-use super::{Crawl, outsiders};
-use crate::github_graphql::fixture::{data, in_project, leaves};
+use super::{Crawl, outsiders, token_without};
+use crate::github_graphql::fixture::{Fixture, data, in_project, leaves};
 use crate::github_graphql::sample::sample;
 
 /// The mutations open to every reader of a repository, as far as it concerns their own contributions.
@@ -102,6 +102,55 @@ async fn call(schema: &Schema, targets: &Value, client: &Client, mutation: &Valu
         .await
 }
 
+const READ: [JobPermission; 3] = [
+    JobPermission::Contents,
+    JobPermission::Issues,
+    JobPermission::PullRequests,
+];
+
+/// Parts of the names of mutations, and the permissions of which a token needs one. The first match counts.
+const PERMISSIONS: [(&str, &[TokenPermission]); 5] = [
+    ("Repository deleteIssue", &[TokenPermission::Administration]),
+    (
+        "Ref$ Branch$ merge Merge revert",
+        &[TokenPermission::Contents],
+    ),
+    ("PullRequest Review", &[TokenPermission::PullRequests]),
+    (
+        "Label$",
+        &[TokenPermission::Issues, TokenPermission::PullRequests],
+    ),
+    ("$", &[TokenPermission::Issues]),
+];
+
+/// Calls each mutation with a token that may do everything else.
+async fn check_permissions(site: &Fixture, schema: &Schema, targets: &Value) -> Vec<String> {
+    let (mut rest, mut faults) = (Vec::from_iter(schema.fields("Mutation")), Vec::new());
+    for (parts, needed) in PERMISSIONS {
+        let client = token_without(site, needed, Level::Write).await;
+        let own: Vec<_>;
+        (own, rest) = rest.into_iter().partition(|it| {
+            parts
+                .split(' ')
+                .any(|part| format!("{}$", name(it)).contains(part))
+        });
+        for mutation in own {
+            let response = call(schema, targets, &client, mutation).await;
+            if !matches!(
+                response["errors"][0]["type"].as_str(),
+                Some("FORBIDDEN" | "NOT_FOUND")
+            ) {
+                faults.push(format!(
+                    "without {needed:?}: {}: {}",
+                    name(mutation),
+                    leaves(&response)
+                ));
+            }
+        }
+    }
+    faults
+}
+
 #[tokio::test]
 async fn every_mutation_admits_the_owner_and_changes_nothing_for_readers() {
     let site = sample().await;
@@ -118,12 +167,7 @@ async fn every_mutation_admits_the_owner_and_changes_nothing_for_readers() {
             .position(|verb| name(it).starts_with(verb))
     });
 
-    let read = [
-        JobPermission::Contents,
-        JobPermission::Issues,
-        JobPermission::PullRequests,
-    ]
-    .map(|it| (it, Level::Read));
+    let read = READ.map(|it| (it, Level::Read));
     let mut clients = outsiders(&site).await;
     clients.push(("a reading job", site.job(&repository, &read).await));
     clients.push((
@@ -149,6 +193,7 @@ async fn every_mutation_admits_the_owner_and_changes_nothing_for_readers() {
             }
         }
     }
+    faults.extend(check_permissions(&site, &schema, &targets).await);
     let after = Crawl::run(&schema, &site.alice, &start).await.values;
     let changes = before
         .symmetric_difference(&after)

@@ -1,0 +1,53 @@
+//! The limits of a token on merges, and on the work that continues after its request.
+
+use domain::tokens::{Level, TokenPermission};
+use domain::{DbError, User, Viewer};
+use git_id::ObjectId;
+use git_pack::{Objects, ReadError};
+use tracker_core::TrackerError;
+
+use crate::MergeError;
+use crate::error::Result;
+use crate::merge::Candidate;
+use crate::pending::Pending;
+
+/// Returns whether a token for chosen repositories asks for a merge, or asked for the pending one.
+pub(crate) fn is_confined(user: &User, source: Option<&Pending>) -> Result<bool, DbError> {
+    Ok(user.chosen_repositories.is_some() || source.map_or(Ok(false), Pending::is_confined)?)
+}
+
+/// Fails unless the viewer's credentials may leave a merge for later, when its account carries it out.
+pub(crate) async fn require_deferrable(viewer: &Viewer, candidate: &Candidate) -> Result<()> {
+    if viewer.user().is_some_and(|user| user.job.is_some()) {
+        let message =
+            "a CI job's token ends with its job, so it cannot use auto-merge or the merge queue";
+        return Err(MergeError::invalid("do", message));
+    }
+    let scopes = viewer.signed_in().map(|it| &it.scopes);
+    let Some(reason) = scopes.and_then(|it| it.lack(Level::Write, TokenPermission::Workflows))
+    else {
+        return Ok(());
+    };
+    let (start, head) = (candidate.pull.analysis.merge_base, candidate.pull.head());
+    let is_same = candidate
+        .view
+        .read(move |objects| Ok(workflows(objects, start)? == workflows(objects, head)?));
+    match is_same.await? {
+        true => Ok(()),
+        false => Err(TrackerError::Forbidden(reason).into()),
+    }
+}
+
+/// Returns a commit's directories such as `.github/workflows`, each with its tree.
+fn workflows(objects: &Objects, commit: ObjectId) -> Result<Vec<(Vec<u8>, ObjectId)>, ReadError> {
+    let mut found = Vec::new();
+    if let Some(commit) = objects.commit(&commit)? {
+        for entry in objects.tree(&commit.tree)?.unwrap_or_default() {
+            if entry.name.starts_with(b".") && entry.mode == 0o040_000 {
+                let inner = objects.entry_at_path(&entry.id, b"workflows")?;
+                found.extend(inner.map(|it| (entry.name, it.id)));
+            }
+        }
+    }
+    Ok(found)
+}
