@@ -26,6 +26,15 @@ pub struct BranchProtection {
     pub may_delete: bool,
 }
 
+/// A rule of an organisation that would no longer apply after an edit of a repository.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LostRule {
+    /// Its name for a message, after "the".
+    pub label: String,
+    /// The part of the edit that has this effect, such as "rename the repository".
+    pub change: &'static str,
+}
+
 /// The keeper of the rules. The forge owns it, so it must not hold the forge.
 #[async_trait]
 pub trait ProtectionSource: Debug + Send + Sync {
@@ -38,14 +47,13 @@ pub trait ProtectionSource: Debug + Send + Sync {
         branches: &[&str],
     ) -> Result<Vec<Option<BranchProtection>>, DbError>;
 
-    /// Returns why an edit is refused, if its new name or default branch would free the repository
-    /// from a rule of its organisation.
-    async fn check_edit(
+    /// Returns the organisation's rules from which a new name or default branch would free the repository.
+    async fn lost_rules(
         &self,
         repositories: &Repositories,
         repository: &Repository,
         edit: &Edit<'_>,
-    ) -> Result<Option<String>, DbError>;
+    ) -> Result<Vec<LostRule>, DbError>;
 }
 
 /// The protected branches of all repositories. Cheap to clone.

@@ -1,13 +1,13 @@
 //! Creates a deployment for a client.
 
-use ci_engine::{Error, Json, Result};
+use ci_engine::{EnvironmentRules, Error, Json, Result};
 use domain::{Repository, Viewer};
 use frontend_content::{Expected, Revision};
 use frontend_core::api::ApiError;
 use git_id::ObjectId;
 use git_services::Services;
 use git_store::View;
-use platform_db::Batch;
+use platform_db::{Batch, Statement, sql};
 use platform_jobs::Event;
 use serde_json::Value;
 
@@ -117,7 +117,7 @@ impl Deployments {
                 "{name} is behind the default branch; merge that into it, or set `auto_merge` to false"
             )));
         }
-        self.check_statuses(repository, revision.tip, &new).await?;
+        let skipped = self.check_statuses(repository, revision.tip, &new).await?;
         let (git_ref, now) = (workflow_ref(&view, &revision).await?, self.db.now());
         let deployment = Deployment {
             id: self.db.new_id(),
@@ -140,6 +140,10 @@ impl Deployments {
             updated: now,
         };
         let mut batch = Batch::from(deployment.insert());
+        batch.extend(
+            self.override_event(repository, &deployment, &skipped)
+                .await?,
+        );
         DeploymentChanged {
             repository: repository.key,
             deployment: deployment.id,
@@ -151,12 +155,59 @@ impl Deployments {
         Ok(deployment)
     }
 
+    /// Returns the audit event of a deployment that skips statuses, or rules of its environment, which hold only jobs.
+    async fn override_event(
+        &self,
+        repository: &Repository,
+        deployment: &Deployment,
+        skipped: &[String],
+    ) -> Result<Option<Statement>> {
+        let environment = self
+            .engine
+            .environment(repository.key, &deployment.environment)
+            .await?;
+        let mut rules = environment.map(|it| it.rules.0).unwrap_or_default();
+        if rules != EnvironmentRules::default() && self.has_admitted_job(deployment).await? {
+            rules = EnvironmentRules::default();
+        }
+        let conditions = [
+            ("statuses", !skipped.is_empty()),
+            ("reviewers", rules.has_reviewers()),
+            ("wait_timer", rules.wait_minutes > 0),
+            (
+                "branch_policy",
+                !rules.allows(deployment.git_ref.as_deref().unwrap_or_default()),
+            ),
+            ("findings", rules.block_on_findings.is_some()),
+        ];
+        let unmet = Vec::from_iter(conditions.iter().filter(|it| it.1).map(|it| it.0));
+        let event = domain::audit::Event::for_repository("ci.deployment.override", repository)
+            .detail("environment", &deployment.environment)
+            .detail("commit", &deployment.sha)
+            .detail("unmet", unmet.join(", "))
+            .detail("statuses", skipped.join(", "));
+        Ok((!unmet.is_empty()).then(|| event.statement(&self.db)))
+    }
+
+    /// Returns whether a running job has passed the environment's rules for the deployed commit.
+    async fn has_admitted_job(&self, deployment: &Deployment) -> Result<bool> {
+        let query = "SELECT DISTINCT j.environment FROM ci_runs r JOIN ci_jobs j ON j.run_id = r.id \
+                     WHERE r.repository_id = $1 AND r.head_sha = $2 AND j.status || '' = 'in_progress'";
+        let names: Vec<String> = self
+            .db
+            .fetch_all(sql!(query, deployment.repository_id, deployment.sha))
+            .await?;
+        let wanted = deployment.environment.to_lowercase();
+        Ok(names.iter().any(|name| name.to_lowercase() == wanted))
+    }
+
+    /// Returns the contexts that have failed, if the request requires none of them.
     async fn check_statuses(
         &self,
         repository: &Repository,
         commit: ObjectId,
         new: &NewDeployment,
-    ) -> Result<()> {
+    ) -> Result<Vec<String>> {
         let statuses = &self.engine.state.forge.statuses;
         let statuses = statuses.latest(repository.key, &commit).await?;
         let (passed, others): (Vec<_>, Vec<_>) =
@@ -167,7 +218,12 @@ impl Deployments {
                 .find(|name| passed.iter().all(|it| it.context != **name)),
             None => others.first().map(|it| &it.context),
         };
-        missing.map_or(Ok(()), |context| {
+        let skipped = others
+            .iter()
+            .filter(|it| it.state.has_failed())
+            .map(|it| it.context.clone())
+            .collect();
+        missing.map_or(Ok(skipped), |context| {
             Err(Error::Conflict(format!(
                 "Commit status checks failed for {}: “{context:.255}” has not passed",
                 new.ref_name

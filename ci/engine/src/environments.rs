@@ -230,8 +230,15 @@ impl Engine {
         } else {
             "ci.deployment.reject"
         };
-        let audit =
-            domain::audit::Event::new(action, &environment.name).repository(run.repository_id);
+        let repository = self
+            .state
+            .forge
+            .repositories
+            .by_key(run.repository_id)
+            .await?;
+        let audit = domain::audit::Event::new(action, &environment.name)
+            .owner(repository.ok_or_else(conflict)?.owner.id)
+            .repository(run.repository_id);
         batch.push(audit.detail("run", run.id).statement(&self.db));
         self.wake(run.id, &mut batch)?;
         self.try_execute(batch)

@@ -167,6 +167,9 @@ impl ScopeSettings {
         let within_limit = "SELECT id FROM ci_environments WHERE id = $1 \
                             AND (SELECT count(*) FROM ci_environments WHERE repository_id = $2) <= $3";
         batch.push(sql!(within_limit, id, repository, ENVIRONMENTS).guarded(Guard::Rows(1)));
+        if let Some(old) = old {
+            batch.extend(self.override_event(old, &environment.rules).await?);
+        }
         WakeRuns {
             repository,
             after: RunId(0),

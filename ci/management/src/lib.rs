@@ -6,6 +6,7 @@
 
 mod environments;
 mod limits;
+mod overrides;
 mod reviewers;
 mod runners;
 mod scope;

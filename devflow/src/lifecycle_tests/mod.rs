@@ -6,6 +6,8 @@
 
 mod columns;
 mod failed_queries;
+mod forms;
+mod interfaces;
 mod outside;
 mod script;
 mod site;

@@ -74,7 +74,7 @@ impl Interpreter {
         self.variables.insert(name.to_owned(), value.to_owned());
     }
 
-    fn expand(&self, text: &str) -> String {
+    pub(super) fn expand(&self, text: &str) -> String {
         let mut parts = text.split('$');
         let mut expanded = parts.next().unwrap_or_default().to_owned();
         for part in parts {

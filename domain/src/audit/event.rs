@@ -1,10 +1,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use platform_db::{Db, DbError, Statement, sql};
+use platform_db::{Db, DbError, Statement};
 use runtime::Timestamp;
 
-use crate::audit::Actor;
+use crate::audit::{Actor, PreparedEvent};
 use crate::{AccountId, Repository, RepositoryKey, User};
 
 /// The most characters kept of a target or a detail.
@@ -67,7 +67,8 @@ impl Event {
         Self { actor, ..self }
     }
 
-    pub(super) fn action(&self) -> &'static str {
+    /// Returns its action.
+    pub fn action(&self) -> &'static str {
         self.action
     }
 
@@ -83,26 +84,35 @@ impl Event {
     }
 
     pub(super) fn statement_at(self, db: &Db, time: Timestamp) -> Statement {
+        PreparedEvent {
+            created: time,
+            ..self.prepare(db)
+        }
+        .statement()
+    }
+
+    /// Gives the event its id and time, so that it can be stored and recorded later.
+    pub fn prepare(self, db: &Db) -> PreparedEvent {
         let address = self
             .actor
             .address
             .map(|address| address.to_canonical().to_string());
-        sql!(
-            "INSERT INTO audit_events (id, created, action, actor_id, actor_name, sudo_by, \
-             address, owner_id, repository_id, target, details) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
-            db.new_id(),
-            time,
-            self.action,
-            self.actor.account,
-            self.actor.name,
-            self.actor.sudo_by,
-            address.unwrap_or_default(),
-            self.owner,
-            self.repository,
-            self.target,
-            serde_json::json!(self.details).to_string(),
-        )
+        let details = self.details.into_iter();
+        PreparedEvent {
+            id: db.new_id(),
+            created: db.now(),
+            action: self.action.to_owned(),
+            actor_id: self.actor.account,
+            actor_name: self.actor.name,
+            sudo_by: self.actor.sudo_by,
+            address: address.unwrap_or_default(),
+            owner_id: self.owner,
+            repository_id: self.repository,
+            target: self.target,
+            details: details
+                .map(|(name, value)| (name.to_owned(), value))
+                .collect(),
+        }
     }
 
     /// Records an event that belongs to no other change.

@@ -42,8 +42,9 @@ impl Job for ExpireEvents {
 }
 
 impl Retention {
-    /// Registers the cron job that deletes older events.
+    /// Registers the cron job that deletes older events, and the job that records those of interrupted changes.
     pub fn register_job(self, db: &Db, registry: &mut Registry) {
+        registry.register(db.clone(), super::prepared::recover);
         registry.schedule(
             Schedule::every(INTERVAL),
             (self, db.clone()),

@@ -2,9 +2,10 @@ use platform_db::{Columns, DbError, time};
 use storage_node_api::Timestamp;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
+use crate::audit::Event;
 use crate::lfs::Lfs;
 use crate::limits::{LFS_INDEXED_PATH, LFS_LOCKS, LFS_PATH};
-use crate::{AccountId, Failure, LockId, RepositoryKey};
+use crate::{AccountId, Failure, LockId, Repository, RepositoryKey};
 
 /// That somebody works on a file, and nobody else should.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -212,7 +213,7 @@ impl Lfs {
     #[boxed::future]
     pub async fn unlock(
         &self,
-        repository: RepositoryKey,
+        repository: &Repository,
         id: LockId,
         by: AccountId,
         force: bool,
@@ -221,20 +222,24 @@ impl Lfs {
             id: Some(id),
             ..LockFilter::default()
         };
-        let found = self.locks(repository, &filter, 1).await?.pop();
+        let found = self.locks(repository.key, &filter, 1).await?.pop();
         let lock = found.ok_or(UnlockError::NotFound)?;
         if lock.owner != by && !force {
             return Err(UnlockError::Foreign(lock.owner_name));
         }
         let delete = Statement::new(
             "DELETE FROM lfs_locks WHERE repository_id = $1 AND id = $2",
-            [repository.into(), id.into()],
+            [repository.key.into(), id.into()],
         );
-        match self
-            .db
-            .execute_raw(vec![delete.guarded(Guard::Rows(1))])
-            .await
-        {
+        let mut statements = vec![delete.guarded(Guard::Rows(1))];
+        if lock.owner != by {
+            let event = Event::for_repository("lfs_lock.override", repository)
+                .detail("unmet", "lock_owner")
+                .detail("lock_owner", &lock.owner_name)
+                .detail("path", &lock.path);
+            statements.push(event.statement(&self.db));
+        }
+        match self.db.execute_raw(statements).await {
             Ok(_) => Ok(lock),
             Err(ExecuteError::Guard { .. }) => Err(UnlockError::NotFound),
             Err(error) => Err(DbError::from(error).into()),

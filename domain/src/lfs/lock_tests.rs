@@ -41,15 +41,18 @@ async fn a_path_is_locked_once_and_unlocked_by_whoever_may() {
         rest.iter().map(|lock| lock.id).collect::<Vec<_>>(),
         ids[1..]
     );
-    let foreign = forge.lfs.unlock(one.key, lock.id, bob.id, false).await;
+    let foreign = forge.lfs.unlock(&one, lock.id, bob.id, false).await;
     assert_eq!(foreign, Err(UnlockError::Foreign("alice".to_owned())));
-    forge
-        .lfs
-        .unlock(one.key, lock.id, bob.id, true)
-        .await
-        .unwrap();
-    let again = forge.lfs.unlock(one.key, lock.id, bob.id, true).await;
+    forge.lfs.unlock(&one, lock.id, bob.id, true).await.unwrap();
+    let again = forge.lfs.unlock(&one, lock.id, bob.id, true).await;
     assert_eq!(again, Err(UnlockError::NotFound));
+    let query =
+        platform_db::sql!("SELECT details FROM audit_events WHERE action = 'lfs_lock.override'");
+    let events: Vec<String> = forge.db.fetch_all(query).await.unwrap();
+    assert!(
+        matches!(&events[..], [only] if only.contains("alice")),
+        "{events:?}"
+    );
 }
 
 #[tokio::test]

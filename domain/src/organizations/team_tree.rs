@@ -1,6 +1,6 @@
 //! Creating, changing, moving and deleting teams.
 
-use platform_db::{Db, Statement, sql};
+use platform_db::{Db, SqlBuilder, Statement, sql};
 
 use crate::accounts::Owner;
 use crate::audit::Event;
@@ -10,7 +10,8 @@ use crate::organizations::error::{check, is_line};
 use crate::organizations::{Change, OrganizationError, Organizations, Team, TeamSettings};
 use crate::permissions::table::{TeamRows, sync_teams};
 use crate::permissions::{AccessLevel, Rights, Unit};
-use crate::{AccountId, TeamId};
+use crate::repositories::is_unmoved;
+use crate::{AccountId, Repository, TeamId};
 
 /// Names that are addresses of pages or routes beside those of teams.
 const RESERVED_NAMES: [&str; 2] = ["new", "search"];
@@ -75,6 +76,17 @@ impl Organizations {
         organization: &Owner,
         settings: TeamSettings,
     ) -> Result<Team, OrganizationError> {
+        self.create_team_with(organization, settings, &[]).await
+    }
+
+    /// Creates a team with access to at most 100 of the organisation's repositories, all or nothing.
+    #[boxed::future]
+    pub async fn create_team_with(
+        &self,
+        organization: &Owner,
+        settings: TeamSettings,
+        repositories: &[Repository],
+    ) -> Result<Team, OrganizationError> {
         settings.validate()?;
         settings.validate_rights()?;
         let id = TeamId(self.db.new_id());
@@ -95,6 +107,27 @@ impl Organizations {
             &settings.name,
         ));
         change.set_parent(organization.id, id, settings.parent);
+        for repository in repositories {
+            change.require(
+                is_unmoved(repository),
+                OrganizationError::NotFound("repository"),
+            );
+            let event = Event::for_repository("team.add_repository", repository);
+            change
+                .batch
+                .push(event.detail("team", &settings.name).statement(&self.db));
+        }
+        let keys = Vec::from_iter(repositories.iter().map(|it| it.key.0));
+        if !keys.is_empty() && !settings.all_repositories {
+            // The team has no members yet, so nobody's access changes.
+            let grant = "INSERT INTO team_repositories (team_id, repository_id) \
+                 SELECT $1, id FROM repositories WHERE owner_id + 0 = $2";
+            change.batch.push(
+                SqlBuilder::new(sql!(grant, id, organization.id))
+                    .push_in("AND id", keys)
+                    .build(),
+            );
+        }
         let event = settings.event("team.create", organization);
         change.commit(&self.db, event).await?;
         Ok(Team {

@@ -6,6 +6,7 @@ use crate::CommitError;
 use crate::audit::Event;
 use crate::limits::{DESCRIPTION, WEBSITE};
 use crate::permissions::{Unit, Units};
+use crate::protection::LostRule;
 use crate::repositories::content::ContentError;
 use crate::repositories::create::check_description;
 use crate::repositories::redirect::{forget_name, remember_name};
@@ -63,8 +64,18 @@ impl Edit<'_> {
         self.mirror_interval.is_some() || self.mirror_prunes.is_some()
     }
 
-    fn check_merge_settings(&self, repository: &Repository) -> Result<(), EditRepositoryError> {
-        let settings = repository.merge_settings.with(&self.merge_options);
+    /// Checks the values for a repository that has these settings for pull requests.
+    pub fn validate(&self, present: super::MergeSettings) -> Result<(), EditRepositoryError> {
+        if let Some(description) = self.description {
+            check_description(description).map_err(|_| EditRepositoryError::Description)?;
+        }
+        if self.website.is_some_and(|website| !is_website(website)) {
+            return Err(EditRepositoryError::Website);
+        }
+        if self.disable.contains(Unit::Code) {
+            return Err(EditRepositoryError::CodeRequired);
+        }
+        let settings = present.with(&self.merge_options);
         if self.has_merge_settings() && settings.methods().next().is_none() {
             return Err(EditRepositoryError::NoMergeMethod);
         }
@@ -188,7 +199,7 @@ impl EditRepositoryError {
 
 impl Repositories {
     /// Changes settings. Everything is checked before anything changes; HEAD
-    /// moves first, all else together afterwards. What is not named stays as it is
+    /// moves last, after all else has changed together. What is not named stays as it is
     /// then, whatever somebody else has made of it meanwhile.
     #[boxed::future]
     pub async fn edit(
@@ -197,38 +208,83 @@ impl Repositories {
         edit: Edit<'_>,
     ) -> Result<Repository, EditRepositoryError> {
         let name = edit.name.map(RepositoryName::new).transpose()?;
-        if let Some(description) = edit.description {
-            check_description(description).map_err(|_| EditRepositoryError::Description)?;
-        }
-        if edit.website.is_some_and(|website| !is_website(website)) {
-            return Err(EditRepositoryError::Website);
-        }
-        if edit.disable.contains(Unit::Code) {
-            return Err(EditRepositoryError::CodeRequired);
-        }
-        edit.check_merge_settings(repository)?;
-        if let Some(rules) = self.protection.get()
-            && let Some(reason) = rules.check_edit(self, repository, &edit).await?
-        {
-            return Err(EditRepositoryError::Protected(reason));
-        }
+        edit.validate(repository.merge_settings)?;
+        let overridden = self.check_rules(repository, &edit).await?;
         if let Some(branch) = edit.default_branch {
-            self.set_head(repository, branch).await?;
+            self.new_head(repository, branch).await?;
         }
         let has_text = edit.name.or(edit.description).or(edit.website).is_some();
         let has_flags = edit.is_archived.or(edit.is_template).is_some()
             || edit.has_merge_settings()
             || edit.has_mirror_settings();
         let has_units = edit.enable.0 | edit.disable.0 != 0;
-        if has_text || has_flags || has_units || edit.visibility.is_some() {
+        if has_text || has_flags || has_units || edit.visibility.is_some() || overridden.is_some() {
             let name = name.map(|name| name.to_string());
-            self.write_settings(repository, name, &edit).await?;
+            self.write_settings(repository, name, &edit, overridden)
+                .await?;
+        }
+        if let Some(branch) = edit.default_branch {
+            self.set_head(repository, branch).await?;
         }
         let edited = self.by_key(repository.key).await?;
         Ok(Repository {
             grant: repository.grant,
             ..edited.ok_or(EditRepositoryError::NotFound)?
         })
+    }
+
+    /// Lets only an owner free a repository from rules of its organisation, and returns the event for that.
+    async fn check_rules(
+        &self,
+        repository: &Repository,
+        edit: &Edit<'_>,
+    ) -> Result<Option<Event>, EditRepositoryError> {
+        let Some(rules) = self.protection.get() else {
+            return Ok(None);
+        };
+        let lost = rules.lost_rules(self, repository, edit).await?;
+        let Some(LostRule { label, change }) = lost.first() else {
+            return Ok(None);
+        };
+        if !edit
+            .viewer
+            .is_some_and(|viewer| repository.allows(viewer, crate::Action::Own, Unit::Code))
+        {
+            return Err(EditRepositoryError::Protected(format!(
+                "the {label} would no longer apply; ask an owner of the organisation to {change}"
+            )));
+        }
+        let labels = Vec::from_iter(lost.iter().map(|rule| rule.label.as_str()));
+        let event = Event::for_repository("repository.override", repository);
+        Ok(Some(
+            event
+                .detail("unmet", "coverage")
+                .detail("rules", labels.join(", ")),
+        ))
+    }
+
+    /// Checks a new default branch, and returns it unless HEAD points to it already.
+    async fn new_head(
+        &self,
+        repository: &Repository,
+        branch: &str,
+    ) -> Result<Option<RefName>, EditRepositoryError> {
+        let head = RefName::branch(branch).map_err(|source| EditRepositoryError::Branch {
+            name: branch.to_owned(),
+            source,
+        })?;
+        let refs = self.refs(repository).await?;
+        if refs.head == head {
+            return Ok(None);
+        }
+        let branches = || {
+            let all = refs.refs.iter();
+            all.filter(|entry| entry.name.as_branch().is_some())
+        };
+        if branches().next().is_some() && !branches().any(|branch| branch.name == head) {
+            return Err(EditRepositoryError::NoBranch(branch.to_owned()));
+        }
+        Ok(Some(head))
     }
 
     /// Points HEAD to a branch, which must exist unless the repository has no branches.
@@ -238,21 +294,9 @@ impl Repositories {
         repository: &Repository,
         branch: &str,
     ) -> Result<(), EditRepositoryError> {
-        let head = RefName::branch(branch).map_err(|source| EditRepositoryError::Branch {
-            name: branch.to_owned(),
-            source,
-        })?;
-        let refs = self.refs(repository).await?;
-        if refs.head == head {
+        let Some(head) = self.new_head(repository, branch).await? else {
             return Ok(());
-        }
-        let branches = || {
-            let all = refs.refs.iter();
-            all.filter(|entry| entry.name.as_branch().is_some())
         };
-        if branches().next().is_some() && !branches().any(|branch| branch.name == head) {
-            return Err(EditRepositoryError::NoBranch(branch.to_owned()));
-        }
         let command = Command::SetHead {
             repository: repository.storage,
             head,
@@ -271,6 +315,7 @@ impl Repositories {
         repository: &Repository,
         name: Option<String>,
         edit: &Edit<'_>,
+        overridden: Option<Event>,
     ) -> Result<(), EditRepositoryError> {
         let mut batch = Batch::new();
         let origin_allows = edit.visibility.map(|visibility| {
@@ -327,7 +372,7 @@ impl Repositories {
                 repository.key,
             ));
         }
-        let events = edit.events(repository).into_iter();
+        let events = edit.events(repository).into_iter().chain(overridden);
         batch.extend(events.map(|event| event.statement(&self.db)));
         match self.db.execute(batch).await {
             Ok(_) => Ok(()),

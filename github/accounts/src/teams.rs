@@ -225,10 +225,9 @@ async fn create(cx: Context, org: Org<Owners>, Body(body): Body<TeamBody>) -> Re
     };
     let settings = body.apply(&cx, &org, defaults).await?;
     let organizations = &cx.state.forge.organizations;
-    let team = organizations.create_team(&org.owner, settings).await?;
-    for repository in &repositories {
-        organizations.add_team_repository(&team, repository).await?;
-    }
+    let team = organizations
+        .create_team_with(&org.owner, settings, &repositories)
+        .await?;
     let team = organizations.team(team.id).await?.unwrap_or(team);
     Ok(created(&FullTeam::load(&cx, &team).await?))
 }

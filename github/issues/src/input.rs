@@ -5,7 +5,7 @@ use github_core::{Direction, Error, Result, Time};
 use github_models::issues::find_login;
 use serde::Deserialize;
 use tracker_core::limits::ASSIGNEES;
-use tracker_core::{CommentOrder, LabelId, MilestoneId, Period, State, TrackerError};
+use tracker_core::{CommentOrder, LabelKey, MilestoneId, Period, State, TrackerError};
 
 use crate::api::Api;
 
@@ -105,8 +105,15 @@ fn texts(names: &[Name]) -> Result<Vec<String>> {
     Ok(texts)
 }
 
+pub(crate) fn label_keys(names: &[Name]) -> Result<Vec<LabelKey>> {
+    Ok(texts(names)?.into_iter().map(LabelKey::Name).collect())
+}
+
 /// Converts an error, naming the resource and field of invalid input.
 pub(crate) fn refusal(resource: &str, error: TrackerError) -> Error {
+    // An issue has no name, but a label that is created with it has.
+    let is_of_label = resource == "Issue" && error.field() == Some("name");
+    let resource = if is_of_label { "Label" } else { resource };
     match error {
         TrackerError::Invalid { field, message } if message.ends_with("already exists") => {
             Error::already_exists(resource, field)
@@ -120,20 +127,6 @@ pub(crate) fn refusal(resource: &str, error: TrackerError) -> Error {
 }
 
 impl Api {
-    /// Resolves labels, and creates the missing ones.
-    pub(crate) async fn label_ids(
-        &self,
-        repository: &Repository,
-        names: &[Name],
-    ) -> Result<Vec<LabelId>> {
-        let names = texts(names)?;
-        let ids = self
-            .tracker()
-            .ensure_labels(self.viewer(), repository, &names)
-            .await;
-        ids.map_err(|error| refusal("Label", error))
-    }
-
     pub(crate) async fn assignee_ids(
         &self,
         repository: &Repository,

@@ -7,11 +7,12 @@ use github_models::issues::{self as models, LOCK_REASONS, known_lock_reason};
 use serde::Deserialize;
 use tracker_api::{Context, Edit, Participate, Target};
 use tracker_core::{
-    CloseReason, Issue, IssueEdit, Kind, NewIssue, SetEdit, State, authorize_participant,
+    CloseReason, Issue, IssueEdit, Kind, MissingLabels, NewIssue, SetEdit, State,
+    authorize_participant,
 };
 
 use crate::api::Api;
-use crate::input::{Name, refusal};
+use crate::input::{Name, label_keys, refusal};
 use crate::media::Json;
 
 pub(crate) fn routes() -> Routes {
@@ -115,9 +116,8 @@ async fn create(
             .assignee_ids(&repo, input.assignees().unwrap_or_default())
             .await?,
         milestone: api.milestone_id(&repo, &input.milestone()?).await?,
-        labels: api
-            .label_ids(&repo, &input.labels.unwrap_or_default())
-            .await?,
+        label_keys: label_keys(&input.labels.unwrap_or_default())?,
+        missing_labels: MissingLabels::Create,
         body: input.body.unwrap_or_default(),
         ..NewIssue::default()
     };
@@ -156,7 +156,8 @@ async fn edit(
         edit.milestone = Some(api.milestone_id(repo, &input.milestone()?).await?);
     }
     if let Some(names) = &input.labels {
-        edit.labels = Some(SetEdit::Replace(api.label_ids(repo, names).await?));
+        edit.label_keys = Some(SetEdit::Replace(label_keys(names)?));
+        edit.missing_labels = MissingLabels::Create;
     }
     let issue = api.edit_issue(repo, target.issue(), edit).await?;
     Ok(ok(&api.issue_json(repo, issue).await?))

@@ -8,10 +8,13 @@ use github_models::issues as models;
 use http::StatusCode;
 use serde::Deserialize;
 use tracker_api::{Context, Target};
-use tracker_core::{Issue, IssueEdit, Label, LabelEdit, LabelId, LabelOwner, SetEdit, name_key};
+use tracker_core::{
+    Issue, IssueEdit, Label, LabelEdit, LabelId, LabelKey, LabelOwner, MissingLabels, SetEdit,
+    name_key,
+};
 
 use crate::api::Api;
-use crate::input::{Name, refusal};
+use crate::input::{Name, label_keys, refusal};
 
 pub(crate) fn routes() -> Routes {
     Routes::new()
@@ -173,9 +176,10 @@ async fn of_issue(api: Api, target: Target<Read>, paging: Paging) -> Result {
 }
 
 /// Changes the labels of an issue, and responds with those that it then has.
-async fn change(api: &Api, target: &Target<Write>, change: SetEdit<LabelId>) -> Result {
+async fn change(api: &Api, target: &Target<Write>, change: SetEdit<LabelKey>) -> Result {
     let edit = IssueEdit {
-        labels: Some(change),
+        label_keys: Some(change),
+        missing_labels: MissingLabels::Create,
         ..IssueEdit::default()
     };
     let issue = api.edit_issue(&target.repo, target.issue(), edit).await?;
@@ -184,13 +188,11 @@ async fn change(api: &Api, target: &Target<Write>, change: SetEdit<LabelId>) -> 
 }
 
 async fn add(api: Api, target: Target<Write>, Body(list): Body<LabelList>) -> Result {
-    let ids = api.label_ids(&target.repo, list.names()).await?;
-    change(&api, &target, SetEdit::Add(ids)).await
+    change(&api, &target, SetEdit::Add(label_keys(list.names())?)).await
 }
 
 async fn replace(api: Api, target: Target<Write>, Body(list): Body<LabelList>) -> Result {
-    let ids = api.label_ids(&target.repo, list.names()).await?;
-    change(&api, &target, SetEdit::Replace(ids)).await
+    change(&api, &target, SetEdit::Replace(label_keys(list.names())?)).await
 }
 
 async fn clear(api: Api, target: Target<Write>) -> Result {
@@ -204,6 +206,6 @@ async fn remove(api: Api, target: Target<Write>, Path(path): Path<LabelPath>) ->
     if labels.is_empty() {
         return Err(Error::new(StatusCode::NOT_FOUND, "Label does not exist"));
     }
-    let ids = labels.iter().map(|label| label.id).collect();
+    let ids = labels.iter().map(|label| LabelKey::Id(label.id)).collect();
     change(&api, &target, SetEdit::Remove(ids)).await
 }

@@ -140,7 +140,9 @@ impl MergePullRequestOption {
             },
             head: head
                 .map_err(|_| MergeError::invalid("head_commit_id", "must be a full commit id"))?,
-            force: self.force_merge,
+            force: crate::OverridePolicy::requested_if(self.force_merge),
+            refuses_queue: false,
+            replaces_auto_merge: false,
             when_ready: self.merge_when_checks_succeed,
         })
     }

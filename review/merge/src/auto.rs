@@ -99,8 +99,8 @@ impl Merger {
             let request = MergeRequest {
                 options: row.options()?,
                 head: Some(pull.head()),
-                force: false,
                 when_ready: true,
+                ..MergeRequest::default()
             };
             let merge = self.merge_from(&viewer, &repository, row.number, request, Some(row));
             if merge.await? != Outcome::Scheduled {

@@ -54,6 +54,8 @@ pub enum MergeError {
     NotPending,
     #[error("the merge queue is full with {QUEUE_LENGTH} pull requests; try again later")]
     QueueFull,
+    #[error("changes must be made through the merge queue")]
+    QueueRequired,
     #[error("the pull request or its base branch is changing; try again")]
     Busy,
     /// The reason why a pending merge ends, as the timeline shows it.

@@ -24,6 +24,7 @@ use crate::after::{AfterMerge, JobRights};
 use crate::commit::{Recipe, contains, tip};
 use crate::error::Result;
 use crate::limits::RECOVERY_DELAY;
+use crate::overrides::{Override, RecoverOverride};
 use crate::pending::{Pending, from_json, to_json};
 use crate::{MergeError, Merger};
 
@@ -45,6 +46,11 @@ pub(crate) struct Intent {
     pub(crate) delete_branch: bool,
     /// Set if a CI job asked for the merge.
     pub(crate) job_rights: Option<JobRights>,
+    /// Whether its effects must stay in the repository, because a token for chosen ones asked for it.
+    #[serde(default)]
+    pub(crate) is_confined: bool,
+    /// Set if requirements of branch rules are unmet.
+    pub(crate) overridden: Option<Override>,
 }
 
 impl Job for Intent {
@@ -71,6 +77,8 @@ impl Intent {
             recipe: None,
             delete_branch: false,
             job_rights: None,
+            is_confined: false,
+            overridden: None,
         }
     }
 
@@ -133,6 +141,9 @@ impl Merger {
         );
         batch.push(insert.guarded(Guard::Rows(1)));
         intent.enqueue_after(self.db(), &mut batch, RECOVERY_DELAY)?;
+        if intent.overridden.is_some() {
+            RecoverOverride(intent.clone()).enqueue_after(self.db(), &mut batch, RECOVERY_DELAY)?;
+        }
         self.db().execute(batch).await.map_err(busy_if_guarded)?;
         self.swap(writer, pull, intent, pack).await
     }
@@ -152,7 +163,8 @@ impl Merger {
             new: Some(intent.commit),
         };
         let is_contributed = pull.issue.author_id != intent.actor;
-        let options = is_contributed.then_some(RefsPushed::CONTRIBUTED);
+        let mut options = Vec::from_iter(is_contributed.then_some(RefsPushed::CONTRIBUTED));
+        options.extend(intent.is_confined.then_some(git_store::CONFINED_PUSH));
         let pushed = writer.push_with_options(&update, pack, options.as_slice());
         let error = match pushed.await {
             Ok(Ok(())) => return self.finish(repository, pull, intent).await,
@@ -184,6 +196,7 @@ impl Merger {
             actor: intent.actor,
         };
         let mut batch = Batch::new();
+        self.record_override(&mut batch, pull, intent)?;
         self.pulls()
             .record_merge(&mut batch, repository, pull, merged)
             .await?;

@@ -15,6 +15,7 @@ mod approvals;
 mod auto;
 mod commit;
 pub mod conditions;
+mod credentials;
 mod error;
 mod events;
 mod intent;
@@ -22,6 +23,7 @@ pub mod limits;
 mod manual;
 mod merge;
 mod model;
+mod overrides;
 mod overview;
 mod pending;
 mod queue;
@@ -54,7 +56,8 @@ pub use crate::error::MergeError;
 use crate::error::Result;
 pub use crate::model::{
     CommitMessage, DestroyReason, MergeGroup, MergeGroupAction, MergeGroupChanged, MergeOptions,
-    MergeRequest, Outcome, PendingMerge, QueueEntry, Requirement, RequirementKind, Requirements,
+    MergeRequest, Outcome, OverridePolicy, PendingMerge, QueueEntry, Requirement, RequirementKind,
+    Requirements,
 };
 pub use crate::overview::{Overview, ReviewDecision};
 pub use crate::rename::rename_branch;
@@ -144,6 +147,7 @@ impl Module for Merger {
 
     fn register_jobs(&self, registry: &mut Registry) {
         registry.register(self.clone(), intent::recover);
+        registry.register(self.clone(), overrides::recover);
         registry.register(self.clone(), after::run);
         registry.register(self.clone(), auto::run);
         registry.register(self.clone(), queue::run);

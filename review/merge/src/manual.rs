@@ -78,11 +78,19 @@ impl Merger {
         let commits = found
             .await?
             .ok_or(MergeError::invalid("merge_commit_id", message))?;
-        let intent = Intent {
+        let mut intent = Intent {
             delete_branch: request.options.delete_branch == Some(true),
             job_rights: JobRights::of(user),
+            is_confined: user.chosen_repositories.is_some(),
             ..Intent::new(self.db().new_id(), pull, user.id, commits)
         };
+        self.note_manual_override(
+            &mut intent,
+            (viewer, repository, pull),
+            &candidate.rules,
+            "manual",
+        )
+        .await?;
         self.finish(repository, pull, &intent).await
     }
 
@@ -93,6 +101,7 @@ impl Merger {
         branch: &str,
         [old, new]: [ObjectId; 2],
         actor: AccountId,
+        is_confined: bool,
     ) -> Result<()> {
         let (mut after, mut pushed) = (0, None);
         while repository
@@ -119,7 +128,8 @@ impl Merger {
                 // The row lags behind a push that moves the head and the base at once.
                 let head = tip(&view, &pull.head_branch).filter(|_| !pull.is_from_fork());
                 if commits.contains(&head.unwrap_or(pull.head())) {
-                    Box::pin(self.record_detected(repository, pull, actor)).await?;
+                    Box::pin(self.record_detected(repository, pull, actor, new, is_confined))
+                        .await?;
                 }
             }
         }
@@ -131,10 +141,13 @@ impl Merger {
         repository: &Repository,
         seen: &Pull,
         actor: AccountId,
+        pushed: ObjectId,
+        is_confined: bool,
     ) -> Result<()> {
         // The push may be that of a merge that is not finished. It is settled first.
         self.settle_any(repository, seen.number()).await?;
-        let Candidate { pull, view, .. } = match self.candidate(repository, seen.number()).await {
+        let Candidate { pull, view, rules } = match self.candidate(repository, seen.number()).await
+        {
             Err(error) if error.is_final() => return Ok(()),
             candidate => candidate?,
         };
@@ -149,7 +162,18 @@ impl Merger {
             Ok(Some([before(services, commit, head, start)?, commit]))
         });
         if let Some(commits) = found.await? {
-            let intent = Intent::new(self.db().new_id(), &pull, actor, commits);
+            let mut intent = Intent::new(self.db().new_id(), &pull, actor, commits);
+            intent.is_confined = is_confined;
+            if !rules.is_empty() && !self.came_with_another(&view, &pull, pushed).await? {
+                let (pusher, _) = self.act_as(actor, repository.key).await?;
+                self.note_manual_override(
+                    &mut intent,
+                    (&pusher, repository, &pull),
+                    &rules,
+                    "push",
+                )
+                .await?;
+            }
             self.finish(repository, &pull, &intent).await?;
         }
         Ok(())

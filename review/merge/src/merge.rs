@@ -13,13 +13,15 @@ use tracker_core::{Kind, TrackerError};
 
 use crate::after::JobRights;
 use crate::commit::tip;
+use crate::credentials::{is_confined, require_deferrable};
 use crate::error::Result;
 use crate::intent::Intent;
 use crate::limits::ATTEMPTS;
 use crate::pending::Pending;
 use crate::requirements::Purpose;
 use crate::{
-    MergeError, MergeOptions, MergeRequest, Merger, Outcome, RequirementKind, Requirements,
+    MergeError, MergeOptions, MergeRequest, Merger, Outcome, OverridePolicy, RequirementKind,
+    Requirements,
 };
 
 type BranchLock = tokio::sync::Mutex<()>;
@@ -80,11 +82,16 @@ impl Requirements {
     }
 
     /// Returns the requested or the default method, if it is allowed.
-    fn method(&self, repository: &Repository, request: &MergeRequest) -> Result<MergeMethod> {
+    fn method(
+        &self,
+        repository: &Repository,
+        request: &MergeRequest,
+        is_forced: bool,
+    ) -> Result<MergeMethod> {
         let settings = repository.merge_settings;
         let method = request.options.method.or(self.methods.first().copied());
         let method = method.unwrap_or(settings.default_method());
-        let is_forced = request.force && self.may_override && settings.allows(method);
+        let is_forced = is_forced && settings.allows(method);
         match is_forced || self.methods.contains(&method) {
             true => Ok(method),
             false => Err(MergeError::Method {
@@ -189,6 +196,28 @@ impl Merger {
         Ok(Candidate { pull, rules, view })
     }
 
+    /// Returns whether a request overrides the unmet requirements among `found`.
+    async fn is_forced(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        candidate: &Candidate,
+        request: &MergeRequest,
+        found: &Requirements,
+    ) -> Result<bool> {
+        Ok(match request.force {
+            _ if !found.may_override || request.when_ready => false,
+            OverridePolicy::Never => false,
+            OverridePolicy::Requested => true,
+            OverridePolicy::IfBlocked => {
+                let by_default =
+                    Box::pin(self.evaluate(viewer, repository, candidate, Purpose::default()))
+                        .await?;
+                by_default.uses_queue() || !by_default.is_ready()
+            }
+        })
+    }
+
     async fn attempt(
         &self,
         viewer: &Viewer,
@@ -197,7 +226,7 @@ impl Merger {
         request: &MergeRequest,
         source: Option<&Pending>,
     ) -> Result<Outcome> {
-        let (user, Candidate { pull, rules, view }) = (authorize(viewer, repository)?, candidate);
+        let (user, pull) = (authorize(viewer, repository)?, &candidate.pull);
         let purpose = Purpose {
             method: request.options.method,
             awaits_all_statuses: request.when_ready,
@@ -208,17 +237,22 @@ impl Merger {
         if !found.may_merge() {
             return Err(found.refusal());
         }
-        let method = found.method(repository, request)?;
-        let is_forced = request.force && found.may_override && !request.when_ready;
-        let later = || Pending::new(self.db(), pull, user.id, method, &request.options);
+        let is_forced = self
+            .is_forced(viewer, repository, candidate, request, &found)
+            .await?;
+        if found.uses_queue() && request.refuses_queue && !is_forced {
+            return Err(MergeError::QueueRequired);
+        }
+        let method = found.method(repository, request, is_forced)?;
+        let (options, is_confined) = (&request.options, is_confined(user, source)?);
+        let later = || Pending::new(self.db(), pull, user.id, method, options, is_confined);
         let is_deferred = if found.is_ready() {
             found.uses_queue()
         } else {
             request.when_ready
         };
-        if is_deferred && user.job.is_some() {
-            let message = "a CI job's token ends with its job, so it cannot use auto-merge or the merge queue";
-            return Err(MergeError::invalid("do", message));
+        if is_deferred {
+            Box::pin(require_deferrable(viewer, candidate)).await?;
         }
         if !found.is_ready() && !is_forced {
             let is_hopeless =
@@ -227,7 +261,8 @@ impl Merger {
                 return Err(found.refusal());
             }
             if source.is_none() {
-                self.enable_auto_merge(pull, &later()?).await?;
+                self.enable_auto_merge(pull, &later()?, request.replaces_auto_merge)
+                    .await?;
             }
             return Ok(Outcome::Scheduled);
         }
@@ -235,21 +270,58 @@ impl Merger {
             self.join_queue(pull, &later()?, source).await?;
             return Ok(Outcome::Queued);
         }
+        self.merge_now(
+            (viewer, repository),
+            candidate,
+            request,
+            &found,
+            method,
+            source,
+        )
+        .await
+    }
+
+    /// Builds the commit of a merge that has been decided, and moves the branch to it.
+    async fn merge_now(
+        &self,
+        (viewer, repository): (&Viewer, &Repository),
+        candidate: &Candidate,
+        request: &MergeRequest,
+        found: &Requirements,
+        method: MergeMethod,
+        source: Option<&Pending>,
+    ) -> Result<Outcome> {
+        let (user, Candidate { pull, rules, view }) = (authorize(viewer, repository)?, candidate);
+        let options = &request.options;
         // A rule was evaluated for one base, so the branch must still be there.
         let base = tip(view, &pull.base_branch);
         let base = base.filter(|base| rules.is_empty() || *base == pull.analysis.base);
         let base = base.ok_or(MergeError::Busy)?;
-        let recipe =
-            Box::pin(self.recipe(viewer, user, candidate, base, method, &request.options)).await?;
+        let recipe = Box::pin(self.recipe(viewer, user, candidate, base, method, options)).await?;
         let (commit, pack) = recipe
             .build(&self.state().forge, view, base, pull.head())
             .await?;
-        let intent = Intent {
+        let mut intent = Intent {
             recipe: Some(recipe),
             delete_branch: request.options.deletes_branch(repository),
             job_rights: JobRights::of(user),
+            is_confined: is_confined(user, source)?,
             ..Intent::new(self.db().new_id(), pull, user.id, [base, commit])
         };
+        if !found.unmet_rules.is_empty() {
+            let via = if request.force == OverridePolicy::Requested {
+                "request"
+            } else {
+                "implicit"
+            };
+            self.note_override(
+                &mut intent,
+                (viewer, repository, pull),
+                &found.items,
+                &found.unmet_rules,
+                via,
+            );
+        }
         let writer = self
             .state()
             .writer_for(viewer.clone(), repository.clone(), PushOrigin::Merge);

@@ -82,6 +82,8 @@ pub struct Requirements {
     pub methods: Vec<MergeMethod>,
     /// Whether the viewer may merge with [`MergeRequest::force`] despite the unmet items.
     pub may_override: bool,
+    /// The names of the branch rules that have unmet items.
+    pub unmet_rules: Vec<String>,
 }
 
 impl Requirements {
@@ -129,6 +131,29 @@ pub struct MergeOptions {
     pub delete_branch: Option<bool>,
 }
 
+/// Whether a merge overrides branch rules, if the viewer may. Every override is recorded.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum OverridePolicy {
+    /// It does not.
+    #[default]
+    Never,
+    /// The user asked for it.
+    Requested,
+    /// The client cannot ask, as in GraphQL. It overrides them unless an allowed method could merge now.
+    IfBlocked,
+}
+
+impl OverridePolicy {
+    /// Returns the policy for a client that can ask for an override.
+    pub fn requested_if(is_requested: bool) -> Self {
+        if is_requested {
+            Self::Requested
+        } else {
+            Self::Never
+        }
+    }
+}
+
 /// A request to merge a pull request.
 #[derive(Clone, Debug, Default)]
 pub struct MergeRequest {
@@ -137,7 +162,11 @@ pub struct MergeRequest {
     /// The head that the user saw. The request fails if the pull request has another one.
     pub head: Option<ObjectId>,
     /// Whether to override unmet requirements and bypass the queue, if the viewer may.
-    pub force: bool,
+    pub force: OverridePolicy,
+    /// Whether to fail instead of joining the queue, for clients that take a success for a finished merge.
+    pub refuses_queue: bool,
+    /// Whether auto-merge that is enabled already takes these options.
+    pub replaces_auto_merge: bool,
     /// Whether to enable auto-merge if requirements are unmet.
     pub when_ready: bool,
 }

@@ -43,6 +43,16 @@ pub(crate) struct Pending {
     pub(crate) group_built: Option<Timestamp>,
 }
 
+/// The column `options`.
+#[derive(Serialize, Deserialize)]
+struct StoredOptions {
+    #[serde(flatten)]
+    options: MergeOptions,
+    /// Whether a token for chosen repositories asked for the merge.
+    #[serde(default)]
+    is_confined: bool,
+}
+
 const SELECT: &str = "SELECT repository_id, number, id, actor_id, branch, head, method, options, \
     contexts, sequence, created, group_commit, group_parent, group_built FROM pending_merges";
 
@@ -63,6 +73,7 @@ impl Pending {
         actor_id: AccountId,
         method: MergeMethod,
         options: &MergeOptions,
+        is_confined: bool,
     ) -> Result<Self, DbError> {
         let options = MergeOptions {
             method: Some(method),
@@ -76,7 +87,10 @@ impl Pending {
             branch: pull.base_branch.clone(),
             head: pull.head().to_string(),
             method,
-            options: to_json(&options)?,
+            options: to_json(&StoredOptions {
+                options,
+                is_confined,
+            })?,
             contexts: "[]".to_owned(),
             sequence: 0,
             created: db.now(),
@@ -92,6 +106,10 @@ impl Pending {
 
     pub(crate) fn options(&self) -> Result<MergeOptions, DbError> {
         from_json(&self.options)
+    }
+
+    pub(crate) fn is_confined(&self) -> Result<bool, DbError> {
+        Ok(from_json::<StoredOptions>(&self.options)?.is_confined)
     }
 
     pub(crate) fn group(&self) -> Option<MergeGroup> {
@@ -113,6 +131,15 @@ impl Pending {
 
     pub(crate) fn unchanged(&self) -> Statement {
         self.only(sql!("SELECT id FROM pending_merges"))
+    }
+
+    /// Returns the statements that delete the row, unless it changed or its merge has begun.
+    fn delete(&self) -> [Statement; 2] {
+        let intent = "SELECT id FROM merge_intents WHERE repository_id = $1 AND number = $2";
+        [
+            self.only(sql!("DELETE FROM pending_merges")),
+            sql!(intent, self.repository_id, self.number).guarded(Guard::Rows(0)),
+        ]
     }
 
     /// Publishes what happened to a merge group of this entry.
@@ -297,9 +324,25 @@ impl Merger {
         Err(MergeError::Busy)
     }
 
-    pub(crate) async fn enable_auto_merge(&self, pull: &Pull, row: &Pending) -> Result<()> {
+    pub(crate) async fn enable_auto_merge(
+        &self,
+        pull: &Pull,
+        row: &Pending,
+        replaces: bool,
+    ) -> Result<()> {
         let mut batch = Batch::new();
         batch.push(still_open(pull));
+        if replaces
+            && let Some(old) = self.pending_row(row.repository_id, row.number).await?
+            && !old.is_queued()
+        {
+            batch.extend(old.delete());
+            let change = Change::AutoMergeDisabled {
+                reason: String::new(),
+            };
+            self.tracker()
+                .record(&mut batch, &pull.issue, row.actor_id, change)?;
+        }
         let insert = batch.push(row.insert(pull.issue.id, false));
         let method = row.method.as_str().to_owned();
         let change = Change::AutoMergeEnabled { method };
@@ -368,9 +411,7 @@ impl Merger {
         pull: &Pull,
         (actor, reason): (AccountId, String),
     ) -> Result<()> {
-        batch.push(row.only(sql!("DELETE FROM pending_merges")));
-        let intent = "SELECT id FROM merge_intents WHERE repository_id = $1 AND number = $2";
-        batch.push(sql!(intent, row.repository_id, row.number).guarded(Guard::Rows(0)));
+        batch.extend(row.delete());
         let merged = pull.merge.as_ref().map(|merge| merge.commit);
         if merged.is_none() {
             let change = match row.is_queued() {

@@ -102,6 +102,7 @@ impl Merger {
             items: state_items(pull),
             methods: methods(repository, rules, lacks_key),
             may_override: false,
+            unmet_rules: Vec::new(),
         };
         if found.lacks(RequirementKind::Open) {
             found
@@ -135,7 +136,11 @@ impl Merger {
         for rule in rules.iter() {
             let items =
                 Box::pin(self.rule_items(viewer, repository, candidate, rule, method, lacks_key));
-            for mut item in items.await? {
+            let items = items.await?;
+            found
+                .unmet_rules
+                .extend(items.iter().any(|item| !item.is_met).then(|| rule.label()));
+            for mut item in items {
                 overrides_all &= item.is_met || rule.may_override(&person);
                 if !item.is_met && rule.is_of_organization() && item.kind != RequirementKind::Queue
                 {
@@ -201,11 +206,7 @@ impl Merger {
         }
         // Another rule's queue also brings the branch up to date, so this rule then depends on it.
         if rule.enable_merge_queue || (rule.block_on_outdated_branch && rules.queue().is_some()) {
-            let message = format!(
-                "Pull requests reach {} through its merge queue.",
-                pull.base_branch
-            );
-            items.push(RequirementKind::Queue.unmet(message));
+            items.push(queue_item(pull));
         } else if rule.block_on_outdated_branch && is_as_shown {
             let behind = pull.analysis.behind as u64;
             let problem = (behind > 0).then(|| {
@@ -228,7 +229,11 @@ impl Merger {
         }
     }
 
-    async fn findings_item(&self, repository: &Repository, pull: &Pull) -> Result<Requirement> {
+    pub(crate) async fn findings_item(
+        &self,
+        repository: &Repository,
+        pull: &Pull,
+    ) -> Result<Requirement> {
         let problem = match self.gate(repository, pull).await? {
             Gate::Clear => None,
             Gate::Disabled => {
@@ -248,7 +253,7 @@ impl Merger {
     }
 
     /// Returns the requirement for the statuses that a rule names, or else for all reported ones.
-    async fn status_item(
+    pub(crate) async fn status_item(
         &self,
         repository: &Repository,
         pull: &Pull,
@@ -311,6 +316,14 @@ fn methods(repository: &Repository, rules: &EffectiveRules, lacks_key: bool) -> 
     methods.retain(|method| !lacks_key || *method == MergeMethod::FastForward);
     methods.sort_by_key(|method| *method != settings.default_method());
     methods
+}
+
+/// Returns the requirement of a merge queue, which only the queue itself meets.
+pub(crate) fn queue_item(pull: &Pull) -> Requirement {
+    let branch = &pull.base_branch;
+    RequirementKind::Queue.unmet(format!(
+        "Pull requests reach {branch} through its merge queue."
+    ))
 }
 
 /// Returns the requirements that need no query.

@@ -91,16 +91,17 @@ async fn pick_reviewers(page: &PullPage, form: &ActionForm) -> Result<(), Refusa
     let teams = without(&form.team, &form.old_team);
     let typed = form.name.trim().trim_start_matches('@');
     users.extend((!typed.is_empty()).then(|| typed.to_owned()));
+    let old_users = without(&form.old_user, &form.user);
+    let old_teams = without(&form.old_team, &form.team);
     pulls
-        .request_reviews(viewer, repo, &page.pull, &users, &teams)
+        .change_reviewers(
+            viewer,
+            repo,
+            &page.pull,
+            [&users, &teams],
+            [&old_users, &old_teams],
+        )
         .await?;
-    let users = without(&form.old_user, &form.user);
-    let teams = without(&form.old_team, &form.team);
-    if !users.is_empty() || !teams.is_empty() {
-        pulls
-            .remove_review_requests(viewer, repo, &page.pull, &users, &teams)
-            .await?;
-    }
     Ok(())
 }
 

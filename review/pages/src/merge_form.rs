@@ -12,7 +12,7 @@ use frontend_ui::redirect::redirect;
 use frontend_ui::visitor::CurrentUser;
 use http::StatusCode;
 use maud::{Markup, html};
-use review_merge::{MergeOptions, MergeRequest, Requirements};
+use review_merge::{MergeOptions, MergeRequest, OverridePolicy, Requirements};
 use serde::Deserialize;
 
 use crate::conversation;
@@ -61,7 +61,9 @@ pub(crate) async fn submit(
             delete_branch: Some(form.delete_branch),
         },
         head: Some(head),
-        force: form.force,
+        force: OverridePolicy::requested_if(form.force),
+        refuses_queue: false,
+        replaces_auto_merge: false,
         when_ready: form.when_ready,
     };
     let Err(error) = merger

@@ -91,7 +91,7 @@ pub(crate) async fn submit(
     authorize_participant(&context.visitor.viewer, &context.repo, Kind::Pull)?;
     let page = NewPage::open(context, merger).await?;
     let (viewer, repo) = (&page.context.visitor.viewer, &page.context.repo);
-    let (uploads, mut errors) = page.context.receive_files(&mut body, None).await?;
+    let (uploads, mut errors) = page.context.receive_files(&mut body).await?;
     let draft = Draft {
         uploads,
         selection: body.fields()?,

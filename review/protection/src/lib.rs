@@ -15,6 +15,7 @@ mod checks;
 mod edit;
 mod effective;
 mod error;
+mod exemptions;
 mod inspect;
 mod limits;
 mod pages;

@@ -12,6 +12,7 @@ use git_serve::RefCommand;
 use git_services::merge_bases;
 use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict, View};
 
+use crate::exemptions::Exemptions;
 use crate::inspect::{Inspection, Range};
 use crate::rule::RepositoryRules;
 use crate::store::RuleStore;
@@ -37,9 +38,6 @@ impl PushCheck for Enforcer {
         let is_initial = !rules.inherited.branches.is_empty() && is_initial(&state, push).await?;
         if is_initial {
             rules.default_branch = None;
-            for rule in &mut rules.inherited.branches {
-                rule.settings.protected_file_patterns.clear();
-            }
         }
         let review = Review {
             is_initial,
@@ -49,8 +47,10 @@ impl PushCheck for Enforcer {
             push,
         };
         for (update, verdict) in push.updates.iter().zip(&mut verdicts) {
-            if let Some(message) = review.objection(update).await? {
-                *verdict = Verdict::Deny(message);
+            let mut exemptions = Exemptions::default();
+            match review.objection(update, &mut exemptions).await? {
+                Some(message) => *verdict = Verdict::Deny(message),
+                None => exemptions.report(push, update),
             }
         }
         Ok(verdicts)
@@ -81,8 +81,21 @@ struct Review<'a> {
 }
 
 impl Review<'_> {
-    async fn objection(&self, update: &RefCommand) -> Result<Option<String>, CheckError> {
+    async fn objection(
+        &self,
+        update: &RefCommand,
+        exemptions: &mut Exemptions,
+    ) -> Result<Option<String>, CheckError> {
         if let Some(tag) = update.name.as_tag() {
+            let unmet = match (update.old.is_null(), update.new.is_null()) {
+                (_, true) => "deletion",
+                (true, _) => "creation",
+                _ => "force_push",
+            };
+            let rules = self.rules.inherited.tags.iter().chain(&self.rules.own.tags);
+            for rule in rules.filter(|rule| rule.compiled.matches(tag)) {
+                exemptions.add(rule.label(), unmet, "allowlist");
+            }
             return Ok(self.rules.refusing_tag(tag, &self.person).map(|rule| {
                 let keeper = match rule.is_of_organization() {
                     true => "an owner of the organisation",
@@ -99,7 +112,7 @@ impl Review<'_> {
             return Ok(None);
         };
         for rule in self.rules.for_branch(branch) {
-            if let Some(reason) = self.branch_objection(rule, update).await? {
+            if let Some(reason) = self.branch_objection(rule, update, exemptions).await? {
                 return Ok(Some(format!("the {} {reason}", rule.label())));
             }
         }
@@ -110,6 +123,7 @@ impl Review<'_> {
         &self,
         rule: &BranchRule,
         update: &RefCommand,
+        exemptions: &mut Exemptions,
     ) -> Result<Option<String>, CheckError> {
         const NO_DELETION: &str =
             "does not allow you to delete this branch; ask an administrator to change the rule";
@@ -118,12 +132,16 @@ impl Review<'_> {
         const NO_FORCE: &str = "does not allow you to force-push; \
              add commits on top of the branch instead of rewriting it";
         let person = &self.person;
+        let mut exempt = |unmet, exemption| exemptions.add(rule.label(), unmet, exemption);
         if update.new.is_null() {
+            if rule.enable_push_whitelist {
+                exempt("deletion", "allowlist");
+            }
             return Ok((!rule.may_delete(person)).then(|| NO_DELETION.to_owned()));
         }
         let is_merge = self.push.origin == PushOrigin::Merge;
-        let may_push =
-            is_merge || rule.may_push(person) || (self.is_initial && rule.is_of_organization());
+        let is_first = self.is_initial && rule.is_of_organization();
+        let may_push = is_merge || rule.may_push(person) || is_first;
         if !may_push && (rule.unprotected_file_patterns.is_empty() || update.old.is_null()) {
             return Ok(Some(NO_PUSH.to_owned()));
         }
@@ -134,16 +152,40 @@ impl Review<'_> {
         if !may_push && !inspection.is_unprotected {
             return Ok(Some(NO_PUSH.to_owned()));
         }
-        if is_merge && rule.may_override(person) {
-            return Ok(None);
+        match (is_merge, rule.may_push(person)) {
+            (false, true) if rule.enable_push_whitelist => exempt("pull_request", "allowlist"),
+            (false, false) if is_first => exempt("pull_request", "first_push"),
+            (false, false) => exempt("pull_request", "unprotected_files"),
+            _ => {}
         }
-        match inspection.finish(&self.state, self.push.actor).await {
-            Ok(violations) => Ok(describe(&violations)),
-            Err(error @ ProtectionError::TooManyCommits) => {
-                Ok(Some(format!("checks every commit, and {error}")))
+        if is_forced && (rule.enable_force_push_allowlist || rule.enable_push_whitelist) {
+            exempt("force_push", "allowlist");
+        }
+        let may_override = is_merge && rule.may_override(person);
+        let mut violations = match inspection.finish(&self.state, self.push.actor).await {
+            Err(ProtectionError::TooManyCommits) if may_override => {
+                exempt("commit_limit", "merge");
+                return Ok(None);
             }
-            Err(error) => Err(error.into()),
+            Err(error @ ProtectionError::TooManyCommits) => {
+                return Ok(Some(format!("checks every commit, and {error}")));
+            }
+            violations => violations?,
+        };
+        if (is_first || may_override) && !std::mem::take(&mut violations.protected_files).is_empty()
+        {
+            exempt(
+                "protected_files",
+                if is_first { "first_push" } else { "merge" },
+            );
         }
+        if may_override && violations.unsigned_commit.take().is_some() {
+            exempt("signed_commits", "merge");
+        }
+        if may_override && violations.merge_commit.take().is_some() {
+            exempt("linear_history", "merge");
+        }
+        Ok(describe(&violations))
     }
 
     /// Returns whether an update rewrites history, and what it contains.

@@ -1,7 +1,7 @@
 //! The rules as the core routes see them: in the models of branches, and when a repository is edited.
 
 use async_trait::async_trait;
-use domain::protection::{BranchProtection, ProtectionSource};
+use domain::protection::{BranchProtection, LostRule, ProtectionSource};
 use domain::repositories::Edit;
 use domain::{Action, DbError, Repositories, Repository, Unit, Viewer};
 use platform_db::Db;
@@ -55,49 +55,36 @@ impl ProtectionSource for Source {
         Ok(branches.iter().map(describe).collect())
     }
 
-    async fn check_edit(
+    async fn lost_rules(
         &self,
         repositories: &Repositories,
         repository: &Repository,
         edit: &Edit<'_>,
-    ) -> Result<Option<String>, DbError> {
-        let is_owner = edit
-            .viewer
-            .is_some_and(|viewer| repository.allows(viewer, Action::Own, Unit::Code));
-        if is_owner || edit.name.or(edit.default_branch).is_none() {
-            return Ok(None);
+    ) -> Result<Vec<LostRule>, DbError> {
+        let mut lost = Vec::new();
+        if edit.name.or(edit.default_branch).is_none() {
+            return Ok(lost);
         }
         let store = self.store(repositories);
         let rules = store.inherited(repository).await?;
-        let refusal = |rule: String, change: &str| {
-            format!(
-                "the {rule} would no longer apply; ask an owner of the organisation to {change}"
-            )
-        };
         if let Some(name) = edit.name {
-            let branch = rules
-                .branches
-                .iter()
-                .find(|it| !it.selects(name))
-                .map(|it| it.label());
-            let tag = rules
-                .tags
-                .iter()
-                .find(|it| !it.selects(name))
-                .map(|it| it.label());
-            if let Some(rule) = branch.or(tag) {
-                return Ok(Some(refusal(rule, "rename the repository")));
-            }
+            let branches = rules.branches.iter().filter(|it| !it.selects(name));
+            let tags = rules.tags.iter().filter(|it| !it.selects(name));
+            let labels = branches
+                .map(|it| it.label())
+                .chain(tags.map(|it| it.label()));
+            let change = "rename the repository";
+            lost.extend(labels.map(|label| LostRule { label, change }));
         }
-        let Some(new) = edit.default_branch.filter(|_| !rules.branches.is_empty()) else {
-            return Ok(None);
-        };
-        let Some(old) = store.default_branch(repository).await? else {
-            return Ok(None);
-        };
-        let is_lost =
-            |rule: &&BranchRule| rule.covers(&old, Some(&old)) && !rule.covers(new, Some(&old));
-        let lost = rules.branches.iter().find(is_lost);
-        Ok(lost.map(|rule| refusal(rule.label(), "change the default branch")))
+        if let Some(new) = edit.default_branch.filter(|_| !rules.branches.is_empty())
+            && let Some(old) = store.default_branch(repository).await?
+        {
+            let is_lost =
+                |rule: &&BranchRule| rule.covers(&old, Some(&old)) && !rule.covers(new, Some(&old));
+            let labels = rules.branches.iter().filter(is_lost).map(|it| it.label());
+            let change = "change the default branch";
+            lost.extend(labels.map(|label| LostRule { label, change }));
+        }
+        Ok(lost)
     }
 }

@@ -65,6 +65,35 @@ impl Pulls {
         users: &[String],
         teams: &[String],
     ) -> Result<Vec<Reviewer>> {
+        self.exchange_requests(viewer, repository, pull, [users, teams], &[])
+            .await
+    }
+
+    /// Requests some reviews and withdraws other requests, all or nothing. Each side names users and teams.
+    #[boxed::future]
+    pub async fn change_reviewers(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        added: [&[String]; 2],
+        removed: [&[String]; 2],
+    ) -> Result<()> {
+        authorize_edit(viewer, repository, pull)?;
+        let removed = self.find_removed(viewer, repository, removed).await?;
+        self.exchange_requests(viewer, repository, pull, added, &removed)
+            .await
+            .map(drop)
+    }
+
+    async fn exchange_requests(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        pull: &Pull,
+        [users, teams]: [&[String]; 2],
+        removed: &[Reviewer],
+    ) -> Result<Vec<Reviewer>> {
         let actor = authorize_edit(viewer, repository, pull)?;
         if !pull.is_open() {
             return Err(PullError::invalid(
@@ -75,7 +104,7 @@ impl Pulls {
         let reviewers = self
             .find_reviewers(viewer, repository, pull, users, teams)
             .await?;
-        self.set_requests(pull, actor, &reviewers, true).await?;
+        self.set_requests(pull, actor, &reviewers, removed).await?;
         Ok(reviewers)
     }
 
@@ -98,6 +127,19 @@ impl Pulls {
         if users.is_empty() || !users.iter().all(is_own) || !teams.is_empty() {
             authorize_edit(viewer, repository, pull)?;
         }
+        let removed = self
+            .find_removed(viewer, repository, [users, teams])
+            .await?;
+        self.set_requests(pull, actor, &[], &removed).await
+    }
+
+    /// Finds the users and teams whose requests are withdrawn. They need no access.
+    async fn find_removed(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        [users, teams]: [&[String]; 2],
+    ) -> Result<Vec<Reviewer>> {
         check_count(users, teams)?;
         let (forge, mut reviewers) = (&self.state().forge, Vec::new());
         for name in users {
@@ -117,7 +159,7 @@ impl Pulls {
                 "not all of these users and teams exist",
             ));
         }
-        self.set_requests(pull, actor, &reviewers, false).await
+        Ok(reviewers)
     }
 
     /// Requests reviews by id. With `replaces`, also withdraws the other requests that the viewer sees.
@@ -159,32 +201,31 @@ impl Pulls {
         }
         let teams = Vec::from_iter(teams.into_iter().map(|team| team.settings.name));
         check_count(&users, &teams)?;
-        if !users.is_empty() || !teams.is_empty() {
-            match self
-                .request_reviews(viewer, repository, pull, &users, &teams)
-                .await
-            {
-                Err(error) if pull.is_open() && error.field() == Some("reviewers") => {
-                    return Err(unfit());
-                }
-                result => drop(result?),
-            }
-        }
         requested.retain(|it| replaces && !wanted.contains(it));
-        self.set_requests(pull, actor, &requested, false).await
+        if users.is_empty() && teams.is_empty() {
+            return self.set_requests(pull, actor, &[], &requested).await;
+        }
+        match self
+            .exchange_requests(viewer, repository, pull, [&users, &teams], &requested)
+            .await
+        {
+            Err(error) if pull.is_open() && error.field() == Some("reviewers") => Err(unfit()),
+            result => result.map(drop),
+        }
     }
 
     async fn set_requests(
         &self,
         pull: &Pull,
         actor: AccountId,
-        reviewers: &[Reviewer],
-        is_wanted: bool,
+        added: &[Reviewer],
+        removed: &[Reviewer],
     ) -> Result<()> {
         let (requested, mut batch) = (self.requested(pull).await?, Batch::new());
-        for (index, &reviewer) in reviewers.iter().enumerate() {
-            if requested.contains(&reviewer) != is_wanted && !reviewers[..index].contains(&reviewer)
-            {
+        let mut seen = HashSet::new();
+        for &reviewer in added.iter().chain(removed) {
+            let is_wanted = added.contains(&reviewer);
+            if requested.contains(&reviewer) != is_wanted && seen.insert(reviewer) {
                 let change = match is_wanted {
                     true => Change::ReviewRequested { reviewer },
                     false => Change::ReviewRequestRemoved { reviewer },

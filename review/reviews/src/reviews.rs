@@ -211,6 +211,18 @@ impl Reviews {
         }
         let mut batch =
             self.dismissal(pull, &review, actor, is_dismissed, check_message(message)?)?;
+        if review.is_dismissed != is_dismissed {
+            let action = if is_dismissed {
+                "review.dismiss"
+            } else {
+                "review.restore"
+            };
+            let event = audit::Event::for_repository(action, repository)
+                .detail("number", pull.number())
+                .detail("review", id)
+                .detail("verdict", review.verdict.map_or("", Verdict::as_str));
+            batch.push(event.statement(self.db()));
+        }
         if priors {
             batch.push(sql!(
                 "UPDATE reviews SET is_dismissed = $4, updated = $5 WHERE issue_id = $1 AND author_id = $2 \

@@ -114,27 +114,15 @@ pub(crate) fn check_length<T>(name: &str, items: &[T]) -> ApiResult<()> {
     }
 }
 
-impl<N, S> Context<N, S> {
-    /// Resolves labels. Of two with one name, the repository's precedes its organisation's.
-    pub(crate) async fn label_ids(&self, keys: &[LabelKey]) -> ApiResult<Vec<LabelId>> {
-        check_length("labels", keys)?;
-        let mut usable = Vec::new();
-        if keys.iter().any(|key| matches!(key, LabelKey::Name(_))) {
-            usable = self.tracker.usable_labels(&self.repo).await?;
-            usable.sort_by_key(|label| label.is_organization);
-        }
-        let resolve = |key: &LabelKey| match key {
-            LabelKey::Id(id) => Ok(LabelId(*id)),
-            LabelKey::Name(name) => {
-                let wanted = name.trim().to_lowercase();
-                let found = usable.iter().find(|it| it.name.to_lowercase() == wanted);
-                let missing = || invalid("labels", format!("the label {name:?} does not exist"));
-                found.map(|label| label.id).ok_or_else(missing)
-            }
-        };
-        keys.iter().map(resolve).collect()
-    }
+/// Converts labels for the use cases, which resolve them.
+pub(crate) fn label_keys(keys: Vec<LabelKey>) -> Vec<tracker_core::LabelKey> {
+    Vec::from_iter(keys.into_iter().map(|key| match key {
+        LabelKey::Id(id) => tracker_core::LabelKey::Id(LabelId(id)),
+        LabelKey::Name(name) => tracker_core::LabelKey::Name(name),
+    }))
+}
 
+impl<N, S> Context<N, S> {
     /// Resolves the names of assignees. A hidden account is reported like a missing one.
     pub(crate) async fn assignee_ids(&self, names: &[String]) -> ApiResult<Vec<AccountId>> {
         check_length("assignees", names)?;

@@ -1,7 +1,6 @@
 //! Opening, reading, editing and deleting an issue.
 
 use axum::Json;
-use domain::Action;
 use frontend_core::api::Unsupported;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Administer, Read};
@@ -10,12 +9,12 @@ use frontend_core::routing::ApiRoute;
 use http::StatusCode;
 use serde::Deserialize;
 use tracker_core::{
-    CloseReason, IssueEdit, Kind, MilestoneId, NewIssue, SetEdit, State, authorize, models,
+    CloseReason, ForbiddenTriage, IssueEdit, MilestoneId, NewIssue, SetEdit, State, models,
 };
 use utoipa::ToSchema;
 
 use crate::context::{ApiResult, Context, Created, Edit, Participate, Target, created};
-use crate::input::{self, LabelKey, due_date, invalid};
+use crate::input::{self, LabelKey, due_date, invalid, label_keys};
 
 pub(crate) fn routes() -> Vec<ApiRoute> {
     vec![routes!(create), routes!(get, edit, delete)]
@@ -89,20 +88,19 @@ async fn create(
     cx: Context<Participate>,
     Body(mut body): Body<CreateIssueOption>,
 ) -> ApiResult<Created<models::Issue>> {
-    let mut new = NewIssue {
+    body.assignees.extend(body.assignee);
+    let new = NewIssue {
         title: body.title,
         body: body.body.unwrap_or_default(),
         git_ref: body.git_ref.unwrap_or_default(),
         is_closed: body.closed,
+        label_keys: label_keys(body.labels),
+        assignee_names: body.assignees,
+        milestone: body.milestone.and_then(milestone_id),
+        due: due_date("due_date", &body.due_date.unwrap_or_default())?,
+        forbidden_triage: ForbiddenTriage::Ignore,
         ..NewIssue::default()
     };
-    if authorize(&cx.viewer, &cx.repo, Kind::Issue, Action::Write).is_ok() {
-        body.assignees.extend(body.assignee);
-        new.labels = cx.label_ids(&body.labels).await?;
-        new.assignees = cx.assignee_ids(&body.assignees).await?;
-        new.milestone = body.milestone.and_then(milestone_id);
-        new.due = due_date("due_date", &body.due_date.unwrap_or_default())?;
-    }
     let issue = cx.tracker.create_issue(&cx.viewer, &cx.repo, new).await?;
     cx.issue_model(issue).await.map(created)
 }
@@ -154,9 +152,7 @@ async fn edit(
     if let Some(names) = &body.assignees {
         edit.assignees = Some(SetEdit::Replace(cx.assignee_ids(names).await?));
     }
-    if let Some(keys) = &body.labels {
-        edit.labels = Some(SetEdit::Replace(cx.label_ids(keys).await?));
-    }
+    edit.label_keys = body.labels.map(label_keys).map(SetEdit::Replace);
     cx.issue_model(cx.edit(edit).await?).await.map(created)
 }
 

@@ -13,13 +13,11 @@ use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use tracker_core::limits::PINS;
-use tracker_core::{
-    Issue, IssueEdit, Kind, LabelId, SetEdit, TrackerError, authorize, is_insider, models,
-};
+use tracker_core::{Issue, IssueEdit, Kind, SetEdit, TrackerError, authorize, is_insider, models};
 use utoipa::ToSchema;
 
 use crate::context::{ApiResult, Context, Created, Target, created};
-use crate::input::{LabelKey, due_date, find_user};
+use crate::input::{LabelKey, due_date, find_user, label_keys};
 
 pub(crate) fn routes() -> Vec<ApiRoute> {
     vec![
@@ -82,9 +80,9 @@ impl<N> Target<N> {
         Ok(Json(labels.iter().map(model).collect()))
     }
 
-    async fn edit_labels(&self, edit: SetEdit<LabelId>) -> ApiResult<Issue> {
+    async fn edit_labels(&self, edit: SetEdit<tracker_core::LabelKey>) -> ApiResult<Issue> {
         self.edit(IssueEdit {
-            labels: Some(edit),
+            label_keys: Some(edit),
             ..IssueEdit::default()
         })
         .await
@@ -123,7 +121,7 @@ async fn list_labels(cx: Target<Read>) -> ApiResult<Labels> {
     request_body = IssueLabelsOption, responses((status = 200, body = [models::Label])),
 )]
 async fn add_labels(cx: Target<Write>, Body(input): Body<IssueLabelsOption>) -> ApiResult<Labels> {
-    let edit = SetEdit::Add(cx.label_ids(&input.labels).await?);
+    let edit = SetEdit::Add(label_keys(input.labels));
     cx.labels_of(cx.edit_labels(edit).await?).await
 }
 
@@ -136,7 +134,7 @@ async fn replace_labels(
     cx: Target<Write>,
     Body(input): Body<IssueLabelsOption>,
 ) -> ApiResult<Labels> {
-    let edit = SetEdit::Replace(cx.label_ids(&input.labels).await?);
+    let edit = SetEdit::Replace(label_keys(input.labels));
     cx.labels_of(cx.edit_labels(edit).await?).await
 }
 
@@ -159,7 +157,7 @@ async fn remove_label(cx: Target<Write>, Path((.., label)): Last<String>) -> Api
     let usable = cx.tracker.usable_labels(&cx.repo).await?;
     let by_id = usable.iter().find(|it| it.id.to_string() == label);
     let key = by_id.map_or(LabelKey::Name(label), |it| LabelKey::Id(it.id.0));
-    cx.edit_labels(SetEdit::Remove(cx.label_ids(&[key]).await?))
+    cx.edit_labels(SetEdit::Remove(label_keys(vec![key])))
         .await?;
     Ok(StatusCode::NO_CONTENT)
 }

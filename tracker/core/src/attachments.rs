@@ -205,6 +205,26 @@ impl Tracker {
         post: Post<'_>,
         uuids: &[String],
     ) -> Result<()> {
+        self.change_attachments(batch, account, post, uuids, &[])
+            .await
+    }
+
+    /// Like [`Self::claim_uploads`], after deleting those of `detach` that the post still has.
+    pub(crate) async fn change_attachments(
+        &self,
+        batch: &mut Batch,
+        account: AccountId,
+        post: Post<'_>,
+        uuids: &[String],
+        detach: &[AttachmentId],
+    ) -> Result<()> {
+        if detach.len() > ATTACHMENTS {
+            return Err(too_many());
+        }
+        if !detach.is_empty() {
+            let condition = is_in(sql!("post_id = $1 AND id", post.id()), detach);
+            delete_attachments(batch, &self.state.forge.blobs, condition);
+        }
         let uuids = distinct(uuids.to_vec());
         if uuids.is_empty() {
             return Ok(());
@@ -216,7 +236,7 @@ impl Tracker {
             .unwrap_or_default();
         if attached
             .iter()
-            .filter(|it| !uuids.contains(&it.uuid))
+            .filter(|it| !uuids.contains(&it.uuid) && !detach.contains(&it.id))
             .count()
             + uuids.len()
             > ATTACHMENTS

@@ -215,6 +215,8 @@ pub enum Change {
     },
     /// It was merged into the branch `base` as `commit`.
     Merged { commit: String, base: String },
+    /// It was merged although requirements of branch rules were unmet. Each is a sentence or two.
+    RulesOverridden { unmet: Vec<String> },
     /// The head branch was deleted.
     BranchDeleted { branch: String },
     /// The head branch was restored.

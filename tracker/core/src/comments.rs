@@ -14,14 +14,27 @@ use crate::posts::insert_post;
 use crate::query::{concat, fetch_in, is_in};
 use crate::search::reindex;
 use crate::{
-    Change, Comment, CommentDetails, CommentOrder, EntryId, Issue, Kind, Period, Post, Tracker,
-    TrackerError, input,
+    AttachmentId, Change, Comment, CommentDetails, CommentOrder, EntryId, Issue, IssueEdit, Kind,
+    Period, Post, Tracker, TrackerError, input,
 };
 
 const SELECT: &str = "SELECT p.id, p.issue_id, i.number AS issue_number, i.is_pull, p.author_id, p.body, \
      p.content_version, p.minimized_reason, p.created, p.updated \
      FROM issue_posts p JOIN issues i ON i.id = p.issue_id \
      WHERE p.is_comment + 0 = 1 AND p.id";
+
+/// Changes of a comment.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct CommentEdit<'a> {
+    /// The text.
+    pub body: &'a str,
+    /// Refuses the edit unless this is the comment's `content_version`.
+    pub expected_version: Option<u64>,
+    /// The UUIDs of unattached uploads to attach.
+    pub uploads: &'a [String],
+    /// The attachments to delete.
+    pub detach: &'a [AttachmentId],
+}
 
 fn validate(body: &str, has_files: bool) -> Result<()> {
     input::text("body", body, BODY_CHARS)?;
@@ -45,6 +58,50 @@ impl Tracker {
         body: &str,
         uploads: &[String],
     ) -> Result<Comment> {
+        let mut batch = Batch::new();
+        let comment = self
+            .prepare_comment(&mut batch, viewer, repository, issue, body, uploads)
+            .await?;
+        self.commit(batch).await?;
+        Ok(comment)
+    }
+
+    /// Adds a comment and then edits its issue, all or nothing.
+    #[boxed::future]
+    pub async fn comment_and_edit(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        issue: &Issue,
+        body: &str,
+        uploads: &[String],
+        edit: &IssueEdit,
+    ) -> Result<Comment> {
+        for _ in 0..ATTEMPTS {
+            let (issue, mut batch) = (self.reload(issue.id).await?, Batch::new());
+            let comment = self
+                .prepare_comment(&mut batch, viewer, repository, &issue, body, uploads)
+                .await?;
+            self.prepare_edit(&mut batch, viewer, repository, &issue, edit)
+                .await?;
+            match self.db.execute(batch).await {
+                Ok(_) => return Ok(comment),
+                Err(error) if error.failed_guard().is_some() => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Err(TrackerError::Changed)
+    }
+
+    async fn prepare_comment(
+        &self,
+        batch: &mut Batch,
+        viewer: &Viewer,
+        repository: &Repository,
+        issue: &Issue,
+        body: &str,
+        uploads: &[String],
+    ) -> Result<Comment> {
         let actor = self.authorize_comment(viewer, repository, issue).await?;
         validate(body, !uploads.is_empty())?;
         let mut event = self.event(issue, actor, Change::Commented);
@@ -60,15 +117,14 @@ impl Tracker {
             created: event.time,
             updated: event.time,
         };
-        let (mut batch, post) = (Batch::new(), Post::comment(issue, &comment));
-        self.claim_uploads(&mut batch, actor, post, uploads).await?;
+        let post = Post::comment(issue, &comment);
+        self.claim_uploads(batch, actor, post, uploads).await?;
         event.mentioned = self
-            .link_post(&mut batch, viewer, repository, post, ["", body], "")
+            .link_post(batch, viewer, repository, post, ["", body], "")
             .await?;
-        self.record_event(&mut batch, issue, &event)?;
+        self.record_event(batch, issue, &event)?;
         batch.push(insert_post(post));
         batch.extend(reindex(sql!("$1", issue.id), None));
-        self.commit(batch).await?;
         Ok(comment)
     }
 
@@ -117,6 +173,26 @@ impl Tracker {
         body: &str,
         expected_version: Option<u64>,
     ) -> Result<Comment> {
+        let edit = CommentEdit {
+            body,
+            expected_version,
+            ..CommentEdit::default()
+        };
+        self.edit_comment_with(viewer, repository, issue, comment, edit)
+            .await
+    }
+
+    /// Changes a comment's text and attachments, all or nothing.
+    #[boxed::future]
+    pub async fn edit_comment_with(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        issue: &Issue,
+        comment: &Comment,
+        edit: CommentEdit<'_>,
+    ) -> Result<Comment> {
+        let (body, expected_version) = (edit.body, edit.expected_version);
         let actor = Post::comment(issue, comment).authorize_edit(viewer, repository)?;
         self.require_unblocked(viewer, repository, issue.kind(), issue.author_id)
             .await?;
@@ -129,10 +205,15 @@ impl Tracker {
             if expected_version.is_some_and(|version| version != comment.content_version) {
                 break;
             }
+            let (mut batch, post) = (Batch::new(), Post::comment(issue, &comment));
+            self.change_attachments(&mut batch, actor, post, edit.uploads, edit.detach)
+                .await?;
             if input::is_same_text(body, &comment.body) {
+                if !batch.is_empty() {
+                    self.commit(batch).await?;
+                }
                 return Ok(comment);
             }
-            let (mut batch, post) = (Batch::new(), Post::comment(issue, &comment));
             self.rewrite_post(&mut batch, post, actor, body);
             batch.push(sql!(
                 "UPDATE issue_timeline SET updated = $2 WHERE id = $1",

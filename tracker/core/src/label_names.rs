@@ -5,12 +5,8 @@ use platform_db::{Statement, sql};
 
 use crate::error::Result;
 use crate::labels::SELECT;
-use crate::limits::LABELS_PER_ISSUE;
 use crate::query::{concat, is_in};
-use crate::{
-    Kind, Label, LabelEdit, LabelId, LabelOwner, MilestoneId, Tracker, TrackerError, authorize,
-    authorize_any, name_key,
-};
+use crate::{Kind, Label, MilestoneId, Tracker, TrackerError, authorize, authorize_any, name_key};
 
 impl Label {
     /// The SQL condition that the repository `r` can use the label `l`, for queries over several repositories.
@@ -73,7 +69,7 @@ impl Tracker {
             .await?)
     }
 
-    async fn labels_named(
+    pub(crate) async fn labels_named(
         &self,
         repository: &Repository,
         names: &[String],
@@ -94,40 +90,4 @@ impl Tracker {
         let mut found = self.labels_named(repository, &[name.to_owned()]).await?;
         found.pop().ok_or(TrackerError::NotFound)
     }
-
-    /// Returns the labels with these names, in order. It creates missing ones, which needs a writer.
-    #[boxed::future]
-    pub async fn ensure_labels(
-        &self,
-        viewer: &Viewer,
-        repository: &Repository,
-        names: &[String],
-    ) -> Result<Vec<LabelId>> {
-        authorize_any(viewer, repository, Action::Read)?;
-        if names.len() > LABELS_PER_ISSUE {
-            let message = format!("an issue has at most {LABELS_PER_ISSUE} labels");
-            return Err(TrackerError::invalid("labels", message));
-        }
-        let owner = LabelOwner::Repository(repository);
-        let mut found = self.labels_named(repository, names).await?;
-        let mut missing = Vec::new();
-        for name in names.iter().filter(|name| id_of(&found, name).is_none()) {
-            let label = self.new_label(owner, (name, Label::DEFAULT_COLOR, ""));
-            missing.push(label.apply(LabelEdit::default())?);
-        }
-        if !missing.is_empty() {
-            owner.authorize(viewer, Action::Write)?;
-            self.insert_labels(owner, &missing).await?;
-            // A concurrent request may have created some of them first.
-            found = self.labels_named(repository, names).await?;
-        }
-        let ids = names.iter().map(|name| id_of(&found, name));
-        ids.collect::<Option<_>>().ok_or(TrackerError::Changed)
-    }
-}
-
-fn id_of(labels: &[Label], name: &str) -> Option<LabelId> {
-    let key = name_key(name);
-    let found = labels.iter().find(|label| name_key(&label.name) == key);
-    found.map(|label| label.id)
 }

@@ -79,6 +79,7 @@ pub use association::{Association, Associations};
 pub use attachments::{REFERENCE_KIND as ATTACHMENT_REFERENCE_KIND, format_uuid};
 pub use change::{Change, IssueChanged, MilestoneRef, Reviewer, Source, Verdict};
 pub use cleanup::{delete_some, run_round};
+pub use comments::CommentEdit;
 pub use completion::Completion;
 pub use condition::{Condition, Measure, TextField};
 pub use error::TrackerError;
@@ -88,6 +89,7 @@ pub use filter::{
 pub use input::{
     line as validate_line, name_key, required as validate_required, text as validate_text,
 };
+pub use issues::names::{ForbiddenTriage, LabelKey, MissingLabels};
 pub use issues::transfer::TransferStep;
 pub use issues::{IssueParts, PreparedPull, has_draft_prefix, set_pull_key, update_pull_key};
 pub use labels::{LABEL_SETS, LabelSet, label_set};

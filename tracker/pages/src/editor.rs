@@ -19,7 +19,7 @@ use crate::limits::TEXT_FORM_BYTES;
 /// `POST /{owner}/{repo}/issues/attachments`, for the editor's script.
 pub(crate) async fn upload(_: CurrentUser, context: Context, mut body: MultipartForm) -> Result {
     authorize_any(context.viewer(), &context.repo, Action::Read)?;
-    let (uploads, errors) = context.receive_files(&mut body, None).await?;
+    let (uploads, errors) = context.receive_files(&mut body).await?;
     if let Some(message) = errors.get("files") {
         return Err(PageError::new(errors.status(), message));
     }

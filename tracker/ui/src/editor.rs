@@ -9,7 +9,6 @@ use frontend_ui::{Icon, icons};
 use futures_util::stream;
 use maud::{Markup, Render, html};
 use serde::Deserialize;
-use tracker_core::Post;
 
 use crate::context::{Context, Result};
 
@@ -147,14 +146,10 @@ impl Render for Uploads {
 }
 
 impl Context {
-    /// Reads a form to its end or to its first refused file, and stores its files. They are attached
-    /// to `post`, or else returned together with those of earlier attempts.
+    /// Reads a form to its end or to its first refused file, and stores its files. They are returned
+    /// together with those of earlier attempts.
     #[boxed::future]
-    pub async fn receive_files(
-        &self,
-        body: &mut MultipartForm,
-        post: Option<Post<'_>>,
-    ) -> Result<(Uploads, Errors)> {
+    pub async fn receive_files(&self, body: &mut MultipartForm) -> Result<(Uploads, Errors)> {
         let (mut received, mut errors) = (Vec::new(), Errors::new());
         while errors.is_empty()
             && let Some(upload) = body.next_file(u64::MAX).await?
@@ -181,7 +176,7 @@ impl Context {
             match Box::pin(self.tracker.upload(
                 self.viewer(),
                 &self.repo,
-                post,
+                None,
                 &name,
                 None,
                 chunks,
@@ -193,9 +188,7 @@ impl Context {
             }
         }
         let mut uploads: Uploads = body.fields()?;
-        uploads
-            .upload
-            .extend(received.into_iter().filter(|_| post.is_none()));
+        uploads.upload.extend(received);
         Ok((uploads, errors))
     }
 }

@@ -119,6 +119,9 @@ async fn waiting_jobs_follow_changed_rules_and_fail_with_their_environment() {
     w.save(&page, "", "users=").await;
     w.forge.run_jobs().await;
     assert_eq!(w.count("ci_jobs WHERE status = 'queued'").await, 41);
+    let overrides =
+        "audit_events WHERE action = 'ci.environment.override' AND details LIKE '%reviewers%'";
+    assert_eq!(w.count(overrides).await, 1);
 
     w.save(&page, "", "wait_minutes=60").await;
     let run = w.run(&file).await;

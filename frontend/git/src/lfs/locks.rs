@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, Query, Request, State};
 use axum::response::Response;
+use domain::audit::Actor;
 use domain::lfs::{Lock, LockError, LockFilter};
 use domain::permissions::Reason;
 use domain::{AccountId, LockId, Repository};
@@ -22,6 +23,7 @@ use crate::GitState;
 use crate::limits::LFS_LOCK_PAGE;
 use crate::smart_http::GitError;
 use frontend_core::admission::{Cost, Permit};
+use frontend_core::request::Peer;
 use frontend_core::time::rfc3339;
 
 #[derive(Debug, Default, Deserialize)]
@@ -115,15 +117,17 @@ pub(super) async fn unlock(
     Path((owner, name, id)): Path<(String, String, String)>,
     request: Request,
 ) -> Result<Response, LfsError> {
+    let peer = Peer::of(request.extensions());
     let (context, _permit, unlock) =
         read_request::<Unlock>(&state, (&owner, &name), request, Operation::Upload).await?;
     let force = unlock.force && context.is_administrator();
     let by = account(&context)?;
-    let key = context.repository.key;
-    let lock = state
+    let unlocking = state
         .forge
         .lfs
-        .unlock(key, parse_id(&id)?, by, force)
+        .unlock(&context.repository, parse_id(&id)?, by, force);
+    let lock = Actor::new(&context.viewer, Some(peer.0))
+        .scope(unlocking)
         .await?;
     Ok(json_response(
         StatusCode::OK,

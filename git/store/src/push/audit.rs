@@ -17,7 +17,7 @@ const FORCE_PUSH: &str = "git.force_push";
 const DELETE_REF: &str = "git.delete_ref";
 
 /// The most refs of one push and action that get an event each. One more event counts the rest.
-const LISTED_REFS: usize = 1000;
+pub(super) const LISTED_REFS: usize = 1000;
 
 /// How long a force-push or a deletion waits for its event to be durable.
 const WRITE_WAIT: Duration = Duration::from_secs(2);

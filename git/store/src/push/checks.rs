@@ -2,13 +2,15 @@
 
 use std::error::Error;
 use std::fmt::Debug;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
+use domain::audit::{Actor, Event};
 use domain::{Repository, Viewer};
 use git_pack::Objects;
 use git_serve::{CommitError, Push, RefCommand, RefOutcome, RefRejection};
 
+use super::overrides::Override;
 use super::session::{PushContext, UploadState};
 use crate::{EditedFiles, PackCache};
 
@@ -69,6 +71,7 @@ pub struct IncomingPush<'a> {
     /// `None` if the repository does not exist yet.
     target: Option<&'a PushContext>,
     push: &'a Push,
+    overrides: Mutex<Vec<Override>>,
 }
 
 impl<'a> IncomingPush<'a> {
@@ -88,6 +91,7 @@ impl<'a> IncomingPush<'a> {
             edited: &NO_EDITS,
             cache,
             target: None,
+            overrides: Mutex::default(),
             push,
         }
     }
@@ -108,6 +112,26 @@ impl<'a> IncomingPush<'a> {
     /// Shows a line to a git client, whatever the verdicts. Other pushers do not see it.
     pub fn notify(&self, line: &str) {
         self.push.messages.add(line);
+    }
+
+    /// Starts an audit event of the pusher.
+    pub fn event(&self, action: &'static str) -> Event {
+        Event::for_git(
+            action,
+            self.repository,
+            self.actor,
+            Actor::current().address,
+        )
+    }
+
+    /// Reports that an update, or with `None` the whole push, passes a check only through an exemption.
+    /// The event is recorded if that takes effect. The push fails if the event cannot be stored.
+    pub fn report_override(&self, update: Option<&RefCommand>, event: Event) {
+        let mut overrides = self
+            .overrides
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        overrides.push(Override::new(update, event));
     }
 
     /// Returns the size of the pushed pack; 0 if there is none.
@@ -146,6 +170,10 @@ impl PushContext {
             ..IncomingPush::first(&self.cache, actor, repository, &push)
         };
         let rejections = run_checks(&self.pusher.checks, &incoming).await?;
+        let overrides = incoming
+            .overrides
+            .into_inner()
+            .unwrap_or_else(PoisonError::into_inner);
         let rejected = rejections.iter().flatten().count();
         let mut committed = if rejected > 0 && (push.atomic || rejected == rejections.len()) {
             Vec::new().into_iter()
@@ -162,7 +190,9 @@ impl PushContext {
             stored.map_err(|error| CommitError::NotStored {
                 source: error.into(),
             })?;
-            self.commit_audited(push, upload).await?.into_iter()
+            self.commit_overriding(push, upload, overrides)
+                .await?
+                .into_iter()
         };
         let outcome = |rejection: Option<RefRejection>| match rejection {
             Some(rejection) => Err(rejection),

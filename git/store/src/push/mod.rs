@@ -16,6 +16,7 @@ mod commit;
 mod confirmation;
 mod delegation;
 mod first;
+mod overrides;
 mod propose;
 mod recheck;
 mod session;

@@ -105,18 +105,18 @@ pub(super) async fn set_state(cx: &Context, input: Input<'_>, state: State) -> R
         close_reason,
         ..IssueEdit::default()
     };
-    let issue = apply(cx, &node, edit).await?;
-    if let Some(original) = original {
-        let body = format!(
-            "Duplicate of {}#{}",
-            original.repository.full_name(),
-            original.issue.number
-        );
-        cx.tracker()
-            .add_comment(&cx.viewer, &node.repository, &node.issue, &body, &[])
-            .await?;
-    }
-    Ok(payload("issue", issue))
+    let Some(original) = original else {
+        return Ok(payload("issue", apply(cx, &node, edit).await?));
+    };
+    let body = format!(
+        "Duplicate of {}#{}",
+        original.repository.full_name(),
+        original.issue.number
+    );
+    cx.tracker()
+        .comment_and_edit(&cx.viewer, &node.repository, &node.issue, &body, &[], &edit)
+        .await?;
+    Ok(payload("issue", link(&node.issue)))
 }
 
 #[boxed::future]

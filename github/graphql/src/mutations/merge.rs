@@ -3,7 +3,7 @@
 use domain::repositories::MergeMethod;
 use domain::{Action, Unit};
 use github_models::issues::merge_error;
-use review_merge::{MergeError, MergeOptions, MergeRequest, Outcome, PendingMerge, Requirements};
+use review_merge::{MergeError, MergeOptions, MergeRequest, OverridePolicy};
 
 use super::link;
 use super::pull::{find, pull_payload};
@@ -11,11 +11,7 @@ use crate::context::Context;
 use crate::engine::{Error, Input, Record, Result};
 use crate::objects::PullNode;
 
-async fn prepare(
-    cx: &Context,
-    node: &PullNode,
-    input: Input<'_>,
-) -> Result<(MergeRequest, Requirements)> {
+fn prepare(cx: &Context, node: &PullNode, input: Input<'_>) -> Result<MergeRequest> {
     cx.require(&node.repository, Action::Write, Unit::Code)?;
     input.check_author_email(cx)?;
     let method = match input.text("mergeMethod") {
@@ -23,7 +19,7 @@ async fn prepare(
         "SQUASH" => MergeMethod::Squash,
         _ => MergeMethod::Merge,
     };
-    let request = MergeRequest {
+    Ok(MergeRequest {
         options: MergeOptions {
             method: Some(method),
             title: input.string("commitHeadline"),
@@ -33,12 +29,7 @@ async fn prepare(
         },
         head: input.optional_oid("expectedHeadOid")?,
         ..MergeRequest::default()
-    };
-    let requirements = cx
-        .merger
-        .requirements(&cx.viewer, &node.repository, &node.pull)
-        .await?;
-    Ok((request, requirements))
+    })
 }
 
 /// Merges at once. The input cannot ask for an override: `gh` refuses a blocked pull request itself unless it is
@@ -46,23 +37,17 @@ async fn prepare(
 #[boxed::future]
 pub(super) async fn merge(cx: &Context, input: Input<'_>) -> Result<Record> {
     let node = find(cx, input).await?;
-    let (mut request, found) = prepare(cx, &node, input).await?;
-    if found.uses_queue() && !found.may_override {
-        return Err(Error::unprocessable(
-            "Changes must be made through the merge queue",
-        ));
-    }
-    request.force = found.uses_queue() || !found.is_ready();
+    let request = MergeRequest {
+        force: OverridePolicy::IfBlocked,
+        refuses_queue: true,
+        ..prepare(cx, &node, input)?
+    };
     let outcome = cx
         .merger
         .merge(&cx.viewer, &node.repository, node.pull.number(), request)
         .await;
-    match outcome.map_err(merge_error)? {
-        Outcome::Merged(_) => Ok(pull_payload(&node.pull)),
-        _ => Err(Error::unprocessable(
-            "The pull request joined the merge queue instead.",
-        )),
-    }
+    outcome.map_err(merge_error)?;
+    Ok(pull_payload(&node.pull))
 }
 
 /// Enables auto-merge or changes its options, or joins the merge queue.
@@ -70,8 +55,12 @@ pub(super) async fn merge(cx: &Context, input: Input<'_>) -> Result<Record> {
 pub(super) async fn enable_auto(cx: &Context, input: Input<'_>) -> Result<Record> {
     let node = find(cx, input).await?;
     let (merger, viewer, repository, pull) = (&cx.merger, &cx.viewer, &node.repository, &node.pull);
-    let (mut request, found) = prepare(cx, &node, input).await?;
-    request.when_ready = true;
+    let mut request = MergeRequest {
+        when_ready: true,
+        replaces_auto_merge: true,
+        ..prepare(cx, &node, input)?
+    };
+    let found = merger.requirements(viewer, repository, pull).await?;
     if found.uses_queue() {
         // Clients send a method even where the queue prescribes another.
         request
@@ -86,20 +75,14 @@ pub(super) async fn enable_auto(cx: &Context, input: Input<'_>) -> Result<Record
             state.as_str()
         )));
     }
-    let mut outcome = merger
-        .merge(viewer, repository, pull.number(), request.clone())
-        .await;
-    if matches!(outcome, Err(MergeError::AlreadyPending)) {
-        if let Some(PendingMerge::Queued(_)) = merger.pending(repository, pull).await? {
-            return Ok(pull_payload(pull));
-        }
-        merger.cancel(viewer, repository, pull.number()).await?;
-        outcome = merger
-            .merge(viewer, repository, pull.number(), request)
-            .await;
+    match merger
+        .merge(viewer, repository, pull.number(), request)
+        .await
+    {
+        // A pull request that is in the queue keeps its place.
+        Ok(_) | Err(MergeError::AlreadyPending) => Ok(pull_payload(pull)),
+        Err(error) => Err(merge_error(error).into()),
     }
-    outcome.map_err(merge_error)?;
-    Ok(pull_payload(pull))
 }
 
 #[boxed::future]

@@ -4,10 +4,9 @@ use domain::permissions::Units;
 use domain::repositories::{
     Edit, EditRepositoryError, NewRepository, RepositoryVisibility, is_website,
 };
-use domain::tokens::{Category, Level};
+use domain::tokens::{Level, TokenPermission};
 use domain::{Action, Namespace, Repository, Unit};
 use frontend_core::api::{ApiError, lookup};
-use frontend_orgs::Caller;
 use frontend_repositories::{self as repositories, InitialFiles, TemplateItems};
 use github_core::NodeId;
 
@@ -55,7 +54,7 @@ fn new_repository(input: Input<'_>) -> NewRepository<'_> {
 }
 
 async fn find_owner(cx: &Context, input: Input<'_>) -> Result<Namespace> {
-    let user = lookup::signed_in(&cx.viewer, Level::Write, Category::Repository)?;
+    let user = lookup::permitted(&cx.viewer, Level::Write, TokenPermission::Administration)?;
     match input.str("ownerId") {
         Some(id) if NodeId::parse(id) != Some(NodeId::User(user.id)) => {
             let owner = cx.node_as::<AccountNode>(id).await?;
@@ -87,6 +86,9 @@ pub(super) async fn create(cx: &Context, input: Input<'_>) -> Result<Record> {
             "The team must belong to the repository's owner.",
         ));
     }
+    if let Some(node) = &team {
+        frontend_orgs::team_for_new_repository(state, &cx.viewer, &owner, node.team.id).await?;
+    }
     let created = repositories::create(
         state,
         &cx.committer,
@@ -114,9 +116,6 @@ async fn complete(
         repositories::edit(&cx.state, &cx.viewer, repository, edit).await?;
     }
     if let Some(node) = team {
-        Caller::new(&cx.state, &cx.viewer)
-            .require_team_changes(repository)
-            .await?;
         cx.state
             .forge
             .organizations

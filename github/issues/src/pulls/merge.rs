@@ -52,22 +52,6 @@ async fn merge(
     Body(input): Body<MergeInput>,
 ) -> Result {
     let (merger, viewer) = (&api.merger, api.viewer());
-    let base = api
-        .pulls()
-        .get(viewer, &repo, pull_number)
-        .await?
-        .base_branch;
-    // Clients take a success for a finished merge.
-    if merger
-        .protection
-        .branch_rules(&repo, &base)
-        .await?
-        .queue()
-        .is_some()
-    {
-        let message = "Changes must be made through the merge queue";
-        return Err(Error::new(StatusCode::METHOD_NOT_ALLOWED, message));
-    }
     let default = Some(MergeMethod::Merge).filter(|it| repo.merge_settings.allows(*it));
     let request = MergeRequest {
         options: MergeOptions {
@@ -78,6 +62,7 @@ async fn merge(
             ..MergeOptions::default()
         },
         head: parse_commit("sha", &input.sha)?,
+        refuses_queue: true,
         ..MergeRequest::default()
     };
     let outcome = merger.merge(viewer, &repo, pull_number, request).await;

@@ -35,6 +35,12 @@ pub fn merge_error(error: MergeError) -> Error {
         |kind| matches!(&error, MergeError::Unmet(items) if items.iter().any(|it| it.kind == kind));
     let (status, summary) = match &error {
         MergeError::HeadMoved(_) => (StatusCode::CONFLICT, "Head branch was modified"),
+        MergeError::QueueRequired => {
+            return Error::new(
+                StatusCode::METHOD_NOT_ALLOWED,
+                "Changes must be made through the merge queue",
+            );
+        }
         MergeError::Busy => (StatusCode::METHOD_NOT_ALLOWED, "Base branch was modified"),
         _ if lacks(RequirementKind::Draft) => (
             StatusCode::METHOD_NOT_ALLOWED,

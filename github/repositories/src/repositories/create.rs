@@ -1,12 +1,14 @@
 //! Creating repositories: empty, from a template, or as a fork.
 
 use axum::http::StatusCode;
-use domain::repositories::{Criterion, Edit, Filter, NewRepository, RepositoryVisibility, Sort};
-use domain::tokens::{Category, Level};
+use domain::repositories::{
+    Criterion, Edit, Filter, MergeSettings, NewRepository, RepositoryVisibility, Sort,
+};
+use domain::tokens::{Level, TokenPermission};
 use domain::{Namespace, Slice, TeamId};
 use frontend_core::Committer;
 use frontend_core::api::ApiError;
-use frontend_core::api::lookup::{namespace, signed_in};
+use frontend_core::api::lookup::{namespace, permitted};
 use frontend_core::permission::{Anyone, Org, Read, Repo};
 use frontend_repositories::{InitialFiles, TemplateItems, edit, fork_owner, remove_on_error};
 use git_store::View;
@@ -25,7 +27,7 @@ pub(super) fn routes() -> Routes {
 }
 
 async fn for_user(cx: Context, committer: Committer, Body(body): Body<Settings>) -> Result {
-    let user = signed_in(&cx.viewer, Level::Write, Category::Repository)?;
+    let user = permitted(&cx.viewer, Level::Write, TokenPermission::Administration)?;
     create(&cx, &committer, user.into(), &body).await
 }
 
@@ -62,6 +64,8 @@ async fn create(cx: &Context, committer: &Committer, owner: Namespace, body: &Se
         merge_options: settings.merge_options,
         ..Edit::default()
     };
+    rest.validate(MergeSettings::default())
+        .map_err(ApiError::from)?;
     let team = match body.team_id {
         0 => None,
         id => Some(
@@ -117,7 +121,7 @@ async fn generate(
     template: Repo<Read>,
     Body(body): Body<FromTemplate>,
 ) -> Result {
-    let user = signed_in(&cx.viewer, Level::Write, Category::Repository)?;
+    let user = permitted(&cx.viewer, Level::Write, TokenPermission::Administration)?;
     if body.include_all_branches {
         require_one_branch(&cx, &template, "include_all_branches").await?;
     }

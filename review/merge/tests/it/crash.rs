@@ -6,8 +6,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use domain::Viewer;
 use domain::repositories::MergeMethod;
+use platform_db::sql;
 use review_merge::limits::RECOVERY_DELAY;
-use review_merge::{MergeRequest, Outcome};
+use review_merge::{MergeRequest, Outcome, OverridePolicy};
 use runtime::Runtime;
 use serde_json::json;
 use storage_node_api::metadata::{
@@ -97,6 +98,7 @@ async fn hold(world: &World, gate: &Gate, number: u64, method: MergeMethod, step
     let alice = Viewer::with_password(alice.unwrap());
     let mut request = MergeRequest::default();
     (request.options.method, request.options.delete_branch) = (Some(method), Some(true));
+    request.force = OverridePolicy::Requested;
     *gate.step.lock().unwrap() = Some(step);
     let task =
         tokio::spawn(async move { merger.merge(&alice, &repository, number, request).await });
@@ -220,4 +222,37 @@ async fn recovery_respects_what_happened_after_the_crash() {
         .send("bob", "PATCH /pulls/3", json!({"state": "open"}), 201)
         .await;
     world.merge("bob", 3, json!({"do": "merge"}), 200).await;
+}
+
+#[tokio::test]
+async fn an_override_is_recorded_once_whoever_finishes_its_merge() {
+    let (world, gate) = start().await;
+    world.protect(json!({"required_approvals": 1})).await;
+    let db = &world.forge.forge.db;
+    for (step, is_by_old_release) in [
+        (AFTER_INTENT, false),
+        (AFTER_REF, false),
+        (AFTER_INTENT, true),
+    ] {
+        let (number, _) = world
+            .propose(&format!("branch-{}-{is_by_old_release}", step.1))
+            .await;
+        crash(hold(&world, &gate, number, MergeMethod::Squash, step).await).await;
+        if is_by_old_release {
+            let forget =
+                "UPDATE merge_intents SET intent = replace(intent, 'overridden', 'unknown')";
+            db.execute(sql!(forget)).await.unwrap();
+            world
+                .merge("bob", number, json!({"do": "merge"}), 405)
+                .await;
+        }
+        recover(&world).await;
+        assert!(world.is_merged(number).await);
+        let query = "SELECT count(*) FROM audit_events WHERE action = 'pull_request.override' \
+                     AND actor_name = 'alice' AND details LIKE '%approvals%'";
+        assert_eq!(db.fetch_one::<u64>(sql!(query)).await.unwrap(), number);
+        let mut changes = std::mem::take(&mut *world.events.changes.lock().unwrap());
+        changes.retain(|change| matches!(change, Change::RulesOverridden { .. }));
+        assert_eq!(changes.len(), 1);
+    }
 }

@@ -67,7 +67,7 @@ const FORM: &[Item] = &[
         Number("merge_queue_builds", "Entries tested at once", ""),
         Number("merge_queue_timeout_minutes", "Minutes to wait for checks", "After this time an entry leaves the queue."),
     ]),
-    Switch("block_admin_merge_override", "Hold administrators to these requirements", "Otherwise they may merge despite unmet requirements.", &[]),
+    Switch("block_admin_merge_override", "Hold administrators to these requirements", "Otherwise they may merge despite unmet requirements, which the timeline and the audit log record.", &[]),
     Switch("enable_bypass_allowlist", "Let chosen people merge despite unmet requirements", "", &[
         People("bypass_allowlist_usernames", "bypass_allowlist_teams"),
     ]),
@@ -156,6 +156,7 @@ pub(super) async fn show(
 ) -> Result<Response, PageError> {
     let mut blank = editor.blank(&editor.rules.branches);
     blank.settings.status_check_job_names = true;
+    blank.settings.block_admin_merge_override = true;
     let rule = path.find(&editor.rules.branches)?.unwrap_or(&blank);
     let names = editor
         .store
@@ -241,7 +242,10 @@ async fn form_page(
         examples: &examples,
     };
     let form = filled.add_to(Form::post(visitor, visitor.path()), &items(scope));
-    let form = form.submit("Save rule").cancel(url(scope, "branches"));
+    let form = form
+        .edit_if(path.id.is_some())
+        .submit("Save rule")
+        .cancel(url(scope, "branches"));
     let title = path.id.map_or("New branch rule", |_| "Edit branch rule");
     let content = html! { (Heading::page(title)) (form) };
     render(visitor, scope, (title, content), errors).await

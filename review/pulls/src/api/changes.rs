@@ -1,7 +1,7 @@
 //! Routes that open, edit and update pull requests.
 
 use axum::Json;
-use domain::{AccountId, Action};
+use domain::AccountId;
 use frontend_core::api::json::Body;
 use frontend_core::api::{ApiError, Query, require_one_of};
 use frontend_core::time::parse_rfc3339;
@@ -9,7 +9,7 @@ use http::StatusCode;
 use runtime::Timestamp;
 use serde::Deserialize;
 use tracker_core::limits::ASSIGNEES;
-use tracker_core::{IssueEdit, Kind, LabelId, MilestoneId, NewIssue, SetEdit, State, authorize};
+use tracker_core::{ForbiddenTriage, IssueEdit, LabelId, MilestoneId, NewIssue, SetEdit, State};
 use utoipa::ToSchema;
 
 use crate::api::{Context, InPull};
@@ -128,17 +128,16 @@ pub(super) async fn create(
     context: Context,
     Body(body): Body<CreatePullRequestOption>,
 ) -> Result<(StatusCode, Json<PullRequest>), ApiError> {
-    let mut issue = NewIssue {
+    let issue = NewIssue {
         title: body.title,
         body: body.body,
+        labels: body.labels.into_iter().map(LabelId).collect(),
+        assignee_names: [body.assignees, vec![body.assignee]].concat(),
+        milestone: (body.milestone != 0).then_some(MilestoneId(body.milestone)),
+        due: due_date(body.due_date.as_deref())?,
+        forbidden_triage: ForbiddenTriage::Ignore,
         ..NewIssue::default()
     };
-    if authorize(&context.viewer, &context.repo, Kind::Pull, Action::Write).is_ok() {
-        issue.labels = body.labels.into_iter().map(LabelId).collect();
-        issue.assignees = context.assignees(body.assignee, body.assignees).await?;
-        issue.milestone = (body.milestone != 0).then_some(MilestoneId(body.milestone));
-        issue.due = due_date(body.due_date.as_deref())?;
-    }
     let new = NewPull {
         issue,
         base: body.base,

@@ -1,9 +1,11 @@
 //! Adding, moving, editing and removing cards.
 
+use std::collections::HashSet;
+
 use domain::{Action, Repository};
 use platform_db::{Batch, Db, Guard, Statement, sql};
 use runtime::Timestamp;
-use tracker_core::query::{concat, has_room};
+use tracker_core::query::{concat, has_room, is_in};
 use tracker_core::{Issue, IssueId, TrackerError};
 
 use super::{Card, CardId};
@@ -119,6 +121,11 @@ fn mark_moved(board: BoardId, card: CardId, now: Timestamp) -> Statement {
     sql!(update, board, card, now)
 }
 
+fn board_is_full() -> TrackerError {
+    let message = format!("a board holds at most {CARDS} cards: remove some first");
+    TrackerError::invalid("issue", message)
+}
+
 async fn card_of(db: &Db, board: BoardId, issue: IssueId) -> Result<Option<CardId>> {
     let select = "SELECT id FROM board_cards WHERE issue_id = $1 AND board_id = $2";
     Ok(db.fetch_optional(sql!(select, issue, board)).await?)
@@ -194,15 +201,29 @@ impl Scope {
                 return Ok((id, false));
             }
             match guard {
-                0 if !self.remove_transferred(&board).await? => {
-                    let message = format!("a board holds at most {CARDS} cards: remove some first");
-                    return Err(TrackerError::invalid("issue", message));
-                }
+                0 if !self.remove_transferred(&board).await? => return Err(board_is_full()),
                 1 => return Err(TrackerError::NotFound),
                 _ => board = reload(db, board.id).await?,
             }
         }
         Err(TrackerError::Changed)
+    }
+
+    /// Checks that the viewer can add all these issues, so that a request for several is refused before it adds any.
+    pub(crate) async fn require_room(
+        &self,
+        board: &Board,
+        issues: &HashSet<IssueId>,
+    ) -> Result<()> {
+        self.require(Action::Write)?;
+        let others = "SELECT count(*) FROM board_cards WHERE board_id = $1 AND NOT (issue_id";
+        let others = concat([is_in(sql!(others, board.id), issues), sql!(")")]);
+        while self.tracker.db.fetch_one::<usize>(others.clone()).await? + issues.len() > CARDS {
+            if !self.remove_transferred(board).await? {
+                return Err(board_is_full());
+            }
+        }
+        Ok(())
     }
 
     /// Deletes the cards of repositories that have left the organisation, which nobody sees. Returns

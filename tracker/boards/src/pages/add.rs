@@ -90,6 +90,8 @@ async fn add_all(target: &Target, fields: &Fields) -> crate::Result<(u64, u64)> 
         column: fields.get("column"),
         ..CardEdit::default()
     };
+    let ids = issues.iter().map(|(_, issue)| issue.id).collect();
+    target.scope.require_room(&target.board, &ids).await?;
     let mut added = 0;
     for (repository, issue) in &issues {
         let card = target

@@ -103,26 +103,37 @@ pub(super) async fn save(
         let message = "Nothing was changed, because a project was closed or deleted meanwhile.";
         return Ok(redirect(path).error(message).into_response());
     }
-    for (scope, placement) in &all {
-        let id = placement.id.to_string();
-        let is_checked = new.contains(&id.as_str());
-        if is_checked == old.contains(&id.as_str()) {
-            continue;
+    let apply = async {
+        let mut changes = Vec::new();
+        for (scope, placement) in &all {
+            let id = placement.id.to_string();
+            let is_checked = new.contains(&id.as_str());
+            if is_checked != old.contains(&id.as_str()) {
+                let board = reload(&tracker.db, placement.id).await?;
+                match is_checked {
+                    true => scope.require_room(&board, &[issue.id].into()).await?,
+                    false => {
+                        scope.require(domain::Action::Write)?;
+                    }
+                }
+                changes.push((scope, board, is_checked));
+            }
         }
-        let (board, edit) = (
-            reload(&tracker.db, placement.id).await?,
-            CardEdit::default(),
-        );
-        let result = match is_checked {
-            true => Box::pin(scope.add_card(&board, (repo, &issue), &edit))
-                .await
-                .map(drop),
-            false => scope.remove_card(&board, issue.id).await,
-        };
-        if let Err(TrackerError::Invalid { message, .. }) = &result {
-            return Ok(redirect(path).error(message).into_response());
+        for (scope, board, is_checked) in changes {
+            if is_checked {
+                scope
+                    .add_card(&board, (repo, &issue), &CardEdit::default())
+                    .await?;
+            } else {
+                scope.remove_card(&board, issue.id).await?;
+            }
         }
-        result?;
+        Ok::<_, TrackerError>(())
+    };
+    let result = Box::pin(apply).await;
+    if let Err(TrackerError::Invalid { message, .. }) = &result {
+        return Ok(redirect(path).error(message).into_response());
     }
+    result?;
     Ok(redirect_back(visitor, path).into_response())
 }

@@ -7,14 +7,14 @@ use platform_db::{Batch, Counter, Guard, Statement, sql};
 use super::edit::Editor;
 use crate::access::{authorize_participant, is_writer};
 use crate::error::Result;
-use crate::limits::{BODY_CHARS, MIRRORED_NUMBER, TITLE_CHARS};
+use crate::limits::{ATTEMPTS, BODY_CHARS, MIRRORED_NUMBER, TITLE_CHARS};
 use crate::posts::insert_post;
 use crate::query::concat;
 use crate::record::count_open;
 use crate::search::reindex;
 use crate::{
-    Change, CloseReason, Issue, IssueId, Kind, NewIssue, Post, SetEdit, Tracker, TrackerError,
-    input,
+    Change, CloseReason, Issue, IssueId, Kind, LabelKey, NewIssue, Post, SetEdit, Tracker,
+    TrackerError, input,
 };
 
 /// A pull request's row that was added to a batch.
@@ -64,13 +64,18 @@ impl Tracker {
         new: NewIssue,
     ) -> Result<Issue> {
         let (issue, floor) = self.begin(viewer, repository, Kind::Issue, &new).await?;
-        let mut batch = Batch::from(numbers(repository).increment_above(floor));
-        Box::pin(self.insert(&mut batch, viewer, repository, &issue, &new)).await?;
-        match self.db.execute(batch).await {
-            Err(error) if error.failed_guard().is_some() => return Err(TrackerError::Changed),
-            result => result?,
-        };
-        self.reload(issue.id).await
+        let new = new.for_author(is_writer(viewer, repository, Kind::Issue));
+        for _ in 0..ATTEMPTS {
+            let mut batch = Batch::from(numbers(repository).increment_above(floor));
+            Box::pin(self.insert(&mut batch, viewer, repository, &issue, &new)).await?;
+            match self.db.execute(batch).await {
+                Ok(_) => return self.reload(issue.id).await,
+                // Another request may have created one of its labels.
+                Err(error) if error.failed_guard().is_some() => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Err(TrackerError::Changed)
     }
 
     /// Adds the opening of a pull request to a batch. Its number is above `floor`.
@@ -85,6 +90,7 @@ impl Tracker {
         floor: u64,
     ) -> Result<PreparedPull> {
         let (mut issue, mirrored) = self.begin(viewer, repository, Kind::Pull, &new).await?;
+        let new = new.for_author(is_writer(viewer, repository, Kind::Pull));
         let current = numbers(repository).current();
         let last = concat([
             sql!("SELECT coalesce("),
@@ -203,17 +209,21 @@ impl Tracker {
             is_writer,
             batch,
         };
-        if !new.labels.is_empty() || !new.template_labels.is_empty() {
+        let mut labels = Vec::from_iter(new.labels.iter().copied().map(LabelKey::Id));
+        labels.extend_from_slice(&new.label_keys);
+        if !labels.is_empty() || !new.template_labels.is_empty() {
             editor
-                .labels(&SetEdit::Add(new.labels.clone()), &new.template_labels)
+                .labels_by_key(
+                    &SetEdit::Add(labels),
+                    new.missing_labels,
+                    &new.template_labels,
+                )
                 .await?;
         }
-        if !new.assignees.is_empty() || !new.template_assignees.is_empty() {
+        let assignees = editor.assignee_ids(viewer, new).await?;
+        if !assignees.is_empty() || !new.template_assignees.is_empty() {
             editor
-                .assignees(
-                    &SetEdit::Add(new.assignees.clone()),
-                    &new.template_assignees,
-                )
+                .assignees(&SetEdit::Add(assignees), &new.template_assignees)
                 .await?;
         }
         editor.milestone(new.milestone).await?;

@@ -118,8 +118,10 @@ impl Editor<'_> {
         if let Some(lock) = &edit.lock {
             self.lock(lock.as_deref())?;
         }
-        if let Some(labels) = &edit.labels {
-            self.labels(labels, &[]).await?;
+        if let Some(keys) = &edit.label_keys {
+            self.labels_by_key(keys, edit.missing_labels, &[]).await?;
+        } else if let Some(labels) = &edit.labels {
+            self.labels(labels, &[], Vec::new()).await?;
         }
         if let Some(assignees) = &edit.assignees {
             self.assignees(assignees, &[]).await?;
@@ -136,7 +138,7 @@ impl Editor<'_> {
         self.texts(viewer, edit).await?;
         let post = Post::body(self.issue);
         self.tracker
-            .claim_uploads(self.batch, self.actor, post, &edit.uploads)
+            .change_attachments(self.batch, self.actor, post, &edit.uploads, &edit.detach)
             .await?;
         match edit.state.filter(|state| *state != self.issue.state()) {
             Some(State::Closed) => {

@@ -4,6 +4,7 @@ mod create;
 mod edit;
 mod list;
 mod manage;
+pub(crate) mod names;
 mod parts;
 mod read;
 mod selection;

@@ -57,10 +57,12 @@ impl<T: Copy + PartialEq> SetEdit<T> {
 
 impl Editor<'_> {
     /// Changes the labels. Those of `optional` that are usable are added first, for any actor.
+    /// `created` are the labels that this batch creates.
     pub(super) async fn labels(
         &mut self,
         edit: &SetEdit<LabelId>,
         optional: &[LabelId],
+        created: Vec<Label>,
     ) -> Result<()> {
         let id = self.issue.id;
         let current = self
@@ -76,10 +78,11 @@ impl Editor<'_> {
         }
         let room = LABELS_PER_ISSUE.saturating_sub(kept.len() + named.len());
         let wanted: Vec<LabelId> = optional.iter().take(room).chain(&named).copied().collect();
-        let usable = self
+        let mut usable = self
             .tracker
             .usable_labels_among(self.repository, Some(&wanted))
             .await?;
+        usable.extend(created);
         let mut labels: Vec<&Label> = current.iter().filter(|it| kept.contains(&it.id)).collect();
         for id in &wanted {
             let message = match usable.iter().find(|label| label.id == *id) {

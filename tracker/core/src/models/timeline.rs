@@ -154,6 +154,7 @@ impl TimelineComment {
                 review, message, ..
             } => (self.review_id, self.body) = (*review, message.clone()),
             Change::Merged { commit, .. } => self.ref_commit_sha.clone_from(commit),
+            Change::RulesOverridden { unmet } => self.body = unmet.join("\n"),
             Change::BranchDeleted { branch } | Change::BranchRestored { branch } => {
                 self.old_ref.clone_from(branch)
             }
@@ -227,6 +228,7 @@ fn entry_type(entry: &TimelineEntry) -> &'static str {
         Change::BranchRestored { .. } => "restore_branch",
         Change::AutoMergeEnabled { .. } => "pull_scheduled_merge",
         Change::AutoMergeDisabled { .. } => "pull_cancel_scheduled_merge",
+        Change::RulesOverridden { .. } => "override_rules",
         Change::Queued => "add_to_merge_queue",
         Change::Dequeued { .. } => "remove_from_merge_queue",
         Change::StopwatchStarted => "start_tracking",

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 pub use planning::{Label, LabelEdit, LabelOwner, Milestone, MilestoneEdit};
 
-use crate::{Change, MinimizedReason};
+use crate::{Change, ForbiddenTriage, LabelKey, MinimizedReason, MissingLabels};
 
 id_type! {
     /// The id of an issue or a pull request.
@@ -227,6 +227,14 @@ pub struct NewIssue {
     pub template_labels: Vec<LabelId>,
     /// Assignees from a template, which apply for any author. Unusable ones are skipped.
     pub template_assignees: Vec<AccountId>,
+    /// Further labels, as a client named them.
+    pub label_keys: Vec<LabelKey>,
+    /// The policy for unknown names in `label_keys`.
+    pub missing_labels: MissingLabels,
+    /// Further assignees, by name. Empty names are skipped.
+    pub assignee_names: Vec<String>,
+    /// The policy for fields that need a writer, if the author is none.
+    pub forbidden_triage: ForbiddenTriage,
 }
 
 /// A change of a set.
@@ -262,10 +270,16 @@ pub struct IssueEdit {
     pub close_reason: Option<CloseReason>,
     /// The branch or tag that it concerns.
     pub git_ref: Option<String>,
+    /// The attachments of the body to delete.
+    pub detach: Vec<AttachmentId>,
     /// The UUIDs of unattached uploads to attach to the body.
     pub uploads: Vec<String>,
     /// The labels. An exclusive label replaces the others of its scope.
     pub labels: Option<SetEdit<LabelId>>,
+    /// The labels as a client named them. It takes the place of `labels`.
+    pub label_keys: Option<SetEdit<LabelKey>>,
+    /// The policy for unknown names in `label_keys`.
+    pub missing_labels: MissingLabels,
     /// The assignees.
     pub assignees: Option<SetEdit<AccountId>>,
     /// Sets or removes the milestone.

@@ -11,12 +11,12 @@ use frontend_ui::visitor::CurrentUser;
 use maud::html;
 use serde::Deserialize;
 use tracker_core::{
-    AttachmentId, CloseReason, Comment, EntryId, IssueEdit, MinimizedReason, Post, State, TaskEdit,
-    TrackerError, authorize_participant,
+    AttachmentId, CloseReason, Comment, CommentEdit, EntryId, IssueEdit, MinimizedReason, Post,
+    State, TaskEdit, TrackerError, authorize_participant,
 };
 use tracker_ui::{
-    Conversation, Editor, Result, files_field, page_error, post_action, post_anchor, refusal,
-    user_link,
+    Conversation, Editor, Result, Uploads, files_field, page_error, post_action, post_anchor,
+    refusal, user_link,
 };
 
 use crate::limits::VERSIONS_PER_PAGE;
@@ -109,44 +109,40 @@ fn content(post: Post<'_>) -> (&str, u64) {
 pub(crate) async fn comment(_: CurrentUser, page: Conversation, mut body: MultipartForm) -> Result {
     let (tracker, viewer, repo, issue) = page.parts();
     authorize_participant(viewer, repo, issue.kind())?;
-    let (uploads, mut errors) = page.context.receive_files(&mut body, None).await?;
+    let (uploads, mut errors) = page.context.receive_files(&mut body).await?;
     let (input, files): (Input, _) = (body.fields()?, uploads.uuids());
     let state = input
         .close
         .map(|_| State::Closed)
         .or(input.reopen.then_some(State::Open));
-    let mut target = redirect(page.path());
-    if errors.is_empty() && (state.is_none() || !input.body.trim().is_empty() || !files.is_empty())
-    {
-        match tracker
-            .add_comment(viewer, repo, issue, &input.body, &files)
-            .await
-        {
-            Ok(comment) => target = redirect(comment.path(repo)),
+    let edit = IssueEdit {
+        state,
+        close_reason: input.close,
+        ..IssueEdit::default()
+    };
+    if errors.is_empty() {
+        let added = if state.is_none() {
+            tracker
+                .add_comment(viewer, repo, issue, &input.body, &files)
+                .await
+        } else if !input.body.trim().is_empty() || !files.is_empty() {
+            tracker
+                .comment_and_edit(viewer, repo, issue, &input.body, &files, &edit)
+                .await
+        } else {
+            let back = match tracker.edit_issue(viewer, repo, issue, edit).await {
+                Ok(_) => redirect(page.path()),
+                Err(error) => redirect(page.path()).error(public_message(&error)),
+            };
+            return Ok(back.into_response());
+        };
+        match added {
+            Ok(comment) => return Ok(redirect(comment.path(repo)).into_response()),
             Err(error) => errors = refusal(&error),
         }
     }
-    if !errors.is_empty() {
-        return page
-            .sub_page(
-                "Comment",
-                page.comment_form(&input.body, &uploads).errors(&errors),
-                &errors,
-            )
-            .await;
-    }
-    if state.is_some() {
-        let edit = IssueEdit {
-            state,
-            close_reason: input.close,
-            ..IssueEdit::default()
-        };
-        if let Err(error) = tracker.edit_issue(viewer, repo, issue, edit).await {
-            // Without the anchor, the message is in view.
-            target = redirect(page.path()).error(public_message(&error));
-        }
-    }
-    Ok(target.into_response())
+    let form = page.comment_form(&input.body, &uploads).errors(&errors);
+    page.sub_page("Comment", form, &errors).await
 }
 
 /// `GET …/posts/{post}/edit`
@@ -164,11 +160,17 @@ pub(crate) async fn show_edit(
         version: Some(version),
         ..Input::default()
     };
-    edit_page(&page, post, &input, &Errors::new()).await
+    edit_page(&page, post, &input, &Uploads::default(), &Errors::new()).await
 }
 
 /// After a conflict, the page shows the other text, and saving again replaces it.
-async fn edit_page(page: &Conversation, post: Post<'_>, input: &Input, errors: &Errors) -> Result {
+async fn edit_page(
+    page: &Conversation,
+    post: Post<'_>,
+    input: &Input,
+    uploads: &Uploads,
+    errors: &Errors,
+) -> Result {
     let (tracker, viewer, repo, _) = page.parts();
     let files = tracker.attachments(viewer, repo, post).await?;
     let choices = files
@@ -187,6 +189,7 @@ async fn edit_page(page: &Conversation, post: Post<'_>, input: &Input, errors: &
         .markup(Editor::new(repo, "body", "Text").value(&input.body).tall())
         .markup(conflict)
         .field_if(!files.is_empty(), detach)
+        .markup(html! { (uploads) })
         .field(files_field())
         .submit("Save")
         .cancel(format!("{}#{}", page.path(), post_anchor(post)));
@@ -214,23 +217,28 @@ pub(crate) async fn edit(
     let comment = find_comment(&page, &path).await?;
     let post = post_of(&page, &comment);
     post.authorize_edit(viewer, repo)?;
-    let (_, mut errors) = page.context.receive_files(&mut body, Some(post)).await?;
+    let (uploads, mut errors) = page.context.receive_files(&mut body).await?;
     let input: Input = body.fields()?;
     let save = async {
         if let Some(comment) = &comment {
+            let edit = CommentEdit {
+                body: &input.body,
+                expected_version: input.version,
+                uploads: &uploads.uuids(),
+                detach: &input.detach,
+            };
             tracker
-                .edit_comment(viewer, repo, issue, comment, &input.body, input.version)
+                .edit_comment_with(viewer, repo, issue, comment, edit)
                 .await?;
         } else {
             let edit = IssueEdit {
                 body: Some(input.body.clone()),
                 content_version: input.version,
+                uploads: uploads.uuids(),
+                detach: input.detach.clone(),
                 ..IssueEdit::default()
             };
             tracker.edit_issue(viewer, repo, issue, edit).await?;
-        }
-        for id in &input.detach {
-            tracker.delete_attachment(viewer, repo, post, *id).await?;
         }
         Ok::<_, TrackerError>(())
     };
@@ -244,7 +252,7 @@ pub(crate) async fn edit(
             Err(error) => refusal(&error),
         };
     }
-    edit_page(&page, post, &input, &errors).await
+    edit_page(&page, post, &input, &uploads, &errors).await
 }
 
 /// `POST …/posts/{post}/delete`

@@ -116,7 +116,7 @@ pub(crate) async fn show(_: CurrentUser, context: Context) -> Result {
 /// `POST /{owner}/{repo}/issues/new`
 pub(crate) async fn submit(_: CurrentUser, context: Context, mut body: MultipartForm) -> Result {
     let (found, blank) = (templates(&context).await?, IssueTemplate::default());
-    let (uploads, mut errors) = context.receive_files(&mut body, None).await?;
+    let (uploads, mut errors) = context.receive_files(&mut body).await?;
     let mut draft = Draft {
         uploads,
         selection: body.fields()?,

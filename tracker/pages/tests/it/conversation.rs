@@ -286,10 +286,12 @@ async fn only_writers_use_the_side_bar() {
             );
         } else if action == "relate" {
             let closed = comment(&alice, &[("body", "Done?"), ("close", "completed")]).await;
-            check(
-                &follow(&alice, &closed).await,
+            refused(
+                &closed,
+                412,
                 &["Done?", "is blocked by open issues", "Close issue"],
             );
+            check(&alice.page(FIRST).await, &["!Done?"]);
         }
     }
     assert_eq!(alice.get(FIRST).await.status, 404);

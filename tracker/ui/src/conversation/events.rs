@@ -302,6 +302,10 @@ fn of_pull(visitor: &Visitor, entry: &TimelineEntry) -> Option<Look> {
             icons::LuGitMerge,
             html! { "disabled auto-merge" (because(reason)) },
         ),
+        Change::RulesOverridden { unmet } => (
+            icons::LuShieldAlert,
+            html! { "overrode the branch rules" (because(&unmet.join(" "))) },
+        ),
         Change::Queued => (
             icons::LuListOrdered,
             html! { "added this to the merge queue" },

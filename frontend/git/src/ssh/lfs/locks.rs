@@ -74,7 +74,7 @@ impl Session<'_> {
         let force = request.argument("force") != Some("false") && self.is_administrator();
         let by = self.account()?;
         let lfs = &self.state.forge.lfs;
-        let lock = lfs.unlock(self.repository.key, id, by, force).await?;
+        let lock = lfs.unlock(&self.repository, id, by, force).await?;
         let mut response = Response::status(StatusCode::OK);
         describe(&mut response, &lock);
         response.flush();
