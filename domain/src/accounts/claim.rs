@@ -7,8 +7,9 @@ use platform_db::{DbError, sql};
 
 use crate::AccountId;
 use crate::accounts::former_names::is_reserved_for_other;
-use crate::accounts::name::RESERVED;
+use crate::accounts::name::{PRIVILEGED, RESERVED};
 use crate::accounts::{CreateUserError, UserName, UserNameError};
+use crate::audit::Actor;
 use crate::name_history;
 use crate::organizations::Change;
 
@@ -53,11 +54,26 @@ impl<E: From<DbError>> Change<E> {
             is_reserved_for_other(&key, account),
             refuse(UserNameError::Held.into()),
         );
+        // Without an actor, the caller is the operator's command line or the server's first start.
+        let actor = Actor::current();
+        if is_privileged(name) && actor != Actor::default() {
+            let administrator = "SELECT id FROM users WHERE id = $1 AND is_admin = 1";
+            self.require(
+                sql!(administrator, actor.account.unwrap_or(AccountId(0))),
+                refuse(UserNameError::Privileged.into()),
+            );
+        }
         self.batch.push(name_history::keep_redirect(&key));
         self.batch
             .push(sql!("DELETE FROM user_redirects WHERE name_key = $1", key));
         Ok(())
     }
+}
+
+/// Returns whether only a site administrator may give this name to an account.
+pub(super) fn is_privileged(name: &str) -> bool {
+    let folded = skeleton(name);
+    PRIVILEGED.iter().any(|name| skeleton(name) == folded)
 }
 
 fn skeleton(name: &str) -> String {

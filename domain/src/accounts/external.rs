@@ -4,7 +4,8 @@ use platform_db::{DbError, Statement, sql};
 use storage_node_api::Timestamp;
 
 use crate::AccountId;
-use crate::accounts::{Accounts, CreateUserError, NewUser, User};
+use crate::accounts::claim::is_privileged;
+use crate::accounts::{Accounts, CreateUserError, NewUser, User, UserNameError};
 use crate::audit::Event;
 
 impl Accounts {
@@ -15,6 +16,10 @@ impl Accounts {
         new: NewUser<'_>,
         link: impl FnOnce(&User) -> Vec<Statement> + Send,
     ) -> Result<User, CreateUserError> {
+        // The provider's user chose the name, whoever makes the request.
+        if is_privileged(new.name) {
+            return Err(UserNameError::Privileged.into());
+        }
         let (user, mut change) = self.plan_create_with(&new, None).await?;
         change.batch.extend(link(&user));
         self.commit_create(user, change).await

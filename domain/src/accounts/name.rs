@@ -56,6 +56,21 @@ pub(super) const RESERVED: &[&str] = &[
     "v3",
 ];
 
+/// Names that clients trust, which only a site administrator may give to an account: the namespaces of
+/// official images and actions, the default registry's path, and bots, whose logins have no `[bot]` in GraphQL.
+pub(super) const PRIVILEGED: &[&str] = &[
+    "actions",
+    "dependabot",
+    "devflow",
+    "gitea-actions",
+    "github",
+    "github-actions",
+    "library",
+    "registry",
+    "review",
+    "updates",
+];
+
 /// Suffixes that mean another representation of a page.
 const RESERVED_SUFFIXES: &[&str] = &[".keys", ".gpg", ".rss", ".atom", ".png", ".git"];
 
@@ -88,6 +103,9 @@ pub enum UserNameError {
     /// Needed for the forge's own pages.
     #[error("this user name is reserved; choose another")]
     Reserved,
+    /// A name that clients trust, or one that looks like it.
+    #[error("this name is reserved; choose another, or ask a site administrator to create it")]
+    Privileged,
     /// Confusable with a reserved name.
     #[error("this name looks too much like a reserved one; choose another")]
     LooksReserved,

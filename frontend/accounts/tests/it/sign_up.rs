@@ -281,3 +281,74 @@ async fn removing_a_member_revokes_their_unused_invitation() {
     organizations.remove_member(&acme, &bob).await.unwrap();
     assert_eq!(invited.get(&link).await.status, 404);
 }
+
+#[tokio::test]
+async fn only_administrators_give_out_the_names_that_clients_trust() {
+    let builder =
+        TestForge::builder().modules(|state| vec![Box::new(frontend_orgs::OrgsModule::new(state))]);
+    let forge = builder
+        .start_with(|config| config.sign_up.enabled = true)
+        .await;
+    forge.account("boss", true).await;
+    organization(&forge, &forge.user("alice").await, "acme").await;
+    let alice = Browser::sign_in(&forge, "alice").await;
+    let code = invite(
+        &Browser::sign_in(&forge, "boss").await,
+        INVITATIONS,
+        "a@example.org",
+    )
+    .await;
+    for name in ["Library", "act1ons", "github_actions", "dependabot"] {
+        let body = json!({"username": name, "new_name": name});
+        for refusal in [
+            sign_up(&Browser::new(&forge), name, "b@example.org").await,
+            accept(&forge, &code, name).await,
+            alice
+                .post("/user/settings/account/rename", &[("user_name", name)])
+                .await,
+        ] {
+            assert_page(&refusal, 422, "this name is reserved");
+        }
+        for line in [
+            "POST /orgs",
+            "POST /orgs/acme/rename",
+            "POST /orgs/acme/service_accounts",
+        ] {
+            let refusal = send(&forge, "alice", line, body.clone(), 422)
+                .await
+                .message();
+            assert!(
+                refusal.contains("this name is reserved"),
+                "{line}: {refusal}"
+            );
+        }
+    }
+    for (user, line, body, status) in [
+        (
+            "boss",
+            "POST /admin/users/alice/orgs",
+            json!({"username": "library"}),
+            201,
+        ),
+        (
+            "boss",
+            "POST /orgs/acme/rename",
+            json!({"new_name": "actions"}),
+            204,
+        ),
+        (
+            "alice",
+            "POST /orgs/library/rename",
+            json!({"new_name": "Library"}),
+            204,
+        ),
+        (
+            "alice",
+            "POST /orgs/library/repos",
+            json!({"name": "base"}),
+            201,
+        ),
+    ] {
+        send(&forge, user, line, body, status).await;
+    }
+}
