@@ -88,7 +88,7 @@ pub(super) async fn list(_: AdminUser, visitor: Visitor) -> Result<Response, Pag
                             td { div.row {
                                 (Avatar::from(owner)) a.name href={ "/" (owner.name) } { (owner.name) }
                                 @if owner.visibility != Visibility::Public { (badge(Tone::Neutral, owner.visibility.as_str())) }
-                                @if !owned.contains(&owner.id) { (badge(Tone::Warning, "no owner")) }
+                                @if !owned.contains(&owner.id) { (badge(Tone::Warning, "no active owner")) }
                             } }
                             td.number.optional { (count(&members)) }
                             td.number.optional { a href={ "/-/admin/repos?owner=" (owner.name) } { (count(&repositories)) } }
@@ -112,11 +112,12 @@ pub(super) async fn list(_: AdminUser, visitor: Visitor) -> Result<Response, Pag
     .in_administration(&visitor))
 }
 
-/// Returns those of the organisations that have an owner.
+/// Returns those of the organisations that have an owner who can sign in.
 async fn with_owner(db: &Db, organizations: &[AccountId]) -> Result<Vec<AccountId>, DbError> {
-    let owned = "SELECT DISTINCT organization_id FROM organization_members WHERE role = 'owner'";
+    let owned = "SELECT DISTINCT m.organization_id FROM organization_members m \
+         JOIN users u ON u.id = m.account_id WHERE m.role = 'owner' AND u.is_active = 1 AND u.service_of IS NULL";
     let query = SqlBuilder::new(sql!(owned))
-        .push_in("AND organization_id", organizations)
+        .push_in("AND m.organization_id", organizations)
         .build();
     db.fetch_all(query).await
 }
@@ -130,7 +131,7 @@ async fn policy_form(visitor: &Visitor) -> Result<Markup, DbError> {
     let field = Field::checkbox("require_invitations", "Require invitations", is_on).hint(hint);
     Ok(html! {
         (Heading::section("Joining organisations"))
-        (Form::post(visitor, POLICY).field(field).submit("Save"))
+        (Form::post(visitor, POLICY).edit_on("/-/admin/orgs").field(field).submit("Save"))
     })
 }
 

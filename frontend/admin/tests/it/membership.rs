@@ -53,7 +53,7 @@ async fn an_owner_who_never_agreed_can_leave_or_be_deleted() {
             ))
             .await;
         let root = Browser::sign_in(&script.forge, "root").await;
-        assert_has(&root.page("/-/admin/orgs").await, &["no owner"]);
+        assert_has(&root.page("/-/admin/orgs").await, &["no active owner"]);
         // Adding a member confirms the role.
         script
             .run(
@@ -68,4 +68,16 @@ async fn an_owner_who_never_agreed_can_leave_or_be_deleted() {
             )
             .await;
     }
+}
+
+#[tokio::test]
+async fn an_organization_whose_owners_are_disabled_is_marked() {
+    let mut script = Script::new(start().await);
+    create_acme(&script.forge).await;
+    let root = Browser::sign_in(&script.forge, "root").await;
+    assert!(!root.page("/-/admin/orgs").await.contains("no active owner"));
+    script
+        .run(r#"root PATCH /admin/users/alice {"active":false} => 200"#)
+        .await;
+    assert_has(&root.page("/-/admin/orgs").await, &["no active owner"]);
 }
