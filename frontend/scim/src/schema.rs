@@ -5,7 +5,7 @@ use platform_db::Schema;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "scim",
-    migrations: &[("tokens, users and groups", TABLES)],
+    migrations: &[("tokens, users and groups", TABLES), ("logins", LOGINS)],
 };
 
 /// `scim_resources` has users and groups; `updated` is also their version. `scim_emails` indexes the
@@ -67,6 +67,9 @@ CREATE INDEX scim_accounts_resource ON scim_accounts (resource_id);
 CREATE INDEX scim_accounts_person ON scim_accounts (provider, person_key);
 CREATE INDEX scim_accounts_pending ON scim_accounts (is_pending)
 ";
+
+/// `person_key` and `login` describe the user as they were when last active. An earlier release stored no login.
+const LOGINS: &str = "ALTER TABLE scim_accounts ADD COLUMN login TEXT";
 
 pub(crate) const DELETE_TOKENS: &str = "DELETE FROM scim_tokens WHERE creator_id = $1";
 

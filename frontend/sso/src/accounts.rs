@@ -10,6 +10,8 @@ use platform_db::{DbError, Guard, ReadPoint, Statement, sql};
 use crate::error::SsoError;
 use crate::identity::{Denial, Identity, printable};
 use crate::limits::NAME_SUFFIXES;
+use crate::linking::History;
+use crate::linking::sign_in::{self, Match, claimant};
 use crate::provider::Provider;
 use crate::{grants, reports};
 
@@ -49,13 +51,10 @@ pub(crate) async fn preview(
         return Ok(format!("Would sign in to the account {}.", user.name));
     }
     if let Some(user) = candidate.matching {
-        let query = "SELECT account_id FROM sso_identities \
-             WHERE account_id = $1 AND provider = $2 AND issuer = $3";
-        let query = sql!(query, user.id, provider.name, identity.issuer);
-        return match state.forge.db.fetch_optional::<AccountId>(query).await? {
-            Some(_) => Err(SsoError::Refused(HAS_OTHER_IDENTITY.to_owned())),
-            None => Ok(format!("Would be linked to the account {}.", user.name)),
-        };
+        return Ok(format!("Would be linked to the account {}.", user.name));
+    }
+    if let Some(reason) = candidate.closest.and_then(Match::refusal) {
+        return Err(SsoError::Refused(reason));
     }
     let email = new_address(provider, identity)?;
     check_email(email).map_err(|error| SsoError::Refused(error.to_string()))?;
@@ -80,6 +79,8 @@ struct Candidate {
     linked: Option<User>,
     /// The account that a first sign-in links to.
     matching: Option<User>,
+    /// The evidence for that account, or else for one that an administrator could link.
+    closest: Option<Match>,
 }
 
 impl Candidate {
@@ -93,16 +94,36 @@ impl Candidate {
             Some(account) => Some(active_user(state, account).await?),
             None => None,
         };
-        let matching = match linked {
+        let closest = match linked {
             Some(_) => None,
-            None => matching_account(state, provider, identity).await?,
+            None => Box::pin(sign_in::find(state, provider, identity)).await?,
+        };
+        let matching = match closest.filter(|it| it.doubt.is_none()) {
+            Some(found) => Some(active_user(state, found.account).await?),
+            None => None,
         };
         let account = linked.as_ref().or(matching.as_ref()).map(|user| user.id);
         Ok(Self {
             identity: provider.with_provisioned_groups(identity, account).await?,
             linked,
             matching,
+            closest,
         })
+    }
+
+    /// Lets an administrator decide about the closest account of a refused identity.
+    async fn request_link(&self, state: &AppState, provider: &Provider) -> Result<(), DbError> {
+        let Some(Match {
+            account,
+            doubt: Some(reason),
+            ..
+        }) = self.closest
+        else {
+            return Ok(());
+        };
+        claimant(provider, &self.identity)
+            .request_link(&state.forge.db, account, reason)
+            .await
     }
 
     /// Checks the settings. Rights from groups are not used while those groups cannot be confirmed.
@@ -134,20 +155,31 @@ async fn admit(
         if let (Denial::Excluded(_), Some(user)) = (&denial, &candidate.linked) {
             grants::revoke_all(state, &provider.name, user).await?;
         }
+        // The groups of a provisioned account may admit the user once it is linked.
+        if candidate
+            .closest
+            .is_some_and(|it| it.evidence.has_id || it.evidence.has_login)
+        {
+            candidate.request_link(state, provider).await?;
+        }
         return Err(denial.into());
     }
-    let (identity, linked, matching) = (&candidate.identity, candidate.linked, candidate.matching);
-    let user = match linked {
+    let identity = &candidate.identity;
+    let user = match candidate.linked.clone() {
         Some(user) => user,
-        None => match first_sign_in(state, provider, identity, matching).await {
+        None => match first_sign_in(state, provider, &candidate).await {
             Ok(user) => user,
             // A concurrent sign-in of the same user may have won.
             Err(error) => match linked_account(state, provider, identity).await? {
                 Some(account) => active_user(state, account).await?,
-                None => return Err(error),
+                None => {
+                    candidate.request_link(state, provider).await?;
+                    return Err(error);
+                }
             },
         },
     };
+    sign_in::remember_address(&state.forge.db, provider, identity).await?;
     grants::apply(state, provider, identity, &user).await?;
     if user.must_change_password {
         state
@@ -179,59 +211,30 @@ pub(crate) async fn active_user(state: &AppState, account: AccountId) -> Result<
     user.await?.ok_or_else(disabled)
 }
 
-/// Returns the account that was provisioned for an identity, or that has verified the same address.
-async fn matching_account(
-    state: &AppState,
-    provider: &Provider,
-    identity: &Identity,
-) -> Result<Option<User>, SsoError> {
-    let config = &provider.config;
-    let verified = identity
-        .verified_email(config)
-        .filter(|_| config.links_by_email());
-    let provisioned = provider.provisioned_account(&state.forge.accounts, identity);
-    let provisioned = match provisioned.await? {
-        Some(account) if has_other_issuer(state, provider, identity, account).await? => None,
-        found => found,
-    };
-    let user = match (provisioned, verified) {
-        (Some(account), _) => Some(active_user(state, account).await?),
-        (None, Some(email)) => state.forge.accounts.by_verified_email(email).await?,
-        (None, None) => None,
-    };
-    match user {
-        Some(user) if !was_unlinked(state, provider, identity, &user).await? => Ok(Some(user)),
-        _ => Ok(None),
-    }
-}
-
-/// Returns whether an account was linked while the provider was another server. The ids and logins that
-/// were provisioned then may be those of other people now.
-async fn has_other_issuer(
-    state: &AppState,
-    provider: &Provider,
-    identity: &Identity,
-    account: AccountId,
-) -> Result<bool, DbError> {
-    let query = "SELECT account_id FROM sso_identities \
-         WHERE account_id = $1 AND provider = $2 AND issuer <> $3 LIMIT 1";
-    let query = sql!(query, account, provider.name, identity.issuer);
-    let found: Option<AccountId> = state.forge.db.fetch_optional(query).await?;
-    Ok(found.is_some())
-}
-
 /// Links an identity to its matching account, or creates one.
 async fn first_sign_in(
     state: &AppState,
     provider: &Provider,
-    identity: &Identity,
-    matching: Option<User>,
+    candidate: &Candidate,
 ) -> Result<User, SsoError> {
-    if let Some(user) = matching {
-        link(state, provider, identity, &user).await?;
-        return Ok(user);
+    let (identity, closest) = (&candidate.identity, candidate.closest);
+    if let Some(reason) = closest.and_then(Match::refusal) {
+        return Err(SsoError::Refused(reason));
     }
-    create(state, provider, identity).await
+    let Some(user) = &candidate.matching else {
+        return create(state, provider, identity).await;
+    };
+    if closest.is_some_and(|it| it.evidence.history == History::OtherId) {
+        // An administrator has confirmed that the person has a new id.
+        let former =
+            "DELETE FROM sso_identities WHERE account_id = $1 AND provider = $2 AND issuer = $3";
+        let mut batch = vec![sql!(former, user.id, provider.name, identity.issuer)];
+        batch.extend(link_statements(state, provider, identity, user));
+        state.forge.db.execute(batch).await?;
+    } else {
+        link(state, provider, identity, user).await?;
+    }
+    Ok(user.clone())
 }
 
 /// Returns the address of an identity's new account, if it may get one.
@@ -253,23 +256,12 @@ fn address_taken(provider: &Provider, email: &str) -> String {
     format!("another account uses {email}. {}", link_advice(provider))
 }
 
-async fn was_unlinked(
-    state: &AppState,
-    provider: &Provider,
-    identity: &Identity,
-    user: &User,
-) -> Result<bool, DbError> {
-    let query = "SELECT account_id FROM sso_unlinked \
-         WHERE account_id = $1 AND provider = $2 AND subject = $3";
-    let query = sql!(query, user.id, provider.name, identity.subject);
-    let found: Option<AccountId> = state.forge.db.fetch_optional(query).await?;
-    Ok(found.is_some())
-}
-
 fn link_advice(provider: &Provider) -> &'static str {
     match provider.directory() {
         Some(_) => "Ask an administrator",
-        None => "If you have an account here, sign in to it and link the identity in its settings",
+        None => {
+            "If you have an account here, sign in to it and link the identity in its settings, or ask an administrator"
+        }
     }
 }
 
@@ -371,7 +363,11 @@ fn link_statements(
     let event = Event::new("identity.link", &user.name).owner(user.id);
     let event = event.by(user).detail("provider", &provider.name);
     let event = event.detail("login", login).statement(db);
-    vec![insert.guarded(Guard::Rows(1)), event]
+    vec![
+        insert.guarded(Guard::Rows(1)),
+        event,
+        claimant(provider, identity).close_requests(),
+    ]
 }
 
 /// Removes an account's identity at a provider, and the rights that its groups gave. Returns whether

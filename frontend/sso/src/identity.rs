@@ -1,5 +1,6 @@
 //! A user as a provider describes them.
 
+use domain::accounts::check_email;
 use serde::{Deserialize, Serialize};
 
 use crate::config::ProviderConfig;
@@ -78,6 +79,15 @@ impl Identity {
         let is_plain = !self.email.is_empty() && self.email.is_ascii();
         let is_trusted = config.trust_email && !self.is_guest;
         (is_plain && (self.is_email_verified || is_trusted)).then_some(&self.email)
+    }
+
+    /// Returns the verified address, or else one that the user's organisation has assigned. The latter counts
+    /// as verified only together with the login.
+    pub(crate) fn vouched_address(&self, config: &ProviderConfig) -> Option<&str> {
+        let is_assigned = self.is_principal_verified && !self.is_email_disclaimed;
+        self.verified_email(config)
+            .or(is_assigned.then_some(self.address()))
+            .filter(|it| it.is_ascii() && check_email(it).is_ok())
     }
 
     /// Returns the address, or else the principal name.

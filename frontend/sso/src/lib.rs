@@ -11,6 +11,7 @@ mod error;
 mod grants;
 mod identity;
 mod limits;
+mod linking;
 mod pages;
 mod protocols;
 mod provider;
@@ -23,7 +24,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use domain::accounts::OwnedData;
-use frontend_core::routing::extension;
+use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module, NavigationEntry};
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
@@ -33,6 +34,7 @@ pub use crate::accounts::account_names;
 pub use crate::config::{ClientAuthMethod, Config, ProviderConfig, ProviderType};
 use crate::directory::Directories;
 use crate::limits::SYNC_INTERVAL;
+pub use crate::linking::{Claimant, Evidence, History, LinkSource, LinkVerdict};
 use crate::provider::Provider;
 pub use crate::provisioning::Provisioning;
 
@@ -68,6 +70,10 @@ impl SsoModule {
 impl Module for SsoModule {
     fn schema(&self) -> Option<Schema> {
         Some(schema::SCHEMA)
+    }
+
+    fn api_routes(&self) -> ApiRouter {
+        linking::api::routes()
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use domain::{AccountId, Accounts, User};
+use domain::{AccountId, User};
 use platform_db::DbError;
 
 use crate::identity::Identity;
@@ -79,36 +79,22 @@ impl SsoModule {
 }
 
 impl Provider {
-    pub(crate) async fn provisioned_account(
+    /// Returns the provisioned accounts that an identity's subject and its login lead to.
+    pub(crate) async fn provisioned_accounts(
         &self,
-        accounts: &Accounts,
         identity: &Identity,
-    ) -> Result<Option<AccountId>, DbError> {
+    ) -> Result<[Option<AccountId>; 2], DbError> {
         let Some(users) = self.provisioning.get() else {
-            return Ok(None);
+            return Ok([None; 2]);
         };
         let by_subject = match users.account_by_id(&self.name, &identity.subject).await? {
             None => users.account_by_name(&self.name, &identity.subject).await?,
             found => found,
         };
-        let is_doubtful =
-            identity.is_email_disclaimed || (identity.is_guest && !identity.is_email_verified);
-        if by_subject.is_some() || is_doubtful || !self.config.links_by_email() {
-            return Ok(by_subject);
-        }
-        let Some(account) = users.account_by_name(&self.name, &identity.login).await? else {
-            return Ok(None);
-        };
-        // Some providers let users choose their login, so it counts only together with the address.
-        let emails = accounts.emails(account).await?;
-        let address = match identity.is_principal_verified {
-            true => identity.address(),
-            false => &identity.email,
-        };
-        Ok(emails
-            .iter()
-            .any(|it| it.is_verified && it.email.eq_ignore_ascii_case(address))
-            .then_some(account))
+        Ok([
+            by_subject,
+            users.account_by_name(&self.name, &identity.login).await?,
+        ])
     }
 
     /// Returns the identity with the account's provisioned groups, if it has any.

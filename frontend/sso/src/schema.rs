@@ -5,7 +5,11 @@ use platform_db::Schema;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "sso",
-    migrations: &[("sso", TABLES), ("reports", REPORTS)],
+    migrations: &[
+        ("sso", TABLES),
+        ("reports", REPORTS),
+        ("link requests", LINK_REQUESTS),
+    ],
 };
 
 /// An identity's key includes the issuer, so that a provider that is pointed at another server does
@@ -71,6 +75,27 @@ CREATE TABLE sso_reports (
 CREATE INDEX sso_reports_created ON sso_reports (created)
 ";
 
+/// `sso_link_requests` has the links that were refused. An identity's `email_key` is the address that its
+/// provider vouched for at the last sign-in, or empty.
+const LINK_REQUESTS: &str = "
+ALTER TABLE sso_identities ADD COLUMN email_key TEXT NOT NULL DEFAULT '';
+CREATE TABLE sso_link_requests (
+    id BIGINT NOT NULL PRIMARY KEY,
+    fingerprint TEXT NOT NULL,
+    account_id BIGINT NOT NULL,
+    provider TEXT NOT NULL,
+    source TEXT NOT NULL,
+    subject TEXT NOT NULL,
+    login TEXT NOT NULL,
+    email TEXT NOT NULL,
+    reason TEXT NOT NULL,
+    state TEXT NOT NULL,
+    expires BIGINT NOT NULL,
+    CONSTRAINT sso_link_requests_claim UNIQUE (fingerprint, account_id)
+);
+CREATE INDEX sso_link_requests_expires ON sso_link_requests (expires)
+";
+
 /// Identities never prevent the deletion of an account.
 pub(crate) const OWNED: OwnedData = OwnedData {
     name: "identities",
@@ -79,6 +104,7 @@ pub(crate) const OWNED: OwnedData = OwnedData {
     delete: &[
         "DELETE FROM sso_identities WHERE account_id = $1",
         "DELETE FROM sso_unlinked WHERE account_id = $1",
+        "DELETE FROM sso_link_requests WHERE account_id = $1",
         "DELETE FROM sso_grants WHERE account_id = $1",
         "DELETE FROM sso_reports WHERE account_id = $1",
     ],

@@ -1,6 +1,7 @@
 //! Changing, deactivating and deleting users, each in one batch with its account.
 
 mod create;
+mod matching;
 mod profile;
 
 use std::collections::BTreeSet;
@@ -22,6 +23,9 @@ struct Link {
     account_id: AccountId,
     /// `None` once the provider has deleted the user.
     resource_id: Option<i64>,
+    /// The user's id and login when they were last active.
+    person_key: String,
+    login: Option<String>,
     /// The user's state at the provider.
     is_active: bool,
     /// Whether the provider disabled the account. It never undoes what an administrator did.
@@ -45,6 +49,10 @@ impl Directory<'_> {
         };
         let user = previous.revise(self.db, document);
         let mut batch = Batch::from(self.store(Some(previous), &user).await?);
+        if is_active && !link.is_active {
+            Box::pin(self.check_reactivation(&link, &user)).await?;
+            batch.push(self.claimant(&user)?.close_requests());
+        }
         batch.extend(index_emails(&user));
         batch.push(
             self.event(action, &user)
@@ -71,16 +79,16 @@ impl Directory<'_> {
     }
 
     async fn link(&self, condition: Statement) -> Result<Option<Link>> {
-        let select =
-            "SELECT account_id, resource_id, is_active, has_disabled FROM scim_accounts WHERE";
+        let select = "SELECT account_id, resource_id, person_key, login, is_active, has_disabled FROM scim_accounts WHERE";
         let query = SqlBuilder::new(sql!(select)).push(condition).build();
         Ok(self.db.fetch_optional(query).await?)
     }
 
     async fn link_of(&self, user: &Resource) -> Result<Link> {
-        self.link(sql!("resource_id = $1", user.id))
-            .await?
-            .ok_or_else(ScimError::race)
+        let link = self.link(sql!("resource_id = $1", user.id)).await?;
+        let mut link = link.ok_or_else(ScimError::race)?;
+        link.login.get_or_insert_with(|| user.name().to_owned());
+        Ok(link)
     }
 
     /// Commits `batch` together with the account's new state.
@@ -108,13 +116,16 @@ impl Directory<'_> {
             accounts.revoke_credentials(&account, &mut batch);
         }
         batch.push(sql!(
-            "UPDATE scim_accounts SET person_key = $3, is_active = $4, has_disabled = $5, \
+            "UPDATE scim_accounts SET person_key = CASE WHEN $4 = 1 THEN $3 ELSE person_key END, \
+             login = CASE WHEN $4 = 1 THEN $6 ELSE COALESCE(login, $7) END, is_active = $4, has_disabled = $5, \
              revision = revision + 1, is_pending = 1 WHERE account_id = $1 AND provider = $2",
             account.id,
             self.provider,
             profile::person_key(user),
             is_active,
             !is_active && (link.has_disabled || account.is_active),
+ user.name(),
+ link.login.as_deref().unwrap_or(user.name()),
         ));
         rights::enqueue(self.db, &mut batch)?;
         accounts.edit_with(&account, edit, batch).await?;

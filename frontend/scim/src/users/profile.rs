@@ -8,6 +8,9 @@ use crate::protocol::document::text;
 use crate::protocol::items;
 use crate::resource::Resource;
 
+/// The end of the placeholder address of an account whose user has none.
+pub(super) const NO_ADDRESS: &str = "@scim.invalid";
+
 /// Returns the primary address, or else the one for work, the first, or a `userName` that is an address.
 pub(super) fn email(user: &Resource) -> Result<Option<&str>> {
     let listed = items(&user.document["emails"])
@@ -36,6 +39,11 @@ pub(super) fn full_name(user: &Resource) -> Option<String> {
 pub(super) fn person_key(user: &Resource) -> String {
     match user.external_id() {
         Some(id) => format!("id:{id}"),
-        None => format!("name:{}", user.name().to_ascii_lowercase()),
+        None => login_key(user),
     }
+}
+
+/// Returns the [`person_key`] of a user without an `externalId`.
+pub(super) fn login_key(user: &Resource) -> String {
+    format!("name:{}", user.name().to_ascii_lowercase())
 }

@@ -231,3 +231,67 @@ async fn the_decisions_of_administrators_stand_and_one_of_them_remains() {
     );
     assert_eq!(site.get(&root).await["active"], true);
 }
+
+#[tokio::test]
+async fn a_leavers_account_returns_only_to_the_same_person() {
+    let site = Site::start().await;
+    site.forge.user("outsider").await;
+    let changes: [(&[&str], bool); 4] = [
+        (&["userName"], true),
+        (&["emails"], true),
+        (&["userName", "emails"], false),
+        (&["externalId"], false),
+    ];
+    for way in ["deleted", "deactivated", "staged"] {
+        for (number, (changed, is_same)) in changes.into_iter().enumerate() {
+            let name = format!("{way}{number}");
+            let (path, mut next) = (site.user(&name).await, person(&name));
+            for field in changed {
+                next[field] = person(&format!("new-{name}"))[field].take();
+            }
+            next["active"] = false.into();
+            let (line, status) = if way == "deactivated" {
+                site.set_active(&path, false).await;
+                site.call(&format!("PUT {path}"), next.clone(), 200).await;
+                (format!("PUT {path}"), 200)
+            } else {
+                site.delete(&path).await;
+                ("POST /Users".to_owned(), 201)
+            };
+            next["active"] = (way != "staged").into();
+            if !is_same {
+                assert_detail(&site.call(&line, next.clone(), 409).await, "must decide");
+                assert!(!site.account(&name).await.is_active);
+                let listed = api::call(&site.forge, "root", "GET /admin/sso/link-requests", 200)
+                    .await
+                    .json();
+                assert_eq!(listed[0]["account"], name);
+                let decide = format!("PUT /admin/sso/link-requests/{}", listed[0]["id"]);
+                for (user, state, status) in [
+                    ("outsider", "approved", 403),
+                    ("root", "maybe", 422),
+                    ("root", "Approved", 200),
+                ] {
+                    api::send(
+                        &site.forge,
+                        user,
+                        &decide,
+                        json!({ "state": state }),
+                        status,
+                    )
+                    .await;
+                }
+            }
+            let user = site.call(&line, next, status).await;
+            site.set_active(&format!("/Users/{}", user["id"].as_str().unwrap()), true)
+                .await;
+            assert!(site.account(&name).await.is_active, "{name}");
+        }
+    }
+    assert_eq!(site.count("sso_link_requests").await, 0);
+    assert_eq!(
+        site.count("audit_events WHERE action = 'identity.approve_link'")
+            .await,
+        6
+    );
+}

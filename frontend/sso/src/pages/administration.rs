@@ -16,7 +16,7 @@ use serde::Deserialize;
 
 use crate::config::ProviderType;
 use crate::pages::sign_in::callback_url;
-use crate::pages::{ADMINISTRATION_PATH, NamedProvider};
+use crate::pages::{ADMINISTRATION_PATH, NamedProvider, link_requests};
 use crate::provider::{Protocol, Provider};
 use crate::{SsoModule, accounts};
 
@@ -37,6 +37,7 @@ pub(super) async fn show(
         let count = module.state.forge.db.fetch_one(sql!(count, provider.name));
         rows.push(row(&visitor, provider, count.await?));
     }
+    let requests = link_requests::section(&visitor).await?;
     let title = "Single sign-on";
     let content = html! {
         (Heading::page(title).description("Each provider is a section [sso.NAME] of the configuration file."))
@@ -46,6 +47,7 @@ pub(super) async fn show(
         } @else {
             div.card { ul.list { @for row in rows { (row) } } }
         }
+        (requests)
     };
     Ok(Page { title, content }.in_administration(&visitor))
 }

@@ -1,6 +1,7 @@
 //! The routes of single sign-on, and its links.
 
 mod administration;
+mod link_requests;
 mod reports;
 mod saml;
 mod settings;
@@ -43,7 +44,10 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             "/user/settings/identities/{provider}/unlink",
             post(settings::unlink),
         )
-        .route(ADMINISTRATION_PATH, get(administration::show))
+        .route(
+            ADMINISTRATION_PATH,
+            get(administration::show).merge(post(link_requests::decide)),
+        )
         .route("/-/admin/sso/{provider}", get(reports::show))
         .route("/-/admin/sso/{provider}/test", post(reports::test))
         .route("/-/admin/sso/{provider}/check", post(administration::check))

@@ -78,6 +78,7 @@ async fn any_login_becomes_a_valid_free_name() {
         ("First Last@corp.example", "First-Last"),
         ("--a..b--", "a.b"),
         ("api", "api-2"),
+        ("library", "library-2"),
         ("r00t", "r00t-2"),
         ("acme", "acme-2"),
         ("名前", "user-2"),

@@ -1,6 +1,6 @@
 //! Signing in to accounts that the provider manages through SCIM.
 
-use platform_testkit::{Request, api};
+use platform_testkit::{Browser, Request, Response, api};
 use serde_json::{Value, json};
 
 use crate::frontend_sso::issuer::{Issuer, person};
@@ -8,6 +8,12 @@ use crate::frontend_sso::{World, assert_refused};
 
 /// Sends a SCIM request that must succeed, and returns the resource's id.
 pub(crate) async fn scim(world: &World, line: &str, body: Value) -> String {
+    let response = send(world, line, &body).await;
+    assert!(response.status < 300, "{}", response.text());
+    response.json()["id"].as_str().unwrap().to_owned()
+}
+
+async fn send(world: &World, line: &str, body: &Value) -> Response {
     let provider = json!({ "provider": "corp" });
     let token = api::send(
         &world.forge,
@@ -19,13 +25,71 @@ pub(crate) async fn scim(world: &World, line: &str, body: Value) -> String {
     .await
     .json();
     let (method, path) = line.split_once(' ').unwrap();
-    let request = Request::new(method, &format!("/api/scim/v2{path}")).json(&body);
-    let response = world
+    let request = Request::new(method, &format!("/api/scim/v2{path}")).json(body);
+    world
         .forge
         .send(request.token(token["token"].as_str().unwrap()))
+        .await
+}
+
+/// Decides the only refused link on the administrators' page.
+async fn decide(world: &World, state: &str) {
+    let listed = api::call(&world.forge, "root", "GET /admin/sso/link-requests", 200)
+        .await
+        .json();
+    assert_eq!(listed.as_array().unwrap().len(), 1, "{listed}");
+    let (root, id) = (
+        Browser::sign_in(&world.forge, "root").await,
+        listed[0]["id"].to_string(),
+    );
+    let decided = root
+        .post("/-/admin/sso", &[("id", &id), ("state", state)])
         .await;
-    assert!(response.status < 300, "{}", response.text());
-    response.json()["id"].as_str().unwrap().to_owned()
+    assert!(root.follow(&decided).await.contains(&format!(">{state}<")));
+}
+
+#[tokio::test]
+async fn an_unverified_address_links_in_neither_order_until_an_administrator_decides() {
+    let (issuer, world) = Issuer::with_forge(json!({})).await;
+    for (name, signs_in_first, mark, state) in [
+        ("ann", true, Some(false), "rejected"),
+        ("bea", true, None, "approved"),
+        ("cat", false, Some(false), "approved"),
+        ("dot", false, None, "rejected"),
+    ] {
+        let claims = person(name, json!({ "email_verified": mark }));
+        let user = json!({ "userName": name, "externalId": format!("other-{name}"), "emails": [{ "value": claims["email"] }] });
+        let sign_in = || issuer.sign_in(&world, claims.clone());
+        let is_linked = if signs_in_first {
+            sign_in().await.unwrap();
+            assert_eq!(
+                send(&world, "POST /Users", &user).await.status,
+                409,
+                "{name}"
+            );
+            decide(&world, state).await;
+            scim(&world, "POST /Users", user).await;
+            world.account(&format!("{name}-2")).await.is_none()
+        } else {
+            scim(&world, "POST /Users", user).await;
+            assert_refused(sign_in().await, "another account uses");
+            decide(&world, state).await;
+            sign_in().await.is_ok()
+        };
+        assert_eq!(is_linked, state == "approved", "{name}");
+    }
+}
+
+#[tokio::test]
+async fn an_approval_replaces_the_identity_of_an_account_with_only_the_one_that_was_shown() {
+    let (issuer, world) = Issuer::with_forge(json!({})).await;
+    let sign_in = |id: &str| issuer.sign_in(&world, person("kim", json!({ "sub": id })));
+    sign_in("old").await.unwrap();
+    assert_refused(sign_in("new").await, "another identity");
+    decide(&world, "approved").await;
+    assert_refused(sign_in("third").await, "another identity");
+    assert_eq!(sign_in("new").await.unwrap(), "kim");
+    assert_refused(sign_in("old").await, "another identity");
 }
 
 #[tokio::test]
@@ -47,7 +111,11 @@ async fn a_user_has_one_account_whether_provisioning_or_the_sign_in_comes_first(
                 "C@corp.example",
             ),
         ] {
-            let claims = person(name, json!({ "sub": subject, "email_verified": null }));
+            let is_verified = (name == "b").then_some(true);
+            let claims = person(
+                name,
+                json!({ "sub": subject, "email_verified": is_verified }),
+            );
             if signs_in_first {
                 issuer.sign_in(&world, claims.clone()).await.unwrap();
             }
