@@ -24,8 +24,6 @@ use std::path::Path;
 use std::process::{self, ExitCode};
 use std::{env, io};
 
-use clap::Parser;
-
 use crate::cli::{Cli, Command};
 
 /// Lets the process have as many files and connections open as the system allows it, which by default is far
@@ -61,7 +59,7 @@ fn use_small_arenas() -> io::Result<()> {
 }
 
 fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let cli = Cli::from_arguments(env::args_os().collect()).unwrap_or_else(|error| error.exit());
     if matches!(cli.command, Command::RenderDocument { .. })
         && let Err(error) = use_small_arenas()
     {

@@ -4,6 +4,7 @@ mod admin;
 mod cluster;
 mod database;
 mod order;
+mod parse;
 mod runner;
 mod secrets;
 mod slots;

@@ -2,6 +2,7 @@
 //! variables, then flags.
 
 mod address;
+mod choice;
 mod cluster;
 mod database;
 mod import;
@@ -302,11 +303,10 @@ impl Config {
         }
         let (layers, ignored_variables) = Layer::from_environment(variables)?;
         let figment = layers.into_iter().fold(figment, Figment::merge);
-        // The lossy extraction reads numbers and booleans (`yes`, `on`, `1`) from text.
         Ok(Self {
             ignored_variables,
             secret_files: layer::secret_files("", &figment.extract()?),
-            ..figment.extract_lossy()?
+            ..choice::extract(figment)?
         })
     }
 }

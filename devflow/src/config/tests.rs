@@ -147,3 +147,32 @@ fn errors_name_the_setting_and_its_source() {
         assert!(error.contains(&format!("{key:?} in /")), "{error}");
     }
 }
+
+#[test]
+fn choices_take_any_letter_case_and_other_text_keeps_its_own() {
+    let choices = [
+        ("sso.corp.type", "OIDC"),
+        ("sso.corp.client_auth_method", "Client_Secret_Post"),
+        ("log.format", "JSON"),
+        ("frontend.sign_in.passwords", "Administrators"),
+        ("runner.sandbox_system", "Read-Only"),
+        ("storage.bulk", "QUIC"),
+        ("mail.encryption", "TLS"),
+    ];
+    let file = choices
+        .map(|(key, word)| format!("{key} = {word:?}\n"))
+        .concat();
+    let variables = [
+        ("DEVFLOW_SSO__CORP__CLIENT_ID", "OIDC"),
+        ("DEVFLOW_SSO__OTHER__TYPE", "GitLab"),
+    ];
+    let config = load(&file, &variables).unwrap();
+    let lower = load(&file.to_lowercase(), &variables).unwrap();
+    assert_eq!(format!("{config:?}"), format!("{lower:?}"));
+    assert_eq!(config.sso["corp"].client_id.as_deref(), Some("OIDC"));
+    let error = load(&file.replace("QUIC", "UDP"), &[]).unwrap_err();
+    assert!(
+        error.contains("UDP") && error.contains("devflow.toml"),
+        "{error}"
+    );
+}

@@ -69,7 +69,7 @@ pub(super) async fn import(client: &Client, arguments: &ImportArguments) -> anyh
         "auth_username": arguments.source_user,
         "auth_token": token,
         "only": arguments.only,
-        "visibility": arguments.visibility,
+        "visibility": arguments.visibility.as_deref().map(str::to_ascii_lowercase),
     });
     let path = format!(
         "registry/imports/{}",
