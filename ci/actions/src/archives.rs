@@ -64,7 +64,12 @@ pub(crate) async fn download(
         provider: provider.as_ref(),
     };
     let resolution = match source.server {
-        Some(_) if is_here => Resolution::Local,
+        Some(_) if is_here => {
+            if provider.is_some() {
+                Box::pin(upstream.check_binding(usage, false)).await?;
+            }
+            Resolution::Local
+        }
         None if !engine.config.is_upstream_owner(&owner) => {
             Box::pin(upstream.choose_source(usage)).await?
         }
@@ -77,11 +82,7 @@ pub(crate) async fn download(
         Some(provider) if engine.may_use(&job.repository, provider).await? => {
             let peer = Peer::of(&request.extensions);
             let served = Box::pin(module.serve_local(provider, &source.reference, peer)).await?;
-            let accounts = &upstream.accounts;
-            accounts
-                .record_publisher(&owner, Published::Actions)
-                .await?;
-            module.uses.add(provider.key, 1);
+            module.record_use(&owner, &full_name, provider).await?;
             (provider.key, served)
         }
         None if is_named(&upstream.url) => {
@@ -149,6 +150,15 @@ fn warning(name: &str, provider: &Repository, resolution: Resolution) -> Option<
 }
 
 impl ActionsModule {
+    /// Counts a download from this server, reserves its owner's name and binds its full name.
+    async fn record_use(&self, owner: &str, name: &str, provider: &Repository) -> Result<()> {
+        let accounts = &self.upstream.accounts;
+        accounts.record_publisher(owner, Published::Actions).await?;
+        self.upstream.bind(name, provider).await?;
+        self.uses.add(provider.key, 1);
+        Ok(())
+    }
+
     /// Returns the commit of a reference on the upstream, and its cached archive.
     async fn serve_upstream(
         &self,

@@ -84,6 +84,7 @@ impl Module for ActionsModule {
                 ("cache and marketplace", include_str!("schema.sql")),
                 ("usage and scans", include_str!("usage/schema.sql")),
                 ("sources", include_str!("sources/schema.sql")),
+                ("bindings", sources::binding::TABLE),
             ],
         })
     }

@@ -34,6 +34,9 @@ pub trait UpstreamFiles: std::fmt::Debug + Send + Sync {
         provider: Option<&Repository>,
     ) -> Result<bool, String>;
 
+    /// Records that `name` was served from `provider`, so that it never comes from anywhere else.
+    async fn record_local(&self, name: &str, provider: &Repository) -> Result<(), DbError>;
+
     /// Returns the commit that `reference` stands for in `owner/name`, and the file at `path` in it.
     async fn read(
         &self,
@@ -338,6 +341,15 @@ impl Engine {
         let commit = self.resolve_reference(&view, revision).await?;
         let commit = commit.ok_or_else(|| invalid("there is no such tag, branch or commit"))?;
         let content = read_file(&view, commit, path).await?;
+        // A call of `./PATH` arrives with the caller's commit, and depends on no name.
+        let is_relative = provider.key == user.key && revision == commit.to_string();
+        if let Some(upstream) = self
+            .upstream
+            .get()
+            .filter(|_| content.is_some() && !is_relative)
+        {
+            upstream.record_local(full_name, &provider).await?;
+        }
         if content.is_some() && provider.key != user.key {
             let accounts = &self.state.forge.accounts;
             accounts.record_publisher(owner, Published::Actions).await?;

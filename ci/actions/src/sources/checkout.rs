@@ -5,7 +5,7 @@ use axum::{Extension, Json};
 use http::HeaderMap;
 use serde_json::{Value, json};
 
-use super::{SourceState, load};
+use super::{SourceState, binding, load};
 use crate::ActionsModule;
 use crate::error::Result;
 use crate::upstream::is_repository_name;
@@ -40,7 +40,7 @@ async fn is_upstream(module: &ActionsModule, owner: &str, repository: &str) -> R
         Some((SourceState::PinnedUpstream, _)) => true,
         Some((SourceState::Local | SourceState::PinnedLocal, _)) => false,
         _ => {
-            accounts.by_name_even_disabled(owner).await?.is_none()
+            binding::find(&upstream.db, &name).await?.is_none() && accounts.by_name_even_disabled(owner).await?.is_none()
                 && accounts.reserved_name(owner).await?.is_none()
                 // An owner's former name still leads to its repositories.
                 && repositories.find(owner, repository).await?.is_none()

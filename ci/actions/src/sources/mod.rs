@@ -4,6 +4,7 @@
 //! by itself. A name that both sides have is refused until a site administrator chooses.
 
 pub(crate) mod api;
+pub(crate) mod binding;
 pub(crate) mod checkout;
 pub(crate) mod page;
 mod resolve;
@@ -29,7 +30,7 @@ text_enum! {
         Local = "local",
         /// Jobs got it from this server; whether the upstream has it is unknown.
         Unchecked = "unchecked",
-        /// Both have it.
+        /// Both have it. The list also has this state for a name that no longer leads to its repository.
         Conflict = "conflict",
         /// An administrator chose this server.
         PinnedLocal = "pinned_local",
@@ -50,7 +51,9 @@ struct ActionSource {
 
 /// Lists the names, first those that wait for a decision.
 async fn list(db: &Db, slice: Slice) -> Result<Page<ActionSource>, DbError> {
-    let query = "SELECT name, state FROM ci_action_sources \
+    let query = "SELECT name, state FROM (SELECT name, state FROM ci_action_sources \
+         WHERE name NOT IN (SELECT name FROM ci_action_bindings WHERE is_refused = 1) \
+         UNION ALL SELECT name, 'conflict' FROM ci_action_bindings WHERE is_refused = 1) AS sources \
          ORDER BY CASE state WHEN 'conflict' THEN 0 WHEN 'unchecked' THEN 1 ELSE 2 END, name";
     db.fetch_page(sql!(query), slice).await
 }
@@ -75,8 +78,10 @@ async fn pin(state: &AppState, name: &str, source: &str) -> Result<ActionSource,
             ));
         }
     };
+    let mut provider = None;
     if pinned == SourceState::PinnedLocal {
-        if forge.repositories.find(owner, repository).await?.is_none() {
+        provider = forge.repositories.find(owner, repository).await?;
+        if provider.is_none() {
             return Err(ApiError::invalid(format!(
                 "this server has no repository {name}"
             )));
@@ -92,6 +97,7 @@ async fn pin(state: &AppState, name: &str, source: &str) -> Result<ActionSource,
     let db = &forge.db;
     db.execute(vec![
         sql!(upsert, name, pinned, db.now()),
+        binding::replace(&name, provider.as_ref()),
         event.statement(db),
     ])
     .await?;

@@ -14,6 +14,9 @@ use crate::error::{Error, Result};
 use crate::limits::REF_LIFETIME;
 use crate::upstream::{Upstream, is_repository_name};
 
+pub(super) const GONE: &str =
+    "is no longer on this server, and the upstream's may be somebody else's";
+
 /// A `uses` without a server.
 #[derive(Clone, Copy)]
 pub(crate) struct Usage<'a> {
@@ -36,8 +39,18 @@ pub(crate) enum Resolution {
 }
 
 impl Upstream {
-    /// Chooses between this server and the upstream, or refuses a name that is ambiguous.
+    /// Chooses between this server and the upstream, or refuses a name that is ambiguous or has changed hands.
     pub(crate) async fn choose_source(&self, usage: Usage<'_>) -> Result<Resolution> {
+        let resolution = self.choose_side(usage).await?;
+        // Without an upstream, a missing repository is simply missing.
+        if usage.provider.is_some() || resolution == Resolution::Upstream {
+            self.check_binding(usage, resolution == Resolution::Upstream)
+                .await?;
+        }
+        Ok(resolution)
+    }
+
+    async fn choose_side(&self, usage: Usage<'_>) -> Result<Resolution> {
         let is_own = usage
             .provider
             .is_some_and(|it| it.owner.id == usage.user.owner.id);
@@ -45,15 +58,14 @@ impl Upstream {
             return Ok(Resolution::Local);
         }
         let known = load(&self.db, usage.name).await?;
-        // A commit id means the same content on both sides.
+        // A commit id means the same content on both sides. A bound name still stays on this server.
         let is_commit = usage.reference.parse::<ObjectId>().is_ok();
         match (usage.provider, known.map(|(state, _)| state)) {
             (_, Some(SourceState::PinnedUpstream)) => Ok(Resolution::Upstream),
             (None, state) if !is_commit && self.was_local(usage.name, state).await? => {
-                Err(refusal(
-                    usage.name,
-                    "is no longer on this server, and the upstream's may be somebody else's",
-                ))
+                // This reports the name to administrators, if it is bound.
+                self.check_binding(usage, true).await?;
+                Err(refusal(usage.name, GONE))
             }
             (None, _) => Ok(Resolution::Upstream),
             (Some(_), Some(SourceState::Local | SourceState::PinnedLocal)) => Ok(Resolution::Local),
@@ -82,8 +94,8 @@ impl Upstream {
 
     async fn was_local(&self, name: &str, state: Option<SourceState>) -> Result<bool> {
         Ok(match state {
-            Some(SourceState::Local | SourceState::PinnedLocal) => true,
-            None | Some(SourceState::Unchecked) => {
+            Some(SourceState::Local | SourceState::PinnedLocal | SourceState::Unchecked) => true,
+            None => {
                 let owner = name.split('/').next().unwrap_or_default();
                 let reserved = self.accounts.reserved_name(owner).await?;
                 reserved.is_some_and(|it| it.account.is_none() && it.has_actions)
@@ -103,7 +115,7 @@ impl Upstream {
         let state = match before {
             Some(SourceState::Conflict) => return Ok(SourceState::Conflict),
             Some(SourceState::Upstream) => SourceState::Conflict,
-            _ if self.has_used_only_upstream(usage).await? => SourceState::Conflict,
+            _ if self.used_providers(usage).await? == [0] => SourceState::Conflict,
             _ if is_due && SitePolicy::CheckActionUpstream.is_on(&self.db).await? => {
                 match Box::pin(self.has_repository(usage.name)).await {
                     Ok(true) => SourceState::Conflict,
@@ -126,19 +138,19 @@ impl Upstream {
         Ok(state)
     }
 
-    /// Consults the repository's usage counts, which also cover the downloads of earlier releases.
-    async fn has_used_only_upstream(&self, usage: Usage<'_>) -> Result<bool> {
+    /// Returns the repositories from which the user's jobs downloaded the name, with 0 for the upstream.
+    /// The usage counts also cover the downloads of earlier releases.
+    pub(super) async fn used_providers(&self, usage: Usage<'_>) -> Result<Vec<i64>> {
         let prefix = format!("{}@", usage.name);
         let query = format!(
             "SELECT DISTINCT provider_id FROM ci_action_usage \
              WHERE repository_id = $1 AND substr(name, 1, {}) = $2",
             prefix.len()
         );
-        let providers: Vec<i64> = self
+        Ok(self
             .db
             .fetch_all(sql!(query, usage.user.key, prefix))
-            .await?;
-        Ok(providers == [0])
+            .await?)
     }
 
     /// Stores a state, unless an administrator or another job has changed it since it was read.
@@ -168,10 +180,10 @@ impl Upstream {
     }
 }
 
-fn refusal(name: &str, problem: &str) -> Error {
+pub(super) fn refusal(name: &str, problem: &str) -> Error {
     let message = format!(
         "{name} {problem}. Ask a site administrator to choose its source at {PATH}, or write an \
-         action's full URL in `uses`"
+         action's present address as a full URL in `uses`"
     );
     Error::new(StatusCode::CONFLICT, message)
 }

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use bytes::{Buf, Bytes};
 use ci_engine::UpstreamFiles;
 use ci_workflow::MAX_FILE_BYTES;
-use domain::Repository;
+use domain::{DbError, Repository};
 use platform_blobs::{Blob, BlobReader, Reference};
 use tokio::runtime::Handle;
 
@@ -91,6 +91,10 @@ impl UpstreamFiles for Upstream {
             })
             .await;
         Ok(chosen.map_err(|error| error.message)? == Resolution::Upstream)
+    }
+
+    async fn record_local(&self, name: &str, provider: &Repository) -> Result<(), DbError> {
+        self.bind(&name.to_ascii_lowercase(), provider).await
     }
 
     async fn read(

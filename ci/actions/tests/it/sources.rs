@@ -168,3 +168,139 @@ async fn an_action_follows_a_rename_and_its_name_passes_to_nobody() {
     .await;
     assert_refused(&job.download("bob/tool@v1").await, 409, GONE);
 }
+
+async fn send(h: &Harness, line: &str, body: serde_json::Value) {
+    let response = h.forge.send(api::request("boss", line).json(&body)).await;
+    assert!(response.status < 300, "{line}: {}", response.text());
+}
+
+async fn create(h: &Harness, full_name: &str) {
+    let (owner, name) = full_name.split_once('/').unwrap();
+    let new = json!({"name": name, "private": false, "auto_init": true, "default_branch": "main"});
+    send(h, &format!("POST /admin/users/{owner}/repos"), new).await;
+}
+
+async fn call(h: &Harness, name: &str) -> String {
+    let text =
+        format!("on: push\njobs:\n  outer:\n    uses: {name}/.github/workflows/build.yml@main\n");
+    Box::pin(h.run(&text)).await.message
+}
+
+#[tokio::test]
+async fn a_name_that_was_served_here_never_leads_to_another_repository() {
+    const REPLACED: &str = "is now another repository";
+    let (_upstream, proxy, h) = Box::pin(start_pair()).await;
+    h.forge.account("boss", true).await;
+    h.forge.user("dan").await;
+    send(&h, "POST /orgs", json!({"username": "acme"})).await;
+    let job = Job::start(&h, "").await;
+    for (name, line, body, is_taken, refusal) in [
+        ("alice/a", "DELETE /repos/alice/a", json!({}), false, GONE),
+        ("acme/b", "DELETE /repos/acme/b", json!({}), true, REPLACED),
+        (
+            "acme/c",
+            "PATCH /repos/acme/c",
+            json!({"name": "moved"}),
+            true,
+            REPLACED,
+        ),
+        (
+            "bob/d",
+            "POST /repos/bob/d/transfer",
+            json!({"new_owner": "acme"}),
+            true,
+            REPLACED,
+        ),
+        (
+            "bob/e",
+            "PATCH /repos/bob/e",
+            json!({"private": true}),
+            false,
+            "is not shared",
+        ),
+        (
+            "dan/f",
+            "PATCH /admin/users/dan",
+            json!({"active": false}),
+            false,
+            GONE,
+        ),
+        (
+            "bob/g",
+            "DELETE /admin/users/bob?purge=true",
+            json!({}),
+            false,
+            GONE,
+        ),
+    ] {
+        create(&h, name).await;
+        let action = format!("{name}@main");
+        assert_eq!(job.download(&action).await.status, 200, "{name}");
+        send(&h, line, body).await;
+        if is_taken {
+            create(&h, name).await;
+        }
+        assert_contains(&job.download(&action).await.text(), refusal);
+        assert_contains(&call(&h, name).await, refusal);
+    }
+    let by_url = format!("acme/b@main&server=http://{}", h.forge.address);
+    assert_refused(&job.download(&by_url).await, 409, REPLACED);
+    assert_eq!(states(&h).await.matches("conflict").count(), 6);
+
+    // An administrator accepts a replacement, and a user may make one of their own.
+    send(
+        &h,
+        "PUT /admin/actions/sources/acme/b",
+        json!({"source": "local"}),
+    )
+    .await;
+    create(&h, "alice/a").await;
+    for action in ["acme/b@main", "alice/a@main"] {
+        assert_eq!(job.download(action).await.status, 200, "{action}");
+    }
+    assert_eq!(states(&h).await.matches("conflict").count(), 4);
+    assert_eq!(proxy.take_count(), 0);
+}
+
+#[tokio::test]
+async fn a_called_workflow_and_an_earlier_download_bind_their_names_too() {
+    let (_upstream, proxy, h) = Box::pin(start_pair()).await;
+    h.forge.account("boss", true).await;
+    send(&h, "POST /orgs", json!({"username": "acme"})).await;
+    let job = Job::start(&h, "").await;
+    create_repository(&h.forge, &h.alice, "shared", false).await;
+    let callee = "on: workflow_call\njobs:\n  build: {runs-on: linux, steps: [run: make]}\n";
+    h.push(
+        "alice/shared",
+        "main",
+        &[(".github/workflows/build.yml", callee)],
+    )
+    .await;
+    assert_eq!(call(&h, "alice/shared").await, "");
+    send(
+        &h,
+        "POST /repos/alice/shared/transfer",
+        json!({"new_owner": "acme"}),
+    )
+    .await;
+    send(&h, "DELETE /repos/acme/shared", json!({})).await;
+    assert_contains(&call(&h, "alice/shared").await, GONE);
+
+    // An earlier release recorded only its downloads.
+    let earlier = "INSERT INTO ci_action_usage (repository_id, day_number, name, address, provider_id, uses) \
+                   SELECT id, 1000000, 'alice/old@v1', '', 7, 1 FROM repositories";
+    h.engine.db.execute(sql!(earlier)).await.unwrap();
+    assert_refused(&job.download("alice/old@v1").await, 409, GONE);
+    assert_eq!(proxy.take_count(), 0);
+}
+
+#[tokio::test]
+async fn a_deleted_namesake_does_not_block_the_upstreams_action_for_other_owners() {
+    let (upstream, _proxy, h) = Box::pin(start_pair()).await;
+    release(&upstream, "bob/tool", "remote").await;
+    let job = Job::start(&h, "").await;
+    assert_eq!(content(&job.download("bob/tool@v1").await).1, "remote");
+    let bound = "INSERT INTO ci_action_bindings (name, provider_id, owner_id, is_refused) VALUES ('bob/tool', 7, $1, 0)";
+    h.engine.db.execute(sql!(bound, h.bob.id)).await.unwrap();
+    assert_eq!(content(&job.download("bob/tool@v1").await).1, "remote");
+}

@@ -36,6 +36,7 @@ pub(crate) async fn start(upstream: &str) -> Harness {
         ];
         vec![
             Box::new(CodeModule),
+            Box::new(frontend_orgs::OrgsModule::new(&engine.state)),
             Box::new(ActionsModule::new(engine, http)),
             Box::new(RegistryModule::new(&registry)),
             Box::new(UpstreamModule::new(&upstreams)),
