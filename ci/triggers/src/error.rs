@@ -19,6 +19,9 @@ pub enum Error {
     /// The repository could not be read.
     #[error(transparent)]
     View(#[from] ViewError),
+    /// The origin of a commit could not be read.
+    #[error(transparent)]
+    Origin(#[from] review_pulls::PullError),
     /// The database failed.
     #[error(transparent)]
     Db(#[from] DbError),
@@ -40,6 +43,7 @@ impl ToFailure for Error {
             Self::Engine(error) => error.failure(),
             Self::Payload(error) => error.failure(),
             Self::View(error) => error.failure(),
+            Self::Origin(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
     }

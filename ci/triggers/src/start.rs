@@ -29,16 +29,29 @@ impl EventPayload {
     }
 }
 
-/// Returns whether a run executes a dependency's new version, which nobody has reviewed or chosen to run.
-fn is_dependency_update(run: &NewRun) -> bool {
-    let branch = run
-        .git_ref
-        .strip_prefix("refs/heads/")
-        .unwrap_or(&run.head_branch);
-    branch.starts_with(UPDATE_BRANCH_PREFIX) && run.event != "workflow_dispatch"
-}
-
 impl Triggers {
+    /// Returns whether a run executes a dependency's new version, which nobody has reviewed or chosen to run.
+    async fn is_dependency_update(
+        &self,
+        repository: &Repository,
+        source: &Source,
+        run: &NewRun,
+    ) -> Result<bool> {
+        let is_chosen = run.event == "workflow_dispatch" && run.actor_id != Some(ACTIONS_ACCOUNT);
+        if is_chosen || run.event == "merge_group" {
+            return Ok(false);
+        }
+        let branch = run
+            .git_ref
+            .strip_prefix("refs/heads/")
+            .unwrap_or(&run.head_branch);
+        let pulls = &self.reviews.pulls;
+        Ok(branch.starts_with(UPDATE_BRANCH_PREFIX)
+            || pulls
+                .contains_unaccepted_update(repository, &source.view, source.commit)
+                .await?)
+    }
+
     /// Returns whether anything can start a run in a repository.
     pub(crate) fn is_active(&self, repository: &Repository) -> bool {
         self.engine.config.enabled
@@ -144,7 +157,9 @@ impl Triggers {
         if run.head_sha.is_empty() {
             (run.head_sha, run.head_branch) = (run.sha.clone(), source.short_ref().to_owned());
         }
-        run.is_fork |= is_dependency_update(&run);
+        if !run.is_fork && !files.is_empty() {
+            run.is_fork = self.is_dependency_update(repository, source, &run).await?;
+        }
         let pusher = run
             .actor_id
             .filter(|_| ["push", "create"].contains(&run.event.as_str()));

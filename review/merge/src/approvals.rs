@@ -17,6 +17,10 @@ const STALE: &str = "Approvals of earlier changes no longer count.";
 const BY_SERVICE_ACCOUNT: &str = "A service account cannot approve.";
 const BY_INITIATOR: &str =
     "The people behind the job or service account that opened it cannot approve.";
+const BY_CONTRIBUTOR: &str =
+    "A bot opened it, so one of the people who pushed its changes counts as its author.";
+const UNKNOWN_CONTRIBUTOR: &str =
+    "It needs one more than usual, because a bot opened it and not all of its pushers are known.";
 const BY_PUSHER: &str = "The last pusher cannot approve.";
 const UNKNOWN_INITIATOR: &str =
     "It needs one more than usual, because no known person started the job that opened it.";
@@ -58,6 +62,25 @@ impl Tally<'_> {
         if self.verdicts.len() < before {
             self.notes.push(note);
         }
+    }
+
+    /// Treats one contributor to a bot's pull request as its author. Returns whether that takes one more
+    /// approval, because the author could be any of several approvers.
+    fn discount(&mut self, contributors: &Attribution) -> bool {
+        let approving = self
+            .with(Verdict::Approved)
+            .filter(|it| self.counts(it.reviewer) && !self.is_outdated(it))
+            .filter(|it| contributors.accounts.contains(&it.reviewer))
+            .count();
+        if contributors.has_unknown {
+            self.notes.push(UNKNOWN_CONTRIBUTOR);
+        } else if approving > 1 {
+            self.notes.push(BY_CONTRIBUTOR);
+        } else {
+            self.exclude(BY_CONTRIBUTOR, &contributors.accounts);
+            return false;
+        }
+        true
     }
 
     fn approvals(&self, required: u64) -> Requirement {
@@ -229,6 +252,15 @@ impl Merger {
             let pushers = self.reviews.last_pushers(repository, pull).await?;
             tally.exclude(BY_PUSHER, &pushers.accounts);
             last_push = Some(tally.last_push(&pushers));
+        }
+        let is_approved = tally.with(Verdict::Approved).next().is_some();
+        if is_approved
+            && !initiators.has_unknown
+            && (required > 0 || rule.require_code_owner_approval)
+            && self.pulls().is_automated(pull).await?
+            && tally.discount(&self.reviews.contributors(repository, pull).await?)
+        {
+            required = required.max(1) + 1;
         }
         if rule.enable_approvals_whitelist && required > 0 {
             let users = Vec::from_iter(rule.approvers.users.iter().copied());

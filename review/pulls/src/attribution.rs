@@ -16,7 +16,8 @@ use platform_db::{Batch, Db, Statement, sql};
 use platform_jobs::RefsPushed;
 
 use crate::limits::HEAD_PUSHERS;
-use crate::{Pull, Pulls};
+use crate::update_commits::for_commits;
+use crate::{Pull, Pulls, Revision, UPDATE_BRANCH_PREFIX};
 
 /// An `account_id` of 0 stands for a person who is not known.
 pub(crate) const TABLES: &str = "
@@ -72,6 +73,52 @@ impl Pulls {
                 .db()
                 .fetch_all(sql!(query, pull.issue.repository_id, pull.number()))
                 .await?;
+        }
+        self.attribute(accounts).await
+    }
+
+    /// Returns whether a bot or a service account opened a pull request, or it began as a dependency update.
+    #[boxed::future]
+    pub async fn is_automated(&self, pull: &Pull) -> Result<bool, DbError> {
+        if pull.head_branch.starts_with(UPDATE_BRANCH_PREFIX) {
+            return Ok(true);
+        }
+        let query = "SELECT id FROM users WHERE id = $1 AND name LIKE '%[bot]' \
+             UNION ALL SELECT account_id FROM service_token_issuers WHERE account_id = $1 \
+             UNION ALL SELECT c.id FROM pull_revisions r JOIN update_commits c ON c.repository_id = $2 \
+             AND c.kind = 'update' AND c.commit_id = r.head WHERE r.issue_id = $3 AND r.number = 1 LIMIT 1";
+        let query = sql!(
+            query,
+            pull.issue.author_id,
+            pull.head_repository,
+            pull.issue.id
+        );
+        Ok(self.db().fetch_optional::<i64>(query).await?.is_some())
+    }
+
+    /// Returns the people who pushed some revisions of a pull request, or any of `commits` as a branch's tip.
+    #[boxed::future]
+    pub async fn pushers_of(
+        &self,
+        pull: &Pull,
+        revisions: &[Revision],
+        mut commits: Vec<ObjectId>,
+    ) -> Result<Attribution, DbError> {
+        commits.extend(revisions.iter().map(|it| it.head));
+        let select = "SELECT commit_id, account_id FROM commit_pushers WHERE repository_id = $1";
+        let mut rows: Vec<(String, AccountId)> = Vec::new();
+        for query in for_commits(&sql!(select, pull.head_repository), "commit_id", &commits) {
+            rows.append(&mut self.db().fetch_all(query).await?);
+        }
+        let mut accounts = Vec::from_iter(rows.iter().map(|row| row.1));
+        // The first revision names the author, who need not have pushed it.
+        for revision in revisions.iter().filter(|it| it.number > 1) {
+            let head = revision.head.to_string();
+            match revision.actor.filter(|id| *id != ACTIONS_ACCOUNT) {
+                Some(actor) => accounts.push(actor),
+                None if rows.iter().any(|row| row.0 == head) => {}
+                None => accounts.push(UNKNOWN),
+            }
         }
         self.attribute(accounts).await
     }

@@ -38,6 +38,7 @@ mod rename;
 mod reviewers;
 mod schema;
 mod sync;
+mod update_commits;
 
 use std::sync::Arc;
 
@@ -102,7 +103,12 @@ impl Module for Pulls {
         // The store keeps its checks, so one that held the state would keep it alive for ever.
         let forge = self.state().forge.clone();
         let recorder = attribution::PushRecorder(forge.clone());
-        vec![Arc::new(refs::ReadOnlyRefs { forge }), Arc::new(recorder)]
+        let updates = update_commits::UpdateRecorder(Arc::downgrade(&self.tracker.state));
+        vec![
+            Arc::new(refs::ReadOnlyRefs { forge }),
+            Arc::new(recorder),
+            Arc::new(updates),
+        ]
     }
 
     fn branch_delegation(&self) -> Option<Arc<dyn BranchDelegation>> {

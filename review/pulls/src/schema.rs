@@ -16,6 +16,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("pushers and initiators", crate::attribution::TABLES),
         ("index of head branches", HEAD_BRANCH_INDEX),
         ("pushes by maintainers", crate::attribution::DELEGATED),
+        ("commits of updates", crate::update_commits::TABLE),
     ],
 };
 
@@ -92,6 +93,7 @@ impl PurgeStep for Purge {
         }
         for (table, key) in [
             ("commit_pushers", "id"),
+            ("update_commits", "id"),
             ("pull_initiators", "id"),
             ("pull_revisions", "id"),
             ("pulls", "issue_id"),

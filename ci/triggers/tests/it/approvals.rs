@@ -155,3 +155,104 @@ async fn a_jobs_push_makes_the_person_behind_it_the_last_pusher() {
     approve_and_merge(&world, "bob", "The last pusher cannot approve").await;
     approve_and_merge(&world, "alice", "").await;
 }
+
+/// Has bob propose a branch, and gives the pull request to the kind of account that the branch names.
+async fn open_as_bot(world: &World, number: u64, branch: &str) {
+    let (db, bot) = (&world.engine.db, domain::AccountId(7));
+    db.execute(domain::Accounts::create_bot(
+        bot,
+        "updates[bot]",
+        "",
+        db.now(),
+    ))
+    .await
+    .unwrap();
+    let new = json!({"content": "eA==", "new_branch": branch});
+    world
+        .send("bob", &format!("POST /contents/update{number}"), new, 201)
+        .await;
+    world.open("bob", branch).await;
+    let author = match branch {
+        "bot" => Some(bot),
+        "service" => {
+            let account = world.forge.user("robot").await.id;
+            let issuer =
+                "INSERT INTO service_token_issuers (account_id, issuer_id) VALUES ($1, $2)";
+            db.execute(sql!(issuer, account, bot)).await.unwrap();
+            Some(account)
+        }
+        _ => None,
+    };
+    let reassign = "UPDATE issues SET author_id = COALESCE($1, author_id) WHERE number = $2";
+    db.execute(sql!(reassign, author, number)).await.unwrap();
+}
+
+#[tokio::test]
+async fn nobody_approves_alone_what_they_added_to_a_bots_pull_request() {
+    let world = start().await;
+    change(
+        &world,
+        "PUT /collaborators/carol",
+        json!({"permission": "write"}),
+    )
+    .await;
+    dispatch(&world).await;
+    open_as_job(&world, &next_token(&world).await).await;
+    let branches = ["a", "bot", "service", "devflow/updates/renovate"];
+    for (number, branch) in (1_u64..).zip(branches) {
+        let send = async |user: &str, action: &str, status| {
+            world.forge.run_jobs().await;
+            let body = json!({"event": "APPROVED", "do": "merge"});
+            world
+                .send(
+                    user,
+                    &format!("POST /pulls/{number}/{action}"),
+                    body,
+                    status,
+                )
+                .await
+                .text()
+        };
+        if number > 1 {
+            open_as_bot(&world, number, branch).await;
+        }
+        // The later push does not hide carol's.
+        for user in ["carol", "bob"] {
+            let file = json!({"content": "eA==", "branch": branch});
+            world
+                .send(user, &format!("POST /contents/{user}{number}"), file, 201)
+                .await;
+        }
+        send("carol", "reviews", 200).await;
+        let refusal = send("carol", "merge", 405).await;
+        assert!(
+            refusal.contains("counts as its author"),
+            "{branch}: {refusal}"
+        );
+    }
+    // Two contributors confirm each other.
+    world
+        .send(
+            "bob",
+            "POST /pulls/2/reviews",
+            json!({"event": "APPROVED"}),
+            200,
+        )
+        .await;
+    world
+        .send("bob", "POST /pulls/2/merge", json!({"do": "merge"}), 200)
+        .await;
+    // Merging the base into the branch is no contribution.
+    world.forge.run_jobs().await;
+    world.call("alice", "POST /pulls/1/update", 200).await;
+    world
+        .send(
+            "carol",
+            "POST /pulls/1/reviews",
+            json!({"event": "REQUEST_CHANGES", "body": "No"}),
+            200,
+        )
+        .await;
+    world.forge.run_jobs().await;
+    approve_and_merge(&world, "alice", "").await;
+}

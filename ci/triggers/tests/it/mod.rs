@@ -25,6 +25,7 @@ mod others;
 mod pulls;
 mod push;
 mod schedule;
+mod updates;
 
 use std::collections::BTreeSet;
 use std::ops::Deref;
@@ -79,6 +80,7 @@ fn modules(engine: &Engine) -> Vec<Box<dyn Module>> {
     vec![
         Box::new(engine.clone()),
         Box::new(Triggers::new(engine, &reviews)),
+        Box::new(ci_deployments::Deployments::new(engine)),
         Box::new(RegistryModule::new(&registry)),
         Box::new(UpstreamModule::new(&upstreams)),
         Box::new(OciModule::new(&engine.state, &upstreams)),
