@@ -38,7 +38,9 @@ impl Context {
             failures += usize::from(found.is_err());
             // A later remote could describe another package under one of this remote's names.
             let has_failed = found.as_ref().is_err_and(|it| it.status.is_server_error());
-            if has_failed && self.server.upstreams.is_private(remote) {
+            let may_skip =
+                remote.settings.skip_when_down && !self.server.upstreams.is_private(remote);
+            if has_failed && !may_skip {
                 break;
             }
             for (name, entry) in found.unwrap_or_default() {

@@ -80,11 +80,18 @@ pub struct RemoteSettings {
     pub denied_means_missing: bool,
     /// A path that the upstream must serve before anything counts as missing; may be empty.
     pub access_check_path: String,
+    /// Whether a later remote may respond for a merged name that is new to this one while its upstream fails.
+    #[serde(default = "older_remotes_are_skipped")]
+    pub skip_when_down: bool,
     /// The public key that must have signed the upstream's indexes; may be empty. The type checks it.
     pub signing_key: String,
     /// The treatment of cached versions that the upstream removes.
     #[serde(default = "RemovedVersions::of_older_remotes")]
     pub removed_versions: RemovedVersions,
+}
+
+fn older_remotes_are_skipped() -> bool {
+    true
 }
 
 impl Default for RemoteSettings {
@@ -99,6 +106,7 @@ impl Default for RemoteSettings {
             idle_timeout_seconds: 0,
             denied_means_missing: true,
             access_check_path: String::new(),
+            skip_when_down: false,
             signing_key: String::new(),
             removed_versions: RemovedVersions::Keep,
         }

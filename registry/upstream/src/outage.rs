@@ -1,6 +1,7 @@
 //! Whether a later remote of a virtual registry may respond in place of one that has failed.
 //!
 //! Anybody can publish a private package's name at a public upstream, so a private remote is never skipped.
+//! An address does not prove that a remote is public, so skipping one for new content also needs `skip_when_down`.
 
 use platform_db::{SqlBuilder, sql};
 use url::Host;
@@ -69,7 +70,8 @@ impl Upstreams {
     }
 
     /// Whether the next of `all` remotes may be asked after this one's upstream has failed. This one must not be
-    /// private. If it has served the package, only a version that has come from another remote alone is asked for.
+    /// private. Unless it has `skip_when_down` and has never served the package, the content must have come from
+    /// another remote before.
     #[boxed::future]
     pub async fn may_skip(
         &self,
@@ -81,7 +83,9 @@ impl Upstreams {
         if self.is_private(remote) || self.has_served(remote, name, version).await? {
             return Ok(false);
         }
-        if version.is_none() || !self.has_served(remote, name, None).await? {
+        if remote.settings.skip_when_down
+            && (version.is_none() || !self.has_served(remote, name, None).await?)
+        {
             return Ok(true);
         }
         for other in all {

@@ -64,6 +64,11 @@ impl RegistryOptions {
                 "access_check_path",
                 self.access_check_path.is_some(),
             ),
+            (
+                Kind::Remote,
+                "skip_when_down",
+                self.skip_when_down.is_some(),
+            ),
             (Kind::Virtual, "owners", self.owners.is_some()),
             (Kind::Virtual, "remotes", self.remotes.is_some()),
             (Kind::Virtual, "allow", self.allow.is_some()),
@@ -111,6 +116,7 @@ impl RegistryOptions {
                 .denied_means_missing
                 .unwrap_or(old.denied_means_missing),
             access_check_path: self.access_check_path.unwrap_or(old.access_check_path),
+            skip_when_down: self.skip_when_down.unwrap_or(old.skip_when_down),
             signing_key: self.signing_key.unwrap_or(old.signing_key),
             removed_versions: self.removed_versions.unwrap_or(old.removed_versions),
             ..old

@@ -40,6 +40,7 @@ pub(super) struct RegistryForm {
     idle_timeout_seconds: Option<String>,
     denied_means_missing: bool,
     access_check_path: Option<String>,
+    skip_when_down: bool,
     signing_key: Option<String>,
     removed_versions: Option<RemovedVersions>,
     owners: Option<String>,
@@ -79,6 +80,7 @@ impl From<RegistryOptions> for RegistryForm {
             idle_timeout_seconds: number(options.idle_timeout_seconds.filter(|it| *it > 0)),
             denied_means_missing: options.denied_means_missing.unwrap_or_default(),
             access_check_path: options.access_check_path,
+            skip_when_down: options.skip_when_down.unwrap_or_default(),
             signing_key: options.signing_key,
             removed_versions: options.removed_versions,
             owners: list(options.owners, " "),
@@ -152,6 +154,7 @@ impl RegistryForm {
                 idle_timeout_seconds: limit("idle_timeout_seconds", &self.idle_timeout_seconds)?,
                 denied_means_missing: Some(self.denied_means_missing),
                 access_check_path: Some(text(&self.access_check_path)),
+                skip_when_down: Some(self.skip_when_down),
                 signing_key: Some(text(&self.signing_key)),
                 removed_versions: self.removed_versions,
                 ..common
@@ -260,6 +263,14 @@ impl RegistryForm {
         let denied = denied.hint("With credentials, this needs a file that proves access.");
         let check = Field::text("access_check_path", "File that proves access");
         let hint = "The path of a private file below the upstream URL. While it cannot be read, no name counts as missing.";
+        let skip = Field::checkbox(
+            "skip_when_down",
+            "Skip this remote while it is down",
+            self.skip_when_down,
+        );
+        let skip = skip.hint(
+            "Only for a public upstream: a later remote may then serve merged names in its place.",
+        );
         form.field(filled(response, &self.response_timeout_seconds))
             .field(filled(
                 idle.hint("20 if empty."),
@@ -267,6 +278,7 @@ impl RegistryForm {
             ))
             .field(denied)
             .field(filled(check.hint(hint), &self.access_check_path))
+            .field(skip)
     }
 
     fn virtual_fields(&self, form: Form, subject: Subject<'_>) -> Form {

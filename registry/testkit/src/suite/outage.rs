@@ -19,13 +19,15 @@ pub(super) async fn assert_private_remotes_are_not_replaced<F: Fixture>(h: &Harn
     let Settings::Remote(settings) = &public.settings else {
         panic!("the registry is not a remote");
     };
-    // Unlike 503, these statuses are not retried. The last remote is private only because it refuses.
-    for (status, username) in [(501, "reader"), (403, "reader"), (401, "")] {
+    // Unlike 503, these statuses are not retried. The third remote is private only because it refuses, and
+    // nothing shows that the last one is.
+    for (status, username) in [(501, "reader"), (403, "reader"), (401, ""), (505, "")] {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url: Uri = settings.url.parse().unwrap();
         let private = RemoteSettings {
             url: format!("http://{}{}", listener.local_addr().unwrap(), url.path()),
             username: username.to_owned(),
+            skip_when_down: status != 505,
             ..settings.clone()
         };
         let code = StatusCode::from_u16(status).unwrap();

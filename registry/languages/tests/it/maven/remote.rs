@@ -160,6 +160,7 @@ async fn a_merged_artifact_has_the_versions_of_all_sources() {
         let remote = RemoteSettings {
             url: upstream.url.clone(),
             max_age_seconds: 0,
+            skip_when_down: true,
             ..RemoteSettings::default()
         };
         let remote = h
@@ -203,6 +204,18 @@ async fn a_merged_artifact_has_the_versions_of_all_sources() {
 
 #[tokio::test]
 async fn a_public_remote_that_fails_is_skipped_except_for_packages_that_it_has_served() {
+    fail_the_first_remote(true).await;
+}
+
+#[tokio::test]
+async fn by_default_a_remote_that_fails_is_skipped_only_for_what_another_has_served() {
+    fail_the_first_remote(RemoteSettings::default().skip_when_down).await;
+    assert!(!RemoteSettings::default().skip_when_down);
+    let released: RemoteSettings = serde_json::from_str("{}").unwrap();
+    assert!(released.skip_when_down);
+}
+
+async fn fail_the_first_remote(skip_when_down: bool) {
     let h = Harness::start(crate::registry_languages::ALL).await;
     let (first, second) = (StaticUpstream::start().await, StaticUpstream::start().await);
     let mut rules = VirtualSettings {
@@ -216,6 +229,7 @@ async fn a_public_remote_that_fails_is_skipped_except_for_packages_that_it_has_s
         }
         let settings = RemoteSettings {
             url: upstream.url.clone(),
+            skip_when_down,
             ..RemoteSettings::default()
         };
         rules.remotes.push(
@@ -228,8 +242,15 @@ async fn a_public_remote_that_fails_is_skipped_except_for_packages_that_it_has_s
         .await;
     let get = async |file: &str| h.get(&format!("/api/registries/alice/all/g/{file}")).await;
     assert_eq!(get("a/1/a-1.pom").await.text(), "first");
+    second.put("/g/c/1/c-1.jar", "second");
+    expect(200, get("c/1/c-1.jar").await);
     first.set_down(true);
+    assert_eq!(get("c/1/c-1.jar").await.text(), "second");
     expect(502, get("a/1/a-1.jar").await);
     expect(502, get("a/2/a-2.jar").await);
-    assert_eq!(get("b/1/b-1.jar").await.text(), "second");
+    let new = expect(
+        if skip_when_down { 200 } else { 502 },
+        get("b/1/b-1.jar").await,
+    );
+    assert_eq!(new.text() == "second", skip_when_down);
 }
