@@ -123,7 +123,7 @@ fn sources<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<KnowledgeSource>, 
     let names: Vec<String> = or_default(input)?;
     names
         .into_iter()
-        .map(|it| any_case(it.into_deserializer()))
+        .map(|it| KnowledgeSource::deserialize(it.to_lowercase().into_deserializer()))
         .collect()
 }
 

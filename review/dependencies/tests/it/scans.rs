@@ -107,7 +107,7 @@ async fn new_advisories_reach_branches_and_pull_requests() {
     let finding = vulnerable().await;
     assert_eq!(
         finding.description,
-        "b 1.0.0 is affected by CVE-b. It is required through a."
+        "b 1.0.0 is affected by CVE-b. Its severity is unrated. It is required through a."
     );
     assert_eq!(finding.remediation, "Upgrade b to 2.0.0 or later.");
     assert!(

@@ -235,6 +235,16 @@ impl Matcher<'_> {
             return Ok(());
         };
         let is_current = stored.is_current(self.target.scope);
+        // A tool that scanned a changed working tree has reported a line that its commit lacks.
+        let is_misplaced = index.with_key(&stored.content_key).any(|position| {
+            line_anchor(&reported[position].finding).is_some_and(|it| {
+                it.1.split_once(':').map(|it| it.1) != anchor.split_once(':').map(|it| it.1)
+            })
+        });
+        if is_misplaced && stored.dismissed_at.is_none() {
+            self.match_untraceable(stored);
+            return Ok(());
+        }
         // Code that was removed or never merged passes on a dismissal only together with its context.
         let is_own = stored.pull_number == self.target.scope && stored.dismissed_at.is_none();
         for file in files {

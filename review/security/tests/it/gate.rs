@@ -131,6 +131,9 @@ async fn the_gate_judges_the_deployed_commit_and_respects_dismissals() {
         std::fs::remove_file(h.forge.path("alice/app").join("app.py")).ok();
         let moved = h.push("alice/app", "main", &[("moved.py", &text)]).await;
         assert_refused(&deploy(&h, "live", &moved).await, cause);
+        // The scan of the default branch records the rename. The next version is too different to show it.
+        h.clock.advance(Config::default().scan_delay);
+        h.forge.run_jobs().await;
     }
 }
 
