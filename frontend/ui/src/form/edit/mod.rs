@@ -17,6 +17,7 @@ use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use frontend_core::auth::Session;
 use http::{Method, StatusCode};
 use maud::{Markup, html};
 
@@ -285,14 +286,25 @@ pub(crate) async fn run(visitor: &Visitor, request: Request, next: Next) -> Resp
     if editing.origin.is_none() {
         return next.run(request).await;
     }
-    let (parts, body) = request.into_parts();
+    let (mut parts, body) = request.into_parts();
     let mut response = next
         .clone()
         .run(Request::from_parts(parts.clone(), body))
         .await;
     let restart = editing.state().restart.take();
     if let Some(body) = restart {
-        response = next.run(Request::from_parts(parts, Body::from(body))).await;
+        // The save that held the lock may have changed the account itself.
+        response = match Session::of(visitor.state(), &parts.headers).await {
+            Ok(Session { viewer, .. }) => {
+                parts.extensions.insert(viewer.clone());
+                parts.extensions.insert(Visitor {
+                    viewer,
+                    ..visitor.clone()
+                });
+                next.run(Request::from_parts(parts, Body::from(body))).await
+            }
+            Err(error) => PageError::from(error).into_response(),
+        };
     }
     let lock = editing.state().lock.take();
     if let Some(key) = lock {

@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::response::Response;
 use frontend_core::auth::Session;
-use frontend_core::request::{Peer, Scheme};
+use frontend_core::request::{Peer, RequestId, Scheme};
 use http::{HeaderMap, StatusCode, header};
 use tower::ServiceExt;
 
@@ -25,6 +25,7 @@ pub(super) struct Origin {
     headers: HeaderMap,
     peer: Peer,
     scheme: Option<Scheme>,
+    id: Option<RequestId>,
 }
 
 impl Origin {
@@ -33,6 +34,7 @@ impl Origin {
             headers: request.headers().clone(),
             peer: Peer::of(request.extensions()),
             scheme: request.extensions().get().copied(),
+            id: request.extensions().get().copied(),
         }
     }
 }
@@ -98,6 +100,9 @@ async fn render(
     let extensions = request.extensions_mut();
     if let Some(scheme) = origin.scheme {
         extensions.insert(scheme);
+    }
+    if let Some(id) = origin.id {
+        extensions.insert(id);
     }
     extensions.insert(origin.peer);
     extensions.insert(visitor.base().clone());
