@@ -17,7 +17,7 @@ pub use downloadable::{Downloadable, authenticate_download};
 pub use former_name::redirect_former_name;
 use http::StatusCode;
 use http::request::Parts;
-pub use organization::{Anyone, Billing, Members, Org, OrgAudience, Owners};
+pub use organization::{Anyone, Billing, Creators, Members, Org, OrgAudience, Owners};
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

@@ -17,6 +17,17 @@ use crate::permission::{markers, path_parameters, redirect};
 pub trait OrgAudience: Send + Sync {
     /// The audience that the viewer must be in.
     const AUDIENCE: Audience;
+    /// A permission that a token may name instead of the organisation's scope. The handler checks it.
+    const ALTERNATIVE: Option<TokenPermission> = None;
+}
+
+/// Everyone who may see the organisation, on a route that creates a repository in it.
+#[derive(Clone, Copy, Debug)]
+pub struct Creators;
+
+impl OrgAudience for Creators {
+    const AUDIENCE: Audience = Audience::Anyone;
+    const ALTERNATIVE: Option<TokenPermission> = Some(TokenPermission::Administration);
 }
 
 markers! {
@@ -51,13 +62,17 @@ impl<A: OrgAudience> Org<A> {
             false => Level::Write,
         };
         let permission = parts.extensions.get::<TokenPermission>().copied();
-        ApiError::require(authorize_organization_part(
-            viewer,
-            A::AUDIENCE,
-            level,
-            permission.filter(|it| it.category() == Category::Organization),
-            &namespace,
-        ))?;
+        let has_alternative = (viewer.signed_in().zip(A::ALTERNATIVE))
+            .is_some_and(|(who, it)| who.scopes.permissions().contains_key(&it));
+        if !(has_alternative && namespace.is_visible_to(viewer)) {
+            ApiError::require(authorize_organization_part(
+                viewer,
+                A::AUDIENCE,
+                level,
+                permission.filter(|it| it.category() == Category::Organization),
+                &namespace,
+            ))?;
+        }
         Ok(Self {
             namespace,
             audience: PhantomData,

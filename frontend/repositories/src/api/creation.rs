@@ -9,7 +9,7 @@ use domain::tokens::{Level, TokenPermission};
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::{self, permitted};
 use frontend_core::api::{ApiError, SiteAdmin, require_one_of};
-use frontend_core::permission::{Anyone, Org, Read, Repo};
+use frontend_core::permission::{Creators, Org, Read, Repo};
 use frontend_core::request::BaseUrl;
 use frontend_core::setup::{RepositorySetups, SettingsKind};
 use frontend_core::{AppState, Committer};
@@ -84,7 +84,7 @@ pub(super) async fn in_organization(
     Extension(base): Extension<BaseUrl>,
     Extension(setups): Extension<RepositorySetups>,
     committer: Committer,
-    org: Org<Anyone>,
+    org: Org<Creators>,
     Body(body): Body<CreateRepoOption>,
 ) -> Created {
     create(&state, &committer, &base, &setups, org.into_inner(), &body).await
@@ -105,7 +105,7 @@ pub(super) async fn in_organization_deprecated(
     base: Extension<BaseUrl>,
     setups: Extension<RepositorySetups>,
     committer: Committer,
-    org: Org<Anyone>,
+    org: Org<Creators>,
     body: Body<CreateRepoOption>,
 ) -> Created {
     in_organization(state, base, setups, committer, org, body).await

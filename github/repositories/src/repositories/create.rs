@@ -9,7 +9,7 @@ use domain::{Namespace, Slice, TeamId};
 use frontend_core::Committer;
 use frontend_core::api::ApiError;
 use frontend_core::api::lookup::{namespace, permitted};
-use frontend_core::permission::{Anyone, Org, Read, Repo};
+use frontend_core::permission::{Creators, Org, Read, Repo};
 use frontend_repositories::{InitialFiles, TemplateItems, edit, fork_owner, remove_on_error};
 use git_store::View;
 use github_core::models::Repository;
@@ -34,7 +34,7 @@ async fn for_user(cx: Context, committer: Committer, Body(body): Body<Settings>)
 async fn for_organization(
     cx: Context,
     committer: Committer,
-    org: Org<Anyone>,
+    org: Org<Creators>,
     Body(body): Body<Settings>,
 ) -> Result {
     create(&cx, &committer, org.into_inner(), &body).await
