@@ -74,7 +74,11 @@ impl Walk<'_> {
             .get("/acme/app.git/info/refs?service=git-upload-pack")
             .await;
         assert_eq!(refs.status, 200);
-        rows.insert(("refs".to_owned(), refs.text()));
+        let refs = refs.text();
+        let words = refs
+            .split_whitespace()
+            .filter(|it| !it.starts_with("session-id="));
+        rows.insert(("refs".to_owned(), words.collect()));
         rows
     }
 

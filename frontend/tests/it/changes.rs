@@ -324,6 +324,7 @@ async fn a_person_edits_a_file_on_a_page() {
     assert_eq!(log(&work, "origin/main", "%an: %s").await, "alice: mend it");
     // The page is old now: what was written is kept on it.
     let stale = send(&token, "docs/guide.md", "save").await;
-    assert_eq!(stale.status, 404, "{}", stale.text());
+    assert_eq!(stale.status, 409, "{}", stale.text());
+    assert!(stale.text().contains("was deleted or renamed"));
     assert!(stale.text().contains("more &amp; more"), "{}", stale.text());
 }

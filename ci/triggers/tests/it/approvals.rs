@@ -1,7 +1,9 @@
 //! A job's token does not let one person satisfy a required approval.
 
+use domain::permissions::AccessLevel;
 use platform_db::sql;
 use platform_testkit::api;
+use platform_testkit::automations::set_level;
 use serde_json::{Value, json};
 
 use crate::ci_triggers::{World, add, change};
@@ -190,12 +192,7 @@ async fn open_as_bot(world: &World, number: u64, branch: &str) {
 #[tokio::test]
 async fn nobody_approves_alone_what_they_added_to_a_bots_pull_request() {
     let world = start().await;
-    change(
-        &world,
-        "PUT /collaborators/carol",
-        json!({"permission": "write"}),
-    )
-    .await;
+    set_level(&world.forge, "alice/project", "carol", AccessLevel::Write).await;
     dispatch(&world).await;
     open_as_job(&world, &next_token(&world).await).await;
     let branches = ["a", "bot", "service", "devflow/updates/renovate"];

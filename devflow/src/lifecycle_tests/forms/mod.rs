@@ -143,8 +143,11 @@ impl Place<'_> {
         if let Some(typed) = others.get(1) {
             let response = stale.with(&name, typed).submit(self.browser).await;
             let html = response.text();
-            let expected = changed.with(&name, typed).shown();
-            let is_kept = Form::editing(&html).iter().any(|it| it.shown() == expected);
+            // Fields that are linked to the edited one keep what the user saw.
+            let expected = [&changed, &stale].map(|it| it.with(&name, typed).shown());
+            let is_kept = Form::editing(&html)
+                .iter()
+                .any(|it| expected.contains(&it.shown()));
             if response.status != 409 || !html.contains("Current value") || !is_kept {
                 return Err(format!(
                     "a conflict in {name} gave {}; input kept: {is_kept}",

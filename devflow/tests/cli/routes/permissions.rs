@@ -174,12 +174,13 @@ impl Walk<'_> {
     /// Sends a call with tokens that must get nothing from it.
     async fn refuse(&mut self, call: &Call<'_>, rule: &str, elsewhere: &str) {
         let response = self.send(call, &call.scopes(rule).0).await;
-        self.check(
-            [401, 403].contains(&response.status),
-            call,
-            &format!("without {rule}"),
-            &response,
-        );
+        // The permission for a finding depends on its scope, and GitHub's search refuses with 422.
+        let is_refused = match response.status {
+            404 => call.is_among("GET:~/security/findings/{id}*"),
+            422 => response.text().contains("you may not read its code"),
+            status => [401, 403].contains(&status),
+        };
+        self.check(is_refused, call, &format!("without {rule}"), &response);
 
         let reveals = |response: &Response| {
             ["app", "old", "image"]

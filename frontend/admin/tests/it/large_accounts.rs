@@ -66,12 +66,16 @@ async fn the_page_shows_the_last_measurement_with_its_age_and_never_a_missing_on
     clock.advance(5 * MINUTE);
     let page = browser.page("/user/settings/usage").await;
     assert_has(&page, &["781.3 KiB", "5 minutes ago"]);
+    // Each read of an old measurement starts a job, so only the first is sure to see it.
+    forge.run_jobs().await;
+    resize(&forge, 2 << 20).await;
+    clock.advance(5 * MINUTE);
     let old = usage(&forge).await;
-    assert_eq!(old["used"], BYTES);
+    assert_eq!(old["used"], BYTES - 100 + (1 << 20));
     assert!(old["measured_at"].is_string());
     forge.run_jobs().await;
     let new = usage(&forge).await;
-    assert_eq!(new["used"], BYTES - 100 + (1 << 20));
+    assert_eq!(new["used"], BYTES - 100 + (2 << 20));
     assert!(new["measured_at"].as_str() > old["measured_at"].as_str());
 }
 

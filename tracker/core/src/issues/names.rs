@@ -168,7 +168,11 @@ impl Editor<'_> {
                 .tracker
                 .find_user(viewer, Some(self.repository), &name)
                 .await?;
-            ids.push(found.ok_or_else(|| invalid(format!("the user {name:?} does not exist")))?);
+            ids.push(found.ok_or_else(|| {
+                invalid(format!(
+                    "invalid `assignees`: the user {name:?} does not exist"
+                ))
+            })?);
         }
         Ok(ids)
     }

@@ -110,7 +110,10 @@ const READ: [JobPermission; 3] = [
 
 /// Parts of the names of mutations, and the permissions of which a token needs one. The first match counts.
 const PERMISSIONS: [(&str, &[TokenPermission]); 5] = [
-    ("Repository deleteIssue", &[TokenPermission::Administration]),
+    (
+        "Repository deleteIssue$",
+        &[TokenPermission::Administration],
+    ),
     (
         "Ref$ Branch$ merge Merge revert",
         &[TokenPermission::Contents],

@@ -200,7 +200,13 @@ async fn the_minimum_age_counts_from_the_first_sight_or_last_modified() {
     h.clock.advance(HOUR * 24);
     h.bob.assert_pulls(name, "v1", &second).await;
 
-    let (signature, old) = (Image::new("signature"), Image::new("old"));
+    // An image does not become a signature by its tag.
+    let (mut signature, old) = (Image::new("signature"), Image::new("old"));
+    hub.put("app", &first.cosign_tag(), &signature);
+    let disguised = h.bob.manifest("GET", name, &first.cosign_tag()).await;
+    disguised.fails(403, "DENIED");
+    signature.manifest["layers"][0]["mediaType"] =
+        json!("application/vnd.dev.cosign.simplesigning.v1+json");
     hub.put("app", &second.cosign_tag(), &signature);
     h.bob
         .assert_pulls(name, &second.cosign_tag(), &signature)
