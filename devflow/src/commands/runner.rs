@@ -53,6 +53,12 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
             .flatten()
             .chain(&config.secret_files)
             .filter_map(|path| path.canonicalize().ok());
+        if arguments.attached {
+            // The runner of the server's previous start may still be cleaning up after a job.
+            shutdown
+                .run_until_cancelled(Runner::wait_for_directory(&config.data))
+                .await;
+        }
         let connect = Runner::connect(
             config.runner,
             &config.data,

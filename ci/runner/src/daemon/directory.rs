@@ -34,6 +34,12 @@ impl Directory {
         }
     }
 
+    /// Returns whether a process holds the lock.
+    pub(super) fn is_in_use(data: &Path) -> bool {
+        File::open(data.join("runner/lock"))
+            .is_ok_and(|lock| matches!(lock.try_lock(), Err(TryLockError::WouldBlock)))
+    }
+
     pub(super) fn credentials(&self) -> Option<Credentials> {
         serde_json::from_slice(&fs::read(self.path.join("credentials.json")).ok()?).ok()
     }

@@ -75,6 +75,17 @@ impl std::fmt::Debug for Runner {
 }
 
 impl Runner {
+    /// Waits until no runner uses `data`.
+    #[boxed::future]
+    pub async fn wait_for_directory(data: &Path) {
+        if Directory::is_in_use(data) {
+            tracing::info!("waiting for the previous runner to finish");
+        }
+        while Directory::is_in_use(data) {
+            tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+        }
+    }
+
     /// Registers, unless `data` has credentials that the server accepts, and removes what a crash has
     /// left. Sandboxes see neither `data` nor `hidden`.
     #[boxed::future]
