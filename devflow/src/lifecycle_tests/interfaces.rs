@@ -182,7 +182,7 @@ impl Walk<'_> {
     async fn check_interrupted_push(&mut self) {
         let site = &self.interpreter.site;
         let event = Event::new("tag_protection.override", "acme/app").detail("unmet", "creation");
-        PendingEvents::begin(&site.forge.forge.db, vec![event])
+        PendingEvents::begin(&site.forge.frontend().forge().db, vec![event])
             .await
             .unwrap();
         site.advance(Duration::from_secs(300)).await;
