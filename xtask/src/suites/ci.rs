@@ -26,7 +26,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
     for name in BROWSER {
         results.push((name, runner.run(find(name)?)?));
     }
-    let sql = postgres::run_changed(&runner, LATEST_RELEASE)?;
+    let sql = postgres::run_changed(&runner, postgres::LAST_FULL_PASS)?;
     results.extend(sql.map(|result| ("changed SQL on PostgreSQL", result)));
     println!();
     let mut total = Counts::default();
