@@ -82,7 +82,7 @@ impl Runner {
             tracing::info!("waiting for the previous runner to finish");
         }
         while Directory::is_in_use(data) {
-            tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+            sleep(Duration::from_millis(200)).await;
         }
     }
 

@@ -59,6 +59,17 @@ fn serve_with_a_runner_turns_a_pushed_workflow_green() {
     forge.server.stop().unwrap();
     let lock = fs::File::open(forge.sandbox.root().join("data/runner/lock")).unwrap();
     wait_for("the runner to end", || lock.try_lock().ok());
+
+    // The runner of the next start waits for one that is slow to end.
+    forge.server.restart().unwrap();
+    let log = || fs::read_to_string(forge.server.log()).unwrap();
+    wait_for("the next runner", || {
+        log().find("waiting for the previous runner")
+    });
+    drop(lock);
+    let workflow = "on: push\njobs: {one: {runs-on: ubuntu-latest, steps: [run: 'true']}}";
+    let run = forge.push(&[(".github/workflows/ci.yaml", workflow)]);
+    forge.expect(&run, "success");
 }
 
 #[test]

@@ -22,6 +22,7 @@ pub(super) fn invalid(field: &'static str, rule: impl Into<String>) -> UpstreamE
 
 impl RegistryOptions {
     /// Refuses the fields of the other kind.
+    #[expect(clippy::too_many_lines, reason = "one row for each field")]
     fn check_kind(&self, kind: Kind) -> Result<(), UpstreamError> {
         let fields = [
             (Kind::Remote, "url", self.url.is_some()),
