@@ -2,6 +2,7 @@
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -27,6 +28,8 @@ use crate::{Committed, Fault, Machine, Metrics, SnapshotRead, SnapshotWrite};
 #[derive(Clone)]
 pub(crate) struct SharedMachine {
     machine: Arc<Mutex<Option<Box<dyn Machine>>>>,
+    /// The highest index that the machine has begun to apply.
+    pub(crate) applying: Arc<AtomicU64>,
     runtime: Runtime,
 }
 
@@ -73,6 +76,7 @@ impl SharedMachine {
     pub(crate) fn new(machine: Box<dyn Machine>, runtime: Runtime) -> Self {
         Self {
             machine: Arc::new(Mutex::new(Some(machine))),
+            applying: Arc::default(),
             runtime,
         }
     }
@@ -200,6 +204,9 @@ impl StateMachine {
         }
         let marker = Bytes::from(encode(&v1::Marker::new(Some(&last), &membership)));
         self.membership = Some(membership);
+        self.machine
+            .applying
+            .fetch_max(last.index(), Ordering::SeqCst);
         let expected = piece.entries.len();
         let count = u32::try_from(expected).unwrap_or(u32::MAX);
         let entries = piece.entries;
@@ -303,6 +310,8 @@ impl RaftStateMachine<Types> for StateMachine {
         let membership = meta.last_membership.clone();
         let marker = v1::Marker::new(meta.last_log_id.as_ref(), &membership);
         let marker = Bytes::from(encode(&marker));
+        let last = meta.last_log_id.map_or(0, |id| id.index());
+        self.machine.applying.fetch_max(last, Ordering::SeqCst);
         self.machine
             .call(move |machine| install(machine, snapshot, marker))
             .await?;

@@ -43,6 +43,12 @@ pub enum Mutation {
     RemovedAreForgotten,
     /// Nodes get nothing from each other: copies that are missing or corrupt stay so.
     CopiesAreNotMade,
+    /// A node accepts a confirmation of any age.
+    ConfirmationsNeverExpire,
+    /// A node does not wait for the index that a scope has seen or its process has written.
+    FloorsAreIgnored,
+    /// Reading refs does not raise the floor of the metadata.
+    StampsAreIgnored,
 }
 
 impl Mutation {

@@ -18,7 +18,7 @@ use crate::observer::Observer;
 use crate::operator::Operator;
 use crate::places::Spread;
 use crate::trace::Trace;
-use crate::workload::Client;
+use crate::workload::{Client, scopes};
 use crate::world::{Shape, World};
 
 /// How often replicas are held against each other.
@@ -151,6 +151,7 @@ async fn play(plan: &Plan, observer: &Observer, recorder: &Recorder) -> anyhow::
         clients.push(enter(number, plan, &world, recorder)?);
     }
     let repositories = clients[0].prepare().await?;
+    let scopes = scopes::start(plan, &world).await?;
     network.break_rule(plan.shape.broken);
     let stop = Arc::new(AtomicBool::new(false));
     let reviving = clients
@@ -172,7 +173,7 @@ async fn play(plan: &Plan, observer: &Observer, recorder: &Recorder) -> anyhow::
     }
     let struck = Nemesis::new(plan).run(&mut world).await;
     stop.store(true, Ordering::Relaxed);
-    for task in beside {
+    for task in beside.into_iter().chain(scopes) {
         task.abort();
     }
     let mut clients = Vec::new();

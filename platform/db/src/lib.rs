@@ -33,8 +33,8 @@ pub use error::DbError;
 pub use failure::Failure;
 pub use page::{Page, Slice};
 pub use schema::{SCHEMA, Schema};
-pub use storage_node_api::ReadPoint;
 pub use storage_node_api::metadata::{Constraint, Guard, MigrateError, Statement, Value};
+pub use storage_node_api::{ReadPoint, scope};
 pub use value::{ToValue, random_id, time};
 pub use watch::Watch;
 

@@ -2,6 +2,7 @@
 
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
@@ -52,6 +53,46 @@ impl Group {
             Either::Left((result, _)) => result,
             Either::Right(((), _)) => Err(ReadError::Timeout { group, after }),
         }
+    }
+
+    /// Like [`read_index`](Self::read_index), but asks a quorum once and never the leader, so that a
+    /// hibernating group stays asleep.
+    pub async fn read_index_quietly(&self) -> Option<u64> {
+        let replica = &*self.replica;
+        if !replica.outboxes.may_ask_for_ends() {
+            return None;
+        }
+        replica
+            .applied_at_least(replica.quorum_point().await?)
+            .await
+            .ok()
+    }
+
+    /// Returns an index that every later read of the local machine includes.
+    pub fn applied_index(&self) -> u64 {
+        let metrics = self.replica.core.metrics();
+        metrics
+            .borrow_watched()
+            .last_applied
+            .map_or(0, |id| id.index())
+    }
+
+    /// Returns a committed index that no earlier read of the local machine has exceeded.
+    pub fn visible_index(&self) -> u64 {
+        self.replica
+            .machine
+            .applying
+            .load(Ordering::SeqCst)
+            .max(self.applied_index())
+    }
+
+    /// Makes the applied state durable, so that a restart has it without a leader. Returns whether it succeeded.
+    pub async fn sync_applied(&self) -> bool {
+        self.replica
+            .machine
+            .call(|machine| Ok(machine.sync()?))
+            .await
+            .is_ok()
     }
 
     /// Waits until the local machine has applied an index, which some other replica is known to

@@ -66,7 +66,7 @@ pub trait Metadata: Debug + Send + Sync {
 pub struct WatchCursor(pub u64);
 
 /// A value of a column or parameter. There are no floating-point numbers.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Value {
     /// SQL `NULL`.
     Null,

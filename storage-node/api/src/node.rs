@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::collect::{CollectOrder, CollectReport};
 use crate::content::{Receipt, Session};
 use crate::dump::{DumpOrder, DumpPart};
+use crate::freshness::{Bound, Confirmation, Indexed};
 use crate::health::HealthReport;
 use crate::map::{ClusterMap, MACHINE_VERSION};
 use crate::members::{MembersReport, TransferError};
@@ -68,6 +69,39 @@ pub trait Node: Debug + Send + Sync {
         point: ReadPoint,
         statement: Statement,
     ) -> Result<Rows, NodeFailure<QueryError>>;
+
+    /// Confirms how fresh this node's replica of a group is. From machine version 16 on.
+    async fn confirm(
+        &self,
+        group: GroupId,
+        _bound: Bound,
+    ) -> Result<Confirmation, NodeFailure<ReadError>> {
+        Err(NodeFailure::Failed(ReadError::Unavailable { group }))
+    }
+
+    /// Like [`read`](Self::read), with the position of the state. From machine version 16 on.
+    async fn read_indexed(
+        &self,
+        group: GroupId,
+        _point: ReadPoint,
+        _query: Query,
+    ) -> Result<Indexed<Answer>, NodeFailure<ReadError>> {
+        Err(NodeFailure::Failed(ReadError::Unavailable { group }))
+    }
+
+    /// Like [`query`](Self::query), with the position of the state. From machine version 16 on.
+    async fn query_indexed(
+        &self,
+        _point: ReadPoint,
+        _statement: Statement,
+    ) -> Result<Indexed<Rows>, NodeFailure<QueryError>> {
+        Err(NodeFailure::Failed(QueryError::Unavailable))
+    }
+
+    /// Returns for how long each replica has failed to catch up with a quorum. An earlier release fails.
+    async fn lags(&self) -> Result<Vec<(GroupId, Duration)>, NodeError> {
+        Ok(Vec::new())
+    }
 
     /// Commits a batch, or the migration that it carries, if this node leads the
     /// metadata group.

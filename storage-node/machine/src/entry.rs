@@ -12,6 +12,9 @@ const V1: u8 = 1;
 /// Bytes that most entries and replies fit into.
 const USUAL_BYTES: usize = 256;
 
+/// The most bytes that a stamp adds to an entry.
+const STAMP_BYTES: usize = 16;
+
 /// A request that is larger than an entry may be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("encode entry: it has {bytes} bytes, the limit is {limit}")]
@@ -28,6 +31,7 @@ pub fn encode_request(request: &Request) -> Result<Bytes, EntryTooLarge> {
         .expect("a request consists of what postcard encodes, into a vector that grows");
     let limit = match request.command {
         Command::Restore(_) | Command::Import(_) => MAX_BROUGHT_BYTES,
+        Command::Stamped { .. } => MAX_COMMAND_BYTES + STAMP_BYTES,
         _ => MAX_COMMAND_BYTES,
     };
     let bytes = entry.len();

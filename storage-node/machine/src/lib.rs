@@ -36,7 +36,7 @@ pub use apply::{Effects, apply};
 pub use entry::{EntryTooLarge, decode_reply, decode_request, encode_reply, encode_request};
 pub use fault::Fault;
 pub use live::live_chunks;
-pub use query::{is_unchanged, query};
+pub use query::{is_unchanged, query, stamp};
 pub use reader::{RANGE, Reader, Visit};
 pub use state_hash::recompute;
 pub use txn::{Changes, Write};

@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 
 use chunking::{BlobId, Manifest};
 use storage_node_api::event::Events;
+use storage_node_api::freshness::Stamp;
 use storage_node_api::limits::{EVENT_PAGE, EVENT_PAGE_BYTES, LIVE_PAGE_CHUNKS};
 use storage_node_api::order::{Answer, Query};
 use storage_node_api::refs::{Ref, RefList};
@@ -15,12 +16,17 @@ use crate::copy;
 use crate::fault::Fault;
 use crate::keys::{
     ArtefactsKey, BlobKey, BlobPartKey, CycleKey, EventKey, FeedKey, HeadKey, MapKey, PackKey,
-    RefKey, RepositoryKey, Seal,
+    RefKey, RepositoryKey, Seal, StampKey,
 };
 use crate::live::{listed_chunks, live_chunks};
 use crate::reader::{Reader, list, load};
 use crate::slots;
 use crate::value;
+
+/// Returns the stamp of a slot.
+pub fn stamp(state: &dyn Reader, slot: Slot) -> Result<Stamp, Fault> {
+    Ok(load(state, &StampKey(slot))?.unwrap_or_default())
+}
 
 /// Answers a query from a view of the group's state. How fresh the view is, is
 /// the caller's business.

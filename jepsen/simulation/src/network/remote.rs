@@ -1,9 +1,12 @@
+use std::time::Duration;
+
 use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef};
 use runtime::Random;
 use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::content::{Receipt, Session};
+use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::members::MembersReport;
@@ -54,6 +57,14 @@ impl Remote {
                 .trace
                 .event(format_args!("{from} gets a garbled chunk"));
             *chunk = [&[first ^ 1], rest].concat().into();
+        }
+    }
+
+    fn weakened(&self, point: ReadPoint) -> ReadPoint {
+        match point {
+            ReadPoint::AtLeast(_) if self.breaks(Mutation::FloorsAreIgnored) => ReadPoint::Stale,
+            ReadPoint::Linearizable if self.breaks(Mutation::ReadWithoutIndex) => ReadPoint::Stale,
+            point => point,
         }
     }
 
@@ -116,13 +127,17 @@ impl Node for Remote {
         if self.breaks(Mutation::RetryWithNewId) {
             request.id = self.fresh_id();
         }
-        if let Command::Push(push) = &mut request.command
+        let command = match &mut request.command {
+            Command::Stamped { command, .. } => command,
+            command => command,
+        };
+        if let Command::Push(push) = command
             && self.breaks(Mutation::AtomicIsNot)
         {
             push.atomic = false;
         }
         if self.breaks(Mutation::OldSessionsCommit) {
-            forge_receipts(&mut request.command);
+            forge_receipts(command);
         }
         let what = format!("propose {} to group {group}", request.id);
         let call = self.network.call(self.from, self.to, what, move |node| {
@@ -135,33 +150,65 @@ impl Node for Remote {
     async fn read(
         &self,
         group: GroupId,
-        mut point: ReadPoint,
+        point: ReadPoint,
         query: Query,
     ) -> Result<Answer, NodeFailure<ReadError>> {
-        if self.breaks(Mutation::ReadWithoutIndex) {
-            point = ReadPoint::Stale;
-        }
-        let what = format!("read group {group}");
+        Ok(self.read_indexed(group, point, query).await?.value)
+    }
+
+    async fn read_indexed(
+        &self,
+        group: GroupId,
+        point: ReadPoint,
+        query: Query,
+    ) -> Result<Indexed<Answer>, NodeFailure<ReadError>> {
+        let (point, what) = (self.weakened(point), format!("read group {group}"));
         let call = self.network.call(self.from, self.to, what, move |node| {
             let query = query.clone();
-            async move { node.read(group, point, query).await }
+            async move { node.read_indexed(group, point, query).await }
         });
-        call.await.map_err(|lost| self.failure(lost))?
+        let mut answer = call.await.map_err(|lost| self.failure(lost))??;
+        if self.breaks(Mutation::StampsAreIgnored) {
+            answer.stamp = 0;
+        }
+        Ok(answer)
     }
 
     async fn query(
         &self,
-        mut point: ReadPoint,
+        point: ReadPoint,
         statement: Statement,
     ) -> Result<Rows, NodeFailure<QueryError>> {
-        if self.breaks(Mutation::ReadWithoutIndex) {
-            point = ReadPoint::Stale;
-        }
-        let what = "query the facts".to_owned();
+        Ok(self.query_indexed(point, statement).await?.value)
+    }
+
+    async fn query_indexed(
+        &self,
+        point: ReadPoint,
+        statement: Statement,
+    ) -> Result<Indexed<Rows>, NodeFailure<QueryError>> {
+        let (point, what) = (self.weakened(point), "query the facts".to_owned());
         let call = self.network.call(self.from, self.to, what, move |node| {
             let statement = statement.clone();
-            async move { node.query(point, statement).await }
+            async move { node.query_indexed(point, statement).await }
         });
+        call.await.map_err(|lost| self.failure(lost))?
+    }
+
+    async fn confirm(
+        &self,
+        group: GroupId,
+        mut bound: Bound,
+    ) -> Result<Confirmation, NodeFailure<ReadError>> {
+        if self.breaks(Mutation::ConfirmationsNeverExpire) {
+            bound = Bound::Offline(Duration::MAX);
+        }
+        let what = format!("confirm group {group}");
+        let call = self
+            .network
+            .call(self.from, self.to, what, move |node| async move {
+                node.confirm(group, bound).await
+            });
         call.await.map_err(|lost| self.failure(lost))?
     }
 

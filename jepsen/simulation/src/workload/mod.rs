@@ -4,6 +4,7 @@ mod blobs;
 mod facts;
 mod refs;
 mod revive;
+pub(crate) mod scopes;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

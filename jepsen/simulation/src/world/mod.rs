@@ -172,6 +172,16 @@ impl World {
         number: u64,
         near: Option<NodeId>,
     ) -> anyhow::Result<(Runtime, Arc<dyn Storage>)> {
+        let (runtime, client) = self.tier_client(number, near)?;
+        Ok((runtime, client))
+    }
+
+    /// Like [`client`](Self::client), with the concrete type.
+    pub fn tier_client(
+        &self,
+        number: u64,
+        near: Option<NodeId>,
+    ) -> anyhow::Result<(Runtime, Arc<Client>)> {
         let runtime = simulated(
             self.random.u64(),
             &SimulatedClock::right(),

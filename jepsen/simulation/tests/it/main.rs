@@ -240,3 +240,13 @@ fn a_listing_that_loses_blobs_is_seen() {
 fn a_slot_that_is_handed_over_before_it_is_copied_is_seen() {
     is_seen("handover-without-copy", "liveness");
 }
+
+#[test]
+#[ignore = "long: mutation search"]
+fn broken_guarantees_of_read_scopes_are_seen() {
+    for rule in ["exact reads", "bounded reads"] {
+        is_seen("confirmations-never-expire", rule);
+    }
+    is_seen("floors-are-ignored", "own writes");
+    is_seen("stamps-are-ignored", "content after permissions");
+}

@@ -17,7 +17,7 @@ use storage_node_api::metadata::{
     Statement, WatchCursor,
 };
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
-use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot, Storage};
+use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot, Storage, scope};
 
 use super::record::{self, Record, State};
 use crate::Postgres;
@@ -112,6 +112,9 @@ impl Metadata for ForgeStorage {
     }
 
     async fn execute(&self, mut batch: Batch) -> Result<Executed, ExecuteError> {
+        if !scope::require_unscoped().await {
+            return Err(ExecuteError::NoLeader);
+        }
         if batch.migration.is_some() || !self.is_fenced.load(Ordering::Relaxed) {
             return self.database.execute(batch).await;
         }

@@ -31,7 +31,7 @@ pub use seats::{Replicas, Seats, Step};
 
 /// The version of the replicated machine that this code knows. An entry kind is
 /// proposed only when the map's version says that every replica knows it.
-pub const MACHINE_VERSION: u32 = 15;
+pub const MACHINE_VERSION: u32 = 16;
 
 /// The machine version from which a map has policies by region and nodes that
 /// are drained. A map of an earlier version is written as it was then.
@@ -97,6 +97,9 @@ pub const MODULES_VERSION: u32 = 14;
 
 /// The machine version from which nodes compress the chunks that they store. What is replicated is as before.
 pub const COMPRESSION_VERSION: u32 = 15;
+
+/// The machine version from which reads report their index, and commands that move refs are stamped.
+pub const SCOPED_READS_VERSION: u32 = 16;
 
 /// The group that holds the cluster map.
 pub const CLUSTER_GROUP: GroupId = GroupId(1);

@@ -15,9 +15,11 @@ use crate::artefacts::NewArtefacts;
 use crate::backup::Restore;
 use crate::blob::StoredBlob;
 use crate::content::Run;
+use crate::freshness::Stamp;
 use crate::map::{
     ARTEFACTS_VERSION, BACKUP_VERSION, COLLECTION_VERSION, ClusterMap, MembersChange, Node,
-    POLICIES_VERSION, Policies, REPLACEMENT_VERSION, SLOTS_VERSION, SlotsChange,
+    POLICIES_VERSION, Policies, REPLACEMENT_VERSION, SCOPED_READS_VERSION, SLOTS_VERSION,
+    SlotsChange,
 };
 use crate::refs::RefCommand;
 use crate::repository::{Push, Pushed, Replacement};
@@ -226,9 +228,34 @@ pub enum Command {
     ReplacePacks(Replacement),
     /// From machine version 7 on: lists what maintenance derived from packs.
     PutArtefacts(NewArtefacts),
+    /// From machine version 16 on: a command that also raises the stamp of its slot.
+    Stamped {
+        /// The stamp.
+        stamp: Stamp,
+        /// A command that has a [`stamped_slot`](Self::stamped_slot).
+        command: Box<Command>,
+    },
 }
 
 impl Command {
+    /// Returns the slot in which the command moves refs, if it does and has no stamp yet.
+    pub fn stamped_slot(&self) -> Option<Slot> {
+        match self {
+            Self::Push(push) | Self::CheckedPush { push, .. } => Some(push.repository.slot()),
+            Self::SetHead { repository, .. } => Some(repository.slot()),
+            _ => None,
+        }
+    }
+
+    /// Adds a stamp.
+    #[must_use]
+    pub fn stamped(self, stamp: Stamp) -> Self {
+        Self::Stamped {
+            stamp,
+            command: Box::new(self),
+        }
+    }
+
     /// The machine version from which on every replica knows this kind of
     /// entry. It is not proposed before.
     pub fn machine_version(&self) -> u32 {
@@ -240,6 +267,7 @@ impl Command {
             Self::ChangeSlots { .. } | Self::Import(_) | Self::ForgetSlots => SLOTS_VERSION,
             Self::CheckedPush { .. } | Self::ReplacePacks(_) => REPLACEMENT_VERSION,
             Self::PutArtefacts(_) => ARTEFACTS_VERSION,
+            Self::Stamped { .. } => SCOPED_READS_VERSION,
             _ => 1,
         }
     }

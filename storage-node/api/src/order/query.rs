@@ -180,6 +180,16 @@ pub enum Answer {
 }
 
 impl Query {
+    /// Returns the slot of the repository that the query reads, if it reads one.
+    pub fn stamped_slot(&self) -> Option<Slot> {
+        match self {
+            Self::Repository(id)
+            | Self::Refs { repository: id, .. }
+            | Self::Packs { repository: id, .. } => Some(id.slot()),
+            _ => None,
+        }
+    }
+
     /// The slot that the question is about, if it is about one.
     pub fn slot(&self) -> Option<Slot> {
         match self {

@@ -35,6 +35,7 @@ pub fn service(node: Arc<dyn Node>, conversations: Conversations) -> NodeService
 }
 
 impl NodeService {
+    #[expect(clippy::too_many_lines, reason = "one arm for each call")]
     async fn call(&self, call: Call) -> Outcome {
         let node = &self.node;
         match call {
@@ -77,6 +78,22 @@ impl NodeService {
                 let cursor = node.watch(&topic, after, timeout).await;
                 Outcome::Watch(cursor.map_err(Into::into))
             }
+            Call::Confirm { group, bound } => {
+                Outcome::Confirm(node.confirm(group, bound).await.map_err(Into::into))
+            }
+            Call::ReadIndexed {
+                group,
+                point,
+                query,
+            } => {
+                let answer = node.read_indexed(group, point, query).await;
+                Outcome::ReadIndexed(answer.map_err(Into::into))
+            }
+            Call::QueryIndexed { point, statement } => {
+                let rows = node.query_indexed(point, statement).await;
+                Outcome::QueryIndexed(rows.map_err(Into::into))
+            }
+            Call::Lags => Outcome::Lags(node.lags().await),
             Call::Retired(never) => match never {},
             Call::StatusWithSqlHash => Outcome::Status(node.status_with_sql_hash().await),
             Call::Map => Outcome::Map(node.map().await),

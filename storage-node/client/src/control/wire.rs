@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::dump::{DumpOrder, DumpPart};
+use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::members::{MembersReport, TransferError};
@@ -77,6 +78,20 @@ pub(crate) enum Call {
         timeout: Duration,
     },
     Time,
+    Confirm {
+        group: GroupId,
+        bound: Bound,
+    },
+    ReadIndexed {
+        group: GroupId,
+        point: ReadPoint,
+        query: Query,
+    },
+    QueryIndexed {
+        point: ReadPoint,
+        statement: Statement,
+    },
+    Lags,
 }
 
 /// The content of a call that is never sent and never decodes.
@@ -100,8 +115,9 @@ impl Call {
     pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Propose { .. } => "propose",
-            Self::Read { .. } => "read",
-            Self::Query { .. } => "query",
+            Self::Confirm { .. } => "confirm",
+            Self::Read { .. } | Self::ReadIndexed { .. } => "read",
+            Self::Query { .. } | Self::QueryIndexed { .. } => "query",
             Self::ExecutePlain { .. } | Self::Execute(_) => "execute",
             Self::Watch { .. } => "watch",
             Self::Map => "map",
@@ -138,6 +154,10 @@ pub(crate) enum Outcome {
     Replica(Result<ReplicaPart, Failure<ReplicaError>>),
     Watch(Result<WatchCursor, Failure<QueryError>>),
     Time(Result<Option<Timestamp>, NodeError>),
+    Confirm(Result<Confirmation, Failure<ReadError>>),
+    ReadIndexed(Result<Indexed<Answer>, Failure<ReadError>>),
+    QueryIndexed(Result<Indexed<Rows>, Failure<QueryError>>),
+    Lags(Result<Vec<(GroupId, Duration)>, NodeError>),
 }
 
 /// A [`NodeFailure`] as it travels.
@@ -306,6 +326,31 @@ mod tests {
         assert_eq!(
             bytes(step),
             expected(16, b"\0\x01\x02\x01n\x01M\x01\x01m\0")
+        );
+    }
+
+    #[test]
+    fn the_messages_of_machine_version_16_do_not_change() {
+        use storage_node_api::freshness::{Bound, Indexed};
+        let bound = Bound::Offline(std::time::Duration::from_secs(5));
+        assert_eq!(
+            encode(&Call::Confirm {
+                group: GroupId(2),
+                bound
+            })
+            .unwrap()[..],
+            [1, 20, 2, 2, 5, 0]
+        );
+        assert_eq!(encode(&Call::Lags).unwrap()[..], [1, 23]);
+        let read = Indexed {
+            value: super::Answer::Unchanged,
+            first: 7,
+            last: 8,
+            stamp: 9,
+        };
+        assert_eq!(
+            encode(&Outcome::ReadIndexed(Ok(read))).unwrap()[..],
+            [1, 18, 0, 3, 7, 8, 9]
         );
     }
 

@@ -6,6 +6,7 @@ use chunking::{Chunk, ChunkId, ChunkRef};
 use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::dump::{DumpOrder, DumpPart};
+use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::members::{MembersReport, TransferError};
@@ -127,6 +128,63 @@ impl Node for RemoteNode {
             Ok(Outcome::Query(rows)) => rows.map_err(Into::into),
             Ok(_) => Err(NodeFailure::Node(self.silent())),
             Err(error) => Err(NodeFailure::Node(error)),
+        }
+    }
+
+    async fn confirm(
+        &self,
+        group: GroupId,
+        bound: Bound,
+    ) -> Result<Confirmation, NodeFailure<ReadError>> {
+        match self
+            .call(Call::Confirm { group, bound })
+            .await
+            .map_err(NodeFailure::Node)?
+        {
+            Outcome::Confirm(result) => result.map_err(Into::into),
+            _ => Err(NodeFailure::Node(self.silent())),
+        }
+    }
+
+    async fn read_indexed(
+        &self,
+        group: GroupId,
+        point: ReadPoint,
+        query: Query,
+    ) -> Result<Indexed<Answer>, NodeFailure<ReadError>> {
+        match self
+            .call(Call::ReadIndexed {
+                group,
+                point,
+                query,
+            })
+            .await
+            .map_err(NodeFailure::Node)?
+        {
+            Outcome::ReadIndexed(result) => result.map_err(Into::into),
+            _ => Err(NodeFailure::Node(self.silent())),
+        }
+    }
+
+    async fn query_indexed(
+        &self,
+        point: ReadPoint,
+        statement: Statement,
+    ) -> Result<Indexed<Rows>, NodeFailure<QueryError>> {
+        match self
+            .call(Call::QueryIndexed { point, statement })
+            .await
+            .map_err(NodeFailure::Node)?
+        {
+            Outcome::QueryIndexed(result) => result.map_err(Into::into),
+            _ => Err(NodeFailure::Node(self.silent())),
+        }
+    }
+
+    async fn lags(&self) -> Result<Vec<(GroupId, Duration)>, NodeError> {
+        match self.call(Call::Lags).await? {
+            Outcome::Lags(lags) => lags,
+            _ => Err(self.silent()),
         }
     }
 

@@ -1,10 +1,10 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use runtime::Runtime;
-use storage_node_api::map::{self, ClusterMap};
+use storage_node_api::map::{self, ClusterMap, METADATA_GROUP, SCOPED_READS_VERSION};
 use storage_node_api::node::Node;
 use storage_node_api::{GroupId, NodeId};
 
@@ -13,6 +13,7 @@ use super::latency::{Distance, Latencies, Rank};
 use super::links::Links;
 use super::map::Maps;
 use super::pace::{Backoff, Deadline};
+use super::positions::Positions;
 use super::put::{Questions, Stragglers};
 
 /// The storage tier over a set of nodes. It is a
@@ -35,6 +36,9 @@ pub struct Client {
     pub(super) replicas: Latencies,
     pub(super) stragglers: Stragglers,
     pub(super) questions: Arc<Questions>,
+    pub(super) positions: Positions,
+    /// The groups that are read offline. Their writes and linearizable reads fail at once.
+    offline: Mutex<BTreeSet<GroupId>>,
 }
 
 impl Client {
@@ -51,7 +55,25 @@ impl Client {
             replicas: Latencies::default(),
             stragglers: Stragglers::default(),
             questions: Arc::default(),
+            positions: Positions::default(),
+            offline: Mutex::default(),
         }
+    }
+
+    /// Returns the map if every node reports indexes and accepts stamps.
+    pub(super) async fn indexed_map(&self) -> Option<Arc<ClusterMap>> {
+        let map = self.maps.current(&self.deadline()).await;
+        map.filter(|map| map.machine_version >= SCOPED_READS_VERSION)
+    }
+
+    pub(super) fn offline_groups(&self) -> MutexGuard<'_, BTreeSet<GroupId>> {
+        self.offline.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns whether a group is read offline, as all are while the metadata is.
+    pub(super) fn is_offline(&self, group: GroupId) -> bool {
+        let groups = self.offline_groups();
+        groups.contains(&group) || groups.contains(&METADATA_GROUP)
     }
 
     pub(super) fn deadline(&self) -> Deadline {
@@ -84,7 +106,7 @@ impl Client {
 
     /// The region that this process is in: as it was told, or that of the node
     /// that is near.
-    fn region<'a>(&'a self, map: &'a ClusterMap) -> Option<&'a str> {
+    pub(super) fn region<'a>(&'a self, map: &'a ClusterMap) -> Option<&'a str> {
         if let Some(region) = &self.config.region {
             return Some(region);
         }

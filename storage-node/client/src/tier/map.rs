@@ -83,6 +83,11 @@ impl Maps {
         self.known().map.clone()
     }
 
+    /// Returns the newest map that was seen, without asking a node.
+    pub(super) fn cached(&self) -> Option<Arc<ClusterMap>> {
+        self.known().map.clone()
+    }
+
     /// The map, waited for until one is there.
     pub(super) async fn wait(
         self: &Arc<Self>,
@@ -152,13 +157,16 @@ impl Maps {
         known.doubted = false;
     }
 
-    /// The near node and some others, drawn at random.
+    /// The near node and some others, drawn at random with the own region first.
     fn some_of(&self, map: &ClusterMap) -> Vec<Arc<dyn Node>> {
         let mut nodes: Vec<_> = map
             .nodes
             .iter()
             .map(|node| {
-                let far = self.config.near != Some(node.id);
+                let far = (
+                    self.config.near != Some(node.id),
+                    self.config.region.as_ref() != Some(&node.region),
+                );
                 (far, self.runtime.random.u64(), node)
             })
             .collect();

@@ -29,9 +29,11 @@ mod map;
 mod metadata;
 mod order;
 mod pace;
+mod positions;
 mod put;
 mod quorum;
 mod read;
+mod scoped;
 mod search;
 #[cfg(test)]
 mod tests;
@@ -41,3 +43,4 @@ mod watch;
 pub use client::Client;
 pub use config::{Checked, Config, ConfigError};
 pub use links::{InPlace, Links, NoPeers};
+pub use scoped::ScopedReads;

@@ -1,19 +1,37 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use storage_node_api::freshness::{Indexed, Stamp};
 use storage_node_api::map::{CLUSTER_GROUP, ClusterMap};
 use storage_node_api::node::Node;
 use storage_node_api::order::{
     Answer, Committed, Order, ProposeError, Query, ReadError, Refusal, Reply, Request,
 };
-use storage_node_api::{GroupId, ReadPoint, Slot};
+use storage_node_api::{GroupId, NodeId, ReadPoint, Slot, Token, scope};
 
 use super::client::Client;
+use super::positions::Position;
 use super::read::{ReplicaError, Replied};
 
 #[async_trait]
 impl Order for Client {
-    async fn propose(&self, slot: Slot, request: Request) -> Result<Committed, ProposeError> {
+    async fn propose(&self, slot: Slot, mut request: Request) -> Result<Committed, ProposeError> {
+        let group = self
+            .maps
+            .cached()
+            .map_or(CLUSTER_GROUP, |map| map.group_of(slot));
+        if !scope::require_unscoped().await || self.is_offline(group) {
+            return Err(ProposeError::NoLeader { group });
+        }
+        let mut stamp = Stamp::default();
+        if request.command.stamped_slot().is_some()
+            && let Some(map) = self.indexed_map().await
+        {
+            // The request or job has checked its permission through this client, so this index is new enough.
+            stamp.index = self.positions.get(&map, Position::Metadata);
+            stamp.recoveries = map.members.recoveries;
+            request.command = request.command.stamped(stamp);
+        }
         let (deadline, mut backoff) = (self.deadline(), self.backoff());
         loop {
             let send = |node: Arc<dyn Node>, group: GroupId| {
@@ -22,6 +40,12 @@ impl Order for Client {
             };
             let committed = self.commit(|map| map.group_of(slot), send).await?;
             let Reply::Refused(refusal) = &committed.reply else {
+                if let Some(map) = self.maps.cached() {
+                    let Token { group, index } = committed.token;
+                    self.positions.raise(&map, Position::Written(group), index);
+                    self.positions
+                        .raise(&map, Position::Stamp(slot), stamp.index);
+                }
                 return Ok(committed);
             };
             match refusal {
@@ -40,15 +64,9 @@ impl Order for Client {
     }
 
     async fn read(&self, slot: Slot, point: ReadPoint, query: Query) -> Result<Answer, ReadError> {
-        let point = self.understood(point).await;
-        let ask = |node: Arc<dyn Node>, group: GroupId| {
-            let query = query.clone();
-            async move { node.read(group, point, query).await }
-        };
         let (deadline, mut backoff) = (self.deadline(), self.backoff());
         loop {
-            let group_of = |map: &ClusterMap| map.group_of(slot);
-            let answer = self.read_nearest(point, group_of, &ask).await?;
+            let answer = self.read_once(slot, point, &query).await?;
             if answer != Answer::Elsewhere {
                 return Ok(answer);
             }
@@ -68,6 +86,60 @@ impl Order for Client {
             group: CLUSTER_GROUP,
         })?;
         Ok((*map).clone())
+    }
+}
+
+impl Client {
+    /// Reads from the group that has the slot according to the current map.
+    async fn read_once(
+        &self,
+        slot: Slot,
+        point: ReadPoint,
+        query: &Query,
+    ) -> Result<Answer, ReadError> {
+        let Some(map) = self.indexed_map().await else {
+            let point = self.understood(point).await;
+            let ask = |node: Arc<dyn Node>, group| async move {
+                node.read(group, point, query.clone()).await
+            };
+            return self
+                .read_nearest(point, |map| map.group_of(slot), ask)
+                .await;
+        };
+        let group = map.group_of(slot);
+        match scope::current() {
+            Some(scope) => scope.reader.read(slot, point, query.clone()).await,
+            None if point == ReadPoint::Linearizable && self.is_offline(group) => {
+                Err(ReadError::Unavailable { group })
+            }
+            None => Ok(self
+                .read_indexed(&map, None, slot, point, query)
+                .await?
+                .0
+                .value),
+        }
+    }
+
+    /// Reads from a slot's group, and returns the position and the node that responded. If the slot has
+    /// moved to another group than that of a token, the node confirms its replica.
+    pub(super) async fn read_indexed(
+        &self,
+        map: &ClusterMap,
+        preferred: Option<NodeId>,
+        slot: Slot,
+        point: ReadPoint,
+        query: &Query,
+    ) -> Result<(Indexed<Answer>, GroupId, NodeId), ReadError> {
+        let ask = |node: Arc<dyn Node>, group| async move {
+            let answer = node.read_indexed(group, point, query.clone()).await;
+            answer.map(|answer| (answer, group))
+        };
+        let ((answer, group), node) = self
+            .read_from(preferred, point, |map| map.group_of(slot), ask)
+            .await?;
+        self.positions
+            .raise(map, Position::Stamp(slot), answer.stamp);
+        Ok((answer, group, node))
     }
 }
 

@@ -80,6 +80,22 @@ impl Client {
         F: Future<Output = Result<T, NodeFailure<E>>> + Send,
         T: Send,
     {
+        Ok(self.read_from(None, point, group_of, ask).await?.0)
+    }
+
+    /// Like [`read_nearest`](Self::read_nearest), but starts with `preferred`, and returns the node that responded.
+    pub(super) async fn read_from<T, E, F>(
+        &self,
+        preferred: Option<NodeId>,
+        point: ReadPoint,
+        group_of: impl Fn(&ClusterMap) -> GroupId + Send + Sync,
+        ask: impl Fn(Arc<dyn Node>, GroupId) -> F + Send + Sync,
+    ) -> Result<(T, NodeId), E>
+    where
+        E: ReplicaError + Send,
+        F: Future<Output = Result<T, NodeFailure<E>>> + Send,
+        T: Send,
+    {
         let deadline = self.deadline();
         let mut backoff = self.backoff();
         let mut broken = None;
@@ -87,7 +103,11 @@ impl Client {
         loop {
             if let Some(map) = self.maps.current(&deadline).await {
                 group = group_of(&map);
-                let search = self.search(&map, group, point);
+                let mut search = self.search(&map, group, point);
+                // A node in another region is no better for having responded once.
+                if let Some(node) = preferred.filter(|it| self.is_among_nearest(&map, *it)) {
+                    search.hint(node);
+                }
                 match self.ask_each(&map, group, search, &ask, &deadline).await {
                     ControlFlow::Break(result) => return result,
                     ControlFlow::Continue(round) => match round.broken {
@@ -121,7 +141,7 @@ impl Client {
         mut search: Search,
         ask: &(impl Fn(Arc<dyn Node>, GroupId) -> F + Send + Sync),
         deadline: &Deadline,
-    ) -> ControlFlow<Result<T, E>, Round<E>>
+    ) -> ControlFlow<Result<(T, NodeId), E>, Round<E>>
     where
         E: ReplicaError + Send,
         F: Future<Output = Result<T, NodeFailure<E>>> + Send,
@@ -154,7 +174,7 @@ impl Client {
                 continue;
             };
             let failure = match said {
-                Ok(answer) => return ControlFlow::Break(Ok(answer)),
+                Ok(answer) => return ControlFlow::Break(Ok((answer, id))),
                 Err(failure) => failure,
             };
             tracing::debug!(group.id = group.0, node.id = id.0, error = %failure, "a read failed");
@@ -182,6 +202,14 @@ impl Client {
                 .answered(id, now.saturating_sub(began), (began, now));
         }
         said
+    }
+
+    fn is_among_nearest(&self, map: &ClusterMap, node: NodeId) -> bool {
+        let ranks = self.ranks(map, &self.replicas);
+        let nearest = ranks.values().min().map(|rank| rank.distance);
+        ranks
+            .get(&node)
+            .is_some_and(|rank| Some(rank.distance) <= nearest)
     }
 
     /// In which order the replicas of a group are asked.

@@ -29,6 +29,7 @@ pub(crate) use hold::in_force;
 use crate::answers;
 use crate::entry::decode_request;
 use crate::fault::Fault;
+use crate::keys::StampKey;
 use crate::reader::Reader;
 use crate::txn::{Changes, Txn, Write};
 
@@ -184,5 +185,15 @@ fn run(txn: &mut Txn<'_>, id: RequestId, command: Command) -> Result<Reply, Stop
         Command::ChangeSlots { seen, change } => slots::change(txn, seen, &change),
         Command::Import(import) => slots::import(txn, *import),
         Command::ForgetSlots => slots::forget(txn),
+        Command::Stamped { stamp, command } => {
+            let slot = command.stamped_slot();
+            let reply = run(txn, id, *command)?;
+            if let Some(slot) = slot
+                && crate::stamp(txn, slot)? < stamp
+            {
+                txn.put(&StampKey(slot), &stamp)?;
+            }
+            Ok(reply)
+        }
     }
 }

@@ -10,6 +10,7 @@ use crate::txn::Txn;
 /// the answers of pushes.
 pub(super) fn remembers(command: &Command) -> bool {
     match command {
+        Command::Stamped { command, .. } => remembers(command),
         Command::Stage { .. }
         | Command::Unstage(_)
         | Command::AdoptMap(_)

@@ -16,6 +16,7 @@ mod reference;
 mod replaced;
 mod repository;
 mod request;
+mod stamp;
 mod upload;
 
 #[cfg(test)]
@@ -36,6 +37,7 @@ pub(crate) use reference::RefKey;
 pub(crate) use replaced::ReplacedKey;
 pub(crate) use repository::{Record, RepositoryKey};
 pub(crate) use request::{AnswersKey, Remembered, RequestKey, RequestOrderKey};
+pub(crate) use stamp::StampKey;
 use storage_node_api::{RepositoryId, Slot};
 pub(crate) use upload::{PartKey, UploadKey, UploadOrderKey};
 
@@ -65,6 +67,7 @@ pub(crate) enum Family {
     PackNumber = 0x13,
     Replaced = 0x14,
     Artefacts = 0x15,
+    Stamp = 0x16,
     Blob = 0x20,
     BlobPart = 0x21,
     Owner = 0x22,
@@ -74,13 +77,14 @@ pub(crate) enum Family {
 }
 
 /// The families whose keys begin with a slot, by tag: all that a group has of a slot.
-pub(crate) const SLOT_FAMILIES: [Family; 12] = [
+pub(crate) const SLOT_FAMILIES: [Family; 13] = [
     Family::Repository,
     Family::Ref,
     Family::Pack,
     Family::PackNumber,
     Family::Replaced,
     Family::Artefacts,
+    Family::Stamp,
     Family::Blob,
     Family::BlobPart,
     Family::Owner,

@@ -19,4 +19,5 @@ mod repositories;
 mod requests;
 mod slots;
 mod staging;
+mod stamps;
 mod txn;

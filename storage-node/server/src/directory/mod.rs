@@ -4,6 +4,7 @@
 //! format      the first machine version whose releases can use it; see [`raise_format`]
 //! lock        held while a process uses the directory
 //! node        who this node is
+//! confirmed   when each replica was last known to be up to date
 //! distrusted  which of its replicas were found wrong and are not rebuilt yet
 //! raft/       the log of all groups (a journal; RocksDB before the cluster's machine version is 10)
 //! state/      the replicated state and the chunk index (RocksDB)
@@ -18,6 +19,7 @@
 //! an upgrade cannot be taken back once the cluster has risen to what an earlier
 //! release does not know.
 
+mod confirmed;
 mod distrusted;
 mod format;
 mod record;
@@ -31,6 +33,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{FlockOperation, flock};
 
+pub(crate) use confirmed::SavedConfirmations;
 pub use distrusted::{Distrusted, DistrustedError};
 pub(crate) use format::format;
 pub use format::raise_format;

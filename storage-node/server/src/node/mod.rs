@@ -16,14 +16,15 @@ mod copy;
 mod dumps;
 mod facts_hash;
 mod fill;
+mod freshness;
 pub(crate) mod health;
 mod keeper;
 mod lack;
 mod members;
 mod offer;
+mod read;
 mod readings;
 pub(crate) mod rebuild;
-mod recent;
 mod refuse;
 mod repair;
 mod replicas;
@@ -53,8 +54,8 @@ use crate::replica::{Machines, StateView};
 use crate::start::Addresses;
 use crate::volumes::ChunkStore;
 use facts_hash::FactsHash;
+use freshness::Freshness;
 use lack::Lack;
-use recent::Confirmed;
 
 pub(crate) use dumps::Dumps;
 pub use keeper::FoundError;
@@ -102,7 +103,7 @@ pub struct StorageNode {
     /// Why the node cannot go on, once it cannot.
     ended: watch::Sender<Option<String>>,
     background: Mutex<Vec<TaskHandle>>,
-    confirmed: Confirmed,
+    freshness: Arc<Freshness>,
     facts_hash: Arc<FactsHash>,
     /// Bounds the waiting watch requests, which take no other permit.
     watchers: Semaphore,
@@ -113,12 +114,12 @@ pub struct StorageNode {
 impl StorageNode {
     pub(crate) fn new(parts: Parts) -> Arc<Self> {
         Arc::new(Self {
+            freshness: Arc::new(Freshness::load(&*parts.files)),
             parts,
             lack: Mutex::default(),
             ended: watch::channel(None).0,
             in_line: Mutex::default(),
             background: Mutex::new(Vec::new()),
-            confirmed: Confirmed::default(),
             facts_hash: Arc::default(),
             watchers: Semaphore::new(MAX_WATCHERS),
             stopping: CancellationToken::new(),
@@ -133,7 +134,7 @@ impl StorageNode {
     /// Starts what a node does by itself.
     pub(crate) fn run(self: &Arc<Self>) {
         let node = || Arc::downgrade(self);
-        let works: [(&'static str, BoxFuture<'static, ()>); 10] = [
+        let works: [(&'static str, BoxFuture<'static, ()>); 12] = [
             ("keep groups in line", Box::pin(keeper::run(node()))),
             ("fetch missing chunks", Box::pin(fill::run(node()))),
             ("scrub", Box::pin(scrub::run(node()))),
@@ -146,6 +147,8 @@ impl StorageNode {
             ("look at health", Box::pin(health::run(node()))),
             ("move cold volumes", Box::pin(cold::run(node()))),
             ("rebuild replicas", Box::pin(rebuild::run(node()))),
+            ("confirm replicas", Box::pin(freshness::probe::run(node()))),
+            ("save confirmations", Box::pin(freshness::save::run(node()))),
             ("write states", Box::pin(states::run(node()))),
         ];
         let tasks = &self.parts.runtime.tasks;
@@ -178,14 +181,18 @@ impl StorageNode {
         self.parts.raft.shutdown().await;
     }
 
-    /// Whether every group can be written to, as far as this node knows.
+    /// Whether every group can be written to, as far as this node knows, and no replica lags.
     pub fn is_ready(&self) -> bool {
         let groups = self.groups();
         // What a lone node does not have open nobody has.
         let is_whole = self.current_map().is_none_or(|map| {
             map.nodes.len() > 1 || groups.len() == members::group_ids(&map).count()
         });
-        is_whole && !groups.is_empty() && groups.iter().all(|(_, group)| group.has_quorum())
+        is_whole
+            && !groups.is_empty()
+            && groups
+                .iter()
+                .all(|(id, group)| group.has_quorum() && self.has_caught_up(*id))
     }
 
     /// The consensus of this node, for what serves its peers.

@@ -11,9 +11,10 @@ use runtime::{Tasks, run_blocking};
 use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::dump::{DumpOrder, DumpPart};
+use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::limits::{CHUNK_BATCH, MAX_WATCH_WAIT, PUT_BATCH_BYTES};
-use storage_node_api::map::{ClusterMap, FIRST_DATA_GROUP, METADATA_GROUP};
+use storage_node_api::map::{ClusterMap, METADATA_GROUP};
 use storage_node_api::members::{MembersReport, TransferError};
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, QueryError, Rows, Statement, WatchCursor,
@@ -27,9 +28,8 @@ use storage_node_api::rebuild::{
 };
 use storage_node_api::scrub::{ScrubOrder, ScrubReport};
 use storage_node_api::{DedupDomain, GroupId, NodeId, ReadPoint, Timestamp, Token};
-use storage_node_machine::{decode_reply, encode_request, is_unchanged, query};
-use storage_node_metadata::{Command as FactsCommand, ReadFailure, Reply as FactsReply};
-use tokio::task::coop::consume_budget;
+use storage_node_machine::{decode_reply, encode_request, query};
+use storage_node_metadata::{Command as FactsCommand, Reply as FactsReply};
 
 use super::StorageNode;
 use super::dumps::DumpFailure;
@@ -92,11 +92,15 @@ impl Node for StorageNode {
             let needed = request.command.machine_version();
             if let Some(map) = self.current_map()
                 && needed > map.machine_version
+                // A client stamps only after it has seen the version rise, which this node may not have yet.
+                && !matches!(request.command, Command::Stamped { .. })
             {
                 let actual = map.machine_version;
                 return Err(failed(ProposeError::TooEarly { needed, actual }));
             }
         }
+        let stamped = self.ensure_stamp(request.command).await;
+        request.command = stamped.ok_or(NodeFailure::NotLeader { leader: None })?;
         // The group's time never goes back: one clock that is ahead would take all of it along.
         request.time = request.time.min(self.parts.runtime.clock.now());
         let entry = encode_request(&request)
@@ -121,25 +125,18 @@ impl Node for StorageNode {
         point: ReadPoint,
         asked: Query,
     ) -> Result<Answer, NodeFailure<ReadError>> {
-        self.reach(group, point)
+        Ok(self.read_indexed(group, point, asked).await?.value)
+    }
+
+    async fn read_indexed(
+        &self,
+        group: GroupId,
+        point: ReadPoint,
+        asked: Query,
+    ) -> Result<Indexed<Answer>, NodeFailure<ReadError>> {
+        self.read_state(group, point, asked)
             .await
-            .map_err(|_| NodeFailure::Failed(ReadError::Unavailable { group }))?;
-        let failed = || NodeFailure::Failed(ReadError::ReplicaFailed { group });
-        let view = self.view(group).map_err(|_| failed())?;
-        // Two point reads cost less than a change of threads. The full query reports a fault.
-        if is_unchanged(&view, &asked).unwrap_or(false) {
-            consume_budget().await;
-            return Ok(Answer::Unchanged);
-        }
-        run_blocking(&*self.parts.runtime.tasks, "query a group", move || {
-            query(&view, &asked)
-        })
-        .await
-        .map_err(|_| failed())?
-        .map_err(|fault| {
-            tracing::error!(group.id = group.0, error = %fault, "a replica cannot read its state");
-            failed()
-        })
+            .map_err(NodeFailure::Failed)
     }
 
     async fn query(
@@ -147,34 +144,34 @@ impl Node for StorageNode {
         point: ReadPoint,
         statement: Statement,
     ) -> Result<Rows, NodeFailure<QueryError>> {
-        self.reach(METADATA_GROUP, point)
+        Ok(self.query_indexed(point, statement).await?.value)
+    }
+
+    async fn query_indexed(
+        &self,
+        point: ReadPoint,
+        statement: Statement,
+    ) -> Result<Indexed<Rows>, NodeFailure<QueryError>> {
+        self.read_metadata(point, statement)
             .await
-            .map_err(|_| NodeFailure::Failed(QueryError::Unavailable))?;
-        if let Some(rows) = self.parts.facts.cached(&statement) {
-            // A caller that only ever hits the cache must not starve other tasks.
-            consume_budget().await;
-            return Ok(rows);
-        }
-        let facts = self.parts.facts.clone();
-        // A client retries a slow query. Its earlier attempts must not keep the few readers busy.
-        let waiting = Arc::new(());
-        let caller = Arc::downgrade(&waiting);
-        run_blocking(
-            &*self.parts.runtime.tasks,
-            "query the metadata",
-            move || facts.query_and_cache(statement, Some(caller)),
-        )
-        .await
-        .map_err(|_| NodeFailure::Failed(QueryError::Unavailable))?
-        .map_err(|failure| {
-            NodeFailure::Failed(match failure {
-                ReadFailure::Query(error) => error,
-                ReadFailure::Fault(fault) => {
-                    tracing::error!(error = %fault, "a replica cannot read its metadata database");
-                    QueryError::Unavailable
-                }
-            })
-        })
+            .map_err(NodeFailure::Failed)
+    }
+
+    async fn confirm(
+        &self,
+        group: GroupId,
+        bound: Bound,
+    ) -> Result<Confirmation, NodeFailure<ReadError>> {
+        let confirmed = self.confirm_for_client(group, bound).await;
+        confirmed.ok_or(NodeFailure::Failed(ReadError::Unavailable { group }))
+    }
+
+    async fn lags(&self) -> Result<Vec<(GroupId, Duration)>, NodeError> {
+        Ok(self
+            .groups()
+            .iter()
+            .map(|(id, _)| (*id, self.lag(*id)))
+            .collect())
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, NodeFailure<ExecuteError>> {
@@ -272,7 +269,7 @@ impl Node for StorageNode {
         if matches!(order, DumpOrder::Open | DumpOrder::OpenWithModules) {
             self.reach(METADATA_GROUP, ReadPoint::Linearizable)
                 .await
-                .map_err(|_| unavailable())?;
+                .ok_or_else(unavailable)?;
         }
         let (facts, dumps) = (self.parts.facts.clone(), Arc::clone(&self.parts.dumps));
         let now = self.parts.runtime.clock.monotonic();
@@ -323,9 +320,6 @@ impl Node for StorageNode {
         self.hand_over(group, to).await
     }
 }
-
-/// A replica that could not be brought to a read point.
-struct NotReached;
 
 impl StorageNode {
     /// [`Node::store`], with the chunks hashed on `tasks`.
@@ -384,24 +378,6 @@ impl StorageNode {
         }
     }
 
-    /// Waits until the local replica is as new as the read point asks.
-    async fn reach(&self, group: GroupId, point: ReadPoint) -> Result<(), NotReached> {
-        let replica = self.group(group).ok_or(NotReached)?;
-        match point {
-            ReadPoint::Linearizable => self.confirm(group, &replica).await,
-            ReadPoint::Recent(age) => self.confirm_recent(group, &replica, age).await,
-            ReadPoint::AtLeast(token) if token.group == group => {
-                replica.wait_applied(token.index).await
-            }
-            // Of the group that had the slot before.
-            ReadPoint::AtLeast(token) if is_data(token.group) && is_data(group) => {
-                self.confirm(group, &replica).await
-            }
-            ReadPoint::AtLeast(_) | ReadPoint::Stale => Ok(()),
-        }
-        .map_err(|_| NotReached)
-    }
-
     fn group_status(&self, id: GroupId, group: &Group) -> Result<GroupStatus, NodeError> {
         let status = group.status();
         let (applied, state_hash) = if id == METADATA_GROUP {
@@ -429,6 +405,9 @@ impl StorageNode {
 
 /// Whether a command may need more space, and so waits while there is little.
 fn adds(command: &Command) -> bool {
+    if let Command::Stamped { command, .. } = command {
+        return adds(command);
+    }
     matches!(
         command,
         Command::CreateRepository { .. }
@@ -475,8 +454,4 @@ fn not_executed(error: &raft::ProposeError) -> NodeFailure<ExecuteError> {
         | raft::ProposeError::Timeout { .. }
         | raft::ProposeError::Stopped { .. } => NodeFailure::Failed(ExecuteError::Interrupted),
     }
-}
-
-fn is_data(group: GroupId) -> bool {
-    group >= FIRST_DATA_GROUP
 }

@@ -13,6 +13,7 @@ mod policies;
 mod reads;
 mod rebuild;
 mod repair;
+mod scopes;
 mod slots;
 mod slow;
 mod sql;
