@@ -15,7 +15,7 @@ use frontend_core::error::error_chain;
 use frontend_core::request::drain_body;
 use frontend_core::{AppState, Module};
 use http::StatusCode;
-use platform_db::{DbError, Schema};
+use platform_db::{DbError, Schema, scope};
 use runtime::Clock;
 use storage_node_api::metadata::MigrateError;
 use tokio::sync::watch;
@@ -64,7 +64,10 @@ impl Migrator {
         let module = "accounts and repositories";
         let migrated = self.logged(module, self.state.forge.migrate()).await;
         migrated.map_err(|source| SchemaError::Migrate(module, source))?;
-        self.state.forge.secrets.initialize().await?;
+        // An installation that can be read offline is not new.
+        if scope::offline_age().is_none() {
+            self.state.forge.secrets.initialize().await?;
+        }
         self.migrate_modules().await?;
         if !*self.is_ready.borrow() {
             tracing::info!("packages and jobs start when all storage nodes are upgraded");

@@ -6,6 +6,7 @@ pub const SCHEMA: Schema = Schema {
     migrations: &[
         ("jobs", JOBS),
         ("start times", "ALTER TABLE jobs ADD COLUMN started BIGINT"),
+        ("workers at home", HOME_WORKERS),
     ],
 };
 
@@ -50,3 +51,7 @@ CREATE TABLE feed_lease (
     until BIGINT NOT NULL
 )
 ";
+
+/// Until when the home region is known to have a worker for scans (1), and for other jobs (0).
+const HOME_WORKERS: &str =
+    "CREATE TABLE home_workers (runs_scans BIGINT NOT NULL PRIMARY KEY, until BIGINT NOT NULL)";

@@ -1,17 +1,20 @@
 //! The loop that claims and runs jobs.
 
 mod attempt;
+mod standby;
 mod writer;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use platform_db::scope::Readers;
 use platform_db::{Db, DbError, MigrateError, SqlBuilder, Watch, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
-use tokio::sync::OnceCell;
+use tokio::sync::{OnceCell, watch};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::writer::Writer;
@@ -67,6 +70,9 @@ pub struct Worker {
     registry: Registry,
     concurrency: usize,
     role: Role,
+    readers: Option<Arc<dyn Readers>>,
+    /// The kinds of job that the home region runs instead: `true` for scans.
+    left_to_home: watch::Sender<Vec<bool>>,
     relay: Relay,
     writer: Writer,
     backlog: Backlog,
@@ -99,6 +105,8 @@ impl Worker {
             registry,
             concurrency: config.concurrency.max(1),
             role: Role::All,
+            readers: None,
+            left_to_home: watch::Sender::default(),
             writer: Writer::default(),
             backlog: Backlog::default(),
             metrics,
@@ -109,6 +117,12 @@ impl Worker {
     /// Limits the jobs that it claims. It still stores all subscriptions and cron jobs.
     pub fn with_role(mut self, role: Role) -> Self {
         self.role = role;
+        self
+    }
+
+    /// Makes it leave jobs to the home region if `readers` locate it elsewhere.
+    pub fn with_location(mut self, readers: Option<Arc<dyn Readers>>) -> Self {
+        self.readers = readers;
         self
     }
 
@@ -167,12 +181,14 @@ impl Worker {
                 tracing::warn!(error = %error_chain(&error), "cannot start jobs yet, retrying");
                 self.sleep(ERROR_PAUSE).await;
             }
+            self.update_standby().await
         };
-        if shutdown.run_until_cancelled(install).await.is_some() {
+        if let Some(pause) = shutdown.run_until_cancelled(install).await {
             tokio::join!(
                 self.dispatch(Lane::Ordinary, &shutdown),
                 self.dispatch(Lane::Urgent, &shutdown),
-                shutdown.run_until_cancelled(self.relay.run()),
+                shutdown.run_until_cancelled(self.relay_unless_standby()),
+                shutdown.run_until_cancelled(self.follow_home(pause)),
                 shutdown.run_until_cancelled(self.report_depth()),
                 shutdown.run_until_cancelled(self.follow_backlog()),
             );
@@ -273,6 +289,11 @@ impl Worker {
             }
             let limit = self.concurrency.saturating_mul(2);
             let mut names = self.job_names(Some(lane));
+            names.retain(|name| !self.is_left_to_home(self.registry.handlers[*name].is_scan));
+            if names.is_empty() {
+                self.sleep(standby::CHECK_INTERVAL).await;
+                continue;
+            }
             names.retain(|name| !served.contains(*name) && !self.is_excluded(name, active));
             let mut jobs = match self.candidates(names, limit).await {
                 Ok(jobs) => jobs,

@@ -6,6 +6,7 @@ mod backlog;
 mod costs;
 mod cron;
 mod queue;
+mod regions;
 mod relay;
 mod workers;
 mod world;
