@@ -195,6 +195,14 @@ groups:
           summary: "{{ $value }} replicas of {{ $labels.instance }} wait for a rebuild."
           runbook: docs/runbook.md#devflowrebuildpending
 
+      - alert: DevFlowReplicaLagging
+        expr: max by (instance) (devflow_replica_lag_seconds) > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A replica of {{ $labels.instance }} has not caught up for {{ $value | humanizeDuration }}."
+          runbook: docs/runbook.md#devflowreplicalagging
+
       - alert: DevFlowNodeSlow
         expr: devflow_health_slow == 1
         for: 15m

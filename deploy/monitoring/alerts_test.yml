@@ -293,6 +293,18 @@ tests:
         exp_samples:
           - {labels: '{instance="n1",severity="warning"}', value: 1}
 
+  - name: DevFlowReplicaLagging
+    interval: 1m
+    input_series:
+      - {series: 'devflow_replica_lag_seconds{instance="n1", group="2"}', values: 0x9 60+60x9}
+    alert_rule_test:
+      - {alertname: DevFlowReplicaLagging, eval_time: 11m, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="DevFlowReplicaLagging", alertstate="firing"})
+        eval_time: 14m
+        exp_samples:
+          - {labels: '{instance="n1", severity="warning"}', value: 1}
+
   - name: DevFlowNodeSlow
     interval: 1m
     input_series:

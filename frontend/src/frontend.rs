@@ -15,6 +15,7 @@ use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
+use crate::reads::ScopeLayer;
 use crate::schema::{Migrator, SchemaError};
 use crate::server::ServerCertificate;
 use crate::{MetricsAccess, background, router, server};
@@ -108,6 +109,7 @@ impl Frontend {
         let config = platform_jobs::Config { concurrency };
         let worker = Worker::new(state.forge.db.clone(), jobs, config);
         let worker = worker.with_role(state.config.job_role);
+        let worker = worker.with_location(state.reads.readers().cloned());
         let worker = worker.with_backlog(state.backlog.clone());
         worker.register_metrics(&mut metrics);
         let checks = modules.iter().flat_map(|module| module.push_checks());
@@ -116,10 +118,11 @@ impl Frontend {
             state.git.set_delegation(delegation);
         }
         let migrator = Arc::new(Migrator::new(&state, &modules));
+        let reads = ScopeLayer::new(&state, &mut metrics);
         let metrics = Arc::new(metrics);
         let metrics_route = access.routes(Arc::clone(&metrics));
         Self {
-            router: router::build(&state, &modules, &migrator, metrics_route),
+            router: reads.wrap(router::build(&state, &modules, &migrator, metrics_route)),
             metrics,
             modules: modules.into(),
             migrator,

@@ -6,9 +6,10 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use frontend_core::routing::get;
-use http::StatusCode;
+use futures_util::FutureExt;
+use http::{StatusCode, Uri};
 use storage_node_api::metadata::Statement;
-use storage_node_api::{Metadata, Order, ReadPoint};
+use storage_node_api::{Order, ReadPoint};
 
 use crate::limits::READY_TIMEOUT;
 use frontend_core::AppState;
@@ -20,24 +21,33 @@ pub(crate) fn routes(metrics: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
         .route("/readyz", get(ready))
 }
 
-/// Reports ready if the database and the cluster map can be read.
-async fn ready(State(state): State<Arc<AppState>>) -> Response {
-    let statement = Statement::new("SELECT 1", []);
-    let probe = async {
-        let facts = Metadata::query(&*state.storage, ReadPoint::Linearizable, statement).await;
-        facts.is_ok() && Order::map(&*state.storage).await.is_ok()
+/// Reports ready if the database and the cluster map can be read. With `?write`, offline reads do not count.
+async fn ready(State(state): State<Arc<AppState>>, uri: Uri) -> Response {
+    let probe = || {
+        let query = state
+            .storage
+            .query(ReadPoint::Linearizable, Statement::new("SELECT 1", []));
+        async { query.await.is_ok() && Order::map(&*state.storage).await.is_ok() }.boxed()
     };
-    let is_ready = tokio::select! {
-        answered = probe => answered,
-        () = state.runtime.clock.sleep(READY_TIMEOUT) => false,
+    let needs_writes = uri
+        .query()
+        .is_some_and(|it| it.split(['&', '=']).any(|it| it == "write"));
+    let check = async {
+        if state.reads.is_offline() && !needs_writes {
+            let read = state.reads.run(&probe, &|_| false).await;
+            read.is_ok_and(|it| it.0).then_some("read-only\n")
+        } else {
+            probe().await.then_some("ready\n")
+        }
     };
-    if is_ready {
-        "ready\n".into_response()
-    } else {
-        (
+    let verdict = tokio::select! {
+        verdict = check => verdict,
+        () = state.runtime.clock.sleep(READY_TIMEOUT) => None,
+    };
+    verdict
+        .ok_or((
             StatusCode::SERVICE_UNAVAILABLE,
             "the storage does not answer\n",
-        )
-            .into_response()
-    }
+        ))
+        .into_response()
 }

@@ -9,6 +9,7 @@ mod health;
 pub mod limits;
 mod metrics;
 mod openapi;
+mod reads;
 mod router;
 mod schema;
 mod server;

@@ -18,6 +18,7 @@ use frontend_core::signed_token::{Purpose, SigningKey};
 use frontend_core::{AppState, Module};
 use http::request::Parts;
 use http::{StatusCode, header};
+use platform_db::scope;
 use serde::{Deserialize, Serialize};
 
 use crate::{Attempt, log_archive};
@@ -66,6 +67,8 @@ impl LogDownloads {
     /// Responds with the log of a job, as far as it is written.
     #[boxed::future]
     pub async fn serve_job(&self, job: &Job) -> Result<Response, ApiError> {
+        // The body is read after the scope has ended, so it can be newer than a stale permission.
+        scope::require_exact().await;
         self.require_log(job).await?;
         let (name, body) = (
             format!("job-{}.log", job.id),
@@ -101,6 +104,8 @@ impl LogDownloads {
     }
 
     async fn sign(&self, base: &BaseUrl, grant: Grant) -> Result<String, ApiError> {
+        // The URL outlives the request, so it must not rest on a stale permission.
+        scope::require_exact().await;
         let key = SigningKey::of(&self.engine.state, PURPOSE).await?;
         let signature = key.sign(&grant, self.engine.db.now().plus(URL_LIFE));
         Ok(format!("{}{PATH}?sig={signature}", base.as_str()))
@@ -131,6 +136,7 @@ async fn download(
     };
     let tenant = Tenant::of(&Viewer::Anonymous, Peer::of(&request.extensions));
     let permit = state.fetches.enter(tenant, Cost::of_fetch(None)).await?;
+    scope::require_exact().await;
     let response = match grant {
         Grant::Job(id) => {
             let job = engine.find_job(id).await?.ok_or(Error::NotFound("job"))?;

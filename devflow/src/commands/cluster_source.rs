@@ -77,7 +77,7 @@ impl ClusterSource for LinkedCluster {
             .nodes
             .iter()
             .zip(&responses)
-            .map(|(node, (_, version))| Node {
+            .map(|(node, (report, version))| Node {
                 id: node.id.0,
                 address: node.control.clone(),
                 location: format!("{} / {}", node.region, node.zone),
@@ -90,6 +90,10 @@ impl ClusterSource for LinkedCluster {
                         stored_bytes: status.chunk_bytes,
                         available_bytes: status.available_bytes,
                     }),
+                lag_seconds: report
+                    .as_ref()
+                    .and_then(NodeReport::lag)
+                    .map(|lag| lag.as_secs()),
                 machine_version: *version,
             });
         Ok(ClusterReport {

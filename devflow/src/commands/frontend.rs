@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use frontend::{AppState, Frontend};
+use frontend_core::signed_token::{Purpose, SigningKey};
 use prometheus_client::registry::Registry;
 use reporting_monitoring::MeasuredStorage;
 use runtime::Runtime;
-use storage_node_api::Storage;
-use storage_node_client::tier::{Client, Links};
+use storage_node_api::{Storage, scope};
+use storage_node_client::tier::{Client, Links, ScopedReads};
 use storage_node_server::directory::DataDirectory;
 use tokio_util::sync::CancellationToken;
 
@@ -31,6 +32,10 @@ const LOOK: Duration = Duration::from_millis(100);
 /// Serves until asked to stop, or until the cluster was recovered with loss.
 pub(crate) fn run(arguments: &FrontendArguments) -> anyhow::Result<()> {
     let config = Config::load_forge(&arguments.common, Some(&arguments.listen))?;
+    anyhow::ensure!(
+        config.frontend.offline_reads_seconds == 0 || config.database.read_url()?.is_none(),
+        "frontend.offline_reads_seconds needs the metadata in SQLite: remove it, because this frontend uses PostgreSQL"
+    );
     telemetry::start(&config, "frontend")?;
     block_on(connect(config, arguments))
 }
@@ -54,12 +59,16 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
     let directory = DataDirectory::open(&config.data)?;
     let sockets = Sockets::bind(&config).await?;
     let storage = Arc::new(Client::new(links.clone(), runtime.clone(), client_config));
-    let startup = Startup::new(&runtime);
+    let offline_bound = Duration::from_secs(config.frontend.offline_reads_seconds);
+    let startup =
+        Startup::with_reads(&runtime, ScopedReads::new(storage.clone(), offline_bound)).await;
+    let start_scope = startup.scope.clone();
     let open = Box::pin(async {
         let storage = database::open(&config, startup.wrap(storage), &runtime).await?;
         storage.share().await;
         anyhow::Ok(storage)
     });
+    let open = scope::enter(start_scope.clone(), open);
     let Some(storage) = shutdown.run_until_cancelled(open).await.transpose()? else {
         return Ok(());
     };
@@ -85,7 +94,7 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
         sockets,
     );
     tokio::select! {
-        served = served => served,
+        served = scope::enter(start_scope, Box::pin(served)) => served,
         error = database::moved(&storage) => Err(error),
         () = recovered(&*storage, &runtime) => anyhow::bail!(
             "the cluster was recovered with data loss, and this frontend may have cached refs and packs that no longer exist: restart it"
@@ -136,6 +145,9 @@ pub(super) async fn serve(
     gauges::watch_directory(&config, &runtime, &mut registry)?;
     let storage = Arc::new(MeasuredStorage::new(storage, &runtime.clock, &mut registry));
     let state = AppState::new(checked, storage, runtime, &mut registry)?;
+    if let Some(readers) = &startup.readers {
+        state.reads.enable(Arc::clone(readers));
+    }
     let gauges = Box::pin(gauges::from_database(&state, &config, &mut registry)?);
     let cluster = Arc::new(LinkedCluster::new(&state, links));
     let (features, dispatch) = crate::modules::features(&state, &config, cluster)?;
@@ -146,6 +158,12 @@ pub(super) async fn serve(
         frontend.state().runtime.tasks.spawn("gauges", gauges);
         encrypt_standalone(frontend.forge(), &config).await?;
         make_administrator(&frontend, &config.admin).await?;
+        // Its first use creates the secret, which a read scope cannot do.
+        if startup.readers.is_some()
+            && let Err(error) = SigningKey::of(frontend.state(), Purpose::Lfs).await
+        {
+            tracing::warn!(%error, "cannot load the secret that signs links and tokens");
+        }
         anyhow::Ok(())
     });
     let Some(()) = shutdown.run_until_cancelled(prepare).await.transpose()? else {

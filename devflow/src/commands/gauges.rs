@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use frontend::AppState;
+use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use reporting_monitoring::{Activity, Inventory, PackageNames};
@@ -59,7 +60,7 @@ pub(super) fn watch_directory(
     Ok(())
 }
 
-/// Reports the size of a node's content, and the settings that alerts need.
+/// Reports the size of a node's content, the lag of its replicas, and the settings that alerts need.
 pub(super) fn watch_node(
     node: &Arc<StorageNode>,
     config: &Config,
@@ -76,11 +77,20 @@ pub(super) fn watch_node(
     register(registry, "devflow_cold_configured", help, has_cold.into());
     let help = "Size of the node's chunks, after deduplication";
     let stored = register(registry, "devflow_chunks_stored_bytes", help, 0);
+    let lags = Family::<[(&str, String); 1], Gauge>::default();
+    let help = "Time for which a replica has failed to catch up with a quorum";
+    registry.register("devflow_replica_lag_seconds", help, lags.clone());
     let (node, clock) = (Arc::downgrade(node), runtime.clock.clone());
     let refresh = async move {
         while let Some(node) = node.upgrade() {
             if let Ok(status) = node.status().await {
                 stored.set(status.chunk_bytes.cast_signed());
+            }
+            let current = node.lags().await.unwrap_or_default();
+            lags.clear();
+            for (group, lag) in current {
+                lags.get_or_create(&[("group", group.to_string())])
+                    .set(lag.as_secs().cast_signed());
             }
             drop(node);
             clock.sleep(INTERVAL).await;

@@ -12,18 +12,17 @@ use storage_node_client::tier::Links;
 pub(super) struct Holds(Vec<(GroupId, Hold)>);
 
 impl Holds {
-    /// Asks one replica of each group; what nobody answers is not shown.
+    /// Asks all nodes in parallel. A group for which none responds is not shown.
     pub(super) async fn ask(links: &dyn Links, map: &ClusterMap, now: Timestamp) -> Self {
         let asked = map.data_groups().into_iter().map(async |group| {
-            for node in &map.nodes {
-                let link = links.node(node);
-                let asked = link.read(group, ReadPoint::Stale, Query::Hold).await;
-                if let Ok(Answer::Hold(hold)) = asked {
-                    let hold = hold.filter(|hold| hold.until > now);
-                    return hold.map(|hold| (group, hold));
-                }
+            let nodes = Vec::from_iter(map.nodes.iter().map(|node| links.node(node)));
+            let reads = nodes
+                .iter()
+                .map(|node| node.read(group, ReadPoint::Stale, Query::Hold));
+            match join_all(reads).await.into_iter().flatten().next()? {
+                Answer::Hold(Some(hold)) if hold.until > now => Some((group, hold)),
+                _ => None,
             }
-            None
         });
         Self(join_all(asked).await.into_iter().flatten().collect())
     }

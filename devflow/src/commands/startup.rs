@@ -20,7 +20,9 @@ use storage_node_api::metadata::{
     WatchCursor,
 };
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
+use storage_node_api::scope::{Options, Readers, Scope};
 use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot, Storage};
+use storage_node_client::tier::ScopedReads;
 
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -61,6 +63,10 @@ impl Transient for MigrateError {
 #[derive(Clone, Debug)]
 pub(super) struct Startup {
     pub(super) runtime: Runtime,
+    /// The source of read scopes, on a cluster.
+    pub(super) readers: Option<Arc<dyn Readers>>,
+    /// The scope of a start without a quorum.
+    pub(super) scope: Option<Arc<Scope>>,
     is_finished: Arc<AtomicBool>,
 }
 
@@ -68,7 +74,24 @@ impl Startup {
     pub(super) fn new(runtime: &Runtime) -> Self {
         Self {
             runtime: runtime.clone(),
+            readers: None,
+            scope: None,
             is_finished: Arc::default(),
+        }
+    }
+
+    /// Begins the start of a cluster's frontend, which reads offline if it may and must.
+    pub(super) async fn with_reads(runtime: &Runtime, reads: ScopedReads) -> Self {
+        reads.check_quorum().await;
+        runtime
+            .tasks
+            .spawn("monitor the quorum", Box::pin(reads.clone().monitor()));
+        Self {
+            scope: reads
+                .is_offline()
+                .then(|| Scope::until_first_write(reads.reader(Options::default()))),
+            readers: Some(Arc::new(reads)),
+            ..Self::new(runtime)
         }
     }
 
@@ -83,6 +106,9 @@ impl Startup {
     /// Ends the retries, because requests must fail in time.
     pub(super) fn finish(&self) {
         self.is_finished.store(true, Ordering::Relaxed);
+        if let Some(scope) = &self.scope {
+            scope.close();
+        }
     }
 
     /// Runs an operation. Its input is cloned only during the start.

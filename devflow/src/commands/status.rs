@@ -1,12 +1,15 @@
 //! `devflow cluster status`.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures_util::future::join_all;
 use runtime::Runtime;
 use serde_json::{Value, json};
 use storage_node_api::collect::{Amount, CollectOrder, CollectReport};
+use storage_node_api::freshness::MAX_LAG;
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::{ClusterMap, METADATA_GROUP, Node};
 use storage_node_api::node::NodeStatus;
@@ -30,14 +33,16 @@ pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
     let runtime = Runtime::real();
     let links = links(&data, &runtime)?;
     let map = newest_map(&*links).await?;
-    let members = Progress::ask(&*links, &map).await;
     let now = runtime.clock.now();
-    let holds = Holds::ask(&*links, &map, now).await;
     let requests = map
         .nodes
         .iter()
         .map(|node| NodeReport::fetch(&*links, node));
-    let mut nodes = join_all(requests).await;
+    let (members, holds, mut nodes) = tokio::join!(
+        Progress::ask(&*links, &map),
+        Holds::ask(&*links, &map, now),
+        join_all(requests)
+    );
     let statuses: Vec<_> = nodes
         .iter()
         .filter_map(|node| node.status.as_ref())
@@ -112,17 +117,19 @@ pub(super) struct NodeReport<'a> {
     collected: Option<CollectReport>,
     health: Option<HealthReport>,
     rebuild: Option<RebuildReport>,
+    lags: BTreeMap<GroupId, Duration>,
 }
 
 impl<'a> NodeReport<'a> {
     pub(super) async fn fetch(links: &dyn Links, node: &'a Node) -> Self {
         let link = links.node(node);
-        let (status, scrub, collected, health, rebuild) = futures_util::join!(
+        let (status, scrub, collected, health, rebuild, lags) = futures_util::join!(
             link.status(),
             link.scrub(ScrubOrder::Look),
             link.collect(CollectOrder::Look),
             link.health(),
             link.rebuild(RebuildOrder::Look),
+            link.lags(),
         );
         Self {
             node,
@@ -132,7 +139,13 @@ impl<'a> NodeReport<'a> {
             collected: collected.ok(),
             health: health.ok(),
             rebuild: rebuild.ok(),
+            lags: lags.into_iter().flatten().collect(),
         }
+    }
+
+    /// Returns the greatest lag of its replicas, if it reports any.
+    pub(super) fn lag(&self) -> Option<Duration> {
+        self.lags.values().copied().max()
     }
 
     /// Waits as long as any call may take, because scripts compare these hashes. It stays `null` only
@@ -167,9 +180,11 @@ impl<'a> NodeReport<'a> {
                 "is slow",
             ),
         ];
+        let lag = self.lag().filter(|lag| *lag >= MAX_LAG);
         let present = faults.into_iter().filter(|(is_present, _)| *is_present);
         present
             .map(|(_, fault)| format!("node {} {fault}", self.node.id))
+            .chain(lag.map(|lag| format!("node {} lags by {} s", self.node.id, lag.as_secs())))
             .collect()
     }
 
@@ -177,7 +192,7 @@ impl<'a> NodeReport<'a> {
         fn or_null<T>(report: Option<&T>, json: impl FnOnce(&T) -> Value) -> Value {
             report.map_or(Value::Null, json)
         }
-        let mut json = to_json(self.node.id.0, self.status.as_ref(), self.has_sql_hash);
+        let mut json = to_json(self);
         json["health"] = or_null(self.health.as_ref(), health::to_json);
         json["rebuild"] = or_null(self.rebuild.as_ref(), rebuild::to_json);
         json["members"] = members.json(self.node.id);
@@ -192,7 +207,7 @@ impl<'a> NodeReport<'a> {
                 "node {}  {}  does not answer",
                 self.node.id, self.node.control
             ),
-            Some(status) => print(&self.node.control, status, members.is_whole(self.node.id)),
+            Some(status) => print(self, status, members.is_whole(self.node.id)),
         }
         println!("  members    {}", members.line(self.node.id));
         if let Some(report) = &self.health {
@@ -212,18 +227,16 @@ impl<'a> NodeReport<'a> {
 
 /// The newest map that any seed knows.
 pub(super) async fn newest_map(links: &dyn Links) -> anyhow::Result<ClusterMap> {
-    let mut newest: Option<ClusterMap> = None;
-    for seed in links.seeds() {
-        if let Ok(map) = seed.map().await
-            && newest.as_ref().is_none_or(|known| known.epoch < map.epoch)
-        {
-            newest = Some(map);
-        }
-    }
+    let maps = join_all(links.seeds().iter().map(|seed| seed.map())).await;
+    let newest = maps
+        .into_iter()
+        .flatten()
+        .max_by_key(|map| (map.epoch, map.generation));
     newest.context("no node of the cluster answered: check that the nodes are running and that their names resolve")
 }
 
-fn print(address: &str, status: &NodeStatus, is_whole: bool) {
+fn print(report: &NodeReport<'_>, status: &NodeStatus, is_whole: bool) {
+    let address = &report.node.control;
     let missing = match status.missing_chunks {
         Some(0) if is_whole => "lacks none".to_owned(),
         None | Some(0) => "has yet to count what it lacks".to_owned(),
@@ -241,8 +254,12 @@ fn print(address: &str, status: &NodeStatus, is_whole: bool) {
         let leader = group
             .leader
             .map_or("no leader".to_owned(), |id| format!("leader {id}"));
+        let lag = report
+            .lags
+            .get(&group.group)
+            .map_or("unknown".to_owned(), |lag| format!("{} s", lag.as_secs()));
         println!(
-            "  group {:<4} {leader}, term {}, applied {} of {}, {} voters",
+            "  group {:<4} {leader}, term {}, applied {} of {}, {} voters, lag {lag}",
             group.group,
             group.term,
             group.applied,
@@ -314,8 +331,9 @@ fn scrub_to_json(scrub: &ScrubReport) -> Value {
     })
 }
 
-fn to_json(id: u64, status: Option<&NodeStatus>, has_sql_hash: bool) -> Value {
-    let Some(status) = status else {
+fn to_json(report: &NodeReport<'_>) -> Value {
+    let (id, has_sql_hash) = (report.node.id.0, report.has_sql_hash);
+    let Some(status) = &report.status else {
         return json!({"id": id, "reachable": false, "missing_chunks": null, "groups": []});
     };
     let groups: Vec<Value> = status
@@ -333,6 +351,7 @@ fn to_json(id: u64, status: Option<&NodeStatus>, has_sql_hash: bool) -> Value {
                 "term": group.term,
                 "applied": group.applied,
                 "committed": group.committed,
+                "lag_seconds": report.lags.get(&group.group).map(Duration::as_secs),
                 "voters": group.voters.iter().map(|voter| voter.0).collect::<Vec<_>>(),
                 "state_hash": (has_sql_hash || group.group != METADATA_GROUP).then_some(hash),
             })

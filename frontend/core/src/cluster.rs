@@ -61,6 +61,8 @@ pub struct Node {
     pub is_critical: bool,
     /// Its disk; `None` if it did not respond.
     pub usage: Option<NodeUsage>,
+    /// The greatest lag of its replicas, in seconds; `None` if that could not be read.
+    pub lag_seconds: Option<u64>,
     /// The newest machine version that its release supports; `None` if that could not be read.
     pub machine_version: Option<u32>,
 }

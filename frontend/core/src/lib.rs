@@ -21,6 +21,7 @@ mod module;
 mod navigation;
 pub mod new_commit;
 pub mod permission;
+pub mod reads;
 pub mod request;
 pub mod routing;
 pub mod setup;

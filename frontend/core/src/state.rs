@@ -15,6 +15,7 @@ use crate::auth::{FailureBudget, PasswordDirectory, Throttle};
 use crate::config::CheckedConfig;
 use crate::limits::GIT_QUEUE_TIMEOUT;
 use crate::metrics::Metrics;
+use crate::reads::Reads;
 use crate::signed_token::SigningSecret;
 
 /// The services that all modules of a frontend share.
@@ -28,6 +29,8 @@ pub struct AppState {
     pub stale_forge: Forge,
     /// Bounded-staleness reads for fetches, if the operator allows them.
     pub stale_fetches: Option<StaleReads>,
+    /// The read scopes of requests.
+    pub reads: Reads,
     /// The storage tier.
     pub storage: Arc<dyn Storage>,
     /// Time, randomness and tasks.
@@ -103,6 +106,10 @@ impl AppState {
             pushes: admission("push", config.concurrent_pushes).with_timeout(GIT_QUEUE_TIMEOUT),
             requests: admission("request", config.concurrent_requests),
             backlog: Backlog::new(config.job_backlog_limit),
+            reads: Reads::new(
+                Duration::from_secs(config.local_reads_seconds),
+                Arc::clone(&runtime.clock),
+            ),
             config,
             stale_forge: forge.at(ReadPoint::Stale),
             stale_fetches,

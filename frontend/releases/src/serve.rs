@@ -36,7 +36,8 @@ impl ReleaseStore {
             .await?;
         let is_resumed = matches!(ByteRange::of(&parts.headers, asset.size), ByteRange::Partial(range) if range.start > 0);
         if parts.method == Method::GET && response.status().is_success() && !is_resumed {
-            self.downloads.add(asset.id, 1);
+            let (downloads, id) = (self.downloads.clone(), asset.id);
+            platform_db::scope::defer(Box::new(move || downloads.add(id, 1)));
         }
         set_file_policies(response.headers_mut());
         if let Ok(value) = HeaderValue::try_from(disposition(&asset.name)) {

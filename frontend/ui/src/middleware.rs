@@ -15,6 +15,7 @@ use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
 use frontend_core::routing::{get, post};
 use frontend_core::{AppState, Asset, HelpLookup, NavigationEntry};
 use http::{StatusCode, Uri, header};
+use platform_db::scope::ReadOnly;
 
 use crate::asset::Assets;
 use crate::compression;
@@ -132,6 +133,9 @@ fn required_page(user: &domain::User) -> Option<&'static str> {
 }
 
 async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Response {
+    if let Some(refusal) = request.extensions().get::<ReadOnly>() {
+        return PageError::new(StatusCode::SERVICE_UNAVAILABLE, refusal.to_string()).page(visitor);
+    }
     if is_held_form(&visitor.viewer, &request)
         && let Err(refused) = visitor.state().wait_for_backlog().await
     {

@@ -32,6 +32,16 @@ pub trait Repository: Send + Sync {
     /// [`Repository::refs`] returned before this call.
     async fn objects(&self) -> Result<Objects, RepositoryError>;
 
+    /// Returns whether [`Self::refs`] may miss a push that the client has seen elsewhere.
+    fn is_stale(&self) -> bool {
+        false
+    }
+
+    /// Makes later calls of [`Self::refs`] see every acknowledged push.
+    fn catch_up(&self) -> Result<(), RepositoryError> {
+        Ok(())
+    }
+
     /// Refs and objects that can be had without asking anybody, if any can. A push that passes every
     /// check by them needs no others, although newer ones may be there: the commit then sees to it that
     /// nothing which they reach was dropped since.

@@ -19,6 +19,7 @@ use git_serve::{
     ServeError, push_pack,
 };
 use git_services::{ApplyError, CachedServices, ChangeError, Conflict, EditError, Services as _};
+use storage_node_api::scope;
 use tracing::Instrument as _;
 
 use crate::limits::{SHOWN_CONFLICTS, WRITE_ATTEMPTS, WRITE_TIMEOUT};
@@ -400,6 +401,8 @@ impl CommitWriter {
         edited: EditedFiles,
         options: &[&str],
     ) -> Result<Vec<RefOutcome>, CommitWriteError> {
+        // The push runs in a task of its own, where a read scope could not refuse it.
+        scope::require_unscoped().await;
         let options = Vec::from_iter(options.iter().copied().map(str::to_owned));
         let bytes = pack.bytes.len() as u64 + edited.lfs_bytes();
         let permit = self.admission.admit(bytes).await?;

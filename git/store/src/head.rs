@@ -9,9 +9,9 @@ use domain::repositories::ContentError;
 use domain::{Commits, Repository};
 use git_id::RefName;
 use git_serve::RefSnapshot;
-use storage_node_api::ReadPoint;
 use storage_node_api::order::Command;
 use storage_node_api::repository::Repository as Record;
+use storage_node_api::{ReadPoint, scope};
 
 use crate::cache::{CacheError, Entry};
 use crate::limits::CHECKED_HEADS;
@@ -40,6 +40,26 @@ impl PackCache {
         pushed: Option<&RefName>,
     ) -> Result<Arc<VersionedRefs>, CacheError> {
         let refs = self.read_refs(entry, ReadPoint::Linearizable).await?;
+        if scope::current().is_none() {
+            return self.adopt_head(entry, refs, pushed).await;
+        } else if branch_to_adopt(&refs.snapshot, pushed).is_none()
+            || scope::offline_age().is_some()
+        {
+            return Ok(refs);
+        }
+        let adopt = async {
+            let refs = self.read_refs(entry, ReadPoint::Linearizable).await?;
+            self.adopt_head(entry, refs, pushed).await
+        };
+        scope::enter(None, Box::pin(adopt)).await
+    }
+
+    async fn adopt_head(
+        &self,
+        entry: &Entry,
+        refs: Arc<VersionedRefs>,
+        pushed: Option<&RefName>,
+    ) -> Result<Arc<VersionedRefs>, CacheError> {
         let Some(head) = branch_to_adopt(&refs.snapshot, pushed) else {
             return Ok(refs);
         };

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::task::{Context, Waker};
 
-use storage_node_api::{ReadPoint, RepositoryId};
+use storage_node_api::{ReadPoint, RepositoryId, scope};
 use tokio::sync::oneshot;
 use tracing::Instrument;
 
@@ -29,7 +29,7 @@ impl RefsPrefetch {
             drop(sender.send(task_cache.refs_at(&entry, point).await));
         };
         // A local replica often responds at once, which saves a task and waking a thread for it.
-        let mut read = Box::pin(read.in_current_span());
+        let mut read = scope::enter(scope::current(), Box::pin(read.in_current_span()));
         let mut context = Context::from_waker(Waker::noop());
         if read.as_mut().poll(&mut context).is_pending() {
             cache.runtime.tasks.spawn("prefetch refs", read);

@@ -11,6 +11,7 @@ use git_pack::Objects;
 use git_serve::{
     AtHand, PushSession, RefSnapshot, RepositoryError, Shared, Transfer, TransferObserver,
 };
+use storage_node_api::{ReadPoint, scope};
 
 use crate::cache::{CacheError, Entry, PackCache};
 use crate::push::{Authorization, DelegatedPush, PushCheck, PushOrigin, StoragePush};
@@ -127,6 +128,33 @@ impl StorageRepository {
         }
     }
 
+    /// Checks that a stale permission was not revoked before the refs or packs just read were written.
+    async fn check_order(&self) -> Result<(), RepositoryError> {
+        let Some(current) = scope::current() else {
+            return Ok(());
+        };
+        if current.reader.is_ordered().await {
+            return Ok(());
+        }
+        let action = "check read permission";
+        let Some(reader) = &self.reader else {
+            scope::require_unscoped().await;
+            return Err(RepositoryError::Unavailable {
+                action,
+                source: Outdated.into(),
+            });
+        };
+        // A session cannot start again.
+        let check = Box::pin(reader.authorization.is_granted_at(ReadPoint::Linearizable));
+        match scope::enter(None, check).await {
+            Ok(is_granted) => is_granted.then_some(()).ok_or(RepositoryError::Denied),
+            Err(error) => Err(RepositoryError::Unavailable {
+                action,
+                source: error.into(),
+            }),
+        }
+    }
+
     /// Uses prefetched refs. A prefetch for another repository is ignored.
     pub fn with_prefetched_refs(mut self, prefetch: Option<RefsPrefetch>) -> Self {
         self.prefetch = Mutex::new(prefetch.filter(|prefetch| prefetch.id() == self.entry.id));
@@ -155,6 +183,10 @@ impl fmt::Debug for StorageRepository {
 #[error("the repository was opened for fetching only")]
 struct NotForPush;
 
+#[derive(Debug, thiserror::Error)]
+#[error("the permission is older than the content")]
+struct Outdated;
+
 #[async_trait]
 impl git_serve::Repository for StorageRepository {
     fn hash(&self) -> HashKind {
@@ -180,7 +212,25 @@ impl git_serve::Repository for StorageRepository {
             }
         };
         self.seen_version.fetch_max(refs.version, Ordering::Relaxed);
+        self.check_order().await?;
         Ok(Arc::clone(&refs.snapshot))
+    }
+
+    fn is_stale(&self) -> bool {
+        scope::is_stale()
+    }
+
+    fn catch_up(&self) -> Result<(), RepositoryError> {
+        if let Some(current) = scope::current() {
+            current.reader.catch_up();
+        }
+        match scope::is_stale() {
+            true => Err(RepositoryError::Unavailable {
+                action: "find a wanted object",
+                source: scope::ReadOnly.into(),
+            }),
+            false => Ok(()),
+        }
     }
 
     async fn objects(&self) -> Result<Objects, RepositoryError> {
@@ -201,6 +251,7 @@ impl git_serve::Repository for StorageRepository {
     async fn objects_to_send(&self) -> Result<Objects, RepositoryError> {
         let seen_version = self.seen_version.load(Ordering::Relaxed);
         let objects = self.cache.objects_to_send(&self.entry, seen_version).await;
+        self.check_order().await?;
         objects.map_err(repository_error("fetch packs"))
     }
 

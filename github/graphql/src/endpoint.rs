@@ -11,6 +11,7 @@ use frontend_core::limits::JSON_BYTES;
 use frontend_core::request::read_body;
 use github_core::{Error, Result, Routes};
 use http::{StatusCode, header};
+use platform_db::scope;
 use review_merge::Merger;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
@@ -51,13 +52,21 @@ async fn respond(
     };
     let json = match Plan::new(request) {
         Ok(plan) if plan.is_mutation => {
+            scope::require_unscoped().await;
             // It holds a permit already, so it must not wait.
             if cx.github.state.backlog.is_full() {
                 return Err(BacklogFull.into());
             }
             execute(&cx, &plan, Arc::new(Mutation)).await
         }
-        Ok(plan) => execute(&cx, &plan, Arc::new(Query { nodes: plan.nodes })).await,
+        Ok(plan) => {
+            let json = execute(&cx, &plan, Arc::new(Query { nodes: plan.nodes })).await;
+            // Only a response with errors ends in a list.
+            if json.ends_with(b"]}") {
+                scope::require_exact().await;
+            }
+            json
+        }
         Err(error) => refusal(&error),
     };
     Ok((

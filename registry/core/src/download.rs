@@ -1,13 +1,14 @@
 //! Finding a version's file in one query, and counting downloads.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use chunking::BlobId;
 use domain::RepositoryKey;
 use domain::accounts::{NAMED_OWNER, USER_IS_LISTED};
 use platform_blobs::Blob;
+use platform_db::scope;
 use platform_db::{Batch, Failure, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -58,8 +59,8 @@ impl Download {
 type Counts = BTreeMap<(PackageId, VersionId), u64>;
 
 /// Downloads that this frontend has not yet written to the database.
-#[derive(Debug, Default)]
-pub(crate) struct PendingDownloads(Mutex<Counts>);
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PendingDownloads(Arc<Mutex<Counts>>);
 
 impl PendingDownloads {
     fn lock(&self) -> MutexGuard<'_, Counts> {
@@ -135,7 +136,8 @@ impl Registry {
 
     /// Counts a download of a version in memory.
     pub fn count_version(&self, package: PackageId, version: VersionId) {
-        self.downloads.add((package, version), 1);
+        let downloads = self.downloads.clone();
+        scope::defer(Box::new(move || downloads.add((package, version), 1)));
     }
 
     /// Writes the counted downloads to the database. Counts that were certainly not written are

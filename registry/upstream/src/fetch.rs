@@ -70,6 +70,15 @@ impl Read {
             && (entry.removed.is_none() || self.fetch.keeps_removed)
     }
 
+    /// Whether an entry is served without asking the upstream.
+    pub(crate) fn is_fresh(&self, entry: &Cached, mode: Mode) -> bool {
+        self.is_final(entry)
+            || match mode {
+                Mode::Force(since) => entry.checked > since,
+                _ => self.now() < entry.checked.plus(self.remote.max_age()),
+            }
+    }
+
     /// Returns the result and the `result` label of the metric.
     pub(crate) async fn run(&self, waiters: &Waiters) -> (Found, &'static str) {
         let (upstreams, remote) = (&self.upstreams, &self.remote);
@@ -78,11 +87,7 @@ impl Read {
             Err(error) => return (Found::failed(None, error), "failed"),
         };
         if let Some(entry) = &cached {
-            let is_fresh = match waiters.mode {
-                Mode::Force(since) => entry.checked > since,
-                _ => self.now() < entry.checked.plus(remote.max_age()),
-            };
-            if is_fresh || self.is_final(entry) {
+            if self.is_fresh(entry, waiters.mode) {
                 return (Found::current(cached), "hit");
             }
             if upstreams

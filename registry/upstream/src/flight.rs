@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
 use platform_db::Failure;
+use platform_db::scope;
 use runtime::Timestamp;
 use tokio::sync::watch;
 
@@ -175,7 +176,13 @@ impl Upstreams {
             Mode::Force(_) if self.is_throttled(&id) => Mode::Whole,
             mode => mode,
         };
-        let joined = self.join_flight(id, Read::new(self, remote, fetch)?, mode);
+        let read = Read::new(self, remote, fetch)?;
+        if scope::current().is_some()
+            && let Some(found) = self.find_in_scope(&id, &read, mode).await?
+        {
+            return Ok(ended(found));
+        }
+        let joined = self.join_flight(id, read, mode);
         let mut flight = match joined {
             Ok(flight) => flight,
             Err(overloaded) => {
@@ -190,6 +197,40 @@ impl Upstreams {
             |it: &FlightState| it.found.is_some() || mode == Mode::Stream && it.arriving.is_some();
         let state = flight.wait_for(is_ready).await;
         state.map(|it| it.clone()).map_err(|_| cancelled())
+    }
+
+    /// Serves a read from the cache, or leaves the read scope, because a flight may write.
+    async fn find_in_scope(
+        &self,
+        id: &str,
+        read: &Read,
+        mode: Mode,
+    ) -> Result<Option<Found>, UpstreamError> {
+        let cached = self.peek(&read.remote, &read.fetch).await?;
+        let is_offline = scope::offline_age().is_some();
+        match cached.filter(|it| read.fetch.accepts(it) && (is_offline || read.is_fresh(it, mode)))
+        {
+            Some(entry) => {
+                self.metrics.record("hit");
+                if !scope::is_stale() {
+                    let recent = Recent {
+                        checked: entry.checked,
+                        until: read.valid_until(Some(&entry)),
+                        entry: Some(entry.clone()),
+                    };
+                    self.recent.insert(id.to_owned(), recent);
+                }
+                Ok(Some(Found::current(Some(entry))))
+            }
+            None if is_offline => Ok(Some(Found::failed(
+                None,
+                read.remote.failed("this server is read-only"),
+            ))),
+            None => {
+                scope::require_unscoped().await;
+                Ok(None)
+            }
+        }
     }
 
     fn is_throttled(&self, id: &str) -> bool {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use http::{Method, StatusCode};
+use platform_db::scope;
 use platform_db::{SqlBuilder, sql};
 use platform_jobs::{Job, JobError, Progress};
 use registry_core::search_text;
@@ -112,7 +113,8 @@ impl Upstreams {
             "SELECT checked, removed_at FROM registry_cached_files WHERE id = $1 AND digest = $2";
         let found: Option<(Timestamp, Option<Timestamp>)> =
             db.fetch_optional(sql!(find, id, digest)).await?;
-        let is_due = found.is_none_or(|(checked, _)| checked.plus(RECORD_CHECK_INTERVAL) <= now);
+        let is_due = found.is_none_or(|(checked, _)| checked.plus(RECORD_CHECK_INTERVAL) <= now)
+            && scope::offline_age().is_none();
         if is_due {
             db.execute(sql!(
                 "INSERT INTO registry_cached_files (id, scope, entry_id, name, name_key, version, version_key, \
@@ -128,7 +130,9 @@ impl Upstreams {
             found.is_some_and(|it| it.1.is_some()),
             now.plus(RECORD_MEMORY),
         );
-        self.recorded.insert(memo.clone(), (is_removed, until));
+        if !scope::is_stale() {
+            self.recorded.insert(memo.clone(), (is_removed, until));
+        }
         if is_due && found.is_some() && matches!(tracking, Tracking::Probe) {
             let (this, remote, fetch) = (Arc::clone(self), remote.clone(), fetch.clone());
             let task = async move {

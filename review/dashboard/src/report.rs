@@ -9,6 +9,7 @@ use domain::{DbError, RepositoryKey};
 use frontend_ui::format::escape_formula;
 use futures_util::{StreamExt, stream};
 use http::header;
+use platform_db::scope;
 use platform_db::sql;
 use review_findings::StoredFinding;
 use serde_json::Value;
@@ -34,6 +35,8 @@ type Cursor = (i64, i64);
 #[utoipa::path(get, path = "/report.csv", operation_id = "ExportSecurityReport", params(PullQuery, FilterQuery),
     responses((status = 200, body = String, content_type = "text/csv")))]
 pub(crate) async fn export(selection: Selection) -> Response {
+    // The body is read after the scope has ended, so it can be newer than a stale permission.
+    scope::require_exact().await;
     let selection = Arc::new(selection);
     let shared = Arc::clone(&selection);
     let gaps = stream::try_unfold(RepositoryKey(0), move |after| {

@@ -6,6 +6,7 @@ use domain::audit::Event;
 use frontend_core::permission::{Administer, Read};
 use frontend_core::request::BaseUrl;
 use maud::Markup;
+use platform_db::scope;
 use platform_db::{Batch, DbError, sql};
 use platform_jobs::Job;
 use registry_core::{Authorized, OwnerAccess, PackageKey, RegistryError, Version};
@@ -130,7 +131,7 @@ impl ImageSecurity for ImageScanner {
         let is_gated = policy.severity.is_some()
             || policy.require_scan
             || !self.signature_policy(owner).await?.signing_keys.is_empty();
-        if !is_gated {
+        if !is_gated && !scope::is_stale() {
             self.ungated.insert(owner.to_owned(), now + UNGATED_TIME);
         }
         Ok(is_gated)

@@ -7,6 +7,7 @@ use domain::{AccountId, DbError, Repository, RepositoryKey, Unit};
 use git_id::ObjectId;
 use git_services::Services;
 use git_store::{CommitWriteError, View};
+use platform_db::scope;
 use platform_db::{Batch, Guard, ReadPoint, sql};
 use platform_jobs::Job;
 use storage_node_api::event::Kind;
@@ -121,7 +122,11 @@ impl Pulls {
             }
             return Ok(Some(new));
         }
+        if scope::offline_age().is_some() {
+            return Ok(Some(old.clone()));
+        }
         if has_new_head || has_new_base || is_retry || merge_update(refs, &new).is_some() {
+            scope::require_unscoped().await;
             match self.publish(repository, &branches, &mut new, tips).await {
                 Ok(true) => {}
                 Ok(false) => return Ok(None),

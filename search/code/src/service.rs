@@ -7,6 +7,7 @@ use domain::{RepositoryKey, Slice, Viewer};
 use frontend_core::routing::ApiRouter;
 use frontend_core::{AppState, Module};
 use git_id::ObjectId;
+use platform_db::scope;
 use prometheus_client::registry::Registry;
 use runtime::run_blocking;
 use search_index::{FileHit, Hit, Hits, Index, IndexError, Mode, Query, Request, Source};
@@ -182,6 +183,8 @@ impl CodeSearch {
         search: Search<T>,
     ) -> Result<Results<T>, SearchError> {
         self.admit(viewer)?;
+        // The index can be ahead of the permissions that a scope reads.
+        scope::require_unscoped().await;
         let (indexer, text) = (&self.indexer, request.query.to_owned());
         let mut query = self.run(move || Query::parse(&text, mode)).await??;
         let mut unknown = None;

@@ -14,6 +14,7 @@ use frontend_core::request::{Peer, encode_path, set_file_policies};
 use http::request::Parts;
 use http::{HeaderValue, Method, StatusCode, header};
 use platform_blobs::Blob;
+use platform_db::scope;
 use platform_db::{Db, sql};
 use storage_node_api::DedupDomain;
 
@@ -90,7 +91,8 @@ pub(crate) async fn download(
         .serve(&blob, &parts.method, &parts.headers)
         .await?;
     if parts.method == Method::GET && response.status() == StatusCode::OK {
-        tracker.downloads.add(attachment.id);
+        let (tracker, id) = (tracker.clone(), attachment.id);
+        scope::defer(Box::new(move || tracker.downloads.add(id)));
     }
     let headers = response.headers_mut();
     set_file_policies(headers);

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use domain::{DbError, Repository};
 use frontend_core::error::error_chain;
-use platform_db::{Counter, Statement, sql};
+use platform_db::{Counter, Statement, scope, sql};
 use platform_search::{Document, Index, Position, Query, SearchError};
 use runtime::{Timestamp, run_blocking};
 
@@ -141,6 +141,8 @@ impl Tracker {
             } else if from != Position::default()
                 && !exists(&self.db, sql!(IS_KNOWN, from.revision, from.id)).await?
             {
+                // The index may merely be ahead of a read scope.
+                scope::require_unscoped().await;
                 // The index is of another database, or of a later state than a restored backup.
                 self.with_index(|index| {
                     index.clear();

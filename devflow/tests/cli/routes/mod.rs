@@ -11,6 +11,7 @@ mod fixture;
 mod github;
 mod operation;
 mod permissions;
+mod reads;
 mod token_limits;
 
 use platform_testkit::Request;

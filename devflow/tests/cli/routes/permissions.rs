@@ -25,7 +25,7 @@ struct Call<'a> {
     request: Box<dyn Fn() -> Request + 'a>,
 }
 
-fn matches(pattern: &str, text: &str) -> bool {
+pub(super) fn matches(pattern: &str, text: &str) -> bool {
     match pattern.split_once('*') {
         None => pattern == text,
         Some((start, rest)) => text

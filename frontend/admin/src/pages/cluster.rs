@@ -107,7 +107,7 @@ fn verdict(report: &ClusterReport) -> Alert {
 fn nodes(report: &ClusterReport) -> Markup {
     html! {
         div.card.scroll { table.data {
-            thead { tr { th { "Node" } th { "State" } th.optional { "Location" } th { "Disk" } th.number.optional { "Supports version" } } }
+            thead { tr { th { "Node" } th { "State" } th.optional { "Location" } th { "Disk" } th.number { "Lag" } th.number.optional { "Supports version" } } }
             tbody {
                 @for node in &report.nodes {
                     tr {
@@ -127,6 +127,7 @@ fn nodes(report: &ClusterReport) -> Markup {
                                 span.faint.small { (byte_size(usage.stored_bytes)) " stored, " (byte_size(usage.available_bytes)) " free" }
                             } @else { span.faint { "No response" } }
                         }
+                        td.number.nowrap { @match node.lag_seconds { Some(seconds) => { (number(seconds)) " s" }, None => "unknown", } }
                         td.number.optional { @match node.machine_version { Some(version) => (version), None => "not readable", } }
                     }
                 }
@@ -140,7 +141,7 @@ fn groups(report: &ClusterReport) -> Markup {
         div.card.scroll { table.data {
             thead { tr {
                 th { "Group" } th { "Leader" } th { "Voters" }
-                th.number.optional { "Term" } th.number.optional { "Committed" } th.number { "Lag" }
+                th.number.optional { "Term" } th.number.optional { "Committed" } th.number { "Entries behind" }
             } }
             tbody {
                 @for group in &report.groups {

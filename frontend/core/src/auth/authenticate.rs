@@ -1,10 +1,12 @@
 use domain::tokens::{AuthenticateError, TokenSecret};
 use domain::{Forge, Viewer};
 use http::HeaderMap;
+use platform_db::scope;
 
 use crate::AppState;
 use crate::auth::credentials::Credentials;
 use crate::auth::{AuthError, check_password, check_second_factor};
+use crate::reads::WriteMarker;
 use crate::request::Peer;
 
 /// The header in which a REST client sends a two-factor code with its password, as in Gitea.
@@ -95,7 +97,12 @@ async fn verify(
         Some(Credentials::NoToken) => Err(AuthenticateError::Unknown),
         Some(Credentials::Token(secret)) => state.forge.tokens.authenticate(&secret).await,
         Some(Credentials::Password { name, password }) => {
-            let found = check_password(state, &name, &password, peer).await?;
+            // A failure is counted and a code is used up, so neither may be repeated by a second attempt.
+            scope::require_exact().await;
+            if code.is_some() {
+                scope::require_unscoped().await;
+            }
+            let found = scope::enter(None, check_password(state, &name, &password, peer)).await?;
             if found.needs_second_factor {
                 let code = code.ok_or(AuthError::TokenRequired)?;
                 check_second_factor(state, &found.user, code, peer).await?;
@@ -104,9 +111,22 @@ async fn verify(
         }
     };
     match found {
-        Ok(found) => require_usable(Viewer::with_token(found)),
+        Ok(found) => {
+            if found.user.job.is_some()
+                && scope::is_stale()
+                && scope::offline_age().is_none()
+                && state
+                    .reads
+                    .max_age(Some(WriteMarker::Job(found.token.id.0)))
+                    < state.reads.max_age(None)
+            {
+                scope::require_exact().await;
+            }
+            require_usable(Viewer::with_token(found))
+        }
         Err(AuthenticateError::Db(error)) => Err(error.into()),
         Err(error) => {
+            scope::require_exact().await;
             state.metrics.failed_sign_ins.inc();
             Err(AuthError::Token(error))
         }

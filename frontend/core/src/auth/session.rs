@@ -2,6 +2,7 @@ use cookie::Cookie;
 use domain::tokens::{AuthenticateError, TokenSecret};
 use domain::{DbError, Viewer};
 use http::{HeaderMap, HeaderValue, header};
+use platform_db::scope;
 use sha2::{Digest, Sha256};
 
 use crate::AppState;
@@ -43,7 +44,13 @@ impl Session {
                 secret: Some(secret),
             }),
             Err(AuthenticateError::Db(error)) => Err(error),
-            Err(AuthenticateError::Unknown | AuthenticateError::Expired { .. }) => Ok(none),
+            Err(AuthenticateError::Unknown | AuthenticateError::Expired { .. }) => {
+                // Offline, public pages stay readable.
+                if scope::offline_age().is_none() {
+                    scope::require_exact().await;
+                }
+                Ok(none)
+            }
         }
     }
 

@@ -98,6 +98,10 @@ pub struct Config {
     /// The staleness allowed for refs and permissions of fetches over HTTP, in seconds; 0 for
     /// linearizable reads.
     pub fetch_staleness_seconds: u64,
+    /// The greatest age of the data that reading requests get, in seconds; 0 for exact reads.
+    pub local_reads_seconds: u64,
+    /// The same while no quorum can be reached; 0 to fail instead.
+    pub offline_reads_seconds: u64,
     /// The deduplication domain of new content, by owner name; the default is 0. `devflow cluster
     /// policy assign` gives domains their policies.
     pub domains: BTreeMap<String, u64>,
@@ -159,6 +163,8 @@ impl Default for Config {
             job_backlog_limit: 50_000,
             job_backlog_wait_seconds: 10,
             fetch_staleness_seconds: 0,
+            local_reads_seconds: 0,
+            offline_reads_seconds: 0,
             domains: BTreeMap::new(),
             blobs: platform_blobs::Config::default(),
             quotas: Default::default(),

@@ -5,6 +5,7 @@ use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
 use http::{HeaderName, HeaderValue, header};
+use platform_db::scope;
 use trace_context::TraceParent;
 use tracing::field::Empty;
 use tracing::{Instrument, Span};
@@ -55,7 +56,9 @@ pub async fn observe(
             "answered"
         );
     });
-    state.metrics.request(area.0, status, took);
+    scope::defer(Box::new(move || {
+        state.metrics.request(area.0, status, took)
+    }));
     if let Ok(value) = HeaderValue::from_str(&id.to_string()) {
         response.headers_mut().insert(X_REQUEST_ID, value);
     }

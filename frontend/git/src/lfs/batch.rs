@@ -14,6 +14,7 @@ use git_wire::lfs::{self, Batch, Named, SHA256, Transfer};
 use http::{HeaderValue, StatusCode, header};
 use serde::Serialize;
 use serde_json::{Value, json};
+use storage_node_api::scope;
 
 use super::context::LfsContext;
 use super::error::json_response;
@@ -77,6 +78,9 @@ pub(super) async fn batch(
         lfs::Operation::Download => Operation::Download,
         lfs::Operation::Upload => Operation::Upload,
     };
+    if operation == Operation::Upload {
+        scope::require_unscoped().await;
+    }
     let context = LfsContext::authorize(&state, &head, (&owner, &name), operation).await?;
     let _permit = state.requests.enter(context.tenant, Cost::ONE).await?;
     let (forge, repository) = (&state.forge, &context.repository);
@@ -91,6 +95,8 @@ pub(super) async fn batch(
     let stored = forge.lfs.find(repository.key, &ids).await?;
     if operation == Operation::Upload {
         check_quota(&state, repository, &objects, &stored).await?;
+    } else if ids.iter().any(|id| stored.iter().all(|it| it.id != *id)) {
+        scope::require_exact().await;
     }
     let received = match transfer {
         Transfer::Multipart => {

@@ -9,7 +9,7 @@ use frontend_core::request::Peer;
 use git_serve::{ProtocolVersion, Service};
 use git_store::{CachedName, Confirmation, RefsPrefetch};
 use http::{HeaderMap, header};
-use storage_node_api::ReadPoint;
+use storage_node_api::{ReadPoint, scope};
 
 use crate::GitState;
 use crate::smart_http::GitError;
@@ -63,6 +63,7 @@ impl GitRequestContext {
             return Err(GitError::sign_in());
         }
         if service == Service::UploadPack
+            && !scope::is_stale()
             && let Some(stale) = &state.stale_fetches
             && let Some(context) = Self::try_stale_fetch(state, stale, headers, path, needs).await
         {

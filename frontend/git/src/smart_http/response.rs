@@ -6,6 +6,7 @@ use frontend_core::request::{Fault, streaming_body};
 use futures_util::future::BoxFuture;
 use git_serve::{Output, RepositoryError, ServeError};
 use http::{HeaderValue, StatusCode, header};
+use storage_node_api::scope;
 use tokio::sync::oneshot;
 use tracing::Instrument;
 
@@ -23,7 +24,7 @@ pub(super) async fn run_service(
 ) -> Response {
     let (output, mut pieces) = Output::channel();
     let (done, end) = oneshot::channel();
-    let running = run(output);
+    let running = scope::enter(scope::current(), run(output));
     let metrics = state.metrics.clone();
     let task = async move {
         let result = running.await;

@@ -9,6 +9,7 @@ use domain::tokens::ACTIONS_ACCOUNT;
 use domain::{Action, Repository};
 use frontend_core::admission::{AdmissionError, Cost, FetchKind, Permit, Tenant};
 use frontend_core::auth::Proof;
+use frontend_core::reads::offline_notice;
 use frontend_core::request::{BaseUrl, BodyError, Peer, RequestId, drain_body};
 use git_serve::{Mode, ProtocolVersion, Service, WantPolicy, receive_pack, upload_pack};
 use git_store::{Authorization, EmptyRepository, StorageRepository};
@@ -68,7 +69,7 @@ pub(super) async fn fetch(
         }
     };
     let mut policy = state.git.config.policy(id.to_string());
-    policy.upload.notice = row.rename_notice(&owner, &name);
+    policy.upload.notice = offline_notice().or_else(|| row.rename_notice(&owner, &name));
     // A CI job's commit may have lost its ref, as the merge commit of a pull request does at each push.
     if matches!(proof.subject(), Subject::Account(ACTIONS_ACCOUNT)) {
         policy.upload.wants = WantPolicy::Any;

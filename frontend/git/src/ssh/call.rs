@@ -6,9 +6,11 @@ use domain::audit::Actor;
 use frontend_core::admission::Tenant;
 use frontend_core::request::Peer;
 use frontend_ssh::{Call, Command, Operation, Status, Verb};
+use futures_util::FutureExt;
 use git_serve::{ProtocolVersion, ServeError, Service};
 use http::StatusCode;
 use storage_node_api::ReadPoint;
+use storage_node_api::scope::{self, ReadOnly, Scope};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tracing::Instrument;
 
@@ -65,8 +67,7 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
         otel.name = is_traced.then(|| command.verb.name()),
     );
     let running = async {
-        let service = service(&command);
-        let (context, target) = authorize(state, &caller.viewer, service, &command).await?;
+        let (context, target, scope) = begin(state, &caller.viewer, &command).await?;
         if let Some(notice) = target.rename_notice(&command.owner, &command.name) {
             // The command itself notices a client that has gone.
             let _ = stderr
@@ -85,13 +86,7 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
             input,
             output,
         };
-        match command.verb {
-            Verb::UploadPack => fetch(invocation).await,
-            Verb::ReceivePack => push(invocation).await,
-            Verb::LfsAuthenticate => lfs::authenticate(invocation, operation(&command)).await,
-            Verb::LfsTransfer => lfs::transfer(invocation, operation(&command)).await,
-            Verb::UploadArchive => archive(invocation).await,
-        }
+        scope::enter(scope, Box::pin(dispatch(invocation, &command))).await
     };
     let actor = Actor::new(&caller.viewer, Some(address));
     let running = actor.scope(Box::pin(running));
@@ -108,6 +103,39 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
             Status::Refused
         }
     }
+}
+
+async fn dispatch(
+    invocation: Invocation<'_>,
+    command: &Command,
+) -> Result<Result<(), ServeError>, GitError> {
+    match command.verb {
+        Verb::UploadPack => fetch(invocation).await,
+        Verb::ReceivePack => push(invocation).await,
+        Verb::LfsAuthenticate => lfs::authenticate(invocation, operation(command)).await,
+        Verb::LfsTransfer => lfs::transfer(invocation, operation(command)).await,
+        Verb::UploadArchive => archive(invocation).await,
+    }
+}
+
+/// Authorizes a command, and returns the read scope in which it continues if it only reads.
+async fn begin(
+    state: &GitState,
+    viewer: &Viewer,
+    command: &Command,
+) -> Result<(GitRequestContext, Target, Option<Arc<Scope>>), GitError> {
+    let service = service(command);
+    let is_scoped = service == Service::UploadPack
+        && matches!(command.verb, Verb::UploadPack | Verb::LfsAuthenticate);
+    let attempt = || authorize(state, viewer, service, command).boxed();
+    let result = match is_scoped {
+        true => state.reads.run(&attempt, &Result::is_err).await,
+        false if state.reads.is_offline() => Err(ReadOnly),
+        false => Ok((attempt().await, None)),
+    };
+    let (authorized, scope) = result
+        .map_err(|error| GitError::new(StatusCode::SERVICE_UNAVAILABLE, error.to_string()))?;
+    authorized.map(|(context, target)| (context, target, scope))
 }
 
 /// Returns the git service whose permission a command needs.

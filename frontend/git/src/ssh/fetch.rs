@@ -1,6 +1,7 @@
 use domain::Action;
 use domain::audit::Actor;
 use frontend_core::auth::Proof;
+use frontend_core::reads::offline_notice;
 use git_serve::{Mode, Output, ServeError, pour, upload_pack};
 use git_store::{Authorization, StorageRepository};
 use tokio::io::{AsyncReadExt, duplex};
@@ -44,7 +45,8 @@ pub(super) async fn fetch(invocation: Invocation<'_>) -> Result<Result<(), Serve
         .with_audit(&state.forge.audit, &row, &authorization.viewer, address)
         .with_prefetched_refs(context.refs)
         .with_read_rechecks(authorization);
-    let policy = state.git.config.policy(id);
+    let mut policy = state.git.config.policy(id);
+    policy.upload.notice = offline_notice();
     let policy = with_pack_uris(policy, state, proof, &row, version, base);
     tracing::debug!(repo.id = %row.storage, ?version, "fetch");
     let input = input.take(state.config.max_negotiation_bytes);

@@ -5,6 +5,8 @@ use domain::keys::Holder;
 use domain::{DbError, Viewer};
 use frontend_core::error::error_chain;
 use frontend_ssh::{Call, Claim, Shell, Status, Unavailable};
+use futures_util::FutureExt;
+use runtime::BoxFuture;
 
 use crate::GitState;
 use crate::ssh::call::serve;
@@ -34,8 +36,8 @@ impl Shell for ForgeShell {
     type Caller = Caller;
 
     async fn holder(&self, login: &str, fingerprint: &str) -> Result<Option<Caller>, Unavailable> {
-        let found = self.state.forge.keys.holder(fingerprint).await;
-        let Some(holder) = found.map_err(unavailable)? else {
+        let lookup = || self.state.forge.keys.holder(fingerprint).boxed();
+        let Some(holder) = self.find(&lookup).await? else {
             return Ok(None);
         };
         Ok(match holder {
@@ -61,8 +63,8 @@ impl Shell for ForgeShell {
             .filter(matches_login)
             .take(MAX_PRINCIPALS)
         {
-            let found = self.state.forge.accounts.by_name(name).await;
-            if let Some(user) = found.map_err(unavailable)?
+            let lookup = || self.state.forge.accounts.by_name(name).boxed();
+            if let Some(user) = self.find(&lookup).await?
                 && user.service_of.is_none()
             {
                 return Ok(Some(Caller {
@@ -83,6 +85,20 @@ impl Shell for ForgeShell {
 
     async fn run(&self, call: Call<'_, Caller>) -> Status {
         serve(&self.state, call).await
+    }
+}
+
+type Lookup<'a, T> = dyn Fn() -> BoxFuture<'a, Result<Option<T>, DbError>> + Sync + 'a;
+
+impl ForgeShell {
+    /// Looks a credential up in a read scope. Offline, an unknown one is refused, so that the client offers its next.
+    async fn find<'a, T: 'a>(&self, lookup: &Lookup<'a, T>) -> Result<Option<T>, Unavailable> {
+        let found = self
+            .state
+            .reads
+            .run(lookup, &|found| matches!(found, Ok(None)))
+            .await;
+        found.map_or(Ok(None), |(found, _)| found.map_err(unavailable))
     }
 }
 

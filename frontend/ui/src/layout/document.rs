@@ -1,5 +1,6 @@
 use axum::response::Response;
 use frontend_core::NavigationArea;
+use frontend_core::reads::offline_notice;
 use maud::{DOCTYPE, Markup, html};
 
 use crate::components::Alert;
@@ -31,6 +32,7 @@ pub(super) fn render(
                 a.skip href="#content" { "Skip to the content" }
                 header.site-header { (top_bar::render(visitor, scope)) (banner) }
                 main #content .container {
+                    @if let Some(notice) = offline_notice() { div #read-only { (Alert::warning(notice)) } }
                     @if let Some(flash) = &context.flash { div #flash { (Alert::new(flash.tone, &flash.message)) } }
                     (content)
                 }

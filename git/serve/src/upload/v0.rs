@@ -30,7 +30,7 @@ pub(super) async fn serve<R: AsyncRead + Unpin>(
         return Ok(());
     }
     tracing::debug!(agent = request.agent.as_deref(), "protocol v0 fetch");
-    let view = View::open(call.repository, &call.policy.upload).await?;
+    let view = View::open_for(call.repository, &call.policy.upload, &request.wants).await?;
     let (request, filter, change) = prepare(call, &view, request).await?;
     let Some(common) = negotiate(call, &view, &request, packets).await? else {
         return Ok(());

@@ -160,7 +160,7 @@ async fn fetch(call: &Call<'_>, arguments: Fetch, may_lack: bool) -> Result<(), 
     if arguments.wants_nothing() && !arguments.wait_for_done {
         return Ok(());
     }
-    let view = View::open(call.repository, &call.policy.upload).await?;
+    let view = View::open_for(call.repository, &call.policy.upload, &arguments.wants).await?;
     let (pulse, output) = (view.pulse.clone(), call.output.clone());
     pulse
         .run(call.output, KEEPALIVE_DATA, move || {

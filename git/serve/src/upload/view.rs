@@ -4,6 +4,7 @@ use git_id::ObjectId;
 use git_pack::{Filter, Objects, ReadError, Selection, ShallowChange, all_wants_reach_common};
 use git_wire::Knowledge;
 
+use super::wants::check_wants;
 use crate::answers::Shared;
 use crate::pulse::Pulse;
 use crate::{
@@ -38,6 +39,26 @@ impl View {
             shared: repository.shared(),
             observer: repository.transfer_observer(),
         })
+    }
+
+    /// Opens a view for a fetch. Only one that is up to date may refuse a want.
+    pub(super) async fn open_for(
+        repository: &dyn Repository,
+        policy: &UploadPolicy,
+        wants: &[ObjectId],
+    ) -> Result<Self, RepositoryError> {
+        let view = Self::open(repository, policy).await?;
+        if !repository.is_stale() {
+            return Ok(view);
+        }
+        let (stale, wants) = (view.clone(), wants.to_vec());
+        match tokio::task::spawn_blocking(move || check_wants(&stale, &wants)).await {
+            Ok(Ok(())) => Ok(view),
+            _ => {
+                repository.catch_up()?;
+                Self::open(repository, policy).await
+            }
+        }
     }
 
     /// The refs that the client may see.

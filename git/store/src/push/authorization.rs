@@ -47,7 +47,7 @@ impl Authorization {
         self.is_granted_at(ReadPoint::Linearizable).await
     }
 
-    async fn is_granted_at(&self, point: ReadPoint) -> Result<bool, DbError> {
+    pub(crate) async fn is_granted_at(&self, point: ReadPoint) -> Result<bool, DbError> {
         let current = self.forge.refresh(&self.viewer, self.repository, point);
         let (viewer, repository) = current.await?;
         Ok(repository.is_some_and(|it| it.allows(&viewer, self.action, self.unit)))

@@ -14,6 +14,7 @@ use frontend_core::request::Peer;
 use futures_util::stream;
 use http::header;
 use platform_blobs::BlobReader;
+use platform_db::scope;
 use registry_core::{OwnerAccess, Package, RegistryError, VersionId};
 use serde::Deserialize;
 
@@ -61,6 +62,8 @@ impl Lifecycle {
         query: &ExportQuery,
         peer: Peer,
     ) -> Result<Response, ApiError> {
+        // The body is read after the scope has ended, so it can be newer than a stale permission.
+        scope::require_exact().await;
         let (viewer, state) = (access.viewer(), Arc::clone(&self.registry.state));
         viewer.user().ok_or(RegistryError::SignIn)?;
         let mut selection = self.select(access.owner().id, &query.package_type, &query.name)?;

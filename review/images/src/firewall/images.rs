@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use platform_blobs::Blob;
+use platform_db::scope;
 use platform_jobs::JobError;
 use quick_cache::sync::Cache;
 use registry_core::RegistryError;
@@ -88,6 +89,14 @@ impl ImageFirewall for Firewall {
             _ if is_exempt(&policy.exempt, name, digest) => Check::Passed,
             Some(fault) => Check::Violated(fault.clone()),
             None if image.config.is_none() || !policy.checks_content() => Check::Passed,
+            // The shared check has a task of its own, which cannot read offline.
+            None if scope::offline_age().is_some() => {
+                let progress = watch::Sender::new(Check::Started);
+                let reason = Box::pin(self.assess(&image, &policy, &progress)).await;
+                reason.map_or(Check::Started, |it| {
+                    it.map_or(Check::Passed, Check::Violated)
+                })
+            }
             None => {
                 let revision = self.scanner.advisories.revision().await?;
                 let mut check = self.join_check(&image, &policy, revision);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use domain::audit::Event;
 use frontend_core::permission::Administer;
+use platform_db::scope;
 use platform_db::{Batch, DbError, sql};
 use registry_core::OwnerAccess;
 use registry_upstream::{NamedRegistry, RegistryId, Settings, UpstreamError};
@@ -218,7 +219,9 @@ impl Firewall {
             return Ok(policy);
         }
         let policy = Arc::new(self.stored_policy(remote).await?);
-        (self.policies).insert(remote, (Arc::clone(&policy), now + UNGATED_TIME));
+        if !scope::is_stale() {
+            (self.policies).insert(remote, (Arc::clone(&policy), now + UNGATED_TIME));
+        }
         Ok(policy)
     }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use domain::{Page, Slice};
+use platform_db::scope;
 use platform_db::{Batch, DbError, sql};
 use registry_upstream::{RegistryId, Remote};
 use runtime::Timestamp;
@@ -67,7 +68,10 @@ impl Firewall {
             .map(|it| excerpt(&it.replace(char::is_control, " "), TEXT_CHARS));
         let (is_refused, now) = (!policy.report_only, self.db.runtime().clock.monotonic());
         let key = (remote.id, format!("{name} {version} {is_refused} {reason}"));
-        if self.recorded.get(&key).is_none_or(|until| until <= now) {
+        if self.recorded.get(&key).is_none_or(|until| until <= now)
+            && scope::offline_age().is_none()
+        {
+            scope::require_unscoped().await;
             self.recorded.insert(key, now + RECORD_INTERVAL);
             let upsert = "INSERT INTO firewall_violations (remote_id, name, version, reason, is_refused, requested_at) \
                  VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (remote_id, name, version) DO UPDATE SET \
