@@ -133,6 +133,7 @@ mod tests {
             (13, "3.50.2", functions, (65_536, 4_194_304, true)),
             (14, "3.50.2", functions, (1_048_576, 1_032_192, false)),
             (15, "3.50.2", functions, (1_048_576, 1_032_192, false)),
+            (16, "3.50.2", functions, (1_048_576, 1_032_192, false)),
         ];
         for (version, sqlite, functions, limits) in released {
             let rules = Rules::of(version).unwrap();
