@@ -16,7 +16,7 @@ impl Accounts {
         new: NewUser<'_>,
         link: impl FnOnce(&User) -> Vec<Statement> + Send,
     ) -> Result<User, CreateUserError> {
-        // The provider's user chose the name, whoever makes the request.
+        // The provider's user chose the name, so this check applies to every caller.
         if is_privileged(new.name) {
             return Err(UserNameError::Privileged.into());
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use git_serve::RefCommand;
 use git_store::IncomingPush;
 
-/// What one update left unmet, in which rules, and why it was allowed.
+/// The unmet requirements of one update, their rules, and the reason for the exemption.
 #[derive(Debug, Default)]
 pub(crate) struct Exemptions {
     rules: BTreeSet<String>,

@@ -19,7 +19,7 @@ const ERRATA: [&str; 8] = [
 /// The most scores of one list that are read.
 const SCORES: usize = 8;
 
-/// What one record says about the severity of a CVE or a GitHub advisory.
+/// One record's severity rating of a CVE or a GitHub advisory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SharedRating {
     /// The id in upper case.

@@ -41,7 +41,7 @@ pub struct Claimant<'a> {
     pub email: &'a str,
 }
 
-/// What a claimant has in common with an account.
+/// The attributes that an external identity shares with an account.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Evidence {
     /// The provider's id is the same.

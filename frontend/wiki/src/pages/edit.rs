@@ -35,7 +35,7 @@ const BASE_FIELD: &str = "base";
 /// The field with the blob that a deletion is meant for.
 const SHOWN_FIELD: &str = "shown";
 
-/// What the editor shows around the user's text.
+/// The context that the editor shows around the user's text.
 #[derive(Default)]
 struct Editor {
     /// The title in the editor's address, which stays when the page is deleted or renamed; `None` for a new page.

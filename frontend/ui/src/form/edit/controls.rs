@@ -24,7 +24,7 @@ pub(super) enum Kind {
 pub(super) struct Control {
     pub(super) name: String,
     pub(super) kind: Kind,
-    /// What a browser submits if nothing is edited.
+    /// The values that a browser submits if nothing is edited.
     pub(super) values: Vec<String>,
     labels: Vec<String>,
     /// The value and the text of each option.

@@ -84,7 +84,7 @@ struct StoredForm {
     snapshot: String,
 }
 
-/// What a request knows about edit forms.
+/// The edit form state of a request.
 #[derive(Debug)]
 pub(crate) struct Editing {
     origin: Option<Origin>,
