@@ -15,6 +15,7 @@ mod gitea;
 mod import;
 mod packages;
 mod processes;
+mod regions;
 mod registry;
 mod report;
 mod requests;
@@ -61,6 +62,8 @@ enum Command {
     Import(import::Options),
     /// The background work after a push of many tags, with a webhook.
     Tags(tags::Options),
+    /// Reads and writes in a remote region, and its effect on writes at home.
+    Regions(regions::Options),
     /// The costs of pages, jobs and operations at two sizes.
     Scale(scale::Options),
     /// Git, the registry and CI under load at the same time.
@@ -90,6 +93,7 @@ fn main() -> ExitCode {
         Command::Web(options) => web::run(&options),
         Command::Import(options) => import::run(&options),
         Command::Tags(options) => tags::run(&options),
+        Command::Regions(options) => regions::run(&options),
         Command::Scale(options) => scale::run(&options),
         Command::Mixed(options) => scale::mixed::run(&options),
         Command::Users(options) => scale::users::run(&options),

@@ -85,7 +85,7 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
         }
         Some((first, rest))
             if [
-                "ci-start", "requests", "review", "scale", "mixed", "tags", "users",
+                "ci-start", "regions", "requests", "review", "scale", "mixed", "tags", "users",
             ]
             .contains(&first.as_str()) =>
         {

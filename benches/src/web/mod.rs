@@ -11,7 +11,7 @@ mod live;
 mod pulls;
 mod rates;
 mod scale;
-mod session;
+pub(crate) mod session;
 mod site;
 
 use std::path::PathBuf;

@@ -59,7 +59,7 @@ impl<'a> Visitor<'a> {
 }
 
 /// Returns the `Cookie` header of DevFlow's administrator.
-pub(super) fn of_devflow(address: &str) -> anyhow::Result<String> {
+pub(crate) fn of_devflow(address: &str) -> anyhow::Result<String> {
     let mut visitor = Visitor::new(address);
     let page = visitor.send("GET /login", "")?;
     let rest = page.split_once(r#"name="token" value=""#);

@@ -65,9 +65,25 @@ pub(crate) struct DemoArguments {
     /// First of the frontends' two SSH ports; 0 picks free ports
     #[arg(long, value_name = "PORT", default_value_t = 2222, value_parser = clap::value_parser!(u16).range(..65535))]
     pub(crate) ssh_port: u16,
-    /// First of the nodes' six ports, the same in every run
+    /// First of the nodes' six ports (eight with --regions), the same in every run
     #[arg(long, value_name = "PORT", default_value_t = 7000, value_parser = clap::value_parser!(u16).range(1..=65530))]
     pub(crate) node_port: u16,
+    /// Put the second frontend and a fourth node in a remote region, behind a slow link
+    #[arg(long)]
+    pub(crate) regions: bool,
+    /// Round trip of that link, in milliseconds, up to 300
+    #[arg(long, value_name = "MS", default_value_t = 120, requires = "regions", value_parser = clap::value_parser!(u64).range(..=300))]
+    pub(crate) round_trip: u64,
+    /// Cut or restore the link of the running demo in --data, and exit
+    #[arg(long, value_name = "STATE")]
+    pub(crate) link: Option<LinkState>,
+}
+
+/// The state of the link between a demo's regions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum LinkState {
+    Up,
+    Down,
 }
 
 /// The addresses of a new storage node.

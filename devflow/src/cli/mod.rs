@@ -22,8 +22,8 @@ pub(crate) use admin::{
 use cluster::share;
 pub(crate) use cluster::{
     ChangeMap, ClusterCommand, DemoArguments, InitArguments, InviteArguments, JoinArguments,
-    NodeAddresses, NodeCommand, PolicyCommand, RebuildArguments, Role, ShowPolicyArguments,
-    Survive, TransferArguments,
+    LinkState, NodeAddresses, NodeCommand, PolicyCommand, RebuildArguments, Role,
+    ShowPolicyArguments, Survive, TransferArguments,
 };
 pub(crate) use database::{ForgeArguments, MigrateDatabaseArguments};
 pub(crate) use order::OrderCommand;

@@ -7,6 +7,7 @@ use platform_postgres::{ForgeStorage, Postgres};
 use runtime::Runtime;
 use storage_node_api::Storage;
 
+use super::startup::Startup;
 use crate::config::Config;
 
 /// Connects to the configured PostgreSQL database, if there is one.
@@ -30,6 +31,26 @@ pub(super) async fn open(
     let postgres = connect(config, runtime).await?;
     let open = ForgeStorage::open(tier, postgres, runtime.clone());
     Ok(Arc::new(Box::pin(open).await?))
+}
+
+/// Like [`open`] for a cluster's frontend, which may forward its writes and read from a standby.
+pub(super) async fn open_for_frontend(
+    config: &Config,
+    tier: Arc<dyn Storage>,
+    startup: &mut Startup,
+) -> anyhow::Result<Arc<ForgeStorage>> {
+    let standby = config.database.read_standby_url()?;
+    let mut postgres = connect(config, &startup.runtime).await?;
+    if let Some((postgres, readers)) = postgres.as_mut().zip(startup.readers.clone()) {
+        postgres.forward_writes(readers);
+    }
+    let storage = ForgeStorage::open(startup.wrap(tier), postgres, startup.runtime.clone()).await?;
+    storage.share().await;
+    if let Some((url, readers)) = standby.zip(startup.readers.clone()) {
+        startup.readers =
+            Some(storage.use_standby(&url, config.database.read_connections, readers));
+    }
+    Ok(Arc::new(storage))
 }
 
 /// Returns the error that ends a server when another process begins to move the metadata.

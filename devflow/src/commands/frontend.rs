@@ -60,14 +60,10 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
     let sockets = Sockets::bind(&config).await?;
     let storage = Arc::new(Client::new(links.clone(), runtime.clone(), client_config));
     let offline_bound = Duration::from_secs(config.frontend.offline_reads_seconds);
-    let startup =
+    let mut startup =
         Startup::with_reads(&runtime, ScopedReads::new(storage.clone(), offline_bound)).await;
     let start_scope = startup.scope.clone();
-    let open = Box::pin(async {
-        let storage = database::open(&config, startup.wrap(storage), &runtime).await?;
-        storage.share().await;
-        anyhow::Ok(storage)
-    });
+    let open = Box::pin(database::open_for_frontend(&config, storage, &mut startup));
     let open = scope::enter(start_scope.clone(), open);
     let Some(storage) = shutdown.run_until_cancelled(open).await.transpose()? else {
         return Ok(());

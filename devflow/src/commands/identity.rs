@@ -89,6 +89,9 @@ pub(super) const INVITATION: u32 = 1;
 /// named may all have gone.
 const NODES: &str = "nodes.json";
 
+/// The file in which `cluster demo --regions` maps the addresses of the other region to its relays.
+pub(super) const RELAYS: &str = "relays.json";
+
 /// How often the map is looked at for them.
 const FOLLOW: Duration = Duration::from_secs(30);
 
@@ -158,7 +161,11 @@ pub(super) fn load(data: &Path) -> anyhow::Result<(Identity, Place)> {
     let heard_of = fs::read_to_string(directory.join(NODES)).ok();
     let heard_of = heard_of.and_then(|text| serde_json::from_str::<Vec<String>>(&text).ok());
     place.seeds.extend(heard_of.unwrap_or_default());
-    Ok((Identity::load(&directory)?, place))
+    let mut identity = Identity::load(&directory)?;
+    if let Ok(relays) = fs::read(directory.join(RELAYS)) {
+        identity = identity.with_relays(serde_json::from_slice(&relays).context(RELAYS)?);
+    }
+    Ok((identity, place))
 }
 
 /// Reports whether a data directory joined its cluster with a join secret.

@@ -1,7 +1,7 @@
 //! The `[database]` settings.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use platform_postgres::{DEFAULT_READ_CONNECTIONS, DatabaseUrl};
@@ -23,6 +23,9 @@ pub(crate) struct DatabaseConfig {
     url: Option<SecretUrl>,
     /// A file with the URL.
     url_file: Option<PathBuf>,
+    /// A streaming standby in this frontend's region.
+    standby_url: Option<SecretUrl>,
+    standby_url_file: Option<PathBuf>,
     /// The most queries that run at a time.
     pub(crate) read_connections: u32,
 }
@@ -50,6 +53,8 @@ impl Default for DatabaseConfig {
         Self {
             url: None,
             url_file: None,
+            standby_url: None,
+            standby_url_file: None,
             read_connections: DEFAULT_READ_CONNECTIONS,
         }
     }
@@ -62,18 +67,43 @@ impl DatabaseConfig {
             self.read_connections > 0,
             "database.read_connections must be at least 1"
         );
-        Ok(Some(match (&self.url, &self.url_file) {
-            (None, None) => return Ok(None),
-            (Some(url), None) => url.reveal().parse()?,
-            (None, Some(file)) => read_text(file).context("database.url_file")?.parse()?,
-            (Some(_), Some(_)) => bail!("set database.url or database.url_file, not both"),
-        }))
+        read_setting("database.url", self.url.as_ref(), self.url_file.as_deref())
+    }
+
+    /// Returns the standby's URL, if one is configured.
+    pub(crate) fn read_standby_url(&self) -> anyhow::Result<Option<DatabaseUrl>> {
+        let url = read_setting(
+            "database.standby_url",
+            self.standby_url.as_ref(),
+            self.standby_url_file.as_deref(),
+        );
+        let url = url.context("read the URL of the standby")?;
+        ensure!(
+            url.is_none() || self.read_url()?.is_some(),
+            "database.standby_url needs database.url, which names the primary"
+        );
+        Ok(url)
     }
 
     /// Replaces the configured URL by that of a flag.
     pub(crate) fn set_url(&mut self, url: &SecretUrl) {
         (self.url, self.url_file) = (Some(url.clone()), None);
     }
+}
+
+fn read_setting(
+    name: &str,
+    url: Option<&SecretUrl>,
+    file: Option<&Path>,
+) -> anyhow::Result<Option<DatabaseUrl>> {
+    Ok(Some(match (url, file) {
+        (None, None) => return Ok(None),
+        (Some(url), None) => url.reveal().parse()?,
+        (None, Some(file)) => read_text(file)
+            .with_context(|| format!("{name}_file"))?
+            .parse()?,
+        (Some(_), Some(_)) => bail!("set {name} or {name}_file, not both"),
+    }))
 }
 
 impl Config {

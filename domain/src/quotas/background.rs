@@ -137,7 +137,7 @@ impl Quotas {
         let age = last.map_or(QUOTA_ESTIMATE_LIFE, |it| self.db.now().since(it.measured));
         let (mut batch, delay) = (Batch::new(), QUOTA_ESTIMATE_LIFE.saturating_sub(age));
         MeasureUsage { owner }.enqueue_after(&self.db, &mut batch, delay)?;
-        self.db.execute(batch).await.map(drop)
+        self.db.record_use(batch).await
     }
 
     pub(super) async fn last_measurement(

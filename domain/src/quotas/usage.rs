@@ -121,7 +121,7 @@ impl Quotas {
     }
 
     pub(super) async fn measure(&self, owner: AccountId, kind: QuotaKind) -> Result<u64, DbError> {
-        if kind == QuotaKind::Git {
+        if kind == QuotaKind::Git && platform_db::scope::offline_age().is_none() {
             self.refresh_sizes_of(owner).await?;
         }
         let sums = self.sum(kind, &[owner]).await?;

@@ -4,11 +4,14 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use platform_db::scope::{self, Options, ReadOnly, Readers, Scope};
+use platform_db::scope::{self, Location, Options, ReadOnly, Readers, Scope};
 use runtime::{BoxFuture, Clock};
 
 /// The most markers that are remembered.
 const MARKERS: usize = 100_000;
+
+/// The bound of reads after a write. Nodes confirm more often by themselves, so these wait for nothing.
+const AFTER_WRITE_BOUND: Duration = Duration::from_secs(20);
 
 /// Evidence that a client may know of a write through another frontend.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -51,6 +54,25 @@ impl Reads {
     /// Returns whether the frontend is read-only for want of a quorum.
     pub fn is_offline(&self) -> bool {
         self.readers().is_some_and(|it| it.is_offline())
+    }
+
+    /// Returns whether the frontend is outside its cluster's home region.
+    pub fn is_remote(&self) -> bool {
+        self.readers()
+            .is_some_and(|it| it.location() == Location::Remote)
+    }
+
+    /// Runs the queries for the response to a request that has committed a batch. A remote frontend reads them in
+    /// its region, from a state that includes the batch and so all earlier ones. The work must not read refs.
+    pub fn after_write<'a, T: 'a>(&self, work: BoxFuture<'a, T>) -> BoxFuture<'a, T> {
+        let Some(readers) = self.readers().filter(|_| self.is_remote()) else {
+            return work;
+        };
+        let reader = readers.reader(Options {
+            max_age: AFTER_WRITE_BOUND,
+            ..Options::default()
+        });
+        scope::enter(Some(Scope::until_first_write(reader)), work)
     }
 
     /// Returns the greatest age of a request's data, which includes all that preceded the first sight of its marker.

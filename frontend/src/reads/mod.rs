@@ -183,7 +183,14 @@ impl Service {
                     (response, "offline")
                 }
                 None if scope.reader.is_stale() => (response, "bounded"),
-                None => (response, "exact"),
+                None => {
+                    if response.status().is_success() {
+                        response
+                            .headers_mut()
+                            .insert("x-devflow-read-rounds", scope.reader.rounds().into());
+                    }
+                    (response, "exact")
+                }
             },
         };
         self.layer.requests.get_or_create(&[("mode", mode)]).inc();

@@ -70,7 +70,8 @@ async fn create(api: Api, target: Target<Participate>, Body(input): Body<TextInp
         .tracker()
         .add_comment(api.viewer(), &target.repo, target.issue(), &input.body, &[])
         .await?;
-    Ok(created(&comment_json(&api, &target.repo, comment).await?))
+    let json = Box::pin(comment_json(&api, &target.repo, comment));
+    Ok(created(&api.tracker().state.reads.after_write(json).await?))
 }
 
 async fn get(api: Api, target: Target<Read>) -> Result {

@@ -45,6 +45,8 @@ pub enum Mutation {
     CopiesAreNotMade,
     /// A node accepts a confirmation of any age.
     ConfirmationsNeverExpire,
+    /// It does so only for offline reads.
+    OfflineReadsNeverEnd,
     /// A node does not wait for the index that a scope has seen or its process has written.
     FloorsAreIgnored,
     /// Reading refs does not raise the floor of the metadata.

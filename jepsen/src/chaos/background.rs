@@ -18,7 +18,7 @@ const PAUSE: Duration = Duration::from_millis(300);
 const MAX_RETRY_PAUSE: Duration = Duration::from_secs(15);
 
 /// Sets a flag when dropped, so that the clients also stop after a panic.
-struct StopGuard<'a>(&'a AtomicBool);
+pub(super) struct StopGuard<'a>(pub(super) &'a AtomicBool);
 
 impl Drop for StopGuard<'_> {
     fn drop(&mut self) {

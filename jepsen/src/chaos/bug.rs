@@ -9,7 +9,8 @@ use crate::shim::Lies;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Bug {
     /// The second frontend answers reads from a cache that does not ask whether
-    /// it is still right.
+    /// it is still right. With --regions, the remote frontends have longer bounds
+    /// than the checks expect, and browsers lose their cookies.
     StaleReads,
     /// From the first fault on disks say that they synced the log and did not:
     /// with the power go entries that were acknowledged.

@@ -46,6 +46,7 @@ mod nemesis;
 mod options;
 mod packages;
 mod page;
+mod regions;
 mod report;
 mod run;
 mod runners;

@@ -71,6 +71,9 @@ pub struct Options {
     /// Keep the metadata in a PostgreSQL server that the run starts, instead of SQLite.
     #[arg(long, conflicts_with_all = ["cluster", "bug"])]
     pub postgres: bool,
+    /// Check the guarantees of reads in a remote region instead, under faults of its own.
+    #[arg(long, conflicts_with_all = ["cluster", "faults", "soak", "pace", "page"])]
+    pub regions: bool,
     /// Also use GitHub's API and code search, kill runners, and judge whether memory, disk space
     /// and queues are level, which takes 15 minutes or more.
     #[arg(long, conflicts_with_all = ["cluster", "bug"])]
@@ -104,6 +107,7 @@ impl Default for Options {
             page: None,
             jobs: true,
             postgres: false,
+            regions: false,
             soak: false,
             pace: None,
             keep: false,

@@ -97,10 +97,12 @@ impl Report {
                 phase.name, served.calls, served.answered, served.p50, served.p99
             );
         }
-        println!(
-            "longest time without an acknowledged write: {} ms",
-            self.longest_gap_us() / 1000
-        );
+        if !self.phases.is_empty() {
+            println!(
+                "longest time without an acknowledged write: {} ms",
+                self.longest_gap_us() / 1000
+            );
+        }
         for verdict in &self.verdicts {
             println!(
                 "{:<10} {:<7} {}",

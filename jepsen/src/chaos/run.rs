@@ -46,7 +46,9 @@ pub(super) fn conclude(options: &Options, report: &Report) -> anyhow::Result<()>
         fs::write(path, page::render(report))?;
         println!("page: {}", fs::canonicalize(path)?.display());
     }
-    println!("history: {}", fs::canonicalize(&options.history)?.display());
+    if !report.events.is_empty() {
+        println!("history: {}", fs::canonicalize(&options.history)?.display());
+    }
     let kept = report
         .verdicts
         .iter()
@@ -74,6 +76,9 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     if options.keep {
         place.disable_cleanup(true);
         println!("logs and data: {}", place.path().display());
+    }
+    if options.regions {
+        return super::regions::judge(options, place.path());
     }
     if !options.cluster.is_empty() {
         return judge_foreign(options, place.path());

@@ -7,6 +7,7 @@ mod operator;
 mod ports;
 mod postgres;
 mod process;
+pub mod regions;
 mod replace;
 
 pub use cluster::{Cluster, Layout, serve};

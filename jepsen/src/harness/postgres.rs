@@ -37,15 +37,15 @@ impl Postgres {
         directories.filter(|bin| bin.join("initdb").exists()).max()
     }
 
-    /// Creates and starts a server in the calling thread's network. Its log goes to `logs`.
-    pub fn start(address: SocketAddr, logs: &Path) -> anyhow::Result<Self> {
+    /// Creates the directory of a server.
+    fn prepare(address: SocketAddr, password: String, log: PathBuf) -> anyhow::Result<Self> {
         let missing = "there is no PostgreSQL server in /usr/lib/postgresql: run ./dev setup";
-        let mut server = Self {
+        let server = Self {
             programs: Self::find_programs().context(missing)?,
             directory: tempfile::Builder::new().prefix("chaos-pg").tempdir()?,
             address,
-            password: format!("{:x}", rand::random::<u128>()),
-            log: logs.join("postgres.log"),
+            password,
+            log,
             child: None,
         };
         let directory = server.directory.path();
@@ -53,6 +53,13 @@ impl Postgres {
         if geteuid().is_root() {
             run(Command::new("chown").args(["-R", USER]).arg(directory))?;
         }
+        Ok(server)
+    }
+
+    /// Creates and starts a server in the calling thread's network. Its log goes to `logs`.
+    pub fn start(address: SocketAddr, logs: &Path) -> anyhow::Result<Self> {
+        let password = format!("{:x}", rand::random::<u128>());
+        let mut server = Self::prepare(address, password, logs.join("postgres.log"))?;
         run(server.command("initdb").args([
             "-Ddata",
             "-Udevflow",
@@ -62,10 +69,32 @@ impl Postgres {
             "--no-sync",
             "--auth=password",
         ]))?;
-        let access = "host all devflow samenet password\n";
-        fs::write(directory.join("data/pg_hba.conf"), access)?;
+        let access = "host all,replication devflow samenet password\n";
+        fs::write(server.directory.path().join("data/pg_hba.conf"), access)?;
         server.restart()?;
         Ok(server)
+    }
+
+    /// Starts a streaming standby of it in the calling thread's network.
+    pub fn start_standby(&self, address: SocketAddr) -> anyhow::Result<Self> {
+        let mut standby = Self::prepare(
+            address,
+            self.password.clone(),
+            self.log.with_file_name("standby.log"),
+        )?;
+        let options = [
+            "-Ddata",
+            "--write-recovery-conf",
+            "--checkpoint=fast",
+            "--no-sync",
+            "--dbname",
+        ];
+        run(standby
+            .command("pg_basebackup")
+            .args(options)
+            .arg(self.url()))?;
+        standby.restart()?;
+        Ok(standby)
     }
 
     /// Returns the URL of its database, with the password.

@@ -74,6 +74,11 @@ impl Network {
         self.switch.set(from, to, link);
     }
 
+    /// Returns the bytes of all packets so far on links with a delay.
+    pub fn delayed_bytes(&self) -> u64 {
+        self.switch.delayed_bytes()
+    }
+
     /// Lets everything through again.
     pub fn heal(&self) {
         for from in 0..self.hosts.len() {

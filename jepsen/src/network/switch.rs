@@ -1,6 +1,6 @@
 use std::fs::File;
 use std::io::{self, Read};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -31,6 +31,7 @@ struct Shared {
     devices: Vec<Arc<File>>,
     links: RwLock<[[Link; MAX_HOSTS]; MAX_HOSTS]>,
     queue: Queue,
+    delayed_bytes: AtomicU64,
     ended: AtomicBool,
 }
 
@@ -41,6 +42,7 @@ impl Switch {
             devices: devices.into_iter().map(Arc::new).collect(),
             links: RwLock::default(),
             queue: Queue::default(),
+            delayed_bytes: AtomicU64::new(0),
             ended: AtomicBool::new(false),
         });
         for from in 0..shared.devices.len() {
@@ -57,6 +59,10 @@ impl Switch {
                 delayed.queue.deliver(&delayed.devices, ended);
             })?;
         Ok(Self { shared })
+    }
+
+    pub(super) fn delayed_bytes(&self) -> u64 {
+        self.shared.delayed_bytes.load(Ordering::Relaxed)
     }
 
     /// Changes one direction of one pair.
@@ -106,6 +112,8 @@ impl Shared {
             if wait == Duration::ZERO {
                 write(&self.devices[to], packet);
             } else {
+                self.delayed_bytes
+                    .fetch_add(length as u64, Ordering::Relaxed);
                 self.queue.push(Instant::now() + wait, to, packet.to_vec());
             }
         }

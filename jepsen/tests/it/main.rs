@@ -18,6 +18,7 @@ mod ports;
 mod rebuild;
 mod regions;
 mod released;
+mod remote_region;
 mod repair;
 mod restore;
 mod rollback;

@@ -44,5 +44,6 @@ pub use schema::SCHEMA;
 pub use serve::{Body, ByteRange};
 pub use service::Blobs;
 pub use session::{SessionId, SessionOwner, SessionPart, UploadSession};
+pub use source::UnstagedBlob;
 pub use stage::StagedBlob;
 pub use writer::{BlobContent, BlobWriter, Expected, WriteOptions};

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use chunking::Manifest;
+use chunking::{Hashes, Manifest};
 use platform_db::{ReadPoint, sql};
 use storage_node_api::blob::Download;
 use storage_node_api::order::{Answer, Query};
@@ -13,7 +13,7 @@ use tokio::sync::OnceCell;
 
 use crate::cache::lock;
 use crate::schema::{digest_value, domain_value};
-use crate::{Blob, BlobError, BlobWriter, Blobs};
+use crate::{Blob, BlobContent, BlobError, BlobWriter, Blobs};
 
 /// A blob in the storage tier, with its manifest once that was needed.
 #[derive(Debug)]
@@ -74,7 +74,39 @@ impl Drop for Source {
     }
 }
 
+/// Content that this process can read before it is staged, for as long as this value lives.
+#[derive(Debug)]
+pub struct UnstagedBlob {
+    /// The blob.
+    pub blob: Blob,
+    /// Its SHA-256 and the digests that were requested.
+    pub hashes: Hashes,
+    _source: Arc<Source>,
+}
+
 impl Blobs {
+    /// Makes written content readable in this process.
+    pub fn open_unstaged(&self, content: &BlobContent) -> UnstagedBlob {
+        let blob = Blob::new(content.options.domain, content.digest(), content.size());
+        let manifest = OnceCell::from(content.finished.manifest.clone());
+        let shared = self.shared_source(&blob);
+        // A reader that is still looking for the manifest may not find it.
+        let source = match shared.manifest.initialized() {
+            true => shared,
+            false => Arc::new(Source {
+                blobs: self.clone(),
+                blob,
+                manifest,
+            }),
+        };
+        lock(&self.0.sources).insert(blob, Arc::downgrade(&source));
+        UnstagedBlob {
+            blob,
+            hashes: content.finished.hashes,
+            _source: source,
+        }
+    }
+
     /// Returns the source that all current readers of `blob` share, so that they fetch and hold
     /// one manifest. It is not kept longer: a collected blob may return with other chunks.
     pub(crate) fn shared_source(&self, blob: &Blob) -> Arc<Source> {

@@ -3,12 +3,12 @@ use std::sync::Arc;
 use runtime::{BoxFuture, Runtime, Timestamp};
 use serde::de::DeserializeOwned;
 use storage_node_api::metadata::{self, ExecuteError, MigrateError, Rows, Statement, Value};
-use storage_node_api::{Effect, ReadPoint, RequestId, Retry, Storage};
+use storage_node_api::{Effect, ReadPoint, RequestId, Retry, Storage, scope};
 
 use crate::decode::{at_most_one, decode_rows, exactly_one};
 use crate::{
-    Batch, BatchResults, Columns, DbError, Page, Schema, Slice, SqlBuilder, WRITE_TIMEOUT, Watch,
-    random_id, sql,
+    Batch, BatchResults, Columns, DbError, Page, ReadSet, Schema, Slice, SqlBuilder, WRITE_TIMEOUT,
+    Watch, random_id, sql,
 };
 
 /// A handle to the metadata database. Cheap to clone.
@@ -87,7 +87,17 @@ impl Db {
     #[boxed::future]
     async fn fetch_rows(&self, statement: Statement) -> Result<(String, Vec<Vec<Value>>), DbError> {
         let sql = statement.sql.clone();
-        Ok((sql, self.storage.query(self.point, statement).await?.rows))
+        Ok((sql, self.select(self.point, statement).await?.rows))
+    }
+
+    #[boxed::future]
+    async fn select(&self, point: ReadPoint, statement: Statement) -> Result<Rows, DbError> {
+        let Some(reads) = ReadSet::recording().filter(|_| point == ReadPoint::Linearizable) else {
+            return Ok(self.storage.query(point, statement).await?);
+        };
+        let rows = self.storage.query(point, statement.clone()).await?;
+        reads.record(statement, &rows);
+        Ok(rows)
     }
 
     /// Runs a `SELECT` that returns at most one row.
@@ -140,7 +150,7 @@ impl Db {
         params: impl IntoIterator<Item = Value>,
     ) -> Result<Vec<Columns>, DbError> {
         let statement = Statement::new(sql, params);
-        let rows = self.storage.query(point, statement).await?;
+        let rows = self.select(point, statement).await?;
         Ok(rows.rows.into_iter().map(Columns::new).collect())
     }
 
@@ -157,13 +167,44 @@ impl Db {
         Ok(BatchResults { sql, results })
     }
 
+    /// Commits a record of use, such as a renewed expiry, on which no response depends. In a read scope it does so in
+    /// the background, and offline not at all.
+    #[boxed::future]
+    pub async fn record_use(&self, batch: Batch) -> Result<(), DbError> {
+        if scope::current().is_none() {
+            self.execute(batch).await?;
+        } else if scope::offline_age().is_none() {
+            let (db, tasks) = (self.clone(), Arc::clone(&self.runtime.tasks));
+            let write = async move {
+                if let Err(error) = db.execute(batch).await {
+                    tracing::warn!(%error, "cannot store a record of use");
+                }
+            };
+            scope::defer(Box::new(move || {
+                drop(tasks.spawn("record a use", Box::pin(write)))
+            }));
+        }
+        Ok(())
+    }
+
     /// Like [`execute`](Self::execute), with the storage tier's own result and error types.
     pub async fn execute_raw(&self, batch: impl Into<Batch>) -> Result<Vec<Rows>, ExecuteError> {
-        self.execute_with_retries(batch.into()).await
+        self.execute_guarded(batch.into()).await
     }
 
     #[boxed::future]
-    async fn execute_with_retries(&self, batch: Batch) -> Result<Vec<Rows>, ExecuteError> {
+    async fn execute_guarded(&self, batch: Batch) -> Result<Vec<Rows>, ExecuteError> {
+        match ReadSet::guarding() {
+            Some(reads) => reads.execute(self, batch).await,
+            None => self.execute_with_retries(batch).await,
+        }
+    }
+
+    #[boxed::future]
+    pub(crate) async fn execute_with_retries(
+        &self,
+        batch: Batch,
+    ) -> Result<Vec<Rows>, ExecuteError> {
         let id = RequestId::random(&*self.runtime.random);
         let Batch { statements, topics } = batch;
         let batch = metadata::Batch::new(id, statements).with_topics(topics);

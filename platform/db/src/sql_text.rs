@@ -1,4 +1,4 @@
-//! The little that the client reads from SQL text: result column names and placeholders.
+//! The little that the client reads from SQL text: result column names, placeholders and tables.
 
 use crate::DbError;
 
@@ -129,4 +129,27 @@ fn identifier(token: &str) -> Option<&str> {
     token
         .starts_with(|c: char| c.is_ascii_alphabetic() || c == '_' || c == '"')
         .then(|| token.trim_matches('"'))
+}
+
+/// Returns the table that a statement writes, and whether it can change or delete existing rows.
+pub(crate) fn written_table(sql: &str) -> Option<(&str, bool)> {
+    let tokens = Vec::from_iter(top_level_tokens(sql));
+    let find = |keyword: &str| {
+        tokens
+            .iter()
+            .position(|it| it.eq_ignore_ascii_case(keyword))
+    };
+    let (table, overwrites) = match (find("insert"), find("update")) {
+        (Some(insert), upsert) => (insert + 2, upsert.is_some()),
+        (None, Some(update)) => (update + 1, true),
+        (None, None) => (find("delete")? + 2, true),
+    };
+    Some((identifier(tokens.get(table)?)?, overwrites))
+}
+
+/// Returns whether a statement has this identifier.
+pub(crate) fn mentions(sql: &str, name: &str) -> bool {
+    tokens(sql)
+        .filter_map(identifier)
+        .any(|it| it.eq_ignore_ascii_case(name))
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use sqlx::postgres::PgConnectOptions;
+use sqlx::postgres::{PgConnectOptions, PgRow};
 use sqlx::{AssertSqlSafe, Connection as _, Executor, PgConnection, Row};
 
 use crate::DatabaseUrl;
@@ -69,6 +69,11 @@ pub enum ConnectError {
     /// The server is a standby.
     #[error("{0} is a read-only standby: connect to the primary server")]
     Standby(String),
+    /// The server that should be a standby is not.
+    #[error(
+        "{0} is not a standby: database.standby_url must name a streaming replica of the primary"
+    )]
+    NotStandby(String),
     /// The server refuses writes, and the URL has `target_session_attrs=read-write`.
     #[error("{0} is read-only, because default_transaction_read_only is on")]
     ReadOnly(String),
@@ -138,8 +143,10 @@ pub(crate) async fn within<T, E: From<sqlx::Error>>(
 }
 
 /// The use of a connection, which decides its settings.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
+    /// Read-only transactions on a standby.
+    Standby,
     /// Single read-only statements with a time limit.
     Queries,
     /// Transactions, which set their own time limits.
@@ -170,7 +177,7 @@ impl Server {
     }
 
     /// Checks that the server can hold the metadata.
-    fn check(self, url: &DatabaseUrl) -> Result<(), ConnectError> {
+    fn check(self, url: &DatabaseUrl, purpose: Purpose) -> Result<(), ConnectError> {
         let (encoding, version, needs_writes) =
             (self.encoding, self.version, url.requires_read_write);
         let url = url.to_string();
@@ -178,6 +185,10 @@ impl Server {
             Err(ConnectError::Encoding { url, encoding })
         } else if version < MIN_SERVER_VERSION {
             Err(ConnectError::Version { url, version })
+        } else if purpose == Purpose::Standby {
+            self.is_standby
+                .then_some(())
+                .ok_or(ConnectError::NotStandby(url))
         } else if self.is_standby {
             Err(ConnectError::Standby(url))
         } else if self.is_read_only && needs_writes {
@@ -198,6 +209,7 @@ impl Server {
             "jit = off",
         ];
         match purpose {
+            Purpose::Standby => settings.push(timeout.as_str()),
             Purpose::Queries if is_local => {
                 settings.extend([timeout.as_str(), "transaction_read_only = on"])
             }
@@ -221,7 +233,7 @@ impl Server {
     }
 }
 
-/// A connection to the primary.
+/// A connection to the primary, or to a standby if that is its purpose.
 #[derive(Debug)]
 pub(crate) struct Connection {
     /// On a pooled connection, statements with parameters must run in a transaction.
@@ -238,9 +250,18 @@ impl Connection {
 
     /// Begins a transaction in this mode, and runs `first` in the same round trip.
     pub(crate) async fn begin(&mut self, mode: &str, first: &str) -> sqlx::Result<()> {
+        self.begin_with_row(mode, first).await.map(drop)
+    }
+
+    /// Like [`begin`](Self::begin), and returns the last row of `first`.
+    pub(crate) async fn begin_with_row(
+        &mut self,
+        mode: &str,
+        first: &str,
+    ) -> sqlx::Result<Option<PgRow>> {
         let settings = self.local_settings.as_deref().unwrap_or_default();
         let begin = AssertSqlSafe(format!("BEGIN {mode}; {settings}; {first}"));
-        self.raw.execute(begin).await.map(drop)
+        Ok(self.raw.fetch_all(begin).await?.pop())
     }
 
     pub(crate) async fn commit(&mut self) -> sqlx::Result<()> {
@@ -278,7 +299,7 @@ impl Connector {
             let opened = within(url.connect_timeout, open).await;
             let checked = opened
                 .map_err(|error| ConnectError::failed(&url, &error))
-                .and_then(|(connection, server)| server.check(&url).map(|()| connection));
+                .and_then(|(connection, server)| server.check(&url, purpose).map(|()| connection));
             match checked {
                 Ok(connection) => {
                     if host != first && self.current.swap(host, Ordering::Relaxed) != host {

@@ -7,6 +7,7 @@
 //!   process commits its waiting batches in one transaction.
 //! * A batch's result is stored with its changes, so a retry returns the first result.
 //! * A query is one prepared statement on the primary, and is always linearizable.
+//! * A frontend in another region forwards its batches (module `forward`), and can read from a standby (module `standby`).
 //! * The URL may name several hosts, or a pooler in session or transaction mode (module `connect`).
 //! * Statements are translated where the two databases differ (module `sql`).
 //!
@@ -20,12 +21,14 @@ mod connect;
 mod dump;
 mod failure;
 mod forge;
+mod forward;
 mod limits;
 mod metadata;
 mod migrate;
 mod pool;
 mod setup;
 mod sql;
+mod standby;
 mod statement;
 pub mod testing;
 mod url;

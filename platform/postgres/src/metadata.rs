@@ -1,5 +1,6 @@
 //! The implementation of `Metadata`.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -10,29 +11,32 @@ use storage_node_api::metadata::{
     WatchCursor,
 };
 use storage_node_api::migrations::bring_up_to_date;
+use storage_node_api::scope::Readers;
 use storage_node_api::{Metadata, ReadPoint};
 use storage_node_metadata::Command;
 use storage_node_metadata::limits::MAX_QUERY_RESULT_BYTES;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 
 use crate::catalog::{Catalog, SharedCatalog};
 use crate::connect::{ConnectError, Connection, Connector, Purpose, READ_COMMITTED, within};
 use crate::dump::Snapshot;
 use crate::failure::Failure;
+use crate::forward::Forwarder;
 use crate::limits::{QUERY_RETRIES, QUEUED_BATCHES, RESPONSE_TIMEOUT};
 use crate::pool::Pool;
 use crate::sql::{self, Mode, Translated};
 use crate::watch::{Subscription, Topics};
-use crate::writer::{Request, Writer};
+use crate::writer::{self, Request, Writer};
 use crate::{DatabaseUrl, setup, statement};
 
 /// The metadata in a PostgreSQL database. It reconnects by itself.
 #[derive(Debug)]
 pub struct Postgres {
     pub(crate) connector: Connector,
-    readers: Pool,
+    pub(crate) readers: Pool,
+    forwarder: Option<Forwarder>,
     writer: mpsc::Sender<Request>,
-    catalog: SharedCatalog,
+    pub(crate) catalog: SharedCatalog,
     topics: Topics,
     listener: Option<TaskHandle>,
     runtime: Runtime,
@@ -94,7 +98,13 @@ impl Postgres {
         let tasks = runtime.tasks.clone();
         tasks.spawn("database writer", Box::pin(writer.run(requests)));
         Ok(Self {
-            readers: Pool::new(connector.clone(), read_connections.max(1), tasks),
+            forwarder: None,
+            readers: Pool::new(
+                connector.clone(),
+                Purpose::Queries,
+                read_connections.max(1),
+                tasks,
+            ),
             connector,
             writer: sender,
             catalog,
@@ -102,6 +112,17 @@ impl Postgres {
             listener: None,
             runtime,
         })
+    }
+
+    /// Forwards batches while `region` says that this process is remote, and commits those of others while it is at home.
+    pub fn forward_writes(&mut self, region: Arc<dyn Readers>) {
+        self.forwarder = Some(Forwarder::start(
+            region,
+            &self.connector,
+            self.writer.clone(),
+            &self.topics,
+            &self.runtime,
+        ));
     }
 
     /// Returns the address of the database.
@@ -198,10 +219,12 @@ impl Metadata for Postgres {
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
         // Both databases accept exactly the batches that fit into a Raft entry.
         Command::encode(batch.clone())?;
-        let (reply, outcome) = oneshot::channel();
-        let sent = self.writer.send((batch, reply)).await;
-        sent.map_err(|_| ExecuteError::NoLeader)?;
-        outcome.await.unwrap_or(Err(ExecuteError::Interrupted))
+        if let Some(forwarder) = &self.forwarder
+            && let Some(outcome) = forwarder.forward(&batch).await
+        {
+            return outcome;
+        }
+        writer::commit(&self.writer, batch).await
     }
 
     async fn dump(&self) -> Result<Box<dyn Dump>, QueryError> {

@@ -1,4 +1,4 @@
-//! The connections for queries.
+//! The connections for queries and for forwarded writes.
 //!
 //! sqlx's pool knows one address, and cannot end a transaction that a cancelled caller left open.
 
@@ -18,13 +18,14 @@ use crate::limits::{
 /// so a pooler cannot move a connection to one unnoticed.
 const ON_PRIMARY: &str = "ISOLATION LEVEL READ COMMITTED READ WRITE";
 
-/// Read-only connections, which are opened on demand. Cheap to clone.
+/// Connections of one purpose, which are opened on demand. Cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct Pool(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
     connector: Connector,
+    purpose: Purpose,
     permits: Arc<Semaphore>,
     /// The most recently used is last.
     idle: Mutex<Vec<Entry>>,
@@ -46,9 +47,15 @@ pub(crate) struct Lease {
 }
 
 impl Pool {
-    pub(crate) fn new(connector: Connector, connections: u32, tasks: Arc<dyn Tasks>) -> Self {
+    pub(crate) fn new(
+        connector: Connector,
+        purpose: Purpose,
+        connections: u32,
+        tasks: Arc<dyn Tasks>,
+    ) -> Self {
         Self(Arc::new(Shared {
             connector,
+            purpose,
             permits: Arc::new(Semaphore::new(connections as usize)),
             idle: Mutex::default(),
             tasks,
@@ -65,7 +72,7 @@ impl Pool {
             if let Some(entry) = self.take_idle() {
                 break entry;
             }
-            match self.0.connector.open(Purpose::Queries).await {
+            match self.0.connector.open(self.0.purpose).await {
                 Ok(connection) => {
                     let now = Instant::now();
                     break Entry {
@@ -74,7 +81,9 @@ impl Pool {
                         used: now,
                     };
                 }
-                Err(error) if Instant::now() >= deadline => return Err(error.into()),
+                Err(error) if self.0.purpose == Purpose::Standby || Instant::now() >= deadline => {
+                    return Err(error.into());
+                }
                 Err(_) => sleep(RECONNECT_DELAY).await,
             }
         };
@@ -111,6 +120,24 @@ impl Pool {
 }
 
 impl Lease {
+    pub(crate) fn connection(&mut self) -> sqlx::Result<&mut Connection> {
+        Ok(&mut self
+            .held
+            .as_mut()
+            .ok_or(sqlx::Error::PoolClosed)?
+            .0
+            .connection)
+    }
+
+    /// Ends the lease after a request that leaves no transaction open if it succeeds, and returns its result.
+    pub(crate) fn end<T>(mut self, result: sqlx::Result<T>) -> sqlx::Result<T> {
+        match self.held.take().filter(|_| result.is_ok()) {
+            Some((entry, permit)) => self.pool.put_back(entry, permit),
+            None => self.pool.close_idle(),
+        }
+        result
+    }
+
     /// Returns the connection, within a transaction if it is pooled.
     pub(crate) async fn begin(&mut self) -> sqlx::Result<&mut PgConnection> {
         let (entry, _) = self.held.as_mut().ok_or(sqlx::Error::PoolClosed)?;
@@ -142,9 +169,12 @@ impl Drop for Lease {
         };
         let pool = self.pool.clone();
         let task = async move {
-            if within(RESPONSE_TIMEOUT, reset(&mut entry.connection))
-                .await
-                .is_ok()
+            if within(
+                RESPONSE_TIMEOUT,
+                reset(&mut entry.connection, pool.0.purpose),
+            )
+            .await
+            .is_ok()
             {
                 pool.put_back(entry, permit);
             }
@@ -153,8 +183,8 @@ impl Drop for Lease {
     }
 }
 
-async fn reset(connection: &mut Connection) -> sqlx::Result<()> {
-    match connection.is_pooled() {
+async fn reset(connection: &mut Connection, purpose: Purpose) -> sqlx::Result<()> {
+    match connection.is_pooled() || purpose != Purpose::Queries {
         true => connection.raw.execute("ROLLBACK").await.map(drop),
         false => connection.raw.ping().await,
     }

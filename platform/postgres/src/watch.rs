@@ -23,6 +23,9 @@ pub(crate) const CHANNEL: &str = "devflow";
 /// other's watchers.
 const BUCKETS: u16 = 4096;
 
+/// The bucket, of no topic, that announces a forwarded batch.
+pub(crate) const FORWARDED: u16 = BUCKETS;
+
 /// The sequence number of the last batch that named a topic of each bucket.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Topics(Arc<Mutex<HashMap<u16, watch::Sender<WatchCursor>>>>);
@@ -161,7 +164,7 @@ impl Topics {
         }
     }
 
-    fn sender(&self, bucket: u16) -> watch::Sender<WatchCursor> {
+    pub(crate) fn sender(&self, bucket: u16) -> watch::Sender<WatchCursor> {
         let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         buckets.entry(bucket).or_default().clone()
     }

@@ -9,8 +9,10 @@ use sqlx::{Executor, PgConnection};
 use storage_node_api::Token;
 use storage_node_api::limits::REMEMBERED_REQUESTS;
 use storage_node_api::map::METADATA_GROUP;
-use storage_node_api::metadata::{Batch, ExecuteError, Executed, Migration, Rows, Statement};
-use storage_node_metadata::limits::MAX_BATCH_RESULT_BYTES;
+use storage_node_api::metadata::{
+    Batch, ExecuteError, Executed, Guard, Migration, Rows, Statement,
+};
+use storage_node_metadata::limits::{MAX_BATCH_RESULT_BYTES, MAX_DIGESTED_BYTES};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::catalog::{Catalog, SharedCatalog};
@@ -43,6 +45,16 @@ pub(crate) type Outcome = Result<Executed, ExecuteError>;
 
 /// A batch and the channel for its outcome.
 pub(crate) type Request = (Batch, oneshot::Sender<Outcome>);
+
+/// Passes a batch to the writer and waits for its outcome.
+pub(crate) async fn commit(writer: &mpsc::Sender<Request>, batch: Batch) -> Outcome {
+    let (reply, outcome) = oneshot::channel();
+    writer
+        .send((batch, reply))
+        .await
+        .map_err(|_| ExecuteError::NoLeader)?;
+    outcome.await.unwrap_or(Err(ExecuteError::Interrupted))
+}
 
 pub(crate) struct Writer {
     pub(crate) connector: Connector,
@@ -238,20 +250,29 @@ async fn run_statements(
     let mut results = Vec::with_capacity(statements.len());
     let mut bytes_left = MAX_BATCH_RESULT_BYTES;
     for (index, statement) in statements.iter().enumerate() {
+        let mut digested = MAX_DIGESTED_BYTES;
+        let limit = if statement.is_digested() {
+            &mut digested
+        } else {
+            &mut bytes_left
+        };
         let result = match sql::translate(statement, Mode::Batch, catalog) {
-            Ok(sql) => statement::run(connection, &sql, &statement.params, &mut bytes_left).await,
+            Ok(sql) => statement::run(connection, &sql, &statement.params, limit).await,
             Err(failure) => Err(failure),
         };
         let rows = match result {
             Ok(rows) => rows,
             Err(failure) => return failure.into_refusal(index).map(Err),
         };
-        let found = rows.changed.max(rows.rows.len() as u64);
-        if statement.guard.is_some_and(|guard| !guard.holds(found)) {
-            let statement = index;
-            return Ok(Err(ExecuteError::Guard { statement, found }));
+        match statement.guard.unwrap_or(Guard::AtLeast(0)).check(rows) {
+            Ok(rows) => results.push(rows),
+            Err(found) => {
+                return Ok(Err(ExecuteError::Guard {
+                    statement: index,
+                    found,
+                }));
+            }
         }
-        results.push(rows);
     }
     Ok(Ok(results))
 }

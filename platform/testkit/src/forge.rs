@@ -16,6 +16,7 @@ use tempfile::TempDir;
 use crate::QueryLog;
 use crate::database::NewDatabase;
 use crate::http::{Request, Response};
+use crate::region::Region;
 pub use crate::server::Server;
 use crate::server::Setup;
 
@@ -58,6 +59,13 @@ impl Builder {
         let (log, storage) = QueryLog::over(self.0.storage);
         self.0.storage = storage;
         (self, log)
+    }
+
+    /// Places the frontends in a remote region.
+    pub fn remote(self) -> (Self, Region) {
+        let (mut builder, log) = self.query_log();
+        builder.0.region = Some(log.region.clone());
+        (builder, log.region.clone())
     }
 
     /// Runs the frontends on this runtime, for example one from [`manual_clock`].
@@ -127,6 +135,7 @@ impl TestForge {
         Builder(Setup {
             storage: Arc::new(MemoryStorage::with_metadata(database.metadata())),
             new_database: Some(database),
+            region: None,
             runtime: Runtime::real(),
             modules: Arc::new(|_| Vec::new()),
         })

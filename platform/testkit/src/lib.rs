@@ -14,6 +14,7 @@ pub mod http;
 pub mod openapi;
 pub mod pulls;
 mod queries;
+pub mod region;
 pub mod script;
 mod server;
 pub mod smtp;

@@ -12,6 +12,9 @@ use storage_node_api::metadata::{
 };
 use storage_node_api::{Metadata, ReadPoint, Storage};
 use storage_node_memory::MemoryStorage;
+use tokio::sync::oneshot;
+
+use crate::region::Region;
 
 /// An empty database that keeps the text of each query.
 #[derive(Debug)]
@@ -20,6 +23,15 @@ pub struct QueryLog {
     queries: Mutex<Vec<String>>,
     /// The queries that time out, each with the number of calls that still succeed.
     failing: Mutex<Vec<(String, usize)>>,
+    pause: Mutex<Option<Pause>>,
+    pub(crate) region: Region,
+}
+
+#[derive(Debug)]
+struct Pause {
+    marker: &'static str,
+    task: Option<tokio::task::Id>,
+    reached: oneshot::Sender<oneshot::Sender<()>>,
 }
 
 impl QueryLog {
@@ -33,6 +45,8 @@ impl QueryLog {
             database,
             queries: Mutex::default(),
             failing: Mutex::default(),
+            pause: Mutex::default(),
+            region: Region::default(),
         });
         let metadata = Arc::<Self>::clone(&log);
         (log, Arc::new(MemoryStorage::with_metadata(metadata)))
@@ -44,6 +58,30 @@ impl QueryLog {
             .lock()
             .unwrap()
             .push((sql.to_owned(), successes));
+    }
+
+    /// Waits for a task whose batch contains `marker`, and holds back its next batch that does not. That batch
+    /// continues when the received sender is dropped.
+    pub fn pause_after(&self, marker: &'static str) -> oneshot::Receiver<oneshot::Sender<()>> {
+        let (reached, receiver) = oneshot::channel();
+        *self.pause.lock().unwrap() = Some(Pause {
+            marker,
+            task: None,
+            reached,
+        });
+        receiver
+    }
+
+    fn take_pause(&self, batch: &Batch) -> Option<Pause> {
+        self.pause.lock().unwrap().take_if(|pause| {
+            let task = tokio::task::try_id();
+            let is_marked = batch
+                .statements
+                .iter()
+                .any(|it| it.sql.contains(pause.marker));
+            pause.task = pause.task.or(task.filter(|_| is_marked));
+            !is_marked && task.is_some() && pause.task == task
+        })
     }
 
     /// Lets every query succeed again.
@@ -75,10 +113,17 @@ impl Metadata for QueryLog {
     async fn query(&self, point: ReadPoint, statement: Statement) -> Result<Rows, QueryError> {
         self.queries.lock().unwrap().push(statement.sql.clone());
         self.check(&statement.sql)?;
+        self.region.before_query(point).await?;
         self.database.query(point, statement).await
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
+        self.region.before_batch().await?;
+        if let Some(pause) = self.take_pause(&batch) {
+            let (resume, resumed) = oneshot::channel();
+            drop(pause.reached.send(resume));
+            resumed.await.ok();
+        }
         self.database.execute(batch).await
     }
 

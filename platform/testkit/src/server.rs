@@ -21,6 +21,7 @@ pub(crate) struct Setup {
     /// The database of `storage`, while it is new and can be replaced by a migrated copy.
     pub(crate) new_database: Option<NewDatabase>,
     pub(crate) runtime: Runtime,
+    pub(crate) region: Option<crate::region::Region>,
     pub(crate) modules: Arc<ModuleFactory>,
 }
 
@@ -94,6 +95,9 @@ async fn open(setup: &Setup, config: Config) -> Frontend {
         let (storage, runtime) = (Arc::clone(&setup.storage), setup.runtime.clone());
         match AppState::new(config, storage, runtime, &mut metrics) {
             Ok(state) => {
+                if let Some(region) = setup.region.clone() {
+                    state.reads.enable(Arc::new(region));
+                }
                 let modules = (setup.modules)(&state);
                 return Frontend::new(state, modules, metrics);
             }

@@ -1,6 +1,6 @@
 //! Serving a file while it arrives.
 //!
-//! No response is complete before the whole file is verified and cached: each keeps its last bytes back,
+//! No response is complete before the whole file is verified: each keeps its last bytes back,
 //! and breaks off if the download fails. While nothing arrives, it sends those bytes one at a time, except
 //! for the very last, so that the client does not time out.
 

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chunking::{BlobId, DigestSet};
+use chunking::{BlobId, DigestSet, Hashes};
 use domain::AccountId;
 use domain::quotas::{QuotaKind, UsageSource};
 use futures_util::{Stream, stream};
 use platform_blobs::{Blob, Expected, Reference, StagedBlob, WriteOptions};
-use platform_db::{Batch, DbError, SqlBuilder, Statement, sql};
+use platform_db::{Batch, DbError, SqlBuilder, Statement, scope, sql};
 use platform_jobs::{Job, JobError, Progress};
 use registry_core::Checksums;
 use runtime::Timestamp;
@@ -89,10 +89,10 @@ impl Cached {
             .map_or(self.stored, |modified| modified.min(self.stored))
     }
 
-    pub(crate) fn new(staged: &StagedBlob, scope: &CacheScope, now: Timestamp) -> Self {
+    pub(crate) fn new(blob: Blob, hashes: &Hashes, scope: &CacheScope, now: Timestamp) -> Self {
         Self {
-            blob: staged.blob,
-            checksums: Checksums::of(&staged.hashes),
+            blob,
+            checksums: Checksums::of(hashes),
             content_type: String::new(),
             stored: now,
             removed: None,
@@ -158,6 +158,9 @@ impl Upstreams {
         key: &str,
     ) -> Result<Option<Cached>, UpstreamError> {
         let (db, id) = (&self.registry.db, scope.entry_id(key));
+        if let Some(entry) = self.pending().get(&id) {
+            return Ok(Some(entry.clone()));
+        }
         let query = "SELECT domain, size, sha256, sha512, sha1, md5, content_type, etag, modified, \
              stored, removed, checked, expires FROM registry_cache WHERE id = $1";
         let found = db
@@ -169,12 +172,13 @@ impl Upstreams {
             .is_some_and(|it| it.expires < db.now().plus(scope.keep))
         {
             let renew = "UPDATE registry_cache SET expires = $1 WHERE id = $2";
-            db.execute(sql!(renew, scope.expiry(db.now()), id)).await?;
+            db.record_use(sql!(renew, scope.expiry(db.now()), id).into())
+                .await?;
         }
         Ok(found)
     }
 
-    /// Stores bytes under a key, replacing its entry.
+    /// Stores bytes under a key, replacing its entry. An offline read stores nothing.
     #[boxed::future]
     pub async fn cache_bytes(
         &self,
@@ -183,6 +187,9 @@ impl Upstreams {
         content_type: &str,
         bytes: Bytes,
     ) -> Result<(), UpstreamError> {
+        if scope::offline_age().is_some() {
+            return Ok(());
+        }
         let body = stream::iter([Ok::<_, Infallible>(bytes)]);
         self.cache_stream(scope, key, content_type, body)
             .await
@@ -204,7 +211,7 @@ impl Upstreams {
         let staged = blobs.put(&options, &Expected::default(), body).await?;
         let entry = Cached {
             content_type: content_type.to_owned(),
-            ..Cached::new(&staged, scope, self.registry.db.now())
+            ..Cached::new(staged.blob, &staged.hashes, scope, self.registry.db.now())
         };
         self.store(scope, key, &staged, &entry).await?;
         Ok(staged.blob)
@@ -218,7 +225,7 @@ impl Upstreams {
         key: &str,
         staged: &StagedBlob,
     ) -> Result<(), UpstreamError> {
-        let entry = Cached::new(staged, scope, self.registry.db.now());
+        let entry = Cached::new(staged.blob, &staged.hashes, scope, self.registry.db.now());
         Box::pin(self.store(scope, key, staged, &entry)).await
     }
 
@@ -242,7 +249,7 @@ impl Upstreams {
     /// Returns that request's entry, which stays if there is one.
     #[boxed::future]
     pub async fn cache_copy(
-        &self,
+        self: &Arc<Self>,
         remote: &Remote,
         fetch: &Fetch,
         (entry, bytes): (&Cached, Bytes),
@@ -251,6 +258,42 @@ impl Upstreams {
         if let Some(existing) = self.cached(scope, &key).await? {
             return Ok(existing);
         }
+        let (id, expires) = (scope.entry_id(&key), scope.expiry(self.registry.db.now()));
+        let copy = Cached {
+            expires,
+            removed: None,
+            ..entry.clone()
+        };
+        if scope::offline_age().is_some() {
+            return Ok(copy);
+        }
+        scope::require_exact().await;
+        let store = Arc::clone(self).store_copy(scope.clone(), key, copy.clone(), bytes);
+        let Some(pending) = self.publish_early(id.clone(), &copy) else {
+            return store.await;
+        };
+        self.recent.remove(&id);
+        let task = async move {
+            if let Err(error) = store.await {
+                tracing::warn!(%error, "content of an upstream was served but not cached");
+            }
+            drop(pending);
+        };
+        self.registry
+            .state
+            .runtime
+            .tasks
+            .spawn("upstream copy", Box::pin(task));
+        Ok(copy)
+    }
+
+    async fn store_copy(
+        self: Arc<Self>,
+        scope: CacheScope,
+        key: String,
+        mut entry: Cached,
+        bytes: Bytes,
+    ) -> Result<Cached, UpstreamError> {
         let (blobs, options) = (
             &self.registry.state.forge.blobs,
             scope.write_options(u64::MAX),
@@ -258,15 +301,10 @@ impl Upstreams {
         let staged = blobs
             .put_bytes(&options, &Expected::default(), bytes)
             .await?;
-        let copy = Cached {
-            blob: staged.blob,
-            expires: scope.expiry(self.registry.db.now()),
-            removed: None,
-            ..entry.clone()
-        };
-        self.store(scope, &key, &staged, &copy).await?;
+        entry.blob = staged.blob;
+        self.store(&scope, &key, &staged, &entry).await?;
         self.recent.remove(&scope.entry_id(&key));
-        Ok(copy)
+        Ok(entry)
     }
 
     pub(crate) async fn store(

@@ -9,8 +9,9 @@ use runtime::Timestamp;
 use tokio::time::timeout;
 use url::Url;
 
-use crate::flight::{Found, Mode, Waiters};
+use crate::flight::{FlightState, Found, Mode, Waiters};
 use crate::limits::{FAILURE_PAUSE, RECENT_PERIOD};
+use crate::pending::Pending;
 use crate::receive::Attempt;
 use crate::{Cached, Fetch, Freshness, Remote, UpstreamError, Upstreams};
 
@@ -123,6 +124,18 @@ impl Read {
         }
     }
 
+    /// On a remote frontend, gives the waiters an entry whose row is about to be written.
+    pub(crate) fn respond_early(&self, entry: &Cached, waiters: &Waiters) -> Option<Pending> {
+        let id = self.remote.scope.entry_id(&self.key);
+        let pending = self.upstreams.publish_early(id.clone(), entry)?;
+        self.upstreams.recent.remove(&id);
+        waiters.state.send_replace(FlightState {
+            arriving: None,
+            found: Some(Found::current(Some(entry.clone()))),
+        });
+        Some(pending)
+    }
+
     fn pause_revalidation(&self) {
         let until = self.now().plus(FAILURE_PAUSE);
         self.upstreams.failing.insert(self.remote.id, until);
@@ -137,10 +150,10 @@ impl Read {
         let response = match (self.ask_or_serve_stale(cached, waiters).await?, cached) {
             (Answer::Content(response), _) => response,
             (_, None) => return Ok((None, "missing")),
-            (Answer::Unchanged, Some(entry)) => return self.confirm(entry, None).await,
+            (Answer::Unchanged, Some(entry)) => return self.confirm(entry, None, waiters).await,
             (Answer::Missing, Some(entry)) => {
                 return self
-                    .confirm(entry, entry.removed.or(Some(self.now())))
+                    .confirm(entry, entry.removed.or(Some(self.now())), waiters)
                     .await;
             }
         };
@@ -214,12 +227,18 @@ impl Read {
     }
 
     /// Records that the upstream still has the cached content, or the time since which it lacks it.
-    async fn confirm(&self, entry: &Cached, removed: Option<Timestamp>) -> Labelled {
+    async fn confirm(
+        &self,
+        entry: &Cached,
+        removed: Option<Timestamp>,
+        waiters: &Waiters,
+    ) -> Labelled {
         let (id, mut entry) = (self.remote.scope.entry_id(&self.key), entry.clone());
         (entry.checked, entry.removed) = (self.now(), removed);
         let confirm =
             "UPDATE registry_cache SET checked = $1, removed = $2 WHERE id = $3 AND sha256 = $4";
         let confirm = sql!(confirm, entry.checked, removed, id, entry.checksums.sha256);
+        let _pending = self.respond_early(&entry, waiters);
         self.upstreams.registry.db.execute(confirm).await?;
         Ok((Some(entry), removed.map_or("revalidated", |_| "missing")))
     }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
 use platform_db::Failure;
-use platform_db::scope;
+use platform_db::scope::{self, Scope};
 use runtime::Timestamp;
 use tokio::sync::watch;
 
@@ -199,7 +199,7 @@ impl Upstreams {
         state.map(|it| it.clone()).map_err(|_| cancelled())
     }
 
-    /// Serves a read from the cache, or leaves the read scope, because a flight may write.
+    /// Serves a read from the cache, or makes the request's reads exact, so that it may start a flight.
     async fn find_in_scope(
         &self,
         id: &str,
@@ -227,7 +227,7 @@ impl Upstreams {
                 read.remote.failed("this server is read-only"),
             ))),
             None => {
-                scope::require_unscoped().await;
+                scope::require_exact().await;
                 Ok(None)
             }
         }
@@ -293,7 +293,12 @@ impl Upstreams {
             waiters.state.send_modify(|it| it.found = Some(found));
         };
         let tasks = &self.registry.state.runtime.tasks;
-        tasks.spawn("upstream download", Box::pin(task));
+        // Until it writes, the flight shares the request's confirmation.
+        let reader = scope::current().map(|it| Arc::clone(&it.reader));
+        let shared = reader
+            .filter(|it| !it.is_stale())
+            .map(Scope::until_first_write);
+        tasks.spawn("upstream download", scope::enter(shared, Box::pin(task)));
         Ok(flight)
     }
 }

@@ -21,6 +21,7 @@ mod metrics;
 mod model;
 mod module;
 mod outage;
+mod pending;
 mod policy;
 mod query;
 mod range;
@@ -79,6 +80,8 @@ pub struct Upstreams {
     /// The time until which a remote that was refused access counts as private.
     refusing: quick_cache::sync::Cache<RegistryId, Timestamp>,
     flights: Mutex<HashMap<String, flight::Flight>>,
+    /// The entries whose rows are being written.
+    pending: Mutex<HashMap<String, Cached>>,
     /// The tokens of container registries, by remote, its last change and image.
     tokens: quick_cache::sync::Cache<(RegistryId, Timestamp, String), docker::Token>,
     /// Records of cached files: whether the file was removed, and the time until which that holds.
@@ -104,6 +107,7 @@ impl Upstreams {
             spooled_bytes: AtomicU64::new(0),
             refusing: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             flights: Mutex::default(),
+            pending: Mutex::default(),
             tokens: quick_cache::sync::Cache::new(limits::TOKENS),
             recorded: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
             denials: quick_cache::sync::Cache::new(limits::DENIAL_LISTS),

@@ -7,7 +7,7 @@ use domain::Viewer;
 use domain::quotas::QuotaKind;
 use headers::{HeaderMapExt, LastModified};
 use http::{HeaderMap, HeaderName, header};
-use platform_blobs::{BlobError, Expected, StagedBlob};
+use platform_blobs::{BlobContent, BlobError, Expected};
 use platform_db::Failure;
 use platform_outbound::HttpResponse;
 use registry_core::search_text;
@@ -71,24 +71,27 @@ impl Read {
                     .map(|it| Arriving::new(self, it.reader(), body.length, modified));
                 waiters.state.send_modify(|it| it.arriving = arriving);
             }
-            let staged = Box::pin(self.write(start, &mut body, spool.as_mut())).await?;
+            let content = Box::pin(self.write(start, &mut body, spool.as_mut())).await?;
+            let written = self
+                .upstreams
+                .registry
+                .state
+                .forge
+                .blobs
+                .open_unstaged(&content);
             let mut entry = Cached {
                 content_type,
                 etag: text(&headers, header::ETAG),
                 modified,
-                ..Cached::new(&staged, scope, self.now())
+                ..Cached::new(written.blob, &written.hashes, scope, self.now())
             };
             if let Err(cause) = entry.checksums.verify(&self.fetch.expected) {
                 attempt.inverts_guess = body.is_ambiguous;
                 return Err(self.remote.failed(cause));
             }
-            match cached.filter(|old| old.checksums == entry.checksums) {
-                Some(old) => entry.stored = old.stored,
-                None => self.charge(staged.blob.size, true).await?,
-            }
-            self.upstreams
-                .store(scope, &self.key, &staged, &entry)
-                .await?;
+            let same = cached.filter(|old| old.checksums == entry.checksums);
+            entry.stored = same.map_or(entry.stored, |old| old.stored);
+            Box::pin(self.record(&content, &entry, same.is_none(), waiters, &mut spool)).await?;
             Ok(entry)
         };
         let stored: Result<Cached, UpstreamError> = Box::pin(store).await;
@@ -101,6 +104,42 @@ impl Read {
             spool.finish(stored.clone());
         }
         stored
+    }
+
+    /// Adds verified content to the cache. A remote frontend gives it to the waiters first.
+    async fn record(
+        &self,
+        content: &BlobContent,
+        entry: &Cached,
+        is_new: bool,
+        waiters: &Waiters,
+        spool: &mut Option<Spool>,
+    ) -> Result<(), UpstreamError> {
+        let (upstreams, new_bytes) = (&self.upstreams, is_new.then_some(entry.blob.size));
+        if let Some(bytes) = new_bytes.filter(|_| upstreams.registry.state.reads.is_remote()) {
+            self.charge(bytes, false).await?;
+        }
+        let pending = self.respond_early(entry, waiters);
+        if let Some(spool) = spool.take_if(|_| pending.is_some()) {
+            spool.finish(Ok(entry.clone()));
+        }
+        let store = async {
+            let staged = upstreams.registry.state.forge.blobs.stage(content).await?;
+            if let Some(bytes) = new_bytes {
+                self.charge(bytes, true).await?;
+            }
+            upstreams
+                .store(&self.remote.scope, &self.key, &staged, entry)
+                .await
+        };
+        store.await.inspect_err(|error| {
+            if pending.is_some() {
+                tracing::warn!(%error, "content of an upstream was served but not cached");
+                upstreams
+                    .recent
+                    .remove(&self.remote.scope.entry_id(&self.key));
+            }
+        })
     }
 
     /// Reads a small, quick body into memory, so that its failure can be an error response. Returns the
@@ -129,7 +168,7 @@ impl Read {
         start: Bytes,
         body: &mut Decoded<'_, '_>,
         mut spool: Option<&mut Spool>,
-    ) -> Result<StagedBlob, UpstreamError> {
+    ) -> Result<BlobContent, UpstreamError> {
         let registry = &self.upstreams.registry;
         let (blobs, config) = (&registry.state.forge.blobs, &registry.config);
         // Without a length, the quota can be checked only at the end.
@@ -154,8 +193,7 @@ impl Read {
             }
             next = body.next().await?;
         }
-        let content = writer.finish().await.map_err(failed)?;
-        Ok(blobs.stage(&content).await?)
+        writer.finish().await.map_err(failed)
     }
 
     fn storage_error(&self, error: BlobError) -> UpstreamError {

@@ -116,21 +116,23 @@ impl Upstreams {
         let is_due = found.is_none_or(|(checked, _)| checked.plus(RECORD_CHECK_INTERVAL) <= now)
             && scope::offline_age().is_none();
         if is_due {
-            db.execute(sql!(
+            scope::require_exact().await;
+            db.record_use(sql!(
                 "INSERT INTO registry_cached_files (id, scope, entry_id, name, name_key, version, version_key, \
                  listing_hash, file_path, document, digest, checked) \
                  VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12) ON CONFLICT (id) DO UPDATE \
                  SET document = excluded.document, digest = excluded.digest, checked = excluded.checked",
                 id, scope.id, entry, search_text(name), name_key(name), search_text(version),
                 version_key(version), listing, search_text(file), document, digest, now,
-            ))
+            ).into())
             .await?;
         }
         let (is_removed, until) = (
             found.is_some_and(|it| it.1.is_some()),
             now.plus(RECORD_MEMORY),
         );
-        if !scope::is_stale() {
+        // A scope writes the record later, and not at all if it is abandoned.
+        if scope::current().is_none_or(|it| !is_due && !it.reader.is_stale()) {
             self.recorded.insert(memo.clone(), (is_removed, until));
         }
         if is_due && found.is_some() && matches!(tracking, Tracking::Probe) {
@@ -211,6 +213,9 @@ impl Upstreams {
         ids: &[String],
         is_removed: bool,
     ) -> Result<(), UpstreamError> {
+        if scope::offline_age().is_some() {
+            return Ok(());
+        }
         let db = &self.registry.db;
         for ids in ids.chunks(EXPIRY_ROWS as usize) {
             let update = SqlBuilder::new(sql!("UPDATE registry_cached_files SET"))

@@ -96,6 +96,9 @@ pub enum Guard {
     Rows(u64),
     /// At least this many.
     AtLeast(u64),
+    /// Rows with this [digest](Rows::digest), or any rows for `None`. The statement's result is one row with
+    /// the digest. Before machine version 16, the statement is skipped and has no rows.
+    Digest(Option<i64>),
 }
 
 /// Statements that commit together.
@@ -361,6 +364,11 @@ impl Statement {
         }
     }
 
+    /// Returns whether its guard is a [`Guard::Digest`].
+    pub fn is_digested(&self) -> bool {
+        matches!(self.guard, Some(Guard::Digest(_)))
+    }
+
     /// The same statement with a guard.
     #[must_use]
     pub fn guarded(mut self, guard: Guard) -> Self {
@@ -370,12 +378,34 @@ impl Statement {
 }
 
 impl Guard {
-    /// Whether this many rows satisfy it.
-    pub fn holds(self, rows: u64) -> bool {
-        match self {
-            Self::Rows(expected) => rows == expected,
-            Self::AtLeast(least) => rows >= least,
-        }
+    /// Returns the result of a statement with these rows, or their count if the guard fails.
+    pub fn check(self, mut result: Rows) -> Result<Rows, u64> {
+        let count = match result.rows.len() {
+            0 => result.changed,
+            returned => returned as u64,
+        };
+        let holds = match self {
+            Self::Rows(expected) => count == expected,
+            Self::AtLeast(least) => count >= least,
+            Self::Digest(expected) => {
+                let digest = result.digest();
+                result.rows = vec![vec![digest.into()]];
+                expected.is_none_or(|expected| expected == digest)
+            }
+        };
+        holds.then_some(result).ok_or(count)
+    }
+}
+
+impl Rows {
+    /// Returns a hash of the rows that does not depend on their order. Log entries hold it, so it never changes.
+    pub fn digest(&self) -> i64 {
+        let mut rows = Vec::from_iter(&self.rows);
+        rows.sort_unstable();
+        let bytes = postcard::to_extend(&rows, Vec::new()).expect("postcard can write every value");
+        let mut digest = [0; 8];
+        digest.copy_from_slice(&blake3::hash(&bytes).as_bytes()[..8]);
+        i64::from_le_bytes(digest)
     }
 }
 

@@ -48,6 +48,12 @@ pub trait Node: Debug + Send + Sync {
         chunks: &[ChunkRef],
     ) -> Result<Vec<Option<Bytes>>, NodeError>;
 
+    /// Copies from other nodes those of the chunks that are placed on this one and missing, as far as it can.
+    /// Concurrent requests in a region share one transfer. From machine version 16 on.
+    async fn pull(&self, _domain: DedupDomain, _chunks: &[ChunkRef]) -> Result<(), NodeError> {
+        Ok(())
+    }
+
     /// Proposes to a group that this node leads.
     async fn propose(
         &self,

@@ -35,7 +35,7 @@ mod value;
 pub use apply::{Effects, apply};
 pub use entry::{EntryTooLarge, decode_reply, decode_request, encode_reply, encode_request};
 pub use fault::Fault;
-pub use live::live_chunks;
+pub use live::{live_chunks, written_chunks};
 pub use query::{is_unchanged, query, stamp};
 pub use reader::{RANGE, Reader, Visit};
 pub use state_hash::recompute;

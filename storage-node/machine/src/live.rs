@@ -7,6 +7,7 @@ use storage_node_api::limits::LIVE_PAGE_CHUNKS;
 use crate::fault::Fault;
 use crate::keys::{BlobPartKey, HeadKey, Key, RemovedKey};
 use crate::reader::{Reader, list, load, visit};
+use crate::{Write, value};
 
 /// Shows the chunks of all blobs that have owners, each list with its domain,
 /// until `show` breaks. A chunk may be shown several times.
@@ -20,6 +21,13 @@ pub fn live_chunks(
     show: &mut dyn FnMut(DedupDomain, &[ChunkRef]) -> ControlFlow<()>,
 ) -> Result<Option<Vec<u8>>, Fault> {
     listed_chunks(state, after, false, show)
+}
+
+/// Returns the chunks of the manifest part that a write stores, if it stores one.
+pub fn written_chunks(write: &Write) -> Option<(DedupDomain, Vec<ChunkRef>)> {
+    let is_part = write.key.first() == Some(&(BlobPartKey::FAMILY as u8));
+    let chunks = value::decode::<BlobPartKey>(write.value.as_ref().filter(|_| is_part)?).ok()?;
+    Some((BlobPartKey::decode(&write.key).ok()?.blob.domain, chunks))
 }
 
 /// [`live_chunks`], if asked together with the chunks of blobs that were removed

@@ -3,7 +3,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use storage_node_api::RequestId;
 use storage_node_api::limits::MAX_STATEMENTS;
-use storage_node_api::map::{MACHINE_VERSION, MODULES_VERSION};
+use storage_node_api::map::{MACHINE_VERSION, MODULES_VERSION, SCOPED_READS_VERSION};
 use storage_node_api::metadata::{Batch, ExecuteError, Migration, ModuleMigration, Statement};
 
 use crate::rules::Rules;
@@ -79,6 +79,12 @@ impl Command {
     pub fn encode_at(batch: Batch, machine_version: u32) -> Result<Bytes, ExecuteError> {
         batch.validate()?;
         let rules = Rules::of(machine_version).ok_or(ExecuteError::UpgradePending)?;
+        // The client has seen the version rise before this node, and tries again.
+        if machine_version < SCOPED_READS_VERSION
+            && batch.statements.iter().any(Statement::is_digested)
+        {
+            return Err(ExecuteError::NoLeader);
+        }
         let has_modules = machine_version >= MODULES_VERSION;
         let command = match (batch.migration, batch.module) {
             (Some(_), Some(_)) if !has_modules => return Err(ExecuteError::UpgradePending),

@@ -22,6 +22,9 @@ pub(crate) const OPS_PER_TICK: u16 = 1000;
 /// retry.
 pub const MAX_BATCH_RESULT_BYTES: usize = 1 << 20;
 
+/// The most bytes of rows of which a guard takes a digest.
+pub const MAX_DIGESTED_BYTES: usize = 16 << 20;
+
 /// The most bytes of rows that one query returns.
 pub const MAX_QUERY_RESULT_BYTES: usize = 16 << 20;
 

@@ -156,7 +156,11 @@ async fn create(
     let comment = cx
         .tracker
         .add_comment(&cx.viewer, &cx.repo, cx.issue(), &input.body, &[]);
-    cx.describe_comment(Box::pin(comment).await?)
+    let describe = Box::pin(cx.describe_comment(Box::pin(comment).await?));
+    cx.tracker
+        .state
+        .reads
+        .after_write(describe)
         .await
         .map(created)
 }

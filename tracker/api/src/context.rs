@@ -7,12 +7,13 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::FromRequestParts;
 use axum::response::Response;
-use domain::{Action, Page, Repository, Viewer};
+use domain::{Action, Page, Repository, RepositoryKey, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::paging::Paging;
 use frontend_core::permission::{AnyUnit, Permission, Read, Repo, path_parameters};
 use frontend_core::request::BaseUrl;
+use futures_util::future::join;
 use http::StatusCode;
 use http::request::Parts;
 use serde::{Deserialize, Serialize};
@@ -184,6 +185,15 @@ impl<N: Need> FromRequestParts<Arc<AppState>> for Target<N> {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, state: &Arc<AppState>) -> ApiResult<Self> {
+        let names: Names = path_parameters(parts).await?;
+        let is_remote_write = !parts.method.is_safe() && state.reads.is_remote();
+        let caller =
+            Some(Caller::from_request_parts(parts, state).await?).filter(|_| is_remote_write);
+        let (context, prefetched) = join(
+            Context::<N>::from_request_parts(parts, state),
+            prefetch_issue(caller, &names),
+        )
+        .await;
         let Context {
             tracker,
             viewer,
@@ -191,13 +201,15 @@ impl<N: Need> FromRequestParts<Arc<AppState>> for Target<N> {
             repo,
             need,
             ..
-        } = Context::<N>::from_request_parts(parts, state).await?;
-        let names: Names = path_parameters(parts).await?;
+        } = context?;
         // Like Gitea, the deprecated routes that name both ignore the issue's number.
         let (issue, comment) = if let Some(id) = names.comment_id {
             let id = EntryId(id.parse().map_err(|_| ApiError::not_found())?);
             let (issue, comment) = tracker.comment(&viewer, &repo, id).await?;
             (issue, Some(comment))
+        } else if let Some((_, issue)) = prefetched.filter(|(key, _)| *key == repo.key) {
+            issue.authorize(&viewer, &repo, Action::Read)?;
+            (issue, None)
         } else {
             let number = names.index.and_then(|index| index.parse().ok());
             let number = number.ok_or_else(ApiError::not_found)?;
@@ -215,6 +227,24 @@ impl<N: Need> FromRequestParts<Arc<AppState>> for Target<N> {
         N::check_post(&target.viewer, &target.repo, target.post())?;
         Ok(target)
     }
+}
+
+/// Reads an issue at the same time as its repository, whose id comes from the nearest replica.
+#[boxed::future]
+async fn prefetch_issue(caller: Option<Caller>, names: &Names) -> Option<(RepositoryKey, Issue)> {
+    let Caller {
+        tracker, viewer, ..
+    } = caller?;
+    let number = names.index.as_ref()?.parse().ok()?;
+    let repositories = &tracker.state.stale_forge.repositories;
+    let guess = repositories
+        .find_as(&viewer, &names.owner, &names.repo)
+        .await
+        .ok()??;
+    Some((
+        guess.key,
+        tracker.issue(&viewer, &guess, number).await.ok()?,
+    ))
 }
 
 impl<N, S> Context<N, S> {

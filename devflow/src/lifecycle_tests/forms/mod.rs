@@ -1,12 +1,13 @@
 //! Walks the pages of a site that has one of everything, and saves each edit form after another change.
 
+mod offline;
 mod page;
 mod saves;
 
 use std::collections::{BTreeSet, VecDeque};
 
 use platform_db::sql;
-use platform_testkit::{Browser, Request, TestForge};
+use platform_testkit::{Browser, QueryLog, Request, TestForge};
 use serde::Deserialize;
 
 use self::page::{Control, Form, attribute, send};
@@ -137,7 +138,8 @@ impl Place<'_> {
         Err(format!("no change of it was saved: {cause}"))
     }
 
-    async fn check(&self) -> Result<(), String> {
+    /// Returns whether the form could also be saved during a change, which needs it to write unedited values.
+    async fn check(&self, log: &QueryLog) -> Result<bool, String> {
         let stale = self.open().await?;
         let (Control { name, others, .. }, changed) = self.change(&stale).await?;
         if let Some(typed) = others.get(1) {
@@ -162,9 +164,30 @@ impl Place<'_> {
         let mut scripted = changed.without("_rendered");
         scripted.fields.retain(|it| !changed.shown().contains(it));
         scripted.fields.extend(stale.shown());
-        match self.save(&scripted).await?.shown() == stale.shown() {
-            true => Ok(()),
-            false => Err(format!("a post without a snapshot did not restore {name}")),
+        let changed = self.open().await?;
+        // It takes no lock, as with an API, and lands just before the first write of a save without edits.
+        let mut save = Box::pin(changed.submit(self.browser));
+        let pause = log.pause_after("form_submissions");
+        let paused = tokio::select! {
+            resume = pause => resume.ok(),
+            _ = &mut save => None,
+        };
+        if self.save(&scripted).await?.shown() != stale.shown() {
+            return Err(format!("a post without a snapshot did not restore {name}"));
+        }
+        let Some(resume) = paused else {
+            return Ok(false);
+        };
+        drop(resume);
+        let response = save.await;
+        let is_refilled = changed.is_multipart && !Form::editing(&response.text()).is_empty();
+        match response.status {
+            _ if self.open().await?.shown() != stale.shown() => {
+                Err(format!("it undid a concurrent change of {name}"))
+            }
+            303 => Ok(true),
+            409 if is_refilled => Ok(true),
+            status => Err(format!("a concurrent change of {name} gave {status}")),
         }
     }
 }
@@ -172,7 +195,8 @@ impl Place<'_> {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_edit_form_keeps_the_changes_of_others_and_shows_conflicts() {
     let walk: Walk = table::read("forms.toml");
-    let mut interpreter = Interpreter::new(Box::pin(Site::start(TestForge::builder())).await);
+    let (builder, log) = TestForge::builder().query_log();
+    let mut interpreter = Interpreter::new(Box::pin(Site::start(builder)).await);
     interpreter.run(&walk.setup).await.unwrap();
     let forge = &interpreter.site.forge;
     let browser = Browser::sign_in(forge, "root").await;
@@ -181,13 +205,20 @@ async fn every_edit_form_keeps_the_changes_of_others_and_shows_conflicts() {
     forge.forge.db.execute(sql!(passkey, "root")).await.unwrap();
 
     let (places, mut faults) = walk.find(&browser).await;
+    let mut raced = 0;
     for place in &places {
-        if let Err(fault) = Box::pin(place.check()).await {
-            faults.push(format!(
+        match Box::pin(place.check(&log)).await {
+            Ok(has_raced) => raced += usize::from(has_raced),
+            Err(fault) => faults.push(format!(
                 "edit form {} of {}: {fault}",
                 place.index, place.page
-            ));
+            )),
         }
+    }
+    if raced < places.len() / 2 {
+        faults.push(format!(
+            "only {raced} edit forms were saved during a change"
+        ));
     }
     if places.len() < walk.least_edit_forms {
         faults.push(format!("the walk reached only {} edit forms", places.len()));

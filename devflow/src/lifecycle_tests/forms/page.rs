@@ -10,7 +10,7 @@ pub(super) struct Form {
     pub(super) action: String,
     pub(super) fields: Fields,
     pub(super) controls: Vec<Control>,
-    is_multipart: bool,
+    pub(super) is_multipart: bool,
 }
 
 /// A visible control that can show a stored value.

@@ -1,7 +1,7 @@
 //! Walks the reading routes of a cluster, with a quorum and then without one.
 //!
-//! A route that works offline reads nothing outside its scope, which confirms each group once. `reads.txt`
-//! lists the exceptions.
+//! A route that works offline reads nothing outside its scope, so the scope's own count of its confirmations is
+//! complete. `reads.txt` lists the exceptions.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -71,7 +71,7 @@ impl Site {
                 .filter(|it| !it.starts_with('#'))
                 .flat_map(str::split_whitespace),
         );
-        let (mut seen, mut served) = (BTreeSet::new(), Vec::new());
+        let (mut seen, mut served, mut slow) = (BTreeSet::new(), Vec::new(), Vec::new());
         while let Some(path) = queue.pop() {
             let shape = Vec::from_iter(
                 path.split('/')
@@ -91,8 +91,25 @@ impl Site {
                 .skip(1)
                 .filter_map(|it| it.split(['"', '?', '#']).next());
             queue.extend(links.filter(|it| it.starts_with('/')).map(str::to_owned));
-            served.extend((response.status == 200).then_some(path));
+            if response.status == 200 {
+                // A first request may write, such as to mark a notification as read.
+                let mut rounds = confirmation_rounds(&response);
+                if rounds.is_none_or(|it| it > 1) {
+                    rounds = confirmation_rounds(&self.get(&path).await);
+                }
+                slow.extend(
+                    rounds
+                        .is_none_or(|it| it > 1)
+                        .then(|| format!("{rounds:?} {path}")),
+                );
+                served.push(path);
+            }
         }
+        assert!(
+            slow.is_empty(),
+            "these confirm more than once:\n{}",
+            slow.join("\n")
+        );
         served
     }
 
@@ -156,6 +173,11 @@ impl Site {
     }
 }
 
+/// Returns `None` for a request that ran without a scope.
+fn confirmation_rounds(response: &Response) -> Option<u32> {
+    response.header("x-devflow-read-rounds")?.parse().ok()
+}
+
 /// Waits until a node saves its confirmations. Before that, a crash may set it back by a minute.
 async fn wait_for_save(file: &Path) {
     let modified = || file.metadata().unwrap().modified().unwrap();
@@ -176,6 +198,7 @@ async fn every_reading_route_works_without_a_quorum_also_after_a_restart() {
     for variables in &mut layout.variables {
         variables.push(("DEVFLOW_CI__ACTIONS_UPSTREAM".to_owned(), String::new()));
     }
+    layout.variables[2].push(("DEVFLOW_STORAGE__REGION".to_owned(), "far".to_owned()));
     // With two voters, each node has every acknowledged entry and chunk.
     let mut cluster = Cluster::start_as(sandbox.root(), 2, 1, layout).unwrap();
     let fixture = Fixture::create(http_address(&cluster.frontends[0])).await;

@@ -102,6 +102,8 @@ pub struct Config {
     pub local_reads_seconds: u64,
     /// The same while no quorum can be reached; 0 to fail instead.
     pub offline_reads_seconds: u64,
+    /// How long the webhooks of an event wait, in seconds, so that bounded reads show the event.
+    pub webhook_delay_seconds: u16,
     /// The deduplication domain of new content, by owner name; the default is 0. `devflow cluster
     /// policy assign` gives domains their policies.
     pub domains: BTreeMap<String, u64>,
@@ -165,6 +167,7 @@ impl Default for Config {
             fetch_staleness_seconds: 0,
             local_reads_seconds: 0,
             offline_reads_seconds: 0,
+            webhook_delay_seconds: 0,
             domains: BTreeMap::new(),
             blobs: platform_blobs::Config::default(),
             quotas: Default::default(),

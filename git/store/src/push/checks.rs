@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use async_trait::async_trait;
 use domain::audit::{Actor, Event};
 use domain::{Repository, Viewer};
+use futures_util::future::join_all;
 use git_pack::Objects;
 use git_serve::{CommitError, Push, RefCommand, RefOutcome, RefRejection};
 
@@ -211,8 +212,10 @@ pub(super) async fn run_checks(
 ) -> Result<Vec<Option<RefRejection>>, CommitError> {
     let not_stored = |source| CommitError::NotStored { source };
     let mut rejections = vec![None; push.updates.len()];
-    for check in checks {
-        let verdicts = check.check(push).await.map_err(not_stored)?;
+    // Concurrently, because each query of a check may cross regions.
+    let results = join_all(checks.iter().map(|check| check.check(push))).await;
+    for (check, verdicts) in checks.iter().zip(results) {
+        let verdicts = verdicts.map_err(not_stored)?;
         if verdicts.len() != rejections.len() {
             let message = format!("{check:?} did not return one verdict per ref");
             return Err(not_stored(message.into()));

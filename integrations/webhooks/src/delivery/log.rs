@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::time::Duration;
 
 use domain::{DbError, Page, RepositoryKey, Slice};
 use platform_db::{Batch, SqlBuilder, Statement, id_type, sql, text_enum};
@@ -22,7 +23,7 @@ const COLUMNS: &str = "id, hook_id, guid, event, event_action, repository_id, ca
 
 const INSERT: &str = "INSERT INTO webhook_deliveries (state, attempts, millis, status_code, error, \
     exchange, id, cause, created, next_attempt, hook_id, guid, event, event_action, repository_id, \
-    payload) SELECT 'pending', 0, 0, 0, '', '{}', $1, $2, $3, $3,";
+    payload) SELECT 'pending', 0, 0, 0, '', '{}', $1, $2, $3,";
 
 /// The action of an entry that lists the refs for which no events were sent.
 const SKIPPED: &str = "skipped";
@@ -150,7 +151,12 @@ impl WebhooksModule {
             }
             None => payload.to_json(PAYLOAD_BYTES),
         };
-        let rest = "id, $5, $6, $7, $8, $9 FROM webhooks WHERE id = $4 ON CONFLICT DO NOTHING";
+        let delay = if cause == Cause::Event {
+            self.state.config.webhook_delay_seconds
+        } else {
+            0
+        };
+        let rest = "$10, id, $5, $6, $7, $8, $9 FROM webhooks WHERE id = $4 ON CONFLICT DO NOTHING";
         let insert = sql!(
             format!("{INSERT} {rest}"),
             id,
@@ -162,6 +168,7 @@ impl WebhooksModule {
             payload.body["action"].as_str(),
             payload.body["repository"]["id"].as_i64(),
             text,
+            self.db.now().plus(Duration::from_secs(delay.into())),
         );
         (insert, text.len())
     }
@@ -200,7 +207,7 @@ impl WebhooksModule {
                 "lists skipped refs and has no payload; send a test push for a ref instead";
             return Err(HookError::invalid("delivery", problem));
         }
-        let rest = "hook_id, guid, event, event_action, repository_id, payload \
+        let rest = "$3, hook_id, guid, event, event_action, repository_id, payload \
                     FROM webhook_deliveries WHERE id = $4 AND hook_id = $5";
         let (text, db) = (format!("{INSERT} {rest}"), &self.db);
         let insert = sql!(text, db.new_id(), Cause::Replay, db.now(), id, hook.id);

@@ -228,3 +228,15 @@ async fn the_log_shows_a_refusal_by_the_guard() {
         "{delivery}"
     );
 }
+
+#[tokio::test]
+async fn an_event_waits_for_the_configured_delay() {
+    let world = World::with_delay("127.0.0.1/32", 3).await;
+    world.hook(HOOKS, "/", json!({})).await;
+    world.commit("main", &[("a", "1")]).await;
+    for seconds in [2, 1] {
+        world.expect(&[]).await;
+        world.clock.advance(Duration::from_secs(seconds));
+    }
+    world.expect(&["push refs/heads/main"]).await;
+}

@@ -96,9 +96,16 @@ impl World {
     }
 
     async fn allowing(allow: &'static str) -> Self {
+        Self::with_delay(allow, 0).await
+    }
+
+    async fn with_delay(allow: &'static str, seconds: u16) -> Self {
         let (runtime, clock) = manual_clock();
         let builder = TestForge::builder().runtime(runtime);
-        let forge = builder.modules(move |it| modules(it, allow)).start().await;
+        let forge = builder
+            .modules(move |it| modules(it, allow))
+            .start_with(|it| it.webhook_delay_seconds = seconds)
+            .await;
         forge.run_jobs().await;
         let project = Project::create(forge).await;
         project.forge.run_jobs().await;

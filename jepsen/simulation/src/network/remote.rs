@@ -119,6 +119,16 @@ impl Node for Remote {
         }
     }
 
+    async fn pull(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<(), NodeError> {
+        let chunks = chunks.to_vec();
+        let what = format!("pull {} chunks", chunks.len());
+        let call = self.network.call(self.from, self.to, what, move |node| {
+            let chunks = chunks.clone();
+            async move { node.pull(domain, &chunks).await }
+        });
+        call.await.map_err(|lost| self.error(lost))?
+    }
+
     async fn propose(
         &self,
         group: GroupId,
@@ -200,7 +210,9 @@ impl Node for Remote {
         group: GroupId,
         mut bound: Bound,
     ) -> Result<Confirmation, NodeFailure<ReadError>> {
-        if self.breaks(Mutation::ConfirmationsNeverExpire) {
+        if self.breaks(Mutation::ConfirmationsNeverExpire)
+            || matches!(bound, Bound::Offline(_)) && self.breaks(Mutation::OfflineReadsNeverEnd)
+        {
             bound = Bound::Offline(Duration::MAX);
         }
         let what = format!("confirm group {group}");

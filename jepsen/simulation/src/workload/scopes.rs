@@ -54,12 +54,19 @@ struct Process {
 
 /// Starts the processes, unless the run has no SQL or searches for a mutation of another rule.
 pub(crate) async fn start(plan: &Plan, world: &World) -> anyhow::Result<Vec<JoinHandle<()>>> {
-    use Mutation::{ConfirmationsNeverExpire, FloorsAreIgnored, StampsAreIgnored};
+    use Mutation::{
+        ConfirmationsNeverExpire, FloorsAreIgnored, OfflineReadsNeverEnd, StampsAreIgnored,
+    };
     let mut tasks = Vec::new();
     if !plan.facts
         || !matches!(
             plan.shape.broken,
-            None | Some(ConfirmationsNeverExpire | FloorsAreIgnored | StampsAreIgnored)
+            None | Some(
+                ConfirmationsNeverExpire
+                    | FloorsAreIgnored
+                    | OfflineReadsNeverEnd
+                    | StampsAreIgnored
+            )
         )
     {
         return Ok(tasks);

@@ -248,5 +248,7 @@ fn broken_guarantees_of_read_scopes_are_seen() {
         is_seen("confirmations-never-expire", rule);
     }
     is_seen("floors-are-ignored", "own writes");
+    is_seen("floors-are-ignored", "monotonic reads");
+    is_seen("offline-reads-never-end", "offline reads");
     is_seen("stamps-are-ignored", "content after permissions");
 }

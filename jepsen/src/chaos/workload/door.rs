@@ -49,6 +49,10 @@ pub(crate) struct Answer {
     pub(crate) body: Vec<u8>,
     /// The `Location` header, or an empty string.
     pub(crate) location: String,
+    /// Whether it was read without a quorum.
+    pub(crate) is_offline: bool,
+    /// The first cookie that it sets, as `name=value`, or an empty string.
+    pub(crate) cookie: String,
     /// Whether the server can have seen the request.
     pub(crate) sent: bool,
 }
@@ -155,7 +159,7 @@ impl Door {
         .args(["--user", &self.credentials, "--request", request.method])
         .args([
             "--write-out",
-            "\n%{http_code} %{time_connect} %header{location}",
+            "\n%{http_code} %{time_connect} %header{location}\t%header{x-devflow-read}\t%header{set-cookie}",
         ]);
         for header in &request.headers {
             curl.args(["--header", header]);
@@ -178,7 +182,8 @@ impl Door {
         let end = output.stdout.iter().rposition(|&byte| byte == b'\n');
         let (body, last) = output.stdout.split_at(end.unwrap_or(0));
         let last = String::from_utf8_lossy(last);
-        let mut words = last.split_whitespace();
+        let mut fields = last.split('\t');
+        let mut words = fields.next().unwrap_or_default().split_whitespace();
         let status = words.next().and_then(|word| word.parse().ok()).unwrap_or(0);
         let connected: f64 = words
             .next()
@@ -191,6 +196,12 @@ impl Door {
             status: if output.status.success() { status } else { 0 },
             body: body.to_vec(),
             location: words.next().unwrap_or_default().to_owned(),
+            is_offline: fields.next() == Some("offline"),
+            cookie: fields
+                .next()
+                .and_then(|it| it.split(';').next())
+                .unwrap_or_default()
+                .to_owned(),
             sent: connected > 0.0,
         })
     }

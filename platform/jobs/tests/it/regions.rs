@@ -11,7 +11,7 @@ use crate::world::{SECOND, Script, World, run_task, start};
 struct At(Location);
 
 impl Readers for At {
-    fn reader(&self, _: Options) -> Box<dyn Reader> {
+    fn reader(&self, _: Options) -> Arc<dyn Reader> {
         unreachable!("jobs have no read scope")
     }
 

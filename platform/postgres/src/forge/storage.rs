@@ -1,7 +1,7 @@
 //! A forge's storage: content and refs from the storage tier, metadata from either database.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -17,18 +17,22 @@ use storage_node_api::metadata::{
     Statement, WatchCursor,
 };
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
+use storage_node_api::scope::Readers;
 use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot, Storage, scope};
 
 use super::record::{self, Record, State};
-use crate::Postgres;
 use crate::limits::MOVE_POLL;
+use crate::standby::{Standby, StandbyReaders};
+use crate::{DatabaseUrl, Postgres};
 
 /// The storage of a forge, created by [`open`](Self::open).
 #[derive(Debug)]
 pub struct ForgeStorage {
     tier: Arc<dyn Storage>,
     database: Arc<dyn Metadata>,
-    is_on_postgres: bool,
+    /// On PostgreSQL, the same database and the token of its record.
+    postgres: Option<(Arc<Postgres>, String)>,
+    standby: OnceLock<Arc<Standby>>,
     /// A guarded statement that holds while the database is the forge's.
     fence: Statement,
     /// Whether batches carry the fence. On SQLite they do after [`share`](Self::share).
@@ -41,7 +45,8 @@ impl ForgeStorage {
         Self {
             database: tier.clone(),
             tier,
-            is_on_postgres: false,
+            postgres: None,
+            standby: OnceLock::new(),
             fence: record::require_none(),
             is_fenced: AtomicBool::new(false),
             runtime,
@@ -54,10 +59,12 @@ impl ForgeStorage {
         record: &Record,
         runtime: Runtime,
     ) -> Self {
+        let postgres = Arc::new(postgres);
         Self {
             tier,
-            database: Arc::new(postgres),
-            is_on_postgres: true,
+            database: postgres.clone(),
+            postgres: Some((postgres, record.token.clone())),
+            standby: OnceLock::new(),
             fence: record.require(State::Active),
             is_fenced: AtomicBool::new(true),
             runtime,
@@ -66,7 +73,26 @@ impl ForgeStorage {
 
     /// Returns whether the metadata is in PostgreSQL.
     pub fn is_on_postgres(&self) -> bool {
-        self.is_on_postgres
+        self.postgres.is_some()
+    }
+
+    /// Reads from a standby of the PostgreSQL database. From then on, every scope must come from the returned readers.
+    pub fn use_standby(
+        &self,
+        url: &DatabaseUrl,
+        connections: u32,
+        tier: Arc<dyn Readers>,
+    ) -> Arc<dyn Readers> {
+        let Some((primary, token)) = self.postgres.clone() else {
+            return tier;
+        };
+        let standby = self
+            .standby
+            .get_or_init(|| Standby::start(primary, url, connections, token, &self.runtime));
+        Arc::new(StandbyReaders {
+            standby: Arc::clone(standby),
+            tier,
+        })
     }
 
     /// Makes batches fail once another process begins to move the metadata. A process that has
@@ -100,14 +126,27 @@ impl ForgeStorage {
 
     async fn fence_holds(&self, point: ReadPoint) -> Result<bool, QueryError> {
         let select = Statement::new(&self.fence.sql, self.fence.params.clone());
-        let rows = self.database.query(point, select).await?.rows.len() as u64;
-        Ok(self.fence.guard.is_some_and(|guard| guard.holds(rows)))
+        let rows = self.database.query(point, select).await?;
+        Ok(self
+            .fence
+            .guard
+            .is_some_and(|guard| guard.check(rows).is_ok()))
     }
 }
 
 #[async_trait]
 impl Metadata for ForgeStorage {
     async fn query(&self, point: ReadPoint, statement: Statement) -> Result<Rows, QueryError> {
+        if let Some(standby) = self.standby.get() {
+            if let Some(scope) = scope::current() {
+                return scope.reader.query(point, statement).await;
+            }
+            if point == ReadPoint::Stale
+                && let Some((rows, _)) = standby.query(&statement, 0).await
+            {
+                return Ok(rows);
+            }
+        }
         self.database.query(point, statement).await
     }
 
@@ -128,6 +167,9 @@ impl Metadata for ForgeStorage {
         match self.database.execute(batch).await {
             Ok(mut executed) => {
                 executed.results.truncate(count);
+                if let Some(standby) = self.standby.get() {
+                    standby.record_write(executed.token.index);
+                }
                 Ok(executed)
             }
             Err(ExecuteError::Guard { statement, .. }) if statement == count => {
@@ -167,11 +209,21 @@ impl Metadata for ForgeStorage {
 #[async_trait]
 impl Order for ForgeStorage {
     async fn propose(&self, slot: Slot, request: Request) -> Result<Committed, ProposeError> {
-        self.tier.propose(slot, request).await
+        let changed = self.standby.get().zip(request.command.stamped_slot());
+        let committed = self.tier.propose(slot, request).await;
+        if let Some((standby, slot)) = changed {
+            standby.changes.record_write(slot);
+        }
+        committed
     }
 
     async fn read(&self, slot: Slot, point: ReadPoint, query: Query) -> Result<Answer, ReadError> {
-        self.tier.read(slot, point, query).await
+        let Some(standby) = self.standby.get() else {
+            return self.tier.read(slot, point, query).await;
+        };
+        let answer = self.tier.read(slot, point, query.clone()).await?;
+        standby.changes.record_read(&query, &answer);
+        Ok(answer)
     }
 
     async fn map(&self) -> Result<ClusterMap, ReadError> {

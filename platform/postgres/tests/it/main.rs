@@ -6,6 +6,7 @@ mod connections;
 mod failover;
 mod pgbouncer;
 mod poolers;
+mod regions;
 mod semantics;
 mod transfers;
 

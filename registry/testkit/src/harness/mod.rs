@@ -114,13 +114,23 @@ impl Harness {
         config: Config,
         pages: Pages,
     ) -> Self {
-        let (forge, server) = start_forge(
+        Self::start_from(
             formats,
             TestForge::builder().runtime(runtime),
             config,
             pages,
         )
-        .await;
+        .await
+    }
+
+    #[boxed::future]
+    pub async fn start_from(
+        formats: Formats,
+        builder: Builder,
+        config: Config,
+        pages: Pages,
+    ) -> Self {
+        let (forge, server) = start_forge(formats, builder, config, pages).await;
         forge.user("bob").await;
         let alice = forge.user("alice").await;
         let token = forge.token(&alice, &["write:package"]).await;

@@ -3,6 +3,7 @@
 pub mod local;
 pub mod misbehaving;
 mod outage;
+pub mod regions;
 pub mod remote;
 pub mod versions;
 
@@ -93,6 +94,7 @@ macro_rules! shared_suite {
             private_packages_are_hidden_and_public_files_are_cacheable
             a_frontend_that_dies_while_publishing_leaves_all_or_nothing
         );
+        $crate::shared_suite!($fixture, $formats, regions: a_region_that_is_cut_off_serves_packages);
         $crate::shared_suite!($fixture, $formats, fuzz: mutated_uploads_are_refused_or_served);
     };
     ($fixture:ty, $formats:expr, mutated_upstreams) => {
@@ -118,6 +120,7 @@ macro_rules! shared_suite {
             a_remote_serves_from_its_cache_while_the_upstream_is_down
             a_virtual_registry_applies_patterns_and_the_minimum_age
         );
+        $crate::shared_suite!($fixture, $formats, regions: a_region_serves_a_miss_before_recording_it_and_its_cache_offline);
         $crate::shared_suite!($fixture, $formats, local_names);
         $crate::shared_suite!($fixture, $formats, mutated_upstreams);
     };

@@ -98,7 +98,8 @@ pub const MODULES_VERSION: u32 = 14;
 /// The machine version from which nodes compress the chunks that they store. What is replicated is as before.
 pub const COMPRESSION_VERSION: u32 = 15;
 
-/// The machine version from which reads report their index, and commands that move refs are stamped.
+/// The machine version from which reads report their index, commands that move refs are stamped, guards can
+/// compare digests, and nodes pull chunks on request.
 pub const SCOPED_READS_VERSION: u32 = 16;
 
 /// The group that holds the cluster map.

@@ -6,6 +6,7 @@
 
 mod reader;
 mod run;
+mod stale;
 
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,6 +17,10 @@ use runtime::BoxFuture;
 
 pub use self::reader::{Location, Options, Reader, Readers};
 pub use self::run::{ReadOnly, run};
+pub use self::stale::StaleQueries;
+
+/// The time after which a long request, such as an SSH session, confirms a group again.
+pub const CONFIRMATION_LIFE: Duration = Duration::from_secs(5);
 
 tokio::task_local! {
     static CURRENT: Option<Arc<Scope>>;
@@ -26,7 +31,7 @@ type Effect = Box<dyn FnOnce() + Send>;
 /// One attempt at a reading request.
 pub struct Scope {
     /// Serves its reads.
-    pub reader: Box<dyn Reader>,
+    pub reader: Arc<dyn Reader>,
     needs_exact: AtomicBool,
     needs_unscoped: AtomicBool,
     closes_on_write: bool,
@@ -36,7 +41,7 @@ pub struct Scope {
 }
 
 impl Scope {
-    fn new(reader: Box<dyn Reader>) -> Self {
+    fn new(reader: Arc<dyn Reader>) -> Self {
         Self {
             reader,
             needs_exact: AtomicBool::new(false),
@@ -47,9 +52,9 @@ impl Scope {
         }
     }
 
-    /// Creates the scope of a process's start, which cannot be repeated. Its first write closes it, so that
-    /// write must be guarded.
-    pub fn until_first_write(reader: Box<dyn Reader>) -> Arc<Self> {
+    /// Creates the scope of work that cannot be repeated, such as a process's start. Its first write closes it,
+    /// so that write must not depend on the reads.
+    pub fn until_first_write(reader: Arc<dyn Reader>) -> Arc<Self> {
         Arc::new(Self {
             closes_on_write: true,
             deferred: Mutex::new(None),

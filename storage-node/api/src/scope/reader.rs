@@ -1,6 +1,7 @@
 //! The part of a scope that the storage client implements.
 
 use std::fmt::Debug;
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -33,7 +34,7 @@ pub enum Location {
 /// A source of readers.
 pub trait Readers: Debug + Send + Sync {
     /// Creates the reader of one attempt.
-    fn reader(&self, options: Options) -> Box<dyn Reader>;
+    fn reader(&self, options: Options) -> Arc<dyn Reader>;
 
     /// Returns whether the process serves offline reads, because the metadata has no quorum for it.
     fn is_offline(&self) -> bool;
@@ -50,6 +51,12 @@ pub trait Reader: Send + Sync {
 
     /// Reads from a slot's group.
     async fn read(&self, slot: Slot, point: ReadPoint, query: Query) -> Result<Answer, ReadError>;
+
+    /// Starts to confirm the groups that the request expects to read, while another database is confirmed.
+    fn prepare(&self);
+
+    /// Returns the longest chain of confirmations that it has waited for one after another.
+    fn rounds(&self) -> u32;
 
     /// Returns whether its reads are bounded or offline.
     fn is_stale(&self) -> bool;

@@ -138,6 +138,16 @@ impl Pool {
         Ok(fetched)
     }
 
+    /// Asks the node to copy chunks from others. At most [`CHUNK_BATCH`].
+    pub async fn pull(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<(), NodeError> {
+        self.limit(chunks.len() <= CHUNK_BATCH)?;
+        let chunks = chunks.to_vec();
+        match self.ask(&Ask::Pull { domain, chunks }, Vec::new()).await? {
+            (Answer::Pull(result), _) => result,
+            _ => Err(self.silent()),
+        }
+    }
+
     async fn fetch_part(
         &self,
         domain: DedupDomain,

@@ -185,6 +185,10 @@ impl Connection {
                 (Answer::Store(receipt), Vec::new())
             }
             Ask::Fetch { domain, chunks } => self.fetch(domain, &chunks).await,
+            Ask::Pull { domain, chunks } => (
+                Answer::Pull(self.node.pull(domain, &chunks).await),
+                Vec::new(),
+            ),
         }
     }
 

@@ -26,6 +26,10 @@ pub(super) enum Ask {
         domain: DedupDomain,
         chunks: Vec<ChunkRef>,
     },
+    Pull {
+        domain: DedupDomain,
+        chunks: Vec<ChunkRef>,
+    },
 }
 
 impl Ask {
@@ -35,6 +39,7 @@ impl Ask {
             Self::Presence { .. } => "check chunks",
             Self::Store { .. } => "store chunks",
             Self::Fetch { .. } => "fetch chunks",
+            Self::Pull { .. } => "pull chunks",
         }
     }
 }
@@ -46,6 +51,7 @@ pub(super) enum Answer {
     Store(Result<Receipt, NodeError>),
     /// Which of the chunks are in the payload.
     Fetch(Result<Vec<bool>, NodeError>),
+    Pull(Result<(), NodeError>),
 }
 
 /// A message that cannot be read.

@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
@@ -27,6 +28,7 @@ pub struct Identity {
     certificate: String,
     key: String,
     authority: String,
+    pub(super) relays: Arc<BTreeMap<String, String>>,
 }
 
 impl Identity {
@@ -45,7 +47,15 @@ impl Identity {
             certificate,
             key,
             authority,
+            relays: Arc::default(),
         })
+    }
+
+    /// Sends the party's TCP connections to some addresses through relays, which cannot read them.
+    #[must_use]
+    pub fn with_relays(mut self, by_address: BTreeMap<String, String>) -> Self {
+        self.relays = Arc::new(by_address);
+        self
     }
 
     /// Of which cluster.

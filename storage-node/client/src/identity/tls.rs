@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::sync::Arc;
@@ -66,6 +67,7 @@ pub struct Connector {
     cluster: ClusterId,
     protocol: Protocol,
     server: ServerName<'static>,
+    relays: Arc<BTreeMap<String, String>>,
 }
 
 impl Acceptor {
@@ -115,12 +117,14 @@ impl Connector {
             cluster: identity.cluster(),
             protocol,
             server,
+            relays: Arc::clone(&identity.relays),
         })
     }
 
     /// Connects to a host and port and shakes hands. With anyone but a node of
     /// this cluster it fails. Takes as long as the other end lets it: set a limit.
     pub async fn connect(&self, address: &str) -> io::Result<(TlsStream, Peer)> {
+        let address = self.relays.get(address).map_or(address, String::as_str);
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
         notice_silence(&stream)?;

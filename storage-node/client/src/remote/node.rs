@@ -88,6 +88,10 @@ impl Node for RemoteNode {
         self.bulk()?.fetch(domain, chunks).await
     }
 
+    async fn pull(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<(), NodeError> {
+        self.bulk()?.pull(domain, chunks).await
+    }
+
     async fn propose(
         &self,
         group: GroupId,

@@ -30,6 +30,8 @@ pub struct Client {
     pub(super) leaders: Mutex<BTreeMap<GroupId, NodeId>>,
     /// Of fetching chunks.
     pub(super) bulk: Latencies,
+    /// Of storing chunks.
+    pub(super) stores: Latencies,
     /// Bytes of chunks that are being moved.
     pub(super) underway: AtomicU64,
     /// Of reading from replicas.
@@ -51,6 +53,7 @@ impl Client {
             config,
             leaders: Mutex::default(),
             bulk: Latencies::default(),
+            stores: Latencies::default(),
             underway: AtomicU64::new(0),
             replicas: Latencies::default(),
             stragglers: Stragglers::default(),

@@ -4,7 +4,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use storage_node_api::dump::Dump;
 use storage_node_api::freshness::Indexed;
-use storage_node_api::map::{ClusterMap, METADATA_GROUP, MODULES_VERSION};
+use storage_node_api::map::{ClusterMap, METADATA_GROUP, MODULES_VERSION, SCOPED_READS_VERSION};
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, Metadata, QueryError, Rows, Statement, WatchCursor,
 };
@@ -54,6 +54,18 @@ impl Metadata for Client {
                 Some(false) if batch.module.is_some() => return Err(ExecuteError::UpgradePending),
                 None if batch.module.is_some() => return Err(ExecuteError::NoLeader),
                 _ => batch.topics.clear(),
+            }
+        }
+        if batch.statements.iter().any(Statement::is_digested) {
+            let map = self
+                .maps
+                .current(&self.deadline())
+                .await
+                .ok_or(ExecuteError::NoLeader)?;
+            if map.machine_version < SCOPED_READS_VERSION {
+                for statement in batch.statements.iter_mut().filter(|it| it.is_digested()) {
+                    *statement = Statement::new("SELECT 1 WHERE 1 = 0", []);
+                }
             }
         }
         let send = |node: Arc<dyn Node>, _| {

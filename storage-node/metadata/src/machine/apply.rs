@@ -19,6 +19,7 @@ use storage_node_api::metadata::{Rows, Statement, WatchCursor};
 
 use super::{migrate, remember, set_marker};
 use crate::command::Entry;
+use crate::limits::MAX_DIGESTED_BYTES;
 use crate::rules::Rules;
 use crate::sql::gate::Mode;
 use crate::sql::statement::{Runner, Stop};
@@ -217,28 +218,29 @@ fn run(
     };
     let mut results = Vec::with_capacity(statements.len());
     for (statement, position) in statements.iter().zip(0..) {
+        // Digested rows are not returned, so they have a limit of their own.
+        let saved = statement
+            .is_digested()
+            .then(|| std::mem::replace(&mut runner.bytes_left, MAX_DIGESTED_BYTES));
         let rows = runner
             .run(statement)
             .map_err(|stop| Failure::of(stop, position))?;
-        check_guard(statement, position, &rows)?;
-        results.push(rows);
+        runner.bytes_left = saved.unwrap_or(runner.bytes_left);
+        results.push(check_guard(statement, position, rows)?);
     }
     Ok(results)
 }
 
-fn check_guard(statement: &Statement, position: u32, rows: &Rows) -> Result<(), Failure> {
-    let found = if rows.rows.is_empty() {
-        rows.changed
-    } else {
-        rows.rows.len() as u64
+fn check_guard(statement: &Statement, position: u32, rows: Rows) -> Result<Rows, Failure> {
+    let Some(guard) = statement.guard else {
+        return Ok(rows);
     };
-    match statement.guard {
-        Some(guard) if !guard.holds(found) => Err(Failure::Refused(Refusal::Guard {
+    guard.check(rows).map_err(|found| {
+        Failure::Refused(Refusal::Guard {
             statement: position,
             found,
-        })),
-        _ => Ok(()),
-    }
+        })
+    })
 }
 
 /// Runs `change` so that it leaves nothing unless it succeeds.

@@ -1,13 +1,14 @@
 //! Batches: all or nothing, and once.
 
 use storage_node_api::Effect;
-use storage_node_api::metadata::{Batch, Constraint, ExecuteError, Guard, Statement, Value};
+use storage_node_api::metadata::{Batch, Constraint, ExecuteError, Guard, Rows, Statement, Value};
 
 use super::{Facts, int, must, refused};
 
 pub(super) async fn run(facts: &Facts) {
     a_batch_sees_itself_and_answers_per_statement(facts).await;
     guards_decide_over_the_whole_batch(facts).await;
+    a_digest_guard_notices_a_changed_value(facts).await;
     each_kind_of_constraint_is_named(facts).await;
     a_failure_at_the_end_leaves_nothing(facts).await;
     a_retry_answers_the_first_result(facts).await;
@@ -202,5 +203,46 @@ async fn returned_rows_are_in_ascending_order(facts: &Facts) {
     assert_eq!(
         facts.run(delete, []).await.rows,
         [[int(1601)], [int(1602)], [int(1603)]]
+    );
+}
+
+async fn a_digest_guard_notices_a_changed_value(facts: &Facts) {
+    facts
+        .run(
+            "INSERT INTO items (id, name) VALUES (1701, 'a'), (1702, 'b')",
+            [],
+        )
+        .await;
+    let select = "SELECT id, name, body, id = 1701 FROM items WHERE id IN (1701, 1702) ORDER BY id";
+    let digest = async || {
+        Rows {
+            rows: facts.rows(&format!("{select} DESC"), []).await,
+            changed: 0,
+        }
+        .digest()
+    };
+    let before = digest().await;
+    assert_eq!(
+        before, -603_436_121_118_046_958,
+        "the digest is part of the log's format"
+    );
+    let statements = vec![
+        Statement::new(select, []).guarded(Guard::Digest(Some(before))),
+        Statement::new("UPDATE items SET name = 'c' WHERE id = 1702", []),
+        Statement::new(select, []).guarded(Guard::Digest(None)),
+    ];
+    let results = must(
+        facts.batch(statements.clone()).await,
+        "the rows are unchanged",
+    )
+    .results;
+    assert_eq!(results[2].rows, [[int(digest().await)]]);
+    let error = refused(facts.batch(statements).await, "a name has changed");
+    assert_eq!(
+        error,
+        ExecuteError::Guard {
+            statement: 0,
+            found: 2
+        }
     );
 }

@@ -4,13 +4,14 @@
 //! The store holds every chunk against its id, so what came over the network is hashed there and nowhere else.
 
 use std::collections::HashSet;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::PoisonError;
+use std::time::Duration;
 
 use chunking::{Chunk, ChunkId, ChunkRef};
-use storage_node_api::DedupDomain;
 use storage_node_api::content::Session;
 use storage_node_api::map::{ClusterMap, Node as Peer};
 use storage_node_api::node::NodeError;
+use storage_node_api::{DedupDomain, NodeId};
 
 use super::StorageNode;
 use super::keeper::is_peer;
@@ -18,11 +19,14 @@ use super::keeper::is_peer;
 /// The most bytes of a request, unless one chunk is longer. Commits wait behind the syncs of larger ones.
 pub(super) const BATCH_BYTES: usize = 512 << 10;
 
+/// The time for which a peer that has failed is asked last, so that not every batch waits for it.
+const FAILURE_MEMORY: Duration = Duration::from_secs(60);
+
 /// One round of copying, from the nodes of one map.
 pub(super) struct Copier<'a> {
     node: &'a StorageNode,
     /// In the order in which they are asked.
-    peers: Mutex<Vec<&'a Peer>>,
+    peers: Vec<&'a Peer>,
 }
 
 /// What could not be copied.
@@ -47,7 +51,6 @@ impl<'a> Copier<'a> {
                 )
             });
         }
-        let peers = Mutex::new(peers);
         Self { node, peers }
     }
 
@@ -57,7 +60,8 @@ impl<'a> Copier<'a> {
             chunks: batch.to_vec(),
             are_nowhere: true,
         };
-        let peers = self.peers().clone();
+        let mut peers = self.peers.clone();
+        peers.sort_by_cached_key(|peer| self.node.has_failed(peer.id));
         for peer in peers {
             if left.chunks.is_empty() {
                 break;
@@ -79,8 +83,7 @@ impl<'a> Copier<'a> {
     ) -> Option<HashSet<ChunkId>> {
         let link = self.node.parts.peers.node(peer);
         let Ok(answers) = link.fetch(domain, wanted).await else {
-            // Last from now on, or every batch would wait for it to time out.
-            self.peers().sort_by_key(|other| other.id == peer.id);
+            self.node.record_failure(peer.id);
             return None;
         };
         let mut chunks: Vec<Chunk> = wanted
@@ -111,8 +114,27 @@ impl<'a> Copier<'a> {
         }
         Some(chunks.iter().map(|chunk| chunk.id).collect())
     }
+}
 
-    fn peers(&self) -> MutexGuard<'_, Vec<&'a Peer>> {
-        self.peers.lock().unwrap_or_else(PoisonError::into_inner)
+impl StorageNode {
+    pub(super) fn record_failure(&self, peer: NodeId) {
+        let mut failures = self
+            .peer_failures
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let now = self.parts.runtime.clock.monotonic();
+        failures.retain(|_, time| now < *time + FAILURE_MEMORY);
+        failures.insert(peer, now);
+    }
+
+    /// Returns whether a peer has recently failed to supply chunks.
+    pub(super) fn has_failed(&self, peer: NodeId) -> bool {
+        let failures = self
+            .peer_failures
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        failures
+            .get(&peer)
+            .is_some_and(|time| self.parts.runtime.clock.monotonic() < *time + FAILURE_MEMORY)
     }
 }

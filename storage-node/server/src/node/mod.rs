@@ -37,7 +37,9 @@ mod upgrade;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::num::{NonZeroU8, NonZeroU64};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use kv::KeyValue;
@@ -98,6 +100,12 @@ pub(crate) struct Parts {
 pub struct StorageNode {
     parts: Parts,
     lack: Mutex<Lack>,
+    transfers: fill::pull::Transfers,
+    /// The chunks of new manifests that are being copied.
+    incoming_chunks: AtomicU64,
+    fill_pause: tokio::sync::Mutex<()>,
+    /// The time of each peer's last failure to supply chunks.
+    peer_failures: Mutex<BTreeMap<NodeId, Duration>>,
     /// The groups led here that were in line with the map when last looked at.
     in_line: Mutex<BTreeMap<GroupId, keeper::Seen>>,
     /// Why the node cannot go on, once it cannot.
@@ -117,6 +125,10 @@ impl StorageNode {
             freshness: Arc::new(Freshness::load(&*parts.files)),
             parts,
             lack: Mutex::default(),
+            transfers: fill::pull::Transfers::default(),
+            incoming_chunks: AtomicU64::new(0),
+            fill_pause: tokio::sync::Mutex::default(),
+            peer_failures: Mutex::default(),
             ended: watch::channel(None).0,
             in_line: Mutex::default(),
             background: Mutex::new(Vec::new()),
@@ -134,9 +146,10 @@ impl StorageNode {
     /// Starts what a node does by itself.
     pub(crate) fn run(self: &Arc<Self>) {
         let node = || Arc::downgrade(self);
-        let works: [(&'static str, BoxFuture<'static, ()>); 12] = [
+        let works: [(&'static str, BoxFuture<'static, ()>); 13] = [
             ("keep groups in line", Box::pin(keeper::run(node()))),
             ("fetch missing chunks", Box::pin(fill::run(node()))),
+            ("fetch new chunks", Box::pin(fill::follow::run(node()))),
             ("scrub", Box::pin(scrub::run(node()))),
             ("replace corrupt chunks", Box::pin(repair::run(node()))),
             ("collect garbage", Box::pin(collect::run(node()))),
@@ -255,7 +268,8 @@ impl StorageNode {
     }
 
     fn missing_chunks(&self) -> Option<u64> {
-        self.lack().chunks(&*self.current_map()?)
+        let counted = self.lack().chunks(&*self.current_map()?)?;
+        Some(counted.max(self.incoming_chunks.load(Ordering::Relaxed)))
     }
 }
 

@@ -75,6 +75,17 @@ impl Node for StorageNode {
             .map_err(|error| self.store_error(&error))
     }
 
+    async fn pull(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<(), NodeError> {
+        if chunks.len() > CHUNK_BATCH {
+            return Err(NodeError::Malformed { node: self.id() });
+        }
+        let map = self
+            .current_map()
+            .ok_or(NodeError::Silent { node: self.id() })?;
+        self.pull_placed(&map, domain, chunks).await;
+        Ok(())
+    }
+
     async fn propose(
         &self,
         group: GroupId,

@@ -2,6 +2,7 @@
 
 mod data;
 mod machines;
+mod manifests;
 mod metadata;
 mod recent;
 mod snapshot;

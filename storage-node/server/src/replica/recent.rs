@@ -6,6 +6,7 @@ use kv::{Batch, Durability, KeyValue};
 use raft::{Committed, Fault, GroupId};
 use storage_node_machine::{Changes, encode_reply};
 
+use super::manifests::NewManifests;
 use super::view::Live;
 use super::warm::Warm;
 use super::{REPLICAS, STATE, parse_record, prefix, record};
@@ -24,6 +25,7 @@ pub(super) struct Recent {
     store: Arc<dyn KeyValue>,
     warm: Warm,
     newest: Newest,
+    manifests: Arc<NewManifests>,
 }
 
 /// Where the newest state is.
@@ -45,8 +47,13 @@ pub(super) fn lock(recent: &SharedRecent) -> MutexGuard<'_, Recent> {
 }
 
 impl Recent {
-    pub(super) fn new(group: GroupId, store: Arc<dyn KeyValue>) -> Self {
+    pub(super) fn new(
+        group: GroupId,
+        store: Arc<dyn KeyValue>,
+        manifests: Arc<NewManifests>,
+    ) -> Self {
         Self {
+            manifests,
             group,
             store,
             warm: Warm::default(),
@@ -110,6 +117,7 @@ impl Recent {
         }
         let is_much = changes.bytes() >= MAX_UNWRITTEN_BYTES;
         self.newest = Newest::Unwritten(copy, marker, changes);
+        self.manifests.applied.notify_one();
         if is_much {
             self.write()?;
         }
@@ -130,6 +138,7 @@ impl Recent {
         let writes = changes.finish(&self.live(copy));
         let writes = writes.map_err(|fault| Fault::new(doing, fault))?;
         self.warm.wrote(&writes);
+        self.manifests.add(&writes);
         let prefix = prefix(self.group, copy);
         let mut batch = Batch::new();
         for write in writes {
@@ -165,6 +174,7 @@ impl Recent {
 
     /// The other state is in the store.
     pub(super) fn replaced(&mut self) {
+        self.manifests.needs_scan.notify_one();
         self.newest = Newest::Written(None);
     }
 }

@@ -6,6 +6,7 @@ use kv::{KeyValue, KvError};
 use raft::GroupId;
 use storage_node_machine::Fault;
 
+use super::manifests::NewManifests;
 use super::recent::{Recent, SharedRecent, lock};
 use super::{Applied, DataMachine, StateView};
 
@@ -15,6 +16,7 @@ pub struct States {
     store: Arc<dyn KeyValue>,
     /// Of open replicas.
     recent: Mutex<BTreeMap<GroupId, Weak<Mutex<Recent>>>>,
+    pub(crate) manifests: Arc<NewManifests>,
 }
 
 impl States {
@@ -23,13 +25,18 @@ impl States {
         Self {
             store,
             recent: Mutex::default(),
+            manifests: Arc::default(),
         }
     }
 
     /// The replica of a group, as far as the store has it. `applied` is called after each batch of
     /// entries. There is one at a time: an earlier one is closed.
     pub fn machine(&self, group: GroupId, applied: Applied) -> DataMachine {
-        let recent = Arc::new(Mutex::new(Recent::new(group, Arc::clone(&self.store))));
+        let recent = Arc::new(Mutex::new(Recent::new(
+            group,
+            Arc::clone(&self.store),
+            Arc::clone(&self.manifests),
+        )));
         let earlier = self.all().insert(group, Arc::downgrade(&recent));
         if let Some(earlier) = earlier.and_then(|earlier| earlier.upgrade()) {
             // Somebody may be about to write it down.

@@ -2,7 +2,8 @@
 //!
 //! The form carries a snapshot of the values that it showed. On submission, the extractor locks the
 //! form, renders its page again to get the stored values, and gives the handler those with the
-//! user's edits applied. If both sides changed a value, the handler does not run. A submission
+//! user's edits applied. If both sides changed a value, the handler does not run. Its writes commit only
+//! if the rows that the page has read are unchanged; otherwise the request starts again. A submission
 //! without a snapshot reaches the handler unchanged.
 
 mod conflict;
@@ -18,8 +19,10 @@ use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use frontend_core::auth::Session;
+use http::request::Parts;
 use http::{Method, StatusCode};
 use maud::{Markup, html};
+use platform_db::ReadSet;
 
 use self::controls::Control;
 use self::reload::{Origin, reload};
@@ -35,6 +38,9 @@ use crate::visitor::Visitor;
 pub const SNAPSHOT_FIELD: &str = "_rendered";
 
 const REFUSAL_TITLE: &str = "Your changes were not saved";
+
+/// The attempts at a submission whose rows keep changing.
+const ATTEMPTS: usize = 6;
 
 /// The settings of an edit form.
 #[derive(Clone, Debug, Default)]
@@ -88,6 +94,7 @@ struct StoredForm {
 #[derive(Debug)]
 pub(crate) struct Editing {
     origin: Option<Origin>,
+    reads: ReadSet,
     state: Mutex<State>,
 }
 
@@ -104,6 +111,8 @@ struct State {
     /// The body with which the request starts again.
     restart: Option<Bytes>,
     refusal: Option<Markup>,
+    /// The refusal for the case that the handler's rows change and the request cannot start again.
+    refilled: Option<Markup>,
 }
 
 impl Editing {
@@ -112,6 +121,7 @@ impl Editing {
         let submitted = is_post.then(|| FormId::new(request.uri().path(), ""));
         Self {
             origin: is_post.then(|| Origin::of(request)),
+            reads: ReadSet::default(),
             state: Mutex::new(State {
                 submitted,
                 ..State::default()
@@ -250,18 +260,22 @@ pub(super) async fn apply(
     let editing = &visitor.context.editing;
     let snapshot = editing.received()?;
     let mut pairs = Vec::from_iter(form_urlencoded::parse(fields).into_owned());
-    let form = reload(visitor, &snapshot).await.inspect_err(|error| {
+    editing.reads.set_recording(true);
+    let form = reload(visitor, &snapshot).await;
+    editing.reads.set_recording(false);
+    let form = form.inspect_err(|error| {
         let edits = conflict::unsaved(&error.message, &snapshot, &pairs);
         editing.state().refusal =
             Some(html! { div.medium { (Heading::page(REFUSAL_TITLE)) (edits) } });
     })?;
     let merged = merge::merge(&snapshot, &pairs, &form.controls, form.linked);
     let mut state = editing.state();
+    let leave = Button::link("Discard my changes", snapshot.page.clone());
+    state.refilled = Some(html! {
+        div.medium { (Heading::page(REFUSAL_TITLE).action(leave)) (conflict::render(&form, &merged, has_files)) }
+    });
     if !merged.conflicts.is_empty() {
-        let leave = Button::link("Discard my changes", snapshot.page);
-        state.refusal = Some(html! {
-            div.medium { (Heading::page(REFUSAL_TITLE).action(leave)) (conflict::render(&form, &merged, has_files)) }
-        });
+        state.refusal = state.refilled.take();
         return Err(not_saved());
     }
     pairs.retain(|(name, value)| {
@@ -279,6 +293,21 @@ pub(super) async fn apply(
         .finish())
 }
 
+async fn run_locked(visitor: &Visitor, mut parts: Parts, body: Bytes, next: Next) -> Response {
+    visitor.context.editing.reads.set_recording(true);
+    // The save that held the lock may have changed the account itself.
+    let viewer = match Session::of(visitor.state(), &parts.headers).await {
+        Ok(session) => session.viewer,
+        Err(error) => return PageError::from(error).into_response(),
+    };
+    parts.extensions.insert(viewer.clone());
+    parts.extensions.insert(Visitor {
+        viewer,
+        ..visitor.clone()
+    });
+    next.run(Request::from_parts(parts, Body::from(body))).await
+}
+
 /// Runs a page's handler. For an edit form, it also releases the lock and shows a conflict.
 #[boxed::future]
 pub(crate) async fn run(visitor: &Visitor, request: Request, next: Next) -> Response {
@@ -286,25 +315,26 @@ pub(crate) async fn run(visitor: &Visitor, request: Request, next: Next) -> Resp
     if editing.origin.is_none() {
         return next.run(request).await;
     }
-    let (mut parts, body) = request.into_parts();
-    let mut response = next
-        .clone()
-        .run(Request::from_parts(parts.clone(), body))
-        .await;
+    let (parts, body) = request.into_parts();
+    let first = next.clone().run(Request::from_parts(parts.clone(), body));
+    let mut response = editing.reads.enter(Box::pin(first)).await;
     let restart = editing.state().restart.take();
     if let Some(body) = restart {
-        // The save that held the lock may have changed the account itself.
-        response = match Session::of(visitor.state(), &parts.headers).await {
-            Ok(Session { viewer, .. }) => {
-                parts.extensions.insert(viewer.clone());
-                parts.extensions.insert(Visitor {
-                    viewer,
-                    ..visitor.clone()
-                });
-                next.run(Request::from_parts(parts, Body::from(body))).await
+        let received = visitor.form_snapshot();
+        for _ in 0..ATTEMPTS {
+            editing.state().snapshot.clone_from(&received);
+            editing.state().refusal = None;
+            let attempt = run_locked(visitor, parts.clone(), body.clone(), next.clone());
+            response = editing.reads.enter(Box::pin(attempt)).await;
+            if !editing.reads.is_outdated() {
+                break;
             }
-            Err(error) => PageError::from(error).into_response(),
-        };
+        }
+    }
+    if editing.reads.is_outdated() {
+        let mut state = editing.state();
+        state.refusal = state.refusal.take().or(state.refilled.take());
+        response = not_saved().into_response();
     }
     let lock = editing.state().lock.take();
     if let Some(key) = lock {

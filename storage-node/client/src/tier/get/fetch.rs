@@ -1,3 +1,4 @@
+use std::collections::HashSet;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -5,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use chunking::{ChunkId, ChunkRef};
 use runtime::run_blocking;
-use storage_node_api::map::ClusterMap;
+use storage_node_api::map::{self, ClusterMap, METADATA_GROUP};
 use storage_node_api::node::{Node, NodeError};
 use storage_node_api::{DedupDomain, NodeId};
 
@@ -16,8 +17,39 @@ use super::super::pace::Deadline;
 const COMPARED_BYTES: u32 = 256 << 10;
 
 impl Client {
+    /// Fetches chunks. A node in this region first pulls what it lacks, because a read from another region would
+    /// move the bytes across the link a second time.
+    pub(super) async fn fetch_or_pull(
+        &self,
+        map: &ClusterMap,
+        id: NodeId,
+        domain: DedupDomain,
+        chunks: Arc<[ChunkRef]>,
+        deadline: &Deadline,
+    ) -> Result<Vec<(ChunkRef, Bytes)>, NodeError> {
+        let mut found = self
+            .fetch(map, id, domain, Arc::clone(&chunks), deadline)
+            .await?;
+        let is_nearby = |node: &&map::Node| self.region(map) == Some(&node.region);
+        if found.len() < chunks.len()
+            && map.pulls_across_regions()
+            && !self.is_offline(METADATA_GROUP)
+            && let Some(node) = map.node(id).filter(is_nearby)
+        {
+            let present = HashSet::<ChunkId>::from_iter(found.iter().map(|(chunk, _)| chunk.id));
+            let missing = chunks.iter().filter(|it| !present.contains(&it.id));
+            let (missing, node) = (Arc::from_iter(missing.copied()), self.links.node(node));
+            // The rest of the time is for the other nodes.
+            deadline
+                .within(deadline.left() / 3, node.pull(domain, &missing))
+                .await;
+            found.extend(self.fetch(map, id, domain, missing, deadline).await?);
+        }
+        Ok(found)
+    }
+
     /// Those of the chunks that a node has, verified.
-    pub(super) async fn fetch(
+    async fn fetch(
         &self,
         map: &ClusterMap,
         id: NodeId,

@@ -60,7 +60,9 @@ impl Client {
         while !tracks.is_empty() && !deadline.left().is_zero() {
             let fetches = plan(&mut tracks, &down);
             let fetches = iter(fetches).map(|(node, chunks)| async move {
-                let fetched = self.fetch(map, node, domain, chunks, deadline).await;
+                let fetched = self
+                    .fetch_or_pull(map, node, domain, chunks, deadline)
+                    .await;
                 (node, fetched)
             });
             let mut fetches = fetches.buffer_unordered(FETCHES_IN_FLIGHT);

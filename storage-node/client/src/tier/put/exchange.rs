@@ -5,14 +5,14 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chunking::{Chunk, ChunkId};
+use chunking::{Chunk, ChunkId, ChunkRef};
 use futures_util::future::{Either, select};
 use runtime::Clock;
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::map;
 use storage_node_api::node::{Node, NodeError};
 use storage_node_api::{Incarnation, NodeId};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use super::super::pace::Deadline;
 use super::super::underway::time_for;
@@ -51,6 +51,7 @@ pub(super) struct Exchange {
     chunks: Vec<usize>,
     questions: Arc<Questions>,
     reports: mpsc::Sender<Report>,
+    has_pulled: bool,
 }
 
 impl Exchange {
@@ -71,17 +72,53 @@ impl Exchange {
             chunks,
             questions,
             reports,
+            has_pulled: false,
+        }
+    }
+
+    /// Waits until other exchanges have ended or are late, and lets the node pull what they have delivered.
+    pub(super) async fn pull_after(
+        &mut self,
+        earlier: Vec<watch::Receiver<bool>>,
+        patience: Duration,
+        deadline: &Deadline,
+    ) {
+        let mut delivered = Vec::new();
+        for (mut delivery, index) in earlier.into_iter().zip(&self.chunks) {
+            if delivery.wait_for(|is_done| *is_done).await.is_ok() {
+                let Chunk { id, bytes } = &self.batch[*index];
+                delivered.push(ChunkRef {
+                    id: *id,
+                    length: u32::try_from(bytes.len()).unwrap_or(u32::MAX),
+                });
+            }
+        }
+        if !delivered.is_empty() {
+            let pull = self.node.pull(self.session.domain, &delivered);
+            self.has_pulled = deadline.within(patience / 2, pull).await.is_some();
         }
     }
 
     /// Runs to its end, at the latest when the deadline passes. Says when it
     /// has taken longer than `patience`.
-    pub(super) async fn run(self, clock: Arc<dyn Clock>, patience: Duration, deadline: Deadline) {
+    pub(super) async fn run(
+        self,
+        clock: Arc<dyn Clock>,
+        patience: Duration,
+        deadline: Deadline,
+        delivered: Option<watch::Sender<bool>>,
+    ) {
         let patience = patience + time_for(self.bytes() as u64);
         let mut work = pin!(deadline.within(deadline.left(), self.hold()));
         let done = match select(work.as_mut(), clock.sleep(patience)).await {
-            Either::Left((done, _)) => done,
+            Either::Left((done, _)) => {
+                if let Some(delivered) = delivered {
+                    delivered.send_replace(done == Some(Ok(())));
+                }
+                done
+            }
             Either::Right(((), work)) => {
+                drop(delivered);
                 self.report(Event::Late).await;
                 work.await
             }
@@ -97,7 +134,7 @@ impl Exchange {
     }
 
     async fn hold(&self) -> Result<(), NodeError> {
-        let missing = match self.questions.are_asked(self.bytes()) {
+        let missing = match self.has_pulled || self.questions.are_asked(self.bytes()) {
             true => self.ask().await?,
             false => self.chunks.clone(),
         };

@@ -1,5 +1,6 @@
 //! The exchanges of one put that are under way.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -8,7 +9,7 @@ use chunking::Chunk;
 use runtime::{Runtime, TaskHandle};
 use storage_node_api::content::Session;
 use storage_node_api::map;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tracing::Instrument;
 
 use super::super::client::Client;
@@ -59,6 +60,8 @@ pub(super) struct Flight {
     sender: mpsc::Sender<Report>,
     reports: mpsc::Receiver<Report>,
     tasks: Vec<TaskHandle>,
+    /// For each other region and chunk, whether the first exchange there has delivered it.
+    deliveries: BTreeMap<String, BTreeMap<usize, watch::Receiver<bool>>>,
     /// Filled once the put has returned; the last exchange to end gives it back.
     room: Arc<OnceLock<OwnedSemaphorePermit>>,
 }
@@ -82,13 +85,40 @@ impl Flight {
             sender,
             reports,
             tasks: Vec::new(),
+            deliveries: BTreeMap::new(),
             room: Arc::default(),
         }
     }
 
     /// Begins to make a node hold these chunks of the batch.
     pub(super) fn launch(&mut self, node: &map::Node, chunks: Vec<usize>) {
-        let exchange = Exchange::new(
+        self.spawn(node, chunks, Vec::new(), None);
+    }
+
+    /// Like [`launch`](Self::launch) for a node in another region, which pulls what was sent to its neighbours.
+    pub(super) fn launch_remote(&mut self, node: &map::Node, chunks: Vec<usize>) {
+        let region = self.deliveries.entry(node.region.clone()).or_default();
+        let (sent, new): (Vec<_>, Vec<_>) =
+            chunks.into_iter().partition(|it| region.contains_key(it));
+        let earlier = Vec::from_iter(sent.iter().map(|it| region[it].clone()));
+        if !new.is_empty() {
+            let (delivered, delivery) = watch::channel(false);
+            region.extend(new.iter().map(|it| (*it, delivery.clone())));
+            self.spawn(node, new, Vec::new(), Some(delivered));
+        }
+        if !sent.is_empty() {
+            self.spawn(node, sent, earlier, None);
+        }
+    }
+
+    fn spawn(
+        &mut self,
+        node: &map::Node,
+        chunks: Vec<usize>,
+        earlier: Vec<watch::Receiver<bool>>,
+        delivered: Option<watch::Sender<bool>>,
+    ) {
+        let mut exchange = Exchange::new(
             node,
             self.links.node(node),
             self.session,
@@ -100,7 +130,8 @@ impl Flight {
         let deadline = self.deadline.clone();
         let room = Arc::clone(&self.room);
         let put = async move {
-            exchange.run(clock, patience, deadline).await;
+            exchange.pull_after(earlier, patience, &deadline).await;
+            exchange.run(clock, patience, deadline, delivered).await;
             drop(room);
         };
         let put = Box::pin(put.in_current_span());

@@ -7,10 +7,11 @@ mod questions;
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use chunking::{Chunk, ChunkId};
 use storage_node_api::content::{Held, PutError, Receipt, Session};
-use storage_node_api::map::ClusterMap;
+use storage_node_api::map::{ClusterMap, Copies};
 use storage_node_api::node::NodeError;
 
 use batch::{distinct, split};
@@ -24,7 +25,6 @@ use super::underway::Underway;
 
 pub(super) use flight::Stragglers;
 pub(super) use questions::Questions;
-#[cfg(test)]
 pub(super) use questions::UNASKED_BYTES;
 
 /// How often the bytes of a put leave this process, as most policies have it.
@@ -104,9 +104,21 @@ impl Client {
     ) -> Result<Vec<Vec<Receipt>>, PutError> {
         let mut quorum = Quorum::new(map, session.domain, batch.iter().map(|chunk| chunk.id));
         let mut flight = Flight::new(self, session, batch, deadline);
+        // A small batch goes to every node, so that a silent one delays nothing.
+        let bytes: usize = batch.iter().map(|chunk| chunk.bytes.len()).sum();
+        let region = self
+            .region(map)
+            .filter(|_| bytes > UNASKED_BYTES && map.pulls_across_regions());
+        if region.is_some() && matches!(map.policy_of(session.domain).copies, Copies::Regions(_)) {
+            quorum.defer_other_regions(&self.ranks(map, &self.stores));
+        }
+        let began = region.map(|_| self.runtime.clock.monotonic());
         loop {
             for (node, chunks) in quorum.ask() {
                 match map.node(node) {
+                    Some(node) if region.is_some_and(|own| own != node.region) => {
+                        flight.launch_remote(node, chunks)
+                    }
                     Some(node) => flight.launch(node, chunks),
                     None => quorum.failed(node, Refusal::Failed),
                 }
@@ -118,19 +130,36 @@ impl Client {
                 }
                 // News that is here already may tell more than "failed so far".
                 Verdict::Failed(error) => match flight.try_next() {
-                    Some(report) => self.take(&mut quorum, batch, report)?,
+                    Some(report) => self.take(&mut quorum, batch, report, began)?,
                     None => return Err(error),
                 },
                 Verdict::Waiting => match flight.next().await {
-                    Some(report) => self.take(&mut quorum, batch, report)?,
+                    Some(report) => self.take(&mut quorum, batch, report, began)?,
                     None => return Err(quorum.no_quorum()),
                 },
             }
         }
     }
 
-    fn take(&self, quorum: &mut Quorum, batch: &[Chunk], report: Report) -> Result<(), PutError> {
+    /// Applies a report. With the time at which the put `began`, it also records the node's speed.
+    fn take(
+        &self,
+        quorum: &mut Quorum,
+        batch: &[Chunk],
+        report: Report,
+        began: Option<Duration>,
+    ) -> Result<(), PutError> {
         let Report { node, event } = report;
+        if let Some(began) = began {
+            let now = self.runtime.clock.monotonic();
+            match event {
+                Event::Held { .. } => {
+                    self.stores
+                        .answered(node, now.saturating_sub(began), (began, now))
+                }
+                Event::Late | Event::Failed(_) => self.stores.failed(node, now),
+            }
+        }
         match event {
             Event::Held { receipt, chunks } => quorum.held(receipt, &chunks),
             Event::Late => quorum.late(node),

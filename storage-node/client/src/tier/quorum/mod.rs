@@ -19,6 +19,8 @@ use storage_node_api::map::ClusterMap;
 use storage_node_api::placement::Placement;
 use storage_node_api::{DedupDomain, NodeId};
 
+use super::latency::{Distance, Rank};
+
 /// Nodes to ask, and for each the indexes of the chunks that it should hold.
 pub(super) type Asks = BTreeMap<NodeId, Vec<usize>>;
 
@@ -96,6 +98,29 @@ impl Quorum {
             rules,
             refused: BTreeMap::new(),
             tracks,
+        }
+    }
+
+    /// For a policy that names regions, sends to other regions only the copies that the quorum needs.
+    /// It prefers nodes that have not failed, that should hold the chunk, and that are fast, in that order.
+    pub(super) fn defer_other_regions(&mut self, ranks: &BTreeMap<NodeId, Rank>) {
+        let rules = &mut self.rules;
+        let rank = |node: &NodeId| ranks.get(node).copied().unwrap_or_default();
+        let is_remote = |node: &NodeId| rank(node).distance == Distance::Elsewhere;
+        let placed: usize = rules.copies.iter().sum();
+        for (node, scope) in &rules.scopes {
+            if is_remote(node) {
+                rules.copies[*scope] = 0;
+            }
+        }
+        for track in &mut self.tracks {
+            let mut order = Vec::from_iter(track.candidates.drain(..).enumerate());
+            order.sort_by_key(|(index, node)| {
+                is_remote(node).then(|| (rank(node).failed, *index >= placed, rank(node).cost))
+            });
+            track
+                .candidates
+                .extend(order.into_iter().map(|(_, node)| node));
         }
     }
 

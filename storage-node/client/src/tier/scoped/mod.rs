@@ -104,8 +104,8 @@ impl ScopedReads {
 }
 
 impl Readers for ScopedReads {
-    fn reader(&self, options: Options) -> Box<dyn Reader> {
-        Box::new(ScopedReader::new(self.clone(), options))
+    fn reader(&self, options: Options) -> Arc<dyn Reader> {
+        Arc::new(ScopedReader::new(self.clone(), options))
     }
 
     fn is_offline(&self) -> bool {

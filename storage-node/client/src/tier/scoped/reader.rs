@@ -1,43 +1,27 @@
 //! The reads of one attempt at a request.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{BuildHasher, RandomState};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared, join_all};
-use futures_util::{FutureExt, StreamExt, stream};
 use runtime::TaskHandle;
 use storage_node_api::freshness::Bound;
 use storage_node_api::map::{CLUSTER_GROUP, ClusterMap, METADATA_GROUP};
 use storage_node_api::metadata::{QueryError, Rows, Statement};
 use storage_node_api::order::{Answer, Query, ReadError};
-use storage_node_api::scope::{Options, Reader};
+use storage_node_api::scope::{CONFIRMATION_LIFE, Options, Reader, StaleQueries};
 use storage_node_api::{GroupId, NodeId, ReadPoint, Slot, Token};
 
 use super::{Confirmed, OFFLINE_AFTER, OFFLINE_TIMEOUT, ScopedReads};
 use crate::tier::positions::Position;
 
-/// The time after which a long request, such as an SSH session, confirms a group again.
-const CONFIRMATION_LIFE: Duration = Duration::from_secs(5);
 /// The most data groups that are all confirmed in advance.
 const EARLY_GROUPS: usize = 16;
-/// The most statements that are kept to be repeated.
-const RECORDED_STATEMENTS: usize = 1000;
-const CONCURRENT_REPEATS: usize = 8;
 
 type Confirming = Shared<BoxFuture<'static, Option<Confirmed>>>;
-
-/// A statement that was read at a stale point.
-#[derive(Clone)]
-struct Recorded {
-    statement: Statement,
-    /// The hash of its rows.
-    hash: u64,
-    /// An index that its state included.
-    index: u64,
-}
 
 #[derive(Default)]
 struct State {
@@ -48,9 +32,9 @@ struct State {
     /// The lowest index at which each group's repositories were read.
     repository_reads: BTreeMap<GroupId, u64>,
     slots: BTreeSet<Slot>,
-    recorded: Vec<Recorded>,
-    /// The lowest index of a stale statement that did not fit into `recorded`.
-    unrecorded: Option<u64>,
+    /// The round of each group's confirmation, and the last round that a read has waited for.
+    rounds: BTreeMap<GroupId, u32>,
+    last_round: u32,
     offline_age: Option<Duration>,
     early_confirmations: Option<TaskHandle>,
 }
@@ -72,7 +56,7 @@ impl State {
 
 pub(super) struct ScopedReader {
     reads: ScopedReads,
-    hasher: RandomState,
+    stale: StaleQueries,
     state: Mutex<State>,
 }
 
@@ -80,7 +64,7 @@ impl ScopedReader {
     pub(super) fn new(reads: ScopedReads, options: Options) -> Self {
         Self {
             reads,
-            hasher: RandomState::new(),
+            stale: StaleQueries::default(),
             state: Mutex::new(State {
                 options,
                 ..State::default()
@@ -109,6 +93,8 @@ impl ScopedReader {
         };
         let new = self.reads.clone().confirm(group, bound).boxed().shared();
         state.confirmations.insert(group, new.clone());
+        let round = state.last_round + 1;
+        state.rounds.insert(group, round);
         new
     }
 
@@ -152,6 +138,7 @@ impl ScopedReader {
                     ..
                 } = self.confirming(group).await?;
                 let mut state = self.state();
+                state.last_round = state.last_round.max(state.rounds[&group]);
                 if state.floor(group).0 < confirmation.index {
                     state.raise_floor(group, confirmation.index, node);
                 }
@@ -176,8 +163,8 @@ impl ScopedReader {
         ))
     }
 
-    /// Returns whether a statement has the same rows at an index of the metadata.
-    async fn still_holds(&self, map: &ClusterMap, recorded: Recorded, index: u64) -> bool {
+    /// Runs a statement again, at an index of the metadata.
+    async fn repeat(&self, map: &ClusterMap, statement: Statement, index: u64) -> Option<Rows> {
         let (client, group) = (&self.reads.client, METADATA_GROUP);
         let (node, point) = (
             self.state().floor(group).1,
@@ -188,9 +175,9 @@ impl ScopedReader {
         } else {
             Duration::MAX
         };
-        let repeat = client.query_indexed(map, node, point, &recorded.statement);
+        let repeat = client.query_indexed(map, node, point, &statement);
         let repeated = client.deadline().within(timeout, repeat).await;
-        matches!(repeated, Some(Ok((rows, _))) if self.hasher.hash_one(&rows.value.rows) == recorded.hash)
+        Some(repeated?.ok()?.0.value)
     }
 }
 
@@ -212,18 +199,9 @@ impl Reader for ScopedReader {
             .await
             .ok_or(QueryError::Unavailable)?;
         let (rows, node) = client.query_indexed(&map, node, point, &statement).await?;
-        let (is_stale, index) = (was_stale || self.is_stale(), rows.first);
-        let mut state = self.state();
-        state.raise_floor(METADATA_GROUP, rows.last, node);
-        if is_stale && state.recorded.len() < RECORDED_STATEMENTS {
-            let hash = self.hasher.hash_one(&rows.value.rows);
-            state.recorded.push(Recorded {
-                statement,
-                hash,
-                index,
-            });
-        } else if is_stale {
-            state.unrecorded = Some(state.unrecorded.unwrap_or(index).min(index));
+        self.state().raise_floor(METADATA_GROUP, rows.last, node);
+        if was_stale || self.is_stale() {
+            self.stale.record(statement, &rows.value, rows.first);
         }
         Ok(rows.value)
     }
@@ -249,6 +227,16 @@ impl Reader for ScopedReader {
         Ok(answer.value)
     }
 
+    fn prepare(&self) {
+        if let Some(map) = self.reads.client.maps.cached() {
+            self.confirm_early(&map);
+        }
+    }
+
+    fn rounds(&self) -> u32 {
+        self.state().last_round
+    }
+
     fn is_stale(&self) -> bool {
         let is_offline = self.reads.client.is_offline(METADATA_GROUP);
         let state = self.state();
@@ -271,34 +259,17 @@ impl Reader for ScopedReader {
             // Nothing can have been read.
             return true;
         };
-        let (needed, count, older) = {
+        let needed = {
             let state = self.state();
             let stamps = state
                 .slots
                 .iter()
                 .map(|slot| client.positions.get(&map, Position::Stamp(*slot)));
-            let needed = stamps.fold(state.floor(METADATA_GROUP).0, u64::max);
-            if state.unrecorded.is_some_and(|index| index < needed) {
-                return false;
-            }
-            let older = state
-                .recorded
-                .iter()
-                .filter(|it| it.index < needed)
-                .cloned();
-            (needed, state.recorded.len(), Vec::from_iter(older))
+            stamps.fold(state.floor(METADATA_GROUP).0, u64::max)
         };
-        let repeats = stream::iter(older).map(|recorded| self.still_holds(&map, recorded, needed));
-        let holds = repeats
-            .buffer_unordered(CONCURRENT_REPEATS)
-            .all(std::future::ready)
-            .await;
-        if holds {
-            for recorded in &mut self.state().recorded[..count] {
-                recorded.index = recorded.index.max(needed);
-            }
-        }
-        holds
+        self.stale
+            .hold_at(needed, |statement| self.repeat(&map, statement, needed))
+            .await
     }
 
     async fn has_missed_content(&self) -> bool {

@@ -1,4 +1,8 @@
-//! `devflow cluster demo`: three storage nodes and two frontends, as child processes.
+//! `devflow cluster demo`: three storage nodes and two frontends, as child processes. With `--regions`, a fourth
+//! node and the second frontend are behind a slow link.
+
+mod link;
+mod regions;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -34,6 +38,7 @@ struct Process {
     name: String,
     root: PathBuf,
     arguments: Vec<String>,
+    variables: Vec<(&'static str, &'static str)>,
     child: Option<Child>,
     /// Kept apart, because waiting for a child closes its standard input.
     input: Option<tokio::process::ChildStdin>,
@@ -43,10 +48,27 @@ struct Process {
 pub(super) async fn run(arguments: &DemoArguments) -> anyhow::Result<()> {
     let shutdown = shutdown_token(false)?;
     let root = std::path::absolute(&arguments.data)?;
+    if let Some(state) = arguments.link {
+        return regions::set_link(&root, state);
+    }
+    let count = NODES + u16::from(arguments.regions);
+    ensure!(
+        arguments.node_port.checked_add(2 * count - 1).is_some(),
+        "--node-port leaves no room for {} ports",
+        2 * count
+    );
     let addresses =
-        (0..NODES).map(|index| format!("127.0.0.1:{}", arguments.node_port + 2 * index));
+        (0..count).map(|index| format!("127.0.0.1:{}", arguments.node_port + 2 * index));
     let addresses = Vec::from_iter(addresses);
-    prepare(&root, &addresses)?;
+    prepare(
+        &root,
+        &addresses,
+        if arguments.regions {
+            regions::SETTINGS
+        } else {
+            ""
+        },
+    )?;
     let node = |(number, address): (u16, &String)| {
         let line = format!("storage-node --advertise {address}");
         Process::new(format!("n{number}"), &root, &line)
@@ -59,7 +81,10 @@ pub(super) async fn run(arguments: &DemoArguments) -> anyhow::Result<()> {
     };
     let mut nodes = Vec::from_iter((1..).zip(&addresses).map(node));
     let mut frontends = Vec::from_iter((0..FRONTENDS).map(frontend));
-    let supervised = Box::pin(supervise(&mut nodes, &mut frontends, &root));
+    if arguments.regions {
+        regions::separate(&root, arguments, nodes.iter_mut().chain(&mut frontends)).await?;
+    }
+    let supervised = Box::pin(supervise(&mut nodes, &mut frontends, &root, arguments));
     let result = shutdown.run_until_cancelled(supervised).await;
     for processes in [&mut frontends, &mut nodes] {
         join_all(processes.iter_mut().map(Process::stop)).await;
@@ -68,13 +93,13 @@ pub(super) async fn run(arguments: &DemoArguments) -> anyhow::Result<()> {
 }
 
 /// Writes the secret and the shared configuration, unless an earlier run has.
-fn prepare(root: &Path, nodes: &[String]) -> anyhow::Result<()> {
+fn prepare(root: &Path, nodes: &[String], settings: &str) -> anyhow::Result<()> {
     let (config, name) = (root.join(CONFIG_FILE), root.display());
     let list = format!("nodes = {nodes:?}");
     if config.exists() {
         ensure!(
             read_text(&config)?.contains(&list),
-            "the demo in {name} was created with another --node-port: see {CONFIG_FILE} there"
+            "the demo in {name} was created with another --node-port or choice of --regions: use another --data, or see {CONFIG_FILE} there"
         );
         return Ok(());
     }
@@ -88,7 +113,7 @@ fn prepare(root: &Path, nodes: &[String]) -> anyhow::Result<()> {
     }
     let secret = Key::generate(&*Runtime::real().random).reveal();
     write_atomically(&root.join(SECRET_FILE), &secret)?;
-    let text = format!("[cluster]\n{list}\njoin_secret_file = {SECRET_FILE:?}\n");
+    let text = format!("[cluster]\n{list}\njoin_secret_file = {SECRET_FILE:?}\n{settings}");
     Ok(write_atomically(&config, &text)?)
 }
 
@@ -97,10 +122,17 @@ async fn supervise(
     nodes: &mut [Process],
     frontends: &mut [Process],
     root: &Path,
+    arguments: &DemoArguments,
 ) -> anyhow::Result<()> {
     try_join_all(nodes.iter_mut().map(Process::start)).await?;
+    if arguments.regions {
+        regions::set_policies(root).await?;
+    }
     for frontend in frontends.iter_mut() {
         frontend.start().await?;
+    }
+    if arguments.regions {
+        regions::print_guide(root, arguments.round_trip);
     }
     let root = root.display();
     announce!("the cluster is running; its data and logs are in {root}; Ctrl-C stops it");
@@ -121,6 +153,7 @@ impl Process {
             name,
             root: root.to_owned(),
             arguments: line.split(' ').map(str::to_owned).collect(),
+            variables: Vec::new(),
             child: None,
             input: None,
         }
@@ -132,6 +165,7 @@ impl Process {
         let log = self.root.join(format!("{name}.log"));
         let mut child = Command::new(std::env::current_exe()?)
             .args(&self.arguments)
+            .envs(self.variables.iter().copied())
             .current_dir(&self.root)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

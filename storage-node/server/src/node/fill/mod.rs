@@ -1,11 +1,14 @@
-//! Fetches what placement names and this node lacks: after a start, after a
-//! change of the map, and from time to time.
+//! Fetches what placement names and this node lacks. New content comes through [`follow`]. This module scans for
+//! the rest: after a start, a snapshot, a failed copy or a change of the map, and from time to time.
 //!
 //! What is live comes from the manifests of the local replicas, so a look needs
 //! no peer; only missing chunks cross the network. Where much may be missing it is
 //! counted first, so that people see how much is left ([`Lack`]).
 //!
 //! Chunks come at a set rate, unless a node has gone or a fast scrub was ordered since all were here.
+
+pub(super) mod follow;
+pub(super) mod pull;
 
 use std::collections::{BTreeMap, HashSet};
 use std::ops::ControlFlow;
@@ -23,7 +26,7 @@ use storage_node_api::{DedupDomain, GroupId, NodeId};
 use storage_node_machine::live_chunks;
 
 use super::StorageNode;
-use super::copy::{BATCH_BYTES, Copier};
+use super::copy::BATCH_BYTES;
 use super::lack::{Lack, Missing, bytes_of, places_alike};
 use crate::pace::Pace;
 
@@ -32,6 +35,9 @@ const PLACELESS_COPIES: usize = 3;
 
 /// How long after a look that found all chunks the next one follows.
 const LOOK: Duration = Duration::from_secs(20);
+/// A large site waits this many times as long as its last scan took, up to [`MAX_SCAN_PAUSE`].
+const PAUSE_PER_SCAN: u32 = 100;
+const MAX_SCAN_PAUSE: Duration = Duration::from_secs(3600);
 /// The same after one that left some missing, unless that one was in vain and took longer.
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 /// As long at most while looks find nothing of what is missing: each takes twice the pause of the one before.
@@ -54,16 +60,18 @@ pub(super) async fn run(node: Weak<StorageNode>) {
         let mut map = strong.parts.map.subscribe();
         let filled = strong.fill().await;
         let missing = strong.missing_chunks();
+        let manifests = Arc::clone(&strong.parts.machines.states.manifests);
         drop(strong);
         again = next_pause(again, before, missing);
         let took = clock.monotonic().saturating_sub(began);
         let pause = match filled {
-            Some(Filled::Wholly) => LOOK,
+            Some(Filled::Wholly) => (took * PAUSE_PER_SCAN).clamp(LOOK, MAX_SCAN_PAUSE),
             Some(Filled::SoFar) => LOOK_AGAIN,
             Some(Filled::Waiting) | None => took.clamp(again, LOOK),
         };
         tokio::select! {
             _ = map.changed() => again = LOOK_AGAIN,
+            () = manifests.needs_scan.notified(), if pause >= LOOK => {}
             () = clock.sleep(pause) => {}
         }
     }
@@ -96,6 +104,13 @@ fn is_kept_for_want_of_a_place(
 /// Live chunks that this node should hold, in the order of their blobs.
 type Page = BTreeMap<DedupDomain, Vec<ChunkRef>>;
 
+/// The treatment of missing chunks in a scan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Scan {
+    Count,
+    Copy,
+}
+
 /// What a round has come to.
 #[derive(Clone, Copy, Debug)]
 enum Filled {
@@ -118,17 +133,16 @@ impl StorageNode {
             .adopted(map)
             .filter(|_| started == Some(self.parts.incarnation));
         self.parts.members.set_map(map);
-        let copier = Copier::new(self, map);
         self.note_lack(|lack| lack.begin(map));
         let mut counted = Missing::default();
         let missing = if self.lack().was_whole(map) {
-            self.look(map, TRANQUIL, Some(&copier)).await?
+            self.look(map, TRANQUIL, Scan::Copy).await?
         } else {
-            counted = self.look(map, Pace::Fast, None).await?;
+            counted = self.look(map, Pace::Fast, Scan::Count).await?;
             self.note_lack(|lack| lack.missing = counted);
             match counted.chunks {
                 0 => counted,
-                _ => self.look(map, Pace::Fast, Some(&copier)).await?,
+                _ => self.look(map, Pace::Fast, Scan::Copy).await?,
             }
         };
         self.note_lack(|lack| lack.looked(map, adopted, missing));
@@ -146,13 +160,13 @@ impl StorageNode {
         self.parts.members.set_lack(&lack);
     }
 
-    /// Goes through all live chunks once, and only counts unless it has a copier. Returns what is still
+    /// Goes through all live chunks once. Returns what is still
     /// missing, or nothing if that could not be found out.
     async fn look(
         self: &Arc<Self>,
         map: &Arc<ClusterMap>,
         pace: Pace,
-        copier: Option<&Copier<'_>>,
+        scan: Scan,
     ) -> Option<Missing> {
         let clock = &self.parts.runtime.clock;
         let mut missing = Missing::default();
@@ -164,8 +178,8 @@ impl StorageNode {
                 self.rest(pace, began, map).await?;
                 for (domain, chunks) in page {
                     let mut lacking = self.lacking(domain, &chunks, map, pace).await?;
-                    if let Some(copier) = copier {
-                        lacking = self.copy(copier, domain, &lacking).await;
+                    if scan == Scan::Copy {
+                        lacking = self.copy(map, domain, &lacking).await;
                     }
                     missing.add(&lacking);
                 }
@@ -196,11 +210,7 @@ impl StorageNode {
             let mut seen = 0;
             let last = live_chunks(&view, &after, &mut |domain, chunks| {
                 seen += chunks.len();
-                let placement = Placement::new(domain, &map);
-                let ours = chunks.iter().filter(|chunk| match placement.copies() {
-                    0 => is_kept_for_want_of_a_place(&placement, &chunk.id, &map, node.id()),
-                    _ => placement.is_placed(&chunk.id, node.id()),
-                });
+                let ours = node.placed_here(&map, domain, chunks);
                 page.entry(domain).or_default().extend(ours);
                 if seen >= LIVE_PAGE_CHUNKS {
                     ControlFlow::Break(())
@@ -214,6 +224,21 @@ impl StorageNode {
         run_blocking(&*self.parts.runtime.tasks, "list live chunks", read)
             .await
             .ok()?
+    }
+
+    /// Returns the chunks that this node should hold.
+    fn placed_here(
+        &self,
+        map: &ClusterMap,
+        domain: DedupDomain,
+        chunks: &[ChunkRef],
+    ) -> Vec<ChunkRef> {
+        let placement = Placement::new(domain, map);
+        let is_placed = |chunk: &&ChunkRef| match placement.copies() {
+            0 => is_kept_for_want_of_a_place(&placement, &chunk.id, map, self.id()),
+            _ => placement.is_placed(&chunk.id, self.id()),
+        };
+        chunks.iter().filter(is_placed).copied().collect()
     }
 
     /// Those of these chunks that are not here, each once.
@@ -243,16 +268,13 @@ impl StorageNode {
     /// Copies one batch while another is on its way; returns what is left.
     async fn copy(
         &self,
-        copier: &Copier<'_>,
+        map: &ClusterMap,
         domain: DedupDomain,
         lacking: &[ChunkRef],
     ) -> Vec<ChunkRef> {
-        let turn = &tokio::sync::Mutex::new(());
         let copy = |batch| async move {
-            let left = copier.copy(domain, batch).await.chunks;
+            let left = self.pull_batch(map, domain, batch).await;
             self.note_lack(|lack| lack.missing.copied(batch, &left));
-            // One pause after the other, so that they add up to the rate.
-            let _turn = turn.lock().await;
             self.pay_for(bytes_of(batch) - bytes_of(&left)).await;
             left
         };
@@ -266,6 +288,11 @@ impl StorageNode {
     /// Waits for as long as so many bytes take at the set rate. Not for a share of the time, as the scrub does: that would
     /// be long after a peer that did not answer.
     async fn pay_for(&self, bytes: u64) {
+        if bytes == 0 {
+            return;
+        }
+        // One pause after the other, so that they add up to the rate.
+        let _pausing = self.fill_pause.lock().await;
         if self.lack().is_hurried() {
             return;
         }

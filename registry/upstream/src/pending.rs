@@ -1,0 +1,43 @@
+//! Cache entries that a remote frontend serves while it records them, which takes several crossings of the link.
+
+use std::collections::HashMap;
+use std::sync::{Arc, MutexGuard, PoisonError};
+
+use crate::limits::MAX_FLIGHTS;
+use crate::{Cached, Upstreams};
+
+/// Keeps an entry visible to this frontend until it is dropped.
+pub(crate) struct Pending {
+    upstreams: Arc<Upstreams>,
+    id: String,
+}
+
+impl Drop for Pending {
+    fn drop(&mut self) {
+        self.upstreams.pending().remove(&self.id);
+    }
+}
+
+impl Upstreams {
+    /// Makes a readable entry visible. Returns `None` if clients must wait for its row instead.
+    pub(crate) fn publish_early(self: &Arc<Self>, id: String, entry: &Cached) -> Option<Pending> {
+        let mut pending = self.pending();
+        let has_room = pending.len() < MAX_FLIGHTS && !pending.contains_key(&id);
+        (has_room && self.registry.state.reads.is_remote()).then(|| {
+            pending.insert(id.clone(), entry.clone());
+            Pending {
+                upstreams: Arc::clone(self),
+                id,
+            }
+        })
+    }
+
+    /// Returns whether an entry was served but is not recorded yet.
+    pub fn is_recording(&self) -> bool {
+        !self.pending().is_empty()
+    }
+
+    pub(crate) fn pending(&self) -> MutexGuard<'_, HashMap<String, Cached>> {
+        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
