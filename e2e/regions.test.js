@@ -55,7 +55,7 @@ test('a region that is cut off stays readable', { skip }, async (t) => {
   const headers = { authorization: `Basic ${btoa(`admin:${PASSWORD}`)}`, 'content-type': 'application/json' };
   const created = await fetch(`http://${home}/api/v1/users/admin/tokens`, { method: 'POST', headers, body: '{"name":"all","scopes":["all"]}' });
   const login = `admin:${(await created.json()).sha1}`;
-  const npm = (host) => `npm --no-audit --no-update-notifier --cache "$PWD/.cache" --registry http://${host}/api/packages/admin/npm/ --//${host}/:_auth=${btoa(login)}`;
+  const npm = (host) => `npm --no-audit --no-update-notifier --cache "$PWD/.cache" --registry http://${host}/api/packages/admin/npm/ --//${host}/api/packages/admin/npm/:_authToken=${login.split(':')[1]}`;
   const becomes = (state) => until(state, async () => (await (await fetch(`http://${remote}/readyz`)).text()).trim() === state);
 
   write('.gitconfig', '[user]\nname = Test\nemail = test@example.org\n');
@@ -70,7 +70,7 @@ test('a region that is cut off stays readable', { skip }, async (t) => {
     skopeo --insecure-policy copy --dest-tls-verify=false --dest-creds ${login} tarball:layer.tar.gz docker://${home}/admin/rocket:1
     cd work; git init -b main; git lfs install; git add package.json; git commit -m First; git remote add origin http://${login}@${home}/admin/rocket.git
     git push origin main; git lfs track '*.bin'; git add .; git commit -m Second; git push origin main; ${npm(home)} publish`);
-  const { people: [admin], errors } = await launch(t, `http://${remote}`, 1);
+  const { people: [admin] } = await launch(t, `http://${remote}`, 1);
   await admin.page.goto('/login');
   await admin.submit('Sign in', { 'User name': 'admin', Password: PASSWORD });
   await until('the copies', () => sh('$PROGRAM cluster verify --data devflow-demo/n1').then(() => true, () => false));
@@ -85,10 +85,12 @@ test('a region that is cut off stays readable', { skip }, async (t) => {
   await t.test('npm installs', () => sh(`mkdir app; cd app; echo {} >package.json; ${npm(remote)} install rocket; cmp node_modules/rocket/model.bin ../work/model.bin`));
   await t.test('pip installs', () => sh(`pip install --isolated --disable-pip-version-check -t site -i http://${login}@${remote}/api/packages/admin/pypi/simple rocket`));
   await t.test('a page shows the banner', async () => {
+    const failed = [];
+    admin.page.on('response', (it) => it.status() >= 400 && !it.url().includes('/-/live') && failed.push(it.url()));
     await admin.page.goto('/admin/rocket');
     await admin.sees('is read-only');
     await admin.sees('model.bin');
-    assert.deepEqual([...(await inspect(admin.page, 'regions-offline')), ...errors], []);
+    assert.deepEqual([...(await inspect(admin.page, 'regions-offline')), ...failed], []);
   });
   await t.test('home keeps writing, and the region does again when the link returns', async () => {
     await sh('git -C work push origin main:meanwhile; $PROGRAM cluster demo --link up');

@@ -306,7 +306,8 @@ impl Repositories {
         let event = event.detail("default_branch", branch).statement(&self.db);
         let update = "UPDATE repositories SET updated = $1 WHERE id = $2";
         let update = sql!(update, self.db.now(), repository.key);
-        self.db.execute(vec![update, event]).await?;
+        // HEAD has moved, so no edit form may refuse the event.
+        platform_db::ReadSet::outside(self.db.execute(vec![update, event])).await?;
         Ok(())
     }
 

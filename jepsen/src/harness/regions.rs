@@ -34,7 +34,7 @@ pub struct Topology {
     pub postgres: bool,
     /// The `local_reads_seconds` of each frontend.
     pub local_reads: [u64; 3],
-    /// The `offline_reads_seconds` of the last.
+    /// The `offline_reads_seconds` of the last. A read that a cut interrupts can take 10 seconds of it.
     pub offline_reads: u64,
 }
 
@@ -45,7 +45,7 @@ impl Default for Topology {
             has_remote_frontends: true,
             postgres: false,
             local_reads: [0, 0, 2],
-            offline_reads: 12,
+            offline_reads: 18,
         }
     }
 }

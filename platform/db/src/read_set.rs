@@ -1,13 +1,13 @@
 //! Optimistic concurrency for a task that writes back what it has read.
 //!
 //! The set records queries with a digest of their rows. A later batch of the task repeats those that name a table
-//! which it overwrites, and commits only if their rows are unchanged. It also repeats them after its own statements,
+//! which it writes, and commits only if their rows are unchanged. It also repeats them after its own statements,
 //! so that the next batch is checked against the right rows.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use runtime::BoxFuture;
-use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::metadata::{ExecuteError, Guard, Rows, Statement};
 
 use crate::sql_text::{mentions, written_table};
@@ -43,6 +43,11 @@ impl ReadSet {
     pub fn enter<'a, T: 'a>(&self, work: BoxFuture<'a, T>) -> BoxFuture<'a, T> {
         *self.state() = State::default();
         Box::pin(CURRENT.scope(self.clone(), work))
+    }
+
+    /// Runs work whose queries are not recorded and whose batches are not guarded, because it writes nothing back.
+    pub fn outside<'a, T: 'a>(work: BoxFuture<'a, T>) -> BoxFuture<'a, T> {
+        Self::default().enter(work)
     }
 
     /// Starts or stops recording queries.
@@ -83,32 +88,22 @@ impl ReadSet {
         }
     }
 
-    /// Returns the queries that a batch can change, with their indexes. Those that it can overwrite are guarded
-    /// and come first.
+    /// Returns the queries that a batch can change, guarded by their digests and with their indexes.
     fn affected_by(&self, batch: &Batch) -> Vec<(usize, Statement)> {
-        let mut tables = Vec::from_iter(
+        let tables = BTreeSet::from_iter(
             batch
                 .statements
                 .iter()
                 .filter_map(|it| written_table(&it.sql)),
         );
-        tables.sort_unstable();
-        tables.dedup();
-        let mut affected = Vec::new();
-        for (index, (read, digest)) in self.state().reads.iter().enumerate() {
-            let named = tables
-                .iter()
-                .filter(|(table, _)| mentions(&read.sql, table));
-            if let Some(overwrites) = named.map(|(_, overwrites)| *overwrites).max() {
-                affected.push((
-                    index,
-                    read.clone()
-                        .guarded(Guard::Digest(overwrites.then_some(*digest))),
-                ));
-            }
-        }
-        affected.sort_by_key(|(_, read)| read.guard == Some(Guard::Digest(None)));
-        affected
+        let state = self.state();
+        let reads = state.reads.iter().enumerate();
+        reads
+            .filter(|(_, (read, _))| tables.iter().any(|table| mentions(&read.sql, table)))
+            .map(|(index, (read, digest))| {
+                (index, read.clone().guarded(Guard::Digest(Some(*digest))))
+            })
+            .collect()
     }
 
     /// Commits a batch between the queries that it affects.
@@ -118,37 +113,24 @@ impl ReadSet {
         mut batch: Batch,
     ) -> Result<Vec<Rows>, ExecuteError> {
         let _writing = self.0.writing.lock().await;
-        let (own, mut affected) = (batch.len(), self.affected_by(&batch));
-        // One statement is left for the fence of a database that is being moved.
-        let room = MAX_STATEMENTS.saturating_sub(own + 1) / 2;
-        if affected
-            .get(room)
-            .is_some_and(|(_, read)| read.guard != Some(Guard::Digest(None)))
-        {
-            return Err(ExecuteError::TooLarge);
-        }
-        affected.truncate(room);
+        let (own, affected) = (batch.len(), self.affected_by(&batch));
         let (added, reads) = (
             affected.len(),
             affected.iter().map(|(_, read)| read.clone()),
         );
         batch.statements.splice(..0, reads.clone());
         batch.extend(reads.map(|read| read.guarded(Guard::Digest(None))));
-        let mut before = db
+        let mut results = db
             .execute_with_retries(batch)
             .await
             .map_err(|error| self.caller_error(error, added))?;
-        let after = before.split_off(added + own);
-        let results = before.split_off(added);
-        let digest_in = |result: &Rows| result.rows.first()?.first()?.as_integer();
         let mut state = self.state();
-        for (((index, _), before), after) in affected.iter().zip(&before).zip(&after) {
-            let digest = &mut state.reads[*index].1;
-            if digest_in(before) == Some(*digest) {
-                *digest = digest_in(after).unwrap_or(*digest);
+        for ((index, _), after) in affected.iter().zip(results.split_off(added + own)) {
+            if let Some(digest) = after.rows.first().and_then(|row| row[0].as_integer()) {
+                state.reads[*index].1 = digest;
             }
         }
-        Ok(results)
+        Ok(results.split_off(added))
     }
 
     /// Returns an error as if the batch had no added statements.

@@ -131,20 +131,13 @@ fn identifier(token: &str) -> Option<&str> {
         .then(|| token.trim_matches('"'))
 }
 
-/// Returns the table that a statement writes, and whether it can change or delete existing rows.
-pub(crate) fn written_table(sql: &str) -> Option<(&str, bool)> {
-    let tokens = Vec::from_iter(top_level_tokens(sql));
-    let find = |keyword: &str| {
-        tokens
-            .iter()
-            .position(|it| it.eq_ignore_ascii_case(keyword))
-    };
-    let (table, overwrites) = match (find("insert"), find("update")) {
-        (Some(insert), upsert) => (insert + 2, upsert.is_some()),
-        (None, Some(update)) => (update + 1, true),
-        (None, None) => (find("delete")? + 2, true),
-    };
-    Some((identifier(tokens.get(table)?)?, overwrites))
+/// Returns the table that a statement writes.
+pub(crate) fn written_table(sql: &str) -> Option<&str> {
+    let is_any =
+        |token: &str, words: &[&str]| words.iter().any(|it| token.eq_ignore_ascii_case(it));
+    let mut tokens = top_level_tokens(sql);
+    tokens.find(|it| is_any(it, &["insert", "update", "delete"]))?;
+    identifier(tokens.find(|it| !is_any(it, &["into", "from"]))?)
 }
 
 /// Returns whether a statement has this identifier.

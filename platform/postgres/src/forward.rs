@@ -204,12 +204,8 @@ impl Relay {
                 "UPDATE _devflow_forwarded SET outcome = decode('{outcome}', 'hex') WHERE id = {id}"
             )
         });
-        let mut updates = join_all(commits).await;
+        let updates = join_all(commits).await;
         if !updates.is_empty() {
-            updates.push(
-                "DELETE FROM _devflow_forwarded WHERE queued < now() - interval '10 min'"
-                    .to_owned(),
-            );
             run(&self.pool, &updates, &mut false).await?;
         }
         Ok(claimed.len())

@@ -22,5 +22,7 @@ BEGIN
     END LOOP;
     DELETE FROM _devflow_forwarded WHERE id = wanted
     RETURNING CASE WHEN is_claimed THEN outcome ELSE '' END INTO result;
+    -- The rows of senders that were disconnected.
+    DELETE FROM _devflow_forwarded WHERE queued < began - interval '10 min';
     RETURN result;
 END $$;

@@ -10,7 +10,7 @@ use chunking::{BlobId, DigestSet, Hashes};
 use domain::AccountId;
 use domain::quotas::{QuotaKind, UsageSource};
 use futures_util::{Stream, stream};
-use platform_blobs::{Blob, Expected, Reference, StagedBlob, WriteOptions};
+use platform_blobs::{Blob, Expected, Reference, StagedBlob, UnstagedBlob, WriteOptions};
 use platform_db::{Batch, DbError, SqlBuilder, Statement, scope, sql};
 use platform_jobs::{Job, JobError, Progress};
 use registry_core::Checksums;
@@ -80,6 +80,8 @@ pub struct Cached {
     pub(crate) modified: Option<Timestamp>,
     pub(crate) checked: Timestamp,
     pub(crate) expires: Timestamp,
+    /// Keeps content readable that is served before it is recorded.
+    pub(crate) _unstaged: Option<Arc<UnstagedBlob>>,
 }
 
 impl Cached {
@@ -100,6 +102,7 @@ impl Cached {
             modified: None,
             checked: now,
             expires: scope.expiry(now),
+            _unstaged: None,
         }
     }
 }
@@ -145,6 +148,7 @@ impl Row {
             modified: self.modified,
             checked: self.checked,
             expires: self.expires,
+            _unstaged: None,
         })
     }
 }

@@ -82,6 +82,7 @@ pub struct Upstreams {
     flights: Mutex<HashMap<String, flight::Flight>>,
     /// The entries whose rows are being written.
     pending: Mutex<HashMap<String, Cached>>,
+    pending_ended: tokio::sync::Notify,
     /// The tokens of container registries, by remote, its last change and image.
     tokens: quick_cache::sync::Cache<(RegistryId, Timestamp, String), docker::Token>,
     /// Records of cached files: whether the file was removed, and the time until which that holds.
@@ -108,6 +109,7 @@ impl Upstreams {
             refusing: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             flights: Mutex::default(),
             pending: Mutex::default(),
+            pending_ended: tokio::sync::Notify::new(),
             tokens: quick_cache::sync::Cache::new(limits::TOKENS),
             recorded: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
             denials: quick_cache::sync::Cache::new(limits::DENIAL_LISTS),

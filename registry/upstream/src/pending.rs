@@ -3,6 +3,8 @@
 use std::collections::HashMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
+use platform_db::Statement;
+
 use crate::limits::MAX_FLIGHTS;
 use crate::{Cached, Upstreams};
 
@@ -15,6 +17,7 @@ pub(crate) struct Pending {
 impl Drop for Pending {
     fn drop(&mut self) {
         self.upstreams.pending().remove(&self.id);
+        self.upstreams.pending_ended.notify_waiters();
     }
 }
 
@@ -30,6 +33,26 @@ impl Upstreams {
                 id,
             }
         })
+    }
+
+    /// Writes a row about an entry in the background, after the entry's own. A purge that finds it then finds both.
+    pub(crate) fn record_after(self: &Arc<Self>, id: String, statement: Statement) {
+        let upstreams = Arc::clone(self);
+        let task = async move {
+            let mut ended = upstreams.pending_ended.notified();
+            while upstreams.pending().contains_key(&id) {
+                ended.await;
+                ended = upstreams.pending_ended.notified();
+            }
+            if let Err(error) = upstreams.registry.db.execute(statement).await {
+                tracing::warn!(%error, "the version of a cached file was not recorded");
+            }
+        };
+        self.registry
+            .state
+            .runtime
+            .tasks
+            .spawn("upstream version", Box::pin(task));
     }
 
     /// Returns whether an entry was served but is not recorded yet.

@@ -91,7 +91,11 @@ impl Read {
             }
             let same = cached.filter(|old| old.checksums == entry.checksums);
             entry.stored = same.map_or(entry.stored, |old| old.stored);
-            Box::pin(self.record(&content, &entry, same.is_none(), waiters, &mut spool)).await?;
+            let early = Cached {
+                _unstaged: Some(written.into()),
+                ..entry.clone()
+            };
+            Box::pin(self.record(&content, &early, same.is_none(), waiters, &mut spool)).await?;
             Ok(entry)
         };
         let stored: Result<Cached, UpstreamError> = Box::pin(store).await;

@@ -117,15 +117,32 @@ impl Upstreams {
             && scope::offline_age().is_none();
         if is_due {
             scope::require_exact().await;
-            db.record_use(sql!(
+            let upsert = sql!(
                 "INSERT INTO registry_cached_files (id, scope, entry_id, name, name_key, version, version_key, \
                  listing_hash, file_path, document, digest, checked) \
                  VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12) ON CONFLICT (id) DO UPDATE \
                  SET document = excluded.document, digest = excluded.digest, checked = excluded.checked",
-                id, scope.id, entry, search_text(name), name_key(name), search_text(version),
-                version_key(version), listing, search_text(file), document, digest, now,
-            ).into())
-            .await?;
+                id,
+                scope.id,
+                entry,
+                search_text(name),
+                name_key(name),
+                search_text(version),
+                version_key(version),
+                listing,
+                search_text(file),
+                document,
+                digest,
+                now,
+            );
+            if found.is_some() {
+                db.record_use(upsert.into()).await?;
+            } else if self.registry.state.reads.is_remote() && !remote.settings.skip_when_down {
+                self.record_after(entry, upsert);
+            } else {
+                // The record keeps another remote from standing in for this one.
+                db.execute(upsert).await?;
+            }
         }
         let (is_removed, until) = (
             found.is_some_and(|it| it.1.is_some()),

@@ -165,7 +165,10 @@ pub(super) async fn save_default_branch(
     CsrfForm(form): Submitted,
 ) -> Result<Response, PageError> {
     let edit = Edit {
-        default_branch: Some(form.default_branch.as_deref().unwrap_or_default().trim()),
+        default_branch: visitor.if_edited(
+            "default_branch",
+            form.default_branch.as_deref().unwrap_or_default().trim(),
+        ),
         ..Edit::default()
     };
     let result = apply(&visitor, &repo, edit).await;

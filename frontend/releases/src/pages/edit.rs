@@ -170,7 +170,7 @@ async fn save(
         }
         Ok::<_, ReleaseError>(())
     };
-    let target = match change_assets.await {
+    let target = match platform_db::ReadSet::outside(Box::pin(change_assets)).await {
         Ok(()) if release.is_draft => {
             redirect(release.path(repo, "tag")).success("The draft was saved.")
         }

@@ -19,7 +19,7 @@ use crate::harness::regions::{BOUNDED, EXACT, ROUND_TRIP, Regions, Topology};
 use crate::network::Link;
 
 /// The length of a cut, which exceeds the offline bound, and of the other faults.
-const CUT: Duration = Duration::from_secs(22);
+const CUT: Duration = Duration::from_secs(26);
 const HOLD: Duration = Duration::from_secs(6);
 /// The one-way delay of a slow link. It is within the bound of reads, so they continue on older data.
 const SLOW: Duration = Duration::from_millis(600);

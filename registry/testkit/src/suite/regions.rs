@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use frontend_core::signed_token::{Purpose, SigningKey};
 use platform_testkit::region::{Link, Region};
 use platform_testkit::{TestForge, manual_clock};
 use registry_core::Config;
@@ -21,11 +22,12 @@ const HANG: Duration = Duration::from_secs(30);
 async fn start(formats: Formats) -> (Harness, Region, ManualClock) {
     let (runtime, clock) = manual_clock();
     let (builder, region) = TestForge::builder().runtime(runtime).remote();
-    (
-        Harness::start_from(formats, builder, Config::default(), Vec::new).await,
-        region,
-        clock,
-    )
+    let h = Harness::start_from(formats, builder, Config::default(), Vec::new).await;
+    // A cluster's frontend does this when it starts.
+    SigningKey::of(h.forge.frontend().state(), Purpose::Lfs)
+        .await
+        .unwrap();
+    (h, region, clock)
 }
 
 pub async fn a_region_that_is_cut_off_serves_packages<F: Fixture>(formats: Formats) {

@@ -77,6 +77,17 @@ impl Pool {
         }
     }
 
+    /// Returns a pool to the same node that shares no connections with this one.
+    pub(crate) fn separate(&self) -> Self {
+        Self::new(
+            self.node,
+            &self.address,
+            Arc::clone(&self.transport),
+            self.runtime.clone(),
+            self.metrics.clone(),
+        )
+    }
+
     /// Asks which chunks the node holds. At most
     /// [`CHUNK_BATCH`](storage_node_api::limits::CHUNK_BATCH).
     pub async fn presence(

@@ -33,13 +33,20 @@ pub struct RemoteNode {
     id: NodeId,
     control: Option<Caller>,
     bulk: Option<Pool>,
+    /// Pulls wait for fetches from other nodes, so they must not fill the connections that fetches use.
+    pulls: Option<Pool>,
 }
 
 impl RemoteNode {
     /// The node that is reached in these ways; without one of them, what needs
     /// it says that the node is unreachable.
     pub fn new(id: NodeId, control: Option<Caller>, bulk: Option<Pool>) -> Self {
-        Self { id, control, bulk }
+        Self {
+            id,
+            control,
+            pulls: bulk.as_ref().map(Pool::separate),
+            bulk,
+        }
     }
 
     async fn call(&self, call: Call) -> Result<Outcome, NodeError> {
@@ -89,7 +96,11 @@ impl Node for RemoteNode {
     }
 
     async fn pull(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<(), NodeError> {
-        self.bulk()?.pull(domain, chunks).await
+        let pool = self
+            .pulls
+            .as_ref()
+            .ok_or(NodeError::Unreachable { node: self.id })?;
+        pool.pull(domain, chunks).await
     }
 
     async fn propose(

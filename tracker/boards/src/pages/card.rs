@@ -69,7 +69,8 @@ fn control(field: &layout::Field) -> Field {
 /// Returns the places in the card's present column: its ends, and after the cards near it.
 async fn places(target: &Target, card: &Card) -> Result<Vec<(String, String)>> {
     let filter = format!("status:{}", card.column);
-    let cards = target.scope.cards(&target.board, &filter, "").await?.items;
+    let cards = Box::pin(target.scope.cards(&target.board, &filter, ""));
+    let cards = platform_db::ReadSet::outside(cards).await?.items;
     let index = cards.iter().position(|it| it.id == card.id).unwrap_or(0);
     let near = cards
         .iter()
