@@ -7,12 +7,15 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 
-/** Starts a server that stops with the test `t`. `password` is the one that the first start prints. */
-export async function serve(t, variables = {}, { http = '127.0.0.1:0', config = '', flags = [] } = {}) {
+/** Starts a server that stops with the test `t`. `password` is the one that the first start prints.
+ * With `diskMib`, its data is on a file system of that size. */
+export async function serve(t, variables = {}, { http = '127.0.0.1:0', config = '', flags = [], diskMib = 0 } = {}) {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'devflow-e2e-'));
   const options = ['--data', path.join(directory, 'data'), '--http', http, '--ssh', '127.0.0.1:0', ...flags];
   if (config) options.push('--config', config);
-  const child = spawn(process.env.E2E_DEVFLOW, ['serve', ...options], { env: { ...process.env, ...variables } });
+  const mount = ['unshare', '-rm', 'sh', '-c', `mount -t tmpfs -o size=${diskMib}m disk "$0" && exec "$@"`, directory];
+  const [program, ...args] = [...(diskMib ? mount : []), process.env.E2E_DEVFLOW, 'serve', ...options];
+  const child = spawn(program, args, { env: { ...process.env, ...variables } });
   const exited = once(child, 'exit');
   t.after(async () => {
     child.kill('SIGKILL');

@@ -23,6 +23,7 @@ pub(crate) fn start(program: &Path, directory: &Path) -> anyhow::Result<(Daemon,
     fs::copy(program, home.join("gitea")).with_context(|| format!("copy {}", program.display()))?;
     let config = format!(
         "[server]\nHTTP_ADDR = 127.0.0.1\nHTTP_PORT = {}\nDISABLE_SSH = true\nOFFLINE_MODE = true\n\
+         LFS_START_SERVER = true\n\
          [database]\nDB_TYPE = sqlite3\nSQLITE_JOURNAL_MODE = WAL\n\
          [security]\nINSTALL_LOCK = true\n\
          [migrations]\nALLOW_LOCALNETWORKS = true\n\

@@ -13,6 +13,7 @@ mod figures;
 mod git;
 mod gitea;
 mod import;
+mod neighbours;
 mod packages;
 mod processes;
 mod regions;
@@ -64,6 +65,8 @@ enum Command {
     Tags(tags::Options),
     /// Reads and writes in a remote region, and its effect on writes at home.
     Regions(regions::Options),
+    /// One owner's requests beside busy tenants, and the costs of bytes and of idling.
+    Neighbours(neighbours::Options),
     /// The costs of pages, jobs and operations at two sizes.
     Scale(scale::Options),
     /// Git, the registry and CI under load at the same time.
@@ -94,6 +97,7 @@ fn main() -> ExitCode {
         Command::Import(options) => import::run(&options),
         Command::Tags(options) => tags::run(&options),
         Command::Regions(options) => regions::run(&options),
+        Command::Neighbours(options) => neighbours::run(&options),
         Command::Scale(options) => scale::run(&options),
         Command::Mixed(options) => scale::mixed::run(&options),
         Command::Users(options) => scale::users::run(&options),

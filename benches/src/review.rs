@@ -25,14 +25,19 @@ pub(crate) struct Options {
 }
 
 /// A repository with one commit.
-struct Project {
+pub(crate) struct Project {
     git: Git,
-    url: String,
+    pub(crate) url: String,
     api: String,
 }
 
 impl Project {
-    fn create(base: &str, directory: &Path, name: &str, settings: &Value) -> Result<Self> {
+    pub(crate) fn create(
+        base: &str,
+        directory: &Path,
+        name: &str,
+        settings: &Value,
+    ) -> Result<Self> {
         let (http, api) = (
             Http::new(base),
             format!("/api/v1/repos/{ADMINISTRATOR}/{name}"),
@@ -49,7 +54,7 @@ impl Project {
     }
 
     /// Pushes files on a new branch, and returns the milliseconds that the push takes.
-    fn push(&self, branch: &str, files: &[String]) -> Result<f64> {
+    pub(crate) fn push(&self, branch: &str, files: &[String]) -> Result<f64> {
         self.git
             .run(&["switch", "--quiet", "--create", branch, "main"])?;
         for (index, text) in files.iter().enumerate() {
@@ -67,7 +72,7 @@ impl Project {
     }
 
     /// Returns the milliseconds from opening a pull request until its review and its scans are complete.
-    fn review(&self, http: &Http, branch: &str) -> Result<f64> {
+    pub(crate) fn review(&self, http: &Http, branch: &str) -> Result<f64> {
         let (new, start) = (
             json!({ "title": branch, "head": branch, "base": "main" }),
             Instant::now(),
@@ -76,7 +81,7 @@ impl Project {
         let path = format!("{}/pulls/{}/ai-review", self.api, pull["number"]);
         while http.call("GET", &path, None)?["status"] != "completed" {
             ensure!(start.elapsed() < TIMEOUT, "the review did not complete");
-            sleep(Duration::from_millis(100));
+            sleep(Duration::from_millis(20));
         }
         Ok(millis(start.elapsed()))
     }

@@ -36,10 +36,6 @@ fn raise_open_files() {
     let _ = setrlimit(Resource::Nofile, limit);
 }
 
-/// With glibc's allocator, a quarter of a page's CPU time goes to allocation.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 /// Restarts the program in this process so that the allocator reserves memory in small steps.
 ///
 /// By default it reserves 1 GiB before `main` begins. That alone exceeds a renderer's limit on memory, so every

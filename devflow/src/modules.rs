@@ -184,7 +184,7 @@ fn admin(findings: &Findings, config: &Config, http: &HttpClient) -> AdminModule
 
 /// Returns the service that runs `devflow render-document` for diagrams, AsciiDoc and PDF.
 fn documents(state: &AppState) -> Documents {
-    Documents::new(&state.runtime, ChildProcess::own("render-document"))
+    Documents::new(state, ChildProcess::own("render-document"))
 }
 
 /// Returns the module of the dashboard and profiles.

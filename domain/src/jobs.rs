@@ -1,15 +1,16 @@
 //! The domain's background jobs.
 
+use platform_db::{Statement, sql};
 use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
 use serde::{Deserialize, Serialize};
 
-use crate::Forge;
 use crate::automations::ReconcileAutomations;
 use crate::limits::{
     AUTOMATION_RECONCILE_INTERVAL, LFS_RECONCILE_BATCH, RECONCILE_INTERVAL, RECONCILED,
     SESSION_SWEEP_INTERVAL,
 };
 use crate::repositories::PurgeRepository;
+use crate::{Forge, RepositoryKey};
 
 /// Runs the repository and LFS reconcilers. They share one job because each tick costs SQL writes.
 #[derive(Default, Serialize, Deserialize)]
@@ -27,9 +28,22 @@ impl Job for SweepSessions {
     const NAME: &'static str = "session.sweep";
 }
 
+impl RepositoryKey {
+    /// Returns a query for the repository's owner, to whom its jobs and events are charged.
+    pub fn owner_query(self) -> Statement {
+        sql!("SELECT owner_id FROM repositories WHERE id = $1", self)
+    }
+}
+
 impl Forge {
     /// Registers the domain's job handlers and cron jobs.
     pub fn register_jobs(&self, registry: &mut Registry) {
+        registry.set_owner_query(|id| {
+            sql!(
+                "SELECT owner_id FROM repositories WHERE storage = $1",
+                id.to_string()
+            )
+        });
         self.blobs.register_jobs(registry);
         registry.register(self.repositories.clone(), PurgeRepository::run);
         registry.schedule(

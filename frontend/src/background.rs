@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use platform_jobs::Worker;
 use tokio_util::sync::CancellationToken;
 
-use crate::limits::FLUSH_INTERVAL;
+use crate::limits::{DISK_INTERVAL, FLUSH_INTERVAL};
 use crate::schema::Migrator;
 
 /// Runs until the future is dropped.
@@ -25,11 +25,25 @@ pub(crate) async fn run(state: &AppState, modules: &[Box<dyn Module>], migrator:
     };
     tokio::join!(
         periodic,
+        balance_disk(state),
         join_all(modules.iter().map(|module| module.run_background())),
         state.forge.audit.run(),
         state.git.run_maintenance(),
         state.forge.blobs.run_cache_eviction()
     );
+}
+
+/// Keeps the caches and indexes within the disk budget.
+async fn balance_disk(state: &AppState) {
+    loop {
+        let disk = state.config.disk.clone();
+        // It fails only at shutdown, or by a panic that is logged.
+        let _ = runtime::run_blocking(&*state.runtime.tasks, "balance the disk", move || {
+            disk.balance(0)
+        })
+        .await;
+        state.runtime.clock.sleep(DISK_INTERVAL).await;
+    }
 }
 
 /// Writes what the modules have gathered in memory.

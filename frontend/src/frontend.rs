@@ -111,6 +111,7 @@ impl Frontend {
         let worker = worker.with_role(state.config.job_role);
         let worker = worker.with_location(state.reads.readers().cloned());
         let worker = worker.with_backlog(state.backlog.clone());
+        let worker = worker.with_scheduler(state.scheduler.clone());
         worker.register_metrics(&mut metrics);
         let checks = modules.iter().flat_map(|module| module.push_checks());
         state.git.set_push_checks(checks.collect());
@@ -122,7 +123,10 @@ impl Frontend {
         let metrics = Arc::new(metrics);
         let metrics_route = access.routes(Arc::clone(&metrics));
         Self {
-            router: reads.wrap(router::build(&state, &modules, &migrator, metrics_route)),
+            router: router::measured(
+                &state,
+                reads.wrap(router::build(&state, &modules, &migrator, metrics_route)),
+            ),
             metrics,
             modules: modules.into(),
             migrator,

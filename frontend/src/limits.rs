@@ -53,3 +53,6 @@ pub const MIGRATION_REPORT_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long a request waits for pending migrations, which covers a single node's own upgrade.
 pub const MIGRATION_WAIT: Duration = Duration::from_secs(5);
+
+/// How often the disk budget is divided again.
+pub(crate) const DISK_INTERVAL: Duration = Duration::from_secs(1);

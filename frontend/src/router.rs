@@ -7,9 +7,10 @@ use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
 use frontend_core::permission::redirect_former_name;
-use frontend_core::routing::{ApiRouter, extension};
+use frontend_core::routing::{ApiRouter, extension, get};
 use frontend_core::setup::RepositorySetups;
 use frontend_core::{AppState, Module, Overlay};
+use platform_resources::Work;
 use tower::ServiceExt;
 
 use crate::schema::{Migrator, require_tables};
@@ -70,6 +71,7 @@ pub(crate) fn build(
             )
             .merge(openapi::routes(description))
             .merge(health::routes(metrics))
+            .route("/robots.txt", get(|| async { include_str!("robots.txt") }))
             .layer(from_fn(frontend_repositories::go_import))
             .layer(from_fn_with_state(overlays.collect(), serve_overlays))
             .with_state(Arc::clone(state));
@@ -80,6 +82,14 @@ pub(crate) fn build(
         Some(gateways) => gateways.fallback_service(site),
         None => site,
     }
+}
+
+/// Runs each request as a [`Work`], which admission control charges to a tenant.
+pub(crate) fn measured(state: &AppState, site: Router) -> Router {
+    let scheduler = state.scheduler.clone();
+    let serve =
+        move |request: Request| Work::new(&scheduler).run(Box::pin(site.clone().oneshot(request)));
+    Router::new().fallback_service(tower::service_fn(serve))
 }
 
 /// Each overlay with its routes.

@@ -77,6 +77,9 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
         Some((first, rest)) if first == "packages" => {
             benches("packages", &[&tools::package_peers()?, rest].concat())
         }
+        Some((first, rest)) if first == "neighbours" => {
+            benches(first, &[&tools::gitea()?, rest].concat())
+        }
         Some((first, rest)) if first == "space" => {
             benches("space", &[&tools::space_peers()?, rest].concat())
         }

@@ -76,6 +76,7 @@ pub(crate) fn members() -> Result<Vec<Member>, String> {
 
 /// Crates whose name is not their path: the short names of the foundations.
 const OTHER_NAMES: &[(&str, &str)] = &[
+    ("base/allocator", "allocator"),
     ("base/boxed", "boxed"),
     ("base/kv", "kv"),
     ("base/objects", "objects"),

@@ -7,7 +7,7 @@ use std::sync::Barrier;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicU32};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use jepsen::harness::ADMINISTRATOR;
@@ -28,7 +28,7 @@ pub(super) fn first_byte(options: &Options, directory: &Path) -> Result<Report> 
     let mut rounds = Vec::new();
     for round in 0..options.rounds {
         let layer = Content::random(usize::from(options.layer_mib) << 20)?;
-        with_upstream(&layer, |url| {
+        with_upstream(&layer, f64::INFINITY, |url| {
             site.add_remote(&format!("r{round}"), "container", url)?;
             let direct = pull(&client::anonymous(url), "team/app", &layer)?;
             let image = format!("{ADMINISTRATOR}/r{round}/team/app");
@@ -65,7 +65,7 @@ pub(super) fn concurrent(options: &Options, directory: &Path) -> Result<Report> 
         )
         .map(drop)
     };
-    let requests = with_upstream(&layer, |url| {
+    let requests = with_upstream(&layer, f64::INFINITY, |url| {
         site.add_remote("remote", "container", url)?;
         thread::scope(|scope| {
             let threads = Vec::from_iter((0..clients).map(|_| scope.spawn(run_client)));
@@ -83,7 +83,7 @@ pub(super) fn concurrent(options: &Options, directory: &Path) -> Result<Report> 
 }
 
 /// Downloads and compares a layer. Returns the milliseconds until its first and its last byte.
-fn pull(target: &Target, image: &str, layer: &Content) -> Result<(f64, f64)> {
+pub(crate) fn pull(target: &Target, image: &str, layer: &Content) -> Result<(f64, f64)> {
     let path = format!("/v2/{image}/blobs/{}", layer.digest);
     let (mut buffer, started) = (vec![0; BLOCK_BYTES], Instant::now());
     Connection::open(target)?.send(Request::get(&path), |body| {
@@ -100,7 +100,11 @@ fn pull(target: &Target, image: &str, layer: &Content) -> Result<(f64, f64)> {
 }
 
 /// Runs `work` with the URL of a registry that has only `layer`, and returns its number of requests.
-fn with_upstream(layer: &Content, work: impl FnOnce(&str) -> Result<()>) -> Result<u32> {
+pub(crate) fn with_upstream(
+    layer: &Content,
+    bytes_per_second: f64,
+    work: impl FnOnce(&str) -> Result<()>,
+) -> Result<u32> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let address = listener.local_addr()?;
     let (requests, is_done) = (AtomicU32::new(0), AtomicBool::new(false));
@@ -113,7 +117,7 @@ fn with_upstream(layer: &Content, work: impl FnOnce(&str) -> Result<()>) -> Resu
             {
                 requests.fetch_add(1, SeqCst);
                 // A failure shows at the client.
-                drop(respond(&stream, layer));
+                drop(respond(&stream, layer, bytes_per_second));
             }
         });
         let result = work(&format!("http://{address}"));
@@ -124,7 +128,7 @@ fn with_upstream(layer: &Content, work: impl FnOnce(&str) -> Result<()>) -> Resu
     Ok(requests.into_inner())
 }
 
-fn respond(mut stream: &TcpStream, layer: &Content) -> io::Result<()> {
+fn respond(mut stream: &TcpStream, layer: &Content, bytes_per_second: f64) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let lines = BufReader::new(stream).lines().map_while(io::Result::ok);
     let request = String::from_iter(lines.take_while(|line| !line.is_empty()));
@@ -137,8 +141,17 @@ fn respond(mut stream: &TcpStream, layer: &Content) -> io::Result<()> {
         body.len()
     );
     stream.write_all(head.as_bytes())?;
-    match request.starts_with("HEAD") {
-        true => Ok(()),
-        false => stream.write_all(body),
+    let started = Instant::now();
+    for (index, block) in body
+        .chunks(1 << 20)
+        .enumerate()
+        .filter(|_| !request.starts_with("HEAD"))
+    {
+        thread::sleep(
+            Duration::from_secs_f64((index << 20) as f64 / bytes_per_second)
+                .saturating_sub(started.elapsed()),
+        );
+        stream.write_all(block)?;
     }
+    Ok(())
 }

@@ -2,7 +2,7 @@
 
 mod install;
 mod latency;
-mod layers;
+pub(crate) mod layers;
 mod rates;
 pub(crate) mod site;
 

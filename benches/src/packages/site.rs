@@ -120,7 +120,7 @@ impl Site {
     }
 
     /// Creates a public remote of the administrator.
-    pub(super) fn add_remote(&self, name: &str, package_type: &str, url: &str) -> Result<()> {
+    pub(crate) fn add_remote(&self, name: &str, package_type: &str, url: &str) -> Result<()> {
         let remote = json!({
             "name": name, "type": package_type, "kind": "remote", "visibility": "public",
             "url": url, "max_age_seconds": MAX_AGE_SECONDS,

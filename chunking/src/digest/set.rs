@@ -47,6 +47,11 @@ impl DigestSet {
     pub const SHA512: Self = Self::NONE.with(DigestKind::Sha512);
     /// Only MD5.
     pub const MD5: Self = Self::NONE.with(DigestKind::Md5);
+    /// The functions whose hashes package registries publish.
+    pub const CHECKSUMS: Self = Self::SHA256
+        .with(DigestKind::Sha1)
+        .with(DigestKind::Sha512)
+        .with(DigestKind::Md5);
     /// Every function.
     pub const ALL: Self = Self::NONE
         .with(DigestKind::Blake3)

@@ -96,6 +96,17 @@ impl Pipeline {
         }
     }
 
+    /// Computes no hash of the stream, for a caller that has them. That caller must set [`Manifest::blob`]. Call it
+    /// before the first piece.
+    pub fn skip_hashes(&mut self) {
+        self.board = Board::new(DigestSet::NONE);
+    }
+
+    /// Returns the chunks that have come out so far.
+    pub fn chunks(&self) -> &[ChunkRef] {
+        &self.refs
+    }
+
     /// Takes the next piece of the stream and returns the chunks that are
     /// finished: often none, and some only after later calls. The chunks of
     /// one call are never more than the piece and what was in flight.
@@ -154,9 +165,7 @@ impl Ending {
     pub fn summary(self) -> Summary {
         self.board.help_until_at_most(0, &mut Vec::new());
         let hashes = self.board.hashes();
-        let sha256 = hashes
-            .sha256
-            .expect("SHA-256 is among the hashes of every board");
+        let sha256 = hashes.sha256.unwrap_or_default();
         let manifest = Manifest {
             profile: self.profile,
             blob: BlobId::from_bytes(sha256),

@@ -6,7 +6,7 @@ use axum::response::{IntoResponse, Response};
 use ci_protocol::action_policy::ActionPolicy;
 use ci_protocol::extension::{ACTION_COMMIT_HEADER, ACTION_WARNING_HEADER};
 use domain::accounts::Published;
-use domain::{Repository, RepositoryKey, Viewer};
+use domain::{Repository, RepositoryKey};
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::error::error_chain;
 use frontend_core::limits::{ARCHIVE_LEVEL, ARCHIVE_PIECES};
@@ -188,7 +188,7 @@ impl ActionsModule {
         let cost = Cost::of_fetch(state.git.cache.stored_bytes(repository.storage));
         let permit = state
             .fetches
-            .enter(Tenant::of(&Viewer::Anonymous, peer), cost)
+            .enter(Tenant::unidentified(peer), cost)
             .await?;
         let view = View::open(&state.git, repository).await?;
         let commit = self

@@ -199,9 +199,20 @@ impl Artifacts {
         let blob = blob.filter(|_| archive.is_available(self.db.now()));
         let blob = blob.ok_or_else(|| archive.kind.missing())?;
         let state = &self.engine.state;
+        let tenant = match request.extensions.get::<Viewer>() {
+            Some(viewer) => Tenant::of(viewer, Peer::of(&request.extensions)),
+            None => {
+                let repository = state
+                    .forge
+                    .repositories
+                    .by_key(archive.repository_id)
+                    .await?;
+                Tenant::of_jobs(&repository.ok_or_else(|| archive.kind.missing())?)
+            }
+        };
         let permit = state
             .fetches
-            .enter(tenant(request), Cost::of_fetch(Some(blob.size)))
+            .enter(tenant, Cost::of_fetch(Some(blob.size)))
             .await?;
         let mut response =
             Box::pin(self.blobs.serve(&blob, &request.method, &request.headers)).await?;
@@ -226,10 +237,4 @@ impl Artifacts {
         }
         Ok(response.map(|body| permit.hold_while_streaming(&state.runtime, Body::new(body))))
     }
-}
-
-/// Returns the account or address whose share of the frontend a request counts against.
-pub(crate) fn tenant(request: &Parts) -> Tenant {
-    let viewer = request.extensions.get().unwrap_or(&Viewer::Anonymous);
-    Tenant::of(viewer, Peer::of(&request.extensions))
 }

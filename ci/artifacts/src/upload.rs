@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::body::Body;
 use ci_engine::RunningJob;
 use domain::Repository;
-use frontend_core::admission::Cost;
+use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::ApiError;
 use frontend_core::request::BodyStream;
 use frontend_ui::format::byte_size;
@@ -17,7 +17,7 @@ use platform_db::{Batch, Guard, SqlBuilder, Statement, ToValue, sql};
 use platform_jobs::Job;
 
 use crate::Artifacts;
-use crate::archive::{Archive, BLOCK, Kind, Result, State, select, tenant, without_nul};
+use crate::archive::{Archive, BLOCK, Kind, Result, State, select, without_nul};
 use crate::cleanup::Evict;
 use crate::limits::{DRAINED_BYTES, JOB_UPLOADS, RUN_ARTIFACTS, UPLOAD_BLOCKS, UPLOAD_TIMEOUT};
 use crate::quota::MakeRoom;
@@ -219,7 +219,7 @@ impl Artifacts {
             .engine
             .state
             .pushes
-            .enter(tenant(request), Cost::of_push(size))
+            .enter(Tenant::of_jobs(repository), Cost::of_push(size))
             .await?;
         let mut body = BodyStream::new(body, self.engine.state.runtime.clone());
         let result = Box::pin(self.store_block(repository, archive, name, size, &mut body)).await;

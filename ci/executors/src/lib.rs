@@ -107,7 +107,7 @@ pub enum SandboxSystem {
     ReadOnly,
 }
 
-/// The operator's settings for all jobs. The default has no limits and no Docker engine.
+/// The operator's settings for all jobs. The default has no Docker engine.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
     /// The address of the Docker API, such as `unix:///var/run/docker.sock`.
@@ -120,6 +120,10 @@ pub struct Settings {
     pub cpus: Option<f64>,
     /// The memory of each container, in bytes.
     pub memory: Option<u64>,
+    /// The memory of each sandbox, in bytes; 0 for no limit. `None` is seven eighths of the machine's.
+    pub sandbox_memory: Option<u64>,
+    /// The processes and threads of each sandbox; 0 for no limit.
+    pub sandbox_processes: u64,
     /// Directories that a sandbox must not see, such as the runner's and the server's data.
     pub hidden: Vec<PathBuf>,
     /// How sandboxes get the host's programs.

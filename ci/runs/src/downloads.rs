@@ -9,7 +9,6 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use ci_engine::{Engine, Error, Job, JobId, RunId};
 use ci_logs::Logs;
-use domain::Viewer;
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::request::{BaseUrl, Peer, set_file_policies};
@@ -134,7 +133,7 @@ async fn download(
         let message = "the URL's signature is wrong or has expired";
         return Err(ApiError::new(StatusCode::FORBIDDEN, message));
     };
-    let tenant = Tenant::of(&Viewer::Anonymous, Peer::of(&request.extensions));
+    let tenant = Tenant::unidentified(Peer::of(&request.extensions));
     let permit = state.fetches.enter(tenant, Cost::of_fetch(None)).await?;
     scope::require_exact().await;
     let response = match grant {

@@ -15,6 +15,7 @@ use storage_node_api::map::{self, CLUSTER_GROUP, ClusterMap, Copies, METADATA_GR
 use storage_node_api::node::NodeStatus;
 use storage_node_client::tier::Links;
 
+use super::collect;
 use super::status::NodeReport;
 use super::verdict::{Verdict, newest_replicas};
 
@@ -56,8 +57,27 @@ impl LinkedCluster {
     }
 }
 
+/// Writes the progress of a collection to the log.
+struct Logged;
+
+impl backup::Progress for Logged {
+    fn say(&self, line: &str) {
+        tracing::info!("garbage collection: {line}");
+    }
+}
+
 #[async_trait]
 impl ClusterSource for LinkedCluster {
+    async fn collect_garbage(&self) -> Result<(), ClusterError> {
+        Ok(collect::execute(
+            &*self.links,
+            collect::Order::Cycle { fast: true },
+            &self.runtime,
+            &Logged,
+        )
+        .await?)
+    }
+
     async fn report(&self) -> Result<ClusterReport, ClusterError> {
         let map = self.storage.map().await?;
         let responses = join_all(map.nodes.iter().map(|node| self.ask(node))).await;

@@ -136,6 +136,11 @@ pub(super) async fn serve(
     };
     config.frontend.mail = config.read_mail()?;
     config.frontend.keyring = config.secrets.open(&config.data)?;
+    config.frontend.probe = Some(|| platform_resources::Reading {
+        cpu: allocator::thread_time(),
+        bytes: allocator::thread_bytes(),
+    });
+    config.frontend.node_reserve_bytes = config.node.reserve_bytes;
     let checked = config.frontend.clone().validate()?;
     let storage = telemetry::trace_storage(storage);
     gauges::watch_directory(&config, &runtime, &mut registry)?;

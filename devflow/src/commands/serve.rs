@@ -46,6 +46,8 @@ async fn serve(mut config: Config, is_attached: bool) -> anyhow::Result<()> {
     };
     let answering = socket::answer(orders, tier);
     config.frontend.cache_directory = directory.below("cache")?;
+    config.frontend.is_beside_node = true;
+    config.frontend.blobs.reads_directly = config.node.cold.url.is_empty();
     // The directory's lock keeps other processes from SQLite, but not from PostgreSQL.
     let is_shared = alone.storage.is_on_postgres();
     let served = tokio::select! {

@@ -40,6 +40,23 @@ impl Repositories {
         Ok(())
     }
 
+    /// Returns the last measured size of the deleted repositories, and the end of the last window to restore one.
+    #[boxed::future]
+    pub async fn removed_size(&self) -> Result<(u64, Option<runtime::Timestamp>), DbError> {
+        let select = "SELECT CAST(coalesce(sum(s.total_bytes), 0) AS BIGINT) AS bytes, max(m.until) AS latest \
+             FROM removals m LEFT JOIN repository_sizes s ON s.repository_id = m.thing WHERE m.kind = $1";
+        self.db.fetch_one(sql!(select, KIND)).await
+    }
+
+    /// Ends the window to restore every deleted repository, and starts purging them. The reconciler finishes.
+    #[boxed::future]
+    pub async fn purge_all_removed(&self) -> Result<(), DbError> {
+        let expire =
+            "UPDATE removals SET until = $2 WHERE kind = $1 AND state = 'removed' AND until > $2";
+        self.db.execute(sql!(expire, KIND, self.db.now())).await?;
+        self.purge_due(&mut Reconciled::default()).await
+    }
+
     /// The write from which there is no return: of a purge and a restore one wins.
     async fn begin_purge(&self, removed: &RemovedRepository) -> Result<(), PurgeError> {
         let mark = Statement::new(

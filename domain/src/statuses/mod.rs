@@ -159,4 +159,8 @@ pub struct StatusSet {
 
 impl Event for StatusSet {
     const NAME: &'static str = "status.set";
+
+    fn owner(&self) -> Option<platform_db::Statement> {
+        Some(self.repository.owner_query())
+    }
 }

@@ -11,8 +11,8 @@ use frontend_core::cluster::ClusterSource;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons::{
-    LuBookMarked, LuBuilding2, LuGauge, LuHardDrive, LuListChecks, LuLock, LuScrollText, LuServer,
-    LuUsers,
+    LuActivity, LuBookMarked, LuBuilding2, LuGauge, LuHardDrive, LuListChecks, LuLock,
+    LuScrollText, LuServer, LuUsers,
 };
 use git_store::PushCheck;
 use platform_db::Schema;
@@ -22,6 +22,7 @@ use crate::cluster::Cluster;
 use crate::limits::{SAMPLE_INTERVAL, SIZE_SWEEP_INTERVAL};
 use crate::quotas::push::{GitQuota, MeasureSizes};
 use crate::schema::{ACCOUNT_ROWS, SCHEMA};
+use crate::storage::reclaim::Reclaimer;
 use crate::storage::sample::TakeSample;
 use crate::{api, audit, pages, quotas, reference, storage};
 
@@ -32,6 +33,7 @@ pub struct AdminModule {
     cluster: Cluster,
     warnings: pages::Warnings,
     git_quota: Arc<GitQuota>,
+    reclaimer: Arc<Reclaimer>,
 }
 
 impl AdminModule {
@@ -40,6 +42,7 @@ impl AdminModule {
         Self {
             state: Arc::clone(state),
             cluster: Cluster::default(),
+            reclaimer: Reclaimer::new(state),
             warnings: pages::Warnings::default(),
             git_quota: Arc::new(GitQuota::new(state.forge.quotas.clone())),
         }
@@ -86,6 +89,7 @@ impl Module for AdminModule {
             .merge(storage::page::routes())
             .merge(reference::routes())
             .layer(extension(self.warnings.clone()))
+            .layer(extension(self.reclaimer.clone()))
             .layer(extension(self.cluster.clone()))
     }
 
@@ -119,6 +123,7 @@ impl Module for AdminModule {
             (40, "Repositories", "/-/admin/repos", LuBookMarked),
             (70, "Audit log", "/-/admin/audit", LuScrollText),
             (75, "Jobs", "/-/admin/jobs", LuListChecks),
+            (77, "Load", "/-/admin/load", LuActivity),
             (80, "Cluster", "/-/admin/cluster", LuServer),
             (85, "Storage", "/-/admin/storage", LuHardDrive),
         ];
@@ -145,6 +150,12 @@ impl Module for AdminModule {
 
     fn assets(&self) -> Vec<Asset> {
         vec![Asset::style(include_str!("admin.css"))]
+    }
+
+    async fn run_background(&self) {
+        if let Some(cluster) = &self.cluster.0 {
+            self.reclaimer.run(&**cluster).await;
+        }
     }
 
     async fn flush(&self) {

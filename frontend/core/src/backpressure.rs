@@ -1,5 +1,5 @@
-//! Back-pressure from the job queue: while its backlog is full, requests that add jobs wait, and are
-//! refused if it stays full.
+//! Back-pressure from the job queue: while its backlog is full, the requests of the tenants that
+//! filled it wait, and are refused if it stays full.
 //!
 //! A request is held before it takes a permit or changes anything, so it delays no read and can be
 //! repeated. Signing in, administration and settings are never held: they may be what ends the flood.
@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use axum::extract::Request;
 use domain::{Failure, Viewer};
+use platform_resources::TenantId;
 
 use crate::AppState;
 use crate::error::ToFailure;
@@ -47,10 +48,16 @@ impl ToFailure for BacklogFull {
 }
 
 impl AppState {
+    /// Returns whether the job backlog is full for a viewer.
+    pub fn is_backlog_full(&self, viewer: &Viewer) -> bool {
+        self.backlog.is_full(&requesters(viewer))
+    }
+
     /// Waits until the job backlog has room, for at most `job_backlog_wait_seconds`.
     #[boxed::future]
-    pub async fn wait_for_backlog(&self) -> Result<(), BacklogFull> {
-        if !self.backlog.is_full() {
+    pub async fn wait_for_backlog(&self, viewer: &Viewer) -> Result<(), BacklogFull> {
+        let requesters = requesters(viewer);
+        if !self.backlog.is_full(&requesters) {
             return Ok(());
         }
         let longest = Duration::from_secs(self.config.job_backlog_wait_seconds).min(MAX_WAIT);
@@ -58,9 +65,20 @@ impl AppState {
             return Err(BacklogFull);
         }
         tokio::select! {
-            () = self.backlog.wait_for_room() => Ok(()),
+            () = self.backlog.wait_for_room(&requesters) => Ok(()),
             () = self.runtime.clock.sleep(longest) => Err(BacklogFull),
         }
+    }
+}
+
+/// Returns the tenants under which a viewer's jobs are counted. Those of a push count under the pusher's account.
+fn requesters(viewer: &Viewer) -> [TenantId; 2] {
+    match viewer {
+        Viewer::SignedIn(it) => {
+            [it.user.id, it.user.job.map_or(it.user.id, |job| job.owner)].map(|id| TenantId(id.0))
+        }
+        Viewer::DeployKey(key) => [TenantId(key.by.0); 2],
+        Viewer::Anonymous => [TenantId::ANONYMOUS; 2],
     }
 }
 

@@ -12,6 +12,11 @@ pub type ClusterError = Box<dyn std::error::Error + Send + Sync>;
 pub trait ClusterSource: Debug + Send + Sync {
     /// Asks every node. A node that does not respond in a few seconds is reported as down.
     async fn report(&self) -> Result<ClusterReport, ClusterError>;
+
+    /// Runs a cycle of garbage collection without pauses, and waits for its end.
+    async fn collect_garbage(&self) -> Result<(), ClusterError> {
+        Err("this frontend cannot start a garbage collection".into())
+    }
 }
 
 /// The state of a cluster.

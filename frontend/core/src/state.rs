@@ -5,18 +5,19 @@ use domain::Forge;
 use git_store::{CacheError, GitStore};
 use platform_blobs::Blobs;
 use platform_jobs::Backlog;
+use platform_resources::Scheduler;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
 use crate::Endpoints;
-use crate::admission::{Admission, Limits};
+use crate::admission::{Admission, Limits, RateLimits};
 use crate::auth::{FailureBudget, PasswordDirectory, Throttle};
 use crate::config::CheckedConfig;
-use crate::limits::GIT_QUEUE_TIMEOUT;
 use crate::metrics::Metrics;
 use crate::reads::Reads;
 use crate::signed_token::SigningSecret;
+use crate::space::Space;
 
 /// The services that all modules of a frontend share.
 #[derive(Debug, boxed::ThreadSafe)]
@@ -47,6 +48,12 @@ pub struct AppState {
     pub pushes: Admission,
     /// Admission control for all other requests.
     pub requests: Admission,
+    /// The measured usage of tenants, which orders all queues.
+    pub scheduler: Scheduler,
+    /// The hourly request counts of clients.
+    pub rate_limits: RateLimits,
+    /// The free space for content, and the content that can give it back.
+    pub space: Space,
     /// The backlog of the job queue, which holds back changes when it is full.
     pub backlog: Backlog,
     /// The addresses that the frontend listens on, once it serves.
@@ -75,6 +82,9 @@ impl AppState {
         registry: &mut Registry,
     ) -> Result<Arc<Self>, CacheError> {
         let metrics = Metrics::register(registry);
+        let cores = std::thread::available_parallelism().map_or(1, |it| it.get() as u32);
+        let scheduler = Scheduler::new(Arc::clone(&runtime.clock), cores, config.probe);
+        let runtime = scheduler.wrap(runtime);
         let domains = config.domains.iter();
         let domains =
             domains.map(|(owner, domain)| (owner.to_ascii_lowercase(), DedupDomain(*domain)));
@@ -99,12 +109,19 @@ impl AppState {
         let admission = |kind, capacity| {
             let limits = Limits::of(capacity, config.tenant_share_percent);
             let clock = Arc::clone(&runtime.clock);
-            Admission::new(limits, metrics.admission.of(kind), clock)
+            Admission::new(limits, metrics.admission.of(kind), clock).with_scheduler(&scheduler)
         };
         Ok(Arc::new(Self {
-            fetches: admission("fetch", config.concurrent_fetches).with_timeout(GIT_QUEUE_TIMEOUT),
-            pushes: admission("push", config.concurrent_pushes).with_timeout(GIT_QUEUE_TIMEOUT),
+            fetches: admission("fetch", config.concurrent_fetches).for_transfers(),
+            pushes: admission("push", config.concurrent_pushes).for_transfers(),
             requests: admission("request", config.concurrent_requests),
+            rate_limits: RateLimits::new(
+                config.rate_limits,
+                Arc::clone(&runtime.clock),
+                scheduler.clone(),
+            ),
+            scheduler,
+            space: Space::default(),
             backlog: Backlog::new(config.job_backlog_limit),
             reads: Reads::new(
                 Duration::from_secs(config.local_reads_seconds),
@@ -124,6 +141,15 @@ impl AppState {
             secret: SigningSecret::default(),
             failure_budget: FailureBudget::default(),
         }))
+    }
+
+    /// Creates a pool for an expensive step, such as rendering. One tenant can use all `count` workers.
+    pub fn workers(&self, kind: &'static str, count: u32) -> Admission {
+        let (metrics, clock) = (
+            self.metrics.admission.of(kind),
+            Arc::clone(&self.runtime.clock),
+        );
+        Admission::new(Limits::of_workers(count), metrics, clock).with_scheduler(&self.scheduler)
     }
 
     /// Returns the deduplication domain in which an owner's new content is stored.

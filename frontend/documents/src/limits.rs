@@ -17,8 +17,8 @@ pub const MAX_OUTPUT_BYTES: usize = 32 << 20;
 /// The most memory of one child process, in bytes.
 pub const MAX_CHILD_MEMORY_BYTES: u64 = 768 << 20;
 
-/// The most tasks that run at once. A frontend with fewer cores runs one for each, but at least two.
-pub const MAX_RUNNING_TASKS: usize = 4;
+/// The most tasks of a tenant that run at once. A frontend with fewer cores runs one for each, but at least two.
+pub const MAX_RUNNING_TASKS: u32 = 4;
 
 /// The longest that a task waits for its turn.
 pub const QUEUE_TIMEOUT: Duration = Duration::from_secs(20);

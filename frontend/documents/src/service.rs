@@ -7,9 +7,10 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use frontend_content::{SizedCache, Weight, sized_cache};
 use frontend_core::AppState;
+use frontend_core::admission::Admission;
 use http::request::Parts;
+use platform_resources::Work;
 use runtime::{BoxFuture, Runtime};
-use tokio::sync::Semaphore;
 
 use crate::limits::{CACHE_BYTES, DEADLINE, MAX_RUNNING_TASKS, QUEUE_TIMEOUT};
 use crate::{Failure, Renderer, Task};
@@ -27,7 +28,7 @@ pub struct Documents {
 
 struct Queue {
     renderer: Box<dyn Renderer>,
-    turns: Semaphore,
+    workers: Admission,
     results: SizedCache<(Task, String), Outcome>,
 }
 
@@ -48,11 +49,23 @@ impl fmt::Debug for Documents {
 
 impl Documents {
     /// Creates the service with an empty cache.
-    pub fn new(runtime: &Runtime, renderer: impl Renderer + 'static) -> Self {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    pub fn new(state: &AppState, renderer: impl Renderer + 'static) -> Self {
+        let workers = state.workers(
+            "render",
+            state.scheduler.cores().clamp(2, MAX_RUNNING_TASKS),
+        );
+        Self::with_workers(&state.runtime, workers, renderer)
+    }
+
+    /// Like [`new`](Self::new), without a frontend.
+    pub fn with_workers(
+        runtime: &Runtime,
+        workers: Admission,
+        renderer: impl Renderer + 'static,
+    ) -> Self {
         let queue = Queue {
             renderer: Box::new(renderer),
-            turns: Semaphore::new(cores.clamp(2, MAX_RUNNING_TASKS)),
+            workers: workers.with_timeout(QUEUE_TIMEOUT),
             results: sized_cache(CACHE_BYTES),
         };
         Self {
@@ -80,14 +93,10 @@ impl Documents {
         let queue = self.queue.as_ref().ok_or_else(missing)?;
         let clock = &self.runtime.clock;
         let render = async {
-            let _turn = tokio::select! {
-                biased;
-                turn = queue.turns.acquire() => turn,
-                () = clock.sleep(QUEUE_TIMEOUT) => {
-                    return Err(Failure::unavailable("the server is busy; try again later"));
-                }
-            };
-            let input = load.await?;
+            let permit = queue.workers.enter_step().await;
+            let _permit =
+                permit.map_err(|_| Failure::unavailable("the server is busy; try again later"))?;
+            let (input, started) = (load.await?, clock.monotonic());
             let result = tokio::select! {
                 biased;
                 () = clock.sleep(DEADLINE) => {
@@ -95,6 +104,9 @@ impl Documents {
                 }
                 result = queue.renderer.render(task, input) => result,
             };
+            if let Some(work) = Work::current() {
+                work.charge(clock.monotonic().saturating_sub(started));
+            }
             match result {
                 Ok(output) => Ok(Arc::new(Outcome(Ok(output.into())))),
                 Err(Failure::Refused(reason)) => Ok(Arc::new(Outcome(Err(reason)))),

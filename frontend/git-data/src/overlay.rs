@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use domain::{Repository, Viewer};
+use domain::Repository;
 use frontend_core::admission::{Cost, Permit, Tenant};
 use frontend_core::request::Peer;
 use git_id::ObjectId;
@@ -100,7 +100,7 @@ impl GitData {
             bytes += found.values().map(|it| it.header.size).sum::<u64>();
             if bytes > SMALL_OVERLAY_BYTES && permit.is_none() {
                 // All large overlays share one tenant, which bounds their memory together.
-                let tenant = Tenant::of(&Viewer::Anonymous, Peer::of(&Default::default()));
+                let tenant = Tenant::unidentified(Peer::of(&Default::default()));
                 let cost = Cost::of_fetch(Some(MAX_PENDING_BYTES));
                 permit = Some(self.state.fetches.enter(tenant, cost).await?);
             }

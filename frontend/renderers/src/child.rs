@@ -21,6 +21,8 @@ fn run(task: Task) -> io::Result<ExitCode> {
         MAX_CHILD_MEMORY_BYTES,
     )?;
     limit(Resource::Core, 0, 0)?;
+    // Pages go first. If the system refuses, the document is rendered all the same.
+    let _ = rustix::process::nice(5);
     // Without new descriptors, no file or socket can be opened.
     limit(Resource::Nofile, 0, 0)?;
     let mut input = Vec::new();

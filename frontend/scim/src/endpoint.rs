@@ -7,7 +7,6 @@ use axum::extract::{Path, Request};
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
-use domain::Viewer;
 use domain::audit::Actor;
 use frontend_core::AppState;
 use frontend_core::admission::{Cost, Tenant};
@@ -55,7 +54,7 @@ async fn serve(
     let admission = async {
         let permit = state
             .requests
-            .enter(Tenant::of(&Viewer::Anonymous, peer), Cost::ONE)
+            .enter(Tenant::unidentified(peer), Cost::ONE)
             .await?;
         Ok::<_, ScimError>((permit, module.authenticate(&parts.headers).await?))
     };

@@ -6,7 +6,7 @@
 use http::{Method, Uri};
 
 /// The routes that need no storage, or report on it.
-const PROBES: [&str; 3] = ["/healthz", "/readyz", "/metrics"];
+const PROBES: [&str; 4] = ["/healthz", "/readyz", "/metrics", "/robots.txt"];
 
 /// The paths below which nothing is scoped: administration, sign-in flows, runners and event streams.
 const UNSCOPED: [&str; 13] = [

@@ -34,6 +34,7 @@ mod pages;
 mod partial;
 mod parts;
 mod push_checks;
+mod rate_limits;
 mod renames;
 mod repository_search;
 mod rest;

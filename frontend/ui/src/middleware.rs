@@ -6,7 +6,7 @@ use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::{Extension, Router};
 use domain::audit::Actor;
-use frontend_core::admission::{Cost, Tenant};
+use frontend_core::admission::{Cost, Permit, Tenant};
 use frontend_core::api::ApiError;
 use frontend_core::auth::{ENROLL_PATH, PASSWORD_PATH, Session, set_form_cookie};
 use frontend_core::backpressure::is_held_form;
@@ -132,22 +132,46 @@ fn required_page(user: &domain::User) -> Option<&'static str> {
     }
 }
 
+/// Returns whether an anonymous request for a path is a step of signing in, signing up or recovering an account.
+fn is_sign_in(path: &str) -> bool {
+    matches!(path.split('/').nth(1), Some("login" | "user"))
+}
+
+async fn admit(
+    visitor: &Visitor,
+    tenant: Tenant,
+    request: &mut Request,
+) -> Result<Permit, PageError> {
+    let state = visitor.state();
+    let is_deletion = visitor.viewer.user().is_some() && state.space.note_deletion(request);
+    if is_held_form(&visitor.viewer, request) {
+        if !is_deletion {
+            state.space.check()?;
+        }
+        state.wait_for_backlog(&visitor.viewer).await?;
+    }
+    let cost = Cost::of_request(request.uri().path(), request.body().size_hint().upper());
+    Ok(state.requests.enter(tenant, cost).await?)
+}
+
 async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Response {
     if let Some(refusal) = request.extensions().get::<ReadOnly>() {
         return PageError::new(StatusCode::SERVICE_UNAVAILABLE, refusal.to_string()).page(visitor);
     }
-    if is_held_form(&visitor.viewer, &request)
-        && let Err(refused) = visitor.state().wait_for_backlog().await
-    {
-        return PageError::from(refused).page(visitor);
-    }
     let peer = Peer::of(request.extensions());
     let actor = Actor::new(&visitor.viewer, Some(peer.0));
-    let tenant = Tenant::of(&visitor.viewer, peer);
-    let cost = Cost::of_request(request.uri().path(), request.body().size_hint().upper());
-    let permit = match visitor.state().requests.enter(tenant, cost).await {
+    let tenant = match visitor.viewer.user().is_none() && is_sign_in(request.uri().path()) {
+        true => Tenant::unidentified(peer),
+        false => Tenant::of(&visitor.viewer, peer),
+    };
+    if let Err(limited) = visitor.state().rate_limits.count(tenant) {
+        let mut response = PageError::from(limited).page(visitor);
+        limited.set_headers(response.headers_mut());
+        return response;
+    }
+    let permit = match admit(visitor, tenant, &mut request).await {
         Ok(permit) => permit,
-        Err(refused) => return PageError::from(refused).page(visitor),
+        Err(refused) => return refused.page(visitor),
     };
     request.extensions_mut().insert(visitor.viewer.clone());
     request.extensions_mut().insert(visitor.clone());

@@ -3,6 +3,7 @@ use std::io;
 use std::sync::Arc;
 
 use git_wire::ProtocolError;
+use platform_resources::DiskFull;
 
 /// Why a repository could not be read or a push not begun.
 #[derive(Debug, thiserror::Error)]
@@ -25,6 +26,9 @@ pub enum RepositoryError {
         #[source]
         source: Box<dyn Error + Send + Sync>,
     },
+    /// There is no room for a pack.
+    #[error("{}", DiskFull)]
+    Full,
     /// Whoever asks had the right when the conversation began, and has lost it.
     #[error("you may not read this repository any more")]
     Denied,
@@ -40,6 +44,9 @@ pub enum CommitError {
         #[source]
         source: Box<dyn Error + Send + Sync>,
     },
+    /// Nothing was changed, for lack of room.
+    #[error("the push was not stored: {}", DiskFull)]
+    Full,
     /// It may or may not have been committed.
     #[error("the push may or may not have been stored: fetch to see, then push again")]
     Unknown {

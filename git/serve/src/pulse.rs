@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use platform_resources::metered;
 
 use crate::{Output, ServeError};
 
@@ -90,7 +91,7 @@ impl Pulse {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ServeError> {
         let cancel = self.cancel_on_drop();
-        let mut work = tokio::task::spawn_blocking(work);
+        let mut work = tokio::task::spawn_blocking(metered(work));
         let done = tokio::select! {
             done = &mut work => done,
             never = self.beat(output, keepalive) => match never {},

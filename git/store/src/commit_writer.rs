@@ -203,6 +203,8 @@ impl CommitWriteError {
             ) => Failure::Forbidden,
             Self::Rejected(_) => Failure::Conflict,
             Self::Push(PushPackError::Failed(error)) => match error {
+                ServeError::Commit(CommitError::Full)
+                | ServeError::Repository(RepositoryError::Full) => Failure::Full,
                 ServeError::Commit(CommitError::Unknown { .. }) => Failure::Uncertain,
                 ServeError::Commit(CommitError::NotStored { .. })
                 | ServeError::Repository(RepositoryError::Unavailable { .. }) => {

@@ -10,6 +10,8 @@ use git_serve::{Policy, ReceivePolicy, UploadPolicy};
 pub struct Config {
     /// The directory of the pack cache and of quarantined pushes.
     pub cache_directory: PathBuf,
+    /// The budget of that directory.
+    pub disk: platform_resources::Disk,
     /// The size limit of the pack cache.
     pub cache_bytes: u64,
     /// The size limit of generated packs that several clients share.

@@ -306,6 +306,7 @@ impl git_serve::Repository for StorageRepository {
 /// Returns a function that maps a cache error to git-serve's transient or permanent error.
 pub(crate) fn repository_error(action: &'static str) -> impl Fn(CacheError) -> RepositoryError {
     move |error| match error.failure() {
+        domain::Failure::Full => RepositoryError::Full,
         domain::Failure::Internal => RepositoryError::Broken {
             action,
             source: error.into(),

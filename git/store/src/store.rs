@@ -41,10 +41,12 @@ impl GitStore {
         metrics: Metrics,
     ) -> Result<Self, CacheError> {
         let commits = Commits::new(Arc::clone(&storage), runtime.clone());
-        let cache = PackCache::open(&config, storage, runtime, &metrics)?;
+        let cache = Arc::new(PackCache::open(&config, storage, runtime, &metrics)?);
+        config.disk.add(cache.clone());
+        config.disk.add(cache.answers.clone());
         Ok(Self {
             config,
-            cache: Arc::new(cache),
+            cache,
             names: NameCache::default(),
             results: git_services::Cache::default(),
             forge,

@@ -8,7 +8,7 @@ use futures_util::future::{Either, select};
 use git_pack::{Objects, ReadError};
 use git_serve::RefSnapshot;
 use git_services::{ArchiveError, CachedServices};
-use runtime::{AnyValue, Runtime, run_blocking};
+use runtime::{AnyValue, run_blocking};
 
 use crate::cache::{CacheError, Entry};
 use crate::limits::READ_TIMEOUT;
@@ -22,8 +22,6 @@ pub struct View {
     entry: Arc<Entry>,
     cache: Arc<PackCache>,
     results: git_services::Cache,
-    /// The threads that read objects, if not the usual ones.
-    threads: Option<Runtime>,
 }
 
 /// An error while reading a repository.
@@ -73,7 +71,6 @@ impl View {
             entry,
             cache: Arc::clone(&store.cache),
             results: store.results.clone(),
-            threads: None,
         })
     }
 
@@ -109,12 +106,6 @@ impl View {
         self.run_with_timeout(READ_TIMEOUT, work)
     }
 
-    /// Makes the view read objects on other threads, such as those of [`Runtime::in_background`].
-    pub fn on_threads(mut self, threads: Runtime) -> Self {
-        self.threads = Some(threads);
-        self
-    }
-
     /// Like [`View::run`], with a custom time limit.
     pub fn run_with_timeout<T: Send + 'static>(
         &self,
@@ -144,9 +135,8 @@ impl View {
                 cancel: &cancel,
             })
         };
-        let threads = self.threads.as_ref().unwrap_or(&self.cache.runtime);
         let mut reading = pin!(async {
-            let read = run_blocking(&*threads.tasks, "read objects", task).await;
+            let read = run_blocking(&*self.cache.runtime.tasks, "read objects", task).await;
             read.map_err(|_| CacheError::ShuttingDown)
         });
         let timer = self.cache.runtime.clock.sleep(timeout);

@@ -1,15 +1,15 @@
 //! The routes that describe the server, and Markdown.
 
+use axum::Extension;
 use axum::extract::Request;
 use axum::response::Response;
+use frontend_core::admission::RateStatus;
 use frontend_core::config::PasswordPolicy;
 use frontend_core::request::read_body;
 use frontend_markup::limits::MAX_MARKDOWN_BYTES;
 use frontend_repositories::render_markdown;
 use github_core::models::Links;
-use github_core::{
-    Body, Context, ENTERPRISE_VERSION, Error, RATE_LIMIT, Result, Routes, ok, rate_limit_reset,
-};
+use github_core::{Body, Context, ENTERPRISE_VERSION, Error, Result, Routes, ok};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -80,9 +80,10 @@ async fn meta(cx: Context) -> Response {
     }))
 }
 
-async fn rate_limit(cx: Context) -> Response {
-    let reset = rate_limit_reset(&cx.state);
-    let quota = json!({ "limit": RATE_LIMIT, "remaining": RATE_LIMIT, "used": 0, "reset": reset });
+async fn rate_limit(Extension(status): Extension<RateStatus>) -> Response {
+    let RateStatus { limit, used, reset } = status;
+    let quota =
+        json!({ "limit": limit, "remaining": status.remaining(), "used": used, "reset": reset });
     let resources = json!({ "core": quota, "graphql": quota, "search": quota });
     ok(&json!({ "resources": resources, "rate": quota }))
 }

@@ -27,7 +27,6 @@ pub use frontend_core::api::Unsupported;
 pub use frontend_core::request::encode_path;
 pub use input::{Body, Direction, Nulls, Patch, Query, comma_list};
 pub use media::Media;
-pub use middleware::{RATE_LIMIT, rate_limit_reset};
 pub use module::GithubModule;
 pub use node_id::NodeId;
 pub use paging::Paging;

@@ -1,15 +1,12 @@
 //! What all responses share: error bodies, entity tags and GitHub's headers.
 
-use std::sync::Arc;
-
 use axum::body::{Body, HttpBody as _, to_bytes};
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use domain::Viewer;
 use domain::permissions::Means;
 use domain::tokens::{Category, Level, TokenPermission};
-use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use http::{HeaderValue, StatusCode, header};
 use serde_json::json;
@@ -18,9 +15,6 @@ use crate::error::is_invalid_path;
 use crate::media::{add_version, asks_for_v3};
 use crate::module::{MatchedRoute, ROUTE_LIST};
 use crate::{ENTERPRISE_VERSION, Error, REST_PREFIX};
-
-/// The hourly quota that is reported. It is never used up: admission control limits load instead.
-pub const RATE_LIMIT: u64 = 5000;
 
 /// The largest response that gets an entity tag.
 const TAGGED_BYTES: usize = 8 << 20;
@@ -72,11 +66,6 @@ const SCOPES: [(&str, Level, Need); 11] = [
 enum Need {
     All(Category),
     One(TokenPermission),
-}
-
-/// Returns the end of the current hour, in seconds since the Unix epoch.
-pub fn rate_limit_reset(state: &AppState) -> u64 {
-    (state.forge.db.now().seconds() + 1).next_multiple_of(3600)
 }
 
 /// Adds the token's scopes, the media type's version and the entity tag. It runs after authentication.
@@ -150,11 +139,7 @@ async fn tag(response: Response, known_tags: Option<HeaderValue>) -> Response {
 }
 
 /// Gives errors GitHub's form and adds the fixed headers. It runs around authentication.
-pub(crate) async fn translate(
-    State(state): State<Arc<AppState>>,
-    request: Request,
-    next: Next,
-) -> Response {
+pub(crate) async fn translate(request: Request, next: Next) -> Response {
     let route = request.extensions().get::<MatchedRoute>().cloned();
     let (method, uri) = (request.method().clone(), request.uri().clone());
     let mut response = next.run(request).await;
@@ -201,13 +186,9 @@ pub(crate) async fn translate(
         ("x-github-enterprise-version", ENTERPRISE_VERSION),
         ("x-github-media-type", "github.v3"),
         ("x-ratelimit-resource", resource),
-        ("x-ratelimit-used", "0"),
     ] {
         headers.insert(name, HeaderValue::from_static(value));
     }
-    headers.insert("x-ratelimit-limit", RATE_LIMIT.into());
-    headers.insert("x-ratelimit-remaining", RATE_LIMIT.into());
-    headers.insert("x-ratelimit-reset", rate_limit_reset(&state).into());
     if let Some(id) = headers.get("x-request-id").cloned() {
         headers.insert("x-github-request-id", id);
     }
@@ -219,9 +200,12 @@ pub(crate) async fn translate(
 
 /// Replaces a response, but keeps the headers that other middleware has added.
 fn replace(response: &mut Response, replacement: Response) {
-    let (parts, body) = replacement.into_parts();
+    let (mut parts, body) = replacement.into_parts();
     *response.status_mut() = parts.status;
     *response.body_mut() = body;
     response.headers_mut().remove(header::CONTENT_LENGTH);
+    if response.headers().contains_key(header::RETRY_AFTER) {
+        parts.headers.remove(header::RETRY_AFTER);
+    }
     response.headers_mut().extend(parts.headers);
 }

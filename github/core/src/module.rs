@@ -56,7 +56,7 @@ impl Module for GithubModule {
             .layer(from_fn_with_state(Arc::clone(state), redirect_former_name))
             .layer(from_fn(annotate));
         let router: Router = with_middleware(router, state)
-            .layer(from_fn_with_state(Arc::clone(state), translate))
+            .layer(from_fn(translate))
             .with_state(Arc::clone(state));
         let templates: Arc<[_]> = templates.into();
         let service = MapRequest::new(router, move |request: Request| resolve(&templates, request));

@@ -53,8 +53,9 @@ async fn respond(
     let json = match Plan::new(request) {
         Ok(plan) if plan.is_mutation => {
             scope::require_unscoped().await;
+            cx.github.state.space.check()?;
             // It holds a permit already, so it must not wait.
-            if cx.github.state.backlog.is_full() {
+            if cx.github.state.is_backlog_full(&cx.github.viewer) {
                 return Err(BacklogFull.into());
             }
             execute(&cx, &plan, Arc::new(Mutation)).await

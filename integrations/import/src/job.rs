@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use domain::{AccountId, DbError, Repository};
 use platform_db::{Batch, Db, sql};
-use platform_jobs::{Job, JobError, Progress};
+use platform_jobs::{Job, JobError, Lane, Progress};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +23,7 @@ pub(crate) struct RunImports {
 impl Job for RunImports {
     const NAME: &'static str = "import.run";
     const TIMEOUT: Duration = JOB_TIMEOUT;
+    const LANE: Lane = Lane::Own(4);
 
     fn dedup_key(&self) -> Option<String> {
         Some(self.owner.to_string())
@@ -38,6 +39,7 @@ pub(crate) struct RunUpdates {
 impl Job for RunUpdates {
     const NAME: &'static str = "import.update";
     const TIMEOUT: Duration = JOB_TIMEOUT;
+    const LANE: Lane = Lane::Own(4);
 
     fn dedup_key(&self) -> Option<String> {
         Some(self.owner.to_string())

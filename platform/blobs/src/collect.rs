@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::order::{Command, Refusal};
 use storage_node_api::{BlobOwner, OwnerId, Slot};
 
-use crate::limits::{COLLECT_BATCH, COLLECT_CONCURRENCY};
+use crate::limits::{COLLECT_BATCH, COLLECT_CONCURRENCY, SHORT_GRACE};
 use crate::schema::from_hex;
 use crate::session::close_session;
 use crate::{BlobError, Blobs};
@@ -39,7 +39,9 @@ impl Blobs {
         let schedule = self.0.config.collect_schedule.clone();
         registry.schedule(schedule, self.clone(), |blobs, Collect| async move {
             match blobs.is_ready().await? {
-                true => Ok(blobs.collect_batch(&mut Collected::default()).await?),
+                true => Ok(blobs
+                    .collect_batch(&mut Collected::default(), false)
+                    .await?),
                 false => Ok(Progress::Done),
             }
         });
@@ -51,13 +53,34 @@ impl Blobs {
     #[boxed::future]
     pub async fn collect(&self) -> Result<Collected, BlobError> {
         let mut collected = Collected::default();
-        while self.collect_batch(&mut collected).await? == Progress::More {}
+        while self.collect_batch(&mut collected, false).await? == Progress::More {}
         Ok(collected)
     }
 
-    async fn collect_batch(&self, collected: &mut Collected) -> Result<Progress, BlobError> {
+    /// Like [`collect`](Self::collect) for released blobs, with [`SHORT_GRACE`]. New uploads keep their grace period.
+    #[boxed::future]
+    pub async fn collect_released(&self) -> Result<Collected, BlobError> {
+        let mut collected = Collected::default();
+        while self.collect_batch(&mut collected, true).await? == Progress::More {}
+        Ok(collected)
+    }
+
+    /// Returns the size of the released blobs that wait for collection, and the end of the last grace period.
+    #[boxed::future]
+    pub async fn released(&self) -> Result<(u64, Option<Timestamp>), platform_db::DbError> {
+        let select = "SELECT CAST(coalesce(sum(size), 0) AS BIGINT) AS bytes, max(idle_since) AS latest FROM blobs \
+             WHERE idle_since >= 0 AND stored = 1 AND NOT EXISTS (SELECT 1 FROM blob_references WHERE blob_id = blobs.id)";
+        let (bytes, latest): (u64, Option<Timestamp>) = self.0.db.fetch_one(sql!(select)).await?;
+        Ok((bytes, latest.map(|it| it.plus(self.0.config.grace))))
+    }
+
+    async fn collect_batch(
+        &self,
+        collected: &mut Collected,
+        is_urgent: bool,
+    ) -> Result<Progress, BlobError> {
         let sessions = self.expire_sessions().await?;
-        let examined = self.bury_idle().await?;
+        let examined = self.bury_idle(is_urgent).await?;
         let blobs = self.remove_buried().await?;
         collected.sessions += sessions;
         collected.blobs += blobs;
@@ -120,13 +143,18 @@ impl Blobs {
 
     /// Replaces idle rows without references by tombstones; returns how many rows it examined.
     /// The batch checks every condition again, so the query may be arbitrarily old.
-    async fn bury_idle(&self) -> Result<u64, BlobError> {
+    async fn bury_idle(&self, is_urgent: bool) -> Result<u64, BlobError> {
         let db = &self.0.db;
-        let cutoff = self.cutoff(self.0.config.grace);
+        let cutoff = self.cutoff(if is_urgent {
+            SHORT_GRACE
+        } else {
+            self.0.config.grace
+        });
         let query = sql!(
-            "SELECT id FROM blobs WHERE idle_since <= $1 ORDER BY idle_since LIMIT $2",
+            "SELECT id FROM blobs WHERE idle_since <= $1 AND stored >= $3 ORDER BY idle_since LIMIT $2",
             cutoff,
             COLLECT_BATCH,
+            is_urgent,
         );
         let ids: Vec<i64> = db.fetch_all(query).await?;
         if ids.is_empty() {

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use platform_jobs::Schedule;
+use platform_resources::Disk;
 use serde::Deserialize;
 
 /// Settings of the blob service. The defaults are for production.
@@ -14,6 +15,12 @@ pub struct Config {
     /// time. No two processes share one.
     #[serde(skip)]
     pub cache_directory: Option<PathBuf>,
+    /// The budget of the disk cache and of spools.
+    #[serde(skip)]
+    pub disk: Disk,
+    /// Whether the storage node is on this disk, so that a cache would only hold second copies.
+    #[serde(skip)]
+    pub reads_directly: bool,
     /// The size of the disk cache in bytes.
     pub cache_bytes: u64,
     /// The size of the memory cache for small blobs in bytes.
@@ -35,6 +42,8 @@ impl Default for Config {
     fn default() -> Self {
         Self {
             cache_directory: None,
+            disk: Disk::default(),
+            reads_directly: false,
             cache_bytes: 10 << 30,
             memory_bytes: 32 << 20,
             grace: Duration::from_secs(3600),

@@ -60,6 +60,9 @@ pub enum BlobError {
     /// The upload took longer than the grace period to commit.
     #[error("the upload was collected before it was committed; send it again")]
     Expired,
+    /// A temporary file could not be read.
+    #[error("read a temporary file: {0}")]
+    Spool(std::io::ErrorKind),
     /// The process is shutting down.
     #[error("the server is shutting down; try again")]
     ShuttingDown,
@@ -98,6 +101,7 @@ impl BlobError {
             Self::Commit(error) => error.failure(),
             Self::Put(PutError::Full) => Failure::Full,
             Self::Expired
+            | Self::Spool(_)
             | Self::ShuttingDown
             | Self::Read(_)
             | Self::Begin(_)

@@ -40,3 +40,18 @@ pub(crate) const COLLECT_CONCURRENCY: usize = 16;
 
 /// Parts of a long manifest that are committed concurrently.
 pub(crate) const STAGE_CONCURRENCY: usize = 8;
+
+/// The bytes that a reader without a disk cache fetches at once.
+pub(crate) const DIRECT_BYTES: u64 = 2 << 20;
+
+/// The bytes that one spool holds in memory.
+pub const SPOOL_MEMORY_BYTES: u64 = 48 << 20;
+
+/// The bytes that all spools hold in memory.
+pub(crate) const ALL_SPOOLS_MEMORY_BYTES: u64 = 192 << 20;
+
+/// The chunks of unfinished upload sessions that a frontend remembers.
+pub(crate) const JOINED_CHUNKS: u64 = 1 << 20;
+
+/// How long a blob is kept after its last reference when space is short.
+pub const SHORT_GRACE: std::time::Duration = std::time::Duration::from_secs(10);

@@ -10,7 +10,7 @@ use runtime::run_briefly;
 
 use crate::cache::{Fill, Segment, SegmentKey, block_range};
 use crate::limits::{BLOCK_BYTES, READ_AHEAD_SEGMENTS, SEGMENT_BYTES};
-use crate::source::Source;
+use crate::source::{Cursor, Source};
 use crate::{Blob, BlobError, Blobs};
 
 /// Reads a range of a blob, one verified block at a time.
@@ -24,6 +24,7 @@ pub struct BlobReader {
     ahead: VecDeque<(SegmentKey, Fill)>,
     /// Set by the first cache miss; keeps the manifest for later ones.
     source: Option<Arc<Source>>,
+    cursor: Cursor,
 }
 
 impl Blobs {
@@ -35,7 +36,8 @@ impl Blobs {
             remaining: range.start..range.end.min(blob.size),
             current: None,
             ahead: VecDeque::new(),
-            source: None,
+            source: self.open_source(blob),
+            cursor: Cursor::default(),
         }
     }
 
@@ -64,6 +66,13 @@ impl BlobReader {
         let Range { start, end } = self.remaining;
         if start >= end {
             return Ok(None);
+        }
+        let is_direct = self.blobs.0.config.reads_directly
+            || self.source.as_ref().is_some_and(|it| it.is_spooled());
+        if is_direct && self.blob.size > BLOCK_BYTES {
+            let bytes = self.source().read(start..end, &mut self.cursor).await?;
+            self.remaining.start += bytes.len() as u64;
+            return Ok(Some(bytes));
         }
         let block = match self.blob.size <= BLOCK_BYTES {
             true => self.read_small().await?,

@@ -1,14 +1,16 @@
 //! The handle of the blob service.
 
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
 use platform_db::{Commits, Db, sql};
 use runtime::Runtime;
 use storage_node_api::Storage;
 
-use crate::cache::Cache;
+use crate::cache::{Cache, WeightedLru};
+use crate::limits::JOINED_CHUNKS;
+use crate::session::{Joined, SessionId};
 use crate::source::Source;
 use crate::{Blob, BlobError, Config, Metrics};
 
@@ -27,6 +29,10 @@ pub(crate) struct Inner {
     pub(crate) cache: Arc<Cache>,
     /// The blobs that readers are fetching.
     pub(crate) sources: Mutex<HashMap<Blob, Weak<Source>>>,
+    /// The bytes that spools hold in memory.
+    pub(crate) spooled_bytes: AtomicU64,
+    /// The sessions whose parts all came through this process.
+    pub(crate) joined: Mutex<WeightedLru<SessionId, Joined>>,
     is_ready: AtomicBool,
 }
 
@@ -38,6 +44,8 @@ impl Blobs {
             commits: Commits::new(Arc::clone(&storage), runtime.clone()),
             cache: Arc::new(Cache::new(&config, runtime.clone(), metrics.clone())),
             sources: Mutex::default(),
+            spooled_bytes: AtomicU64::new(0),
+            joined: Mutex::new(WeightedLru::new(JOINED_CHUNKS)),
             is_ready: AtomicBool::new(false),
             db,
             storage,

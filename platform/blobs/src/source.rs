@@ -1,19 +1,23 @@
 //! Reading blobs from the storage tier, past the cache.
 
+use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use chunking::{Hashes, Manifest};
+use chunking::Manifest;
 use platform_db::{ReadPoint, sql};
 use storage_node_api::blob::Download;
+use storage_node_api::content::batches;
 use storage_node_api::order::{Answer, Query};
 use storage_node_api::{Content, Slot};
 use tokio::sync::OnceCell;
 
 use crate::cache::lock;
+use crate::limits::DIRECT_BYTES;
 use crate::schema::{digest_value, domain_value};
-use crate::{Blob, BlobContent, BlobError, BlobWriter, Blobs};
+use crate::spool::{Spool, slice};
+use crate::{Blob, BlobError, BlobWriter, Blobs};
 
 /// A blob in the storage tier, with its manifest once that was needed.
 #[derive(Debug)]
@@ -21,11 +25,68 @@ pub(crate) struct Source {
     blobs: Blobs,
     pub(crate) blob: Blob,
     manifest: OnceCell<Manifest>,
+    /// The content, if it may not be stored.
+    spool: Option<Arc<Spool>>,
+}
+
+/// The position of a sequential reader in a manifest.
+#[derive(Debug, Default)]
+pub(crate) struct Cursor {
+    /// The number of the next chunk, and its offset.
+    next: (usize, u64),
+    /// That chunk and some of the following ones, if they have been fetched.
+    fetched: VecDeque<Bytes>,
 }
 
 impl Source {
+    pub(crate) fn is_spooled(&self) -> bool {
+        self.spool.is_some()
+    }
+
+    /// Returns the first bytes of a range, which must not be empty and must follow the cursor's last read.
+    #[boxed::future]
+    pub(crate) async fn read(
+        &self,
+        range: Range<u64>,
+        cursor: &mut Cursor,
+    ) -> Result<Bytes, BlobError> {
+        if let Some(spool) = &self.spool {
+            return spool.read(range).await;
+        }
+        let (chunks, (index, offset)) = (&self.manifest().await?.chunks, &mut cursor.next);
+        while let Some(chunk) = chunks
+            .get(*index)
+            .filter(|it| *offset + u64::from(it.length) <= range.start)
+        {
+            (*index, *offset) = (*index + 1, *offset + u64::from(chunk.length));
+        }
+        if cursor.fetched.is_empty() {
+            let wanted = (range.end - *offset).min(DIRECT_BYTES) as usize;
+            let batch = batches(&chunks[*index..], wanted)
+                .next()
+                .unwrap_or_default();
+            cursor.fetched = self
+                .blobs
+                .0
+                .storage
+                .get(self.blob.domain, batch)
+                .await?
+                .into();
+        }
+        let bytes = cursor.fetched.pop_front().ok_or(BlobError::NotFound)?;
+        self.blobs
+            .0
+            .metrics
+            .fetched_bytes
+            .inc_by(bytes.len() as u64);
+        Ok(slice(&bytes, *offset, &range))
+    }
+
     /// Fetches a range that is small enough to hold in memory.
     pub(crate) async fn fetch(&self, range: Range<u64>) -> Result<Vec<Bytes>, BlobError> {
+        if let Some(spool) = &self.spool {
+            return spool.read_all(range).await;
+        }
         let mut download = self.download(range).await?;
         let mut pieces = Vec::new();
         while let Some(piece) = self.next(&mut download).await? {
@@ -36,6 +97,11 @@ impl Source {
 
     /// Writes the whole blob to `writer`.
     pub(crate) async fn copy_to(&self, writer: &mut BlobWriter) -> Result<(), BlobError> {
+        if self.is_spooled() {
+            return writer
+                .write_all(self.blobs.read(&self.blob, 0..self.blob.size).into_stream())
+                .await;
+        }
         let mut download = self.download(0..self.blob.size).await?;
         while let Some(piece) = self.next(&mut download).await? {
             writer.write(piece).await?;
@@ -79,32 +145,28 @@ impl Drop for Source {
 pub struct UnstagedBlob {
     /// The blob.
     pub blob: Blob,
-    /// Its SHA-256 and the digests that were requested.
-    pub hashes: Hashes,
     _source: Arc<Source>,
 }
 
 impl Blobs {
-    /// Makes written content readable in this process.
-    pub fn open_unstaged(&self, content: &BlobContent) -> UnstagedBlob {
-        let blob = Blob::new(content.options.domain, content.digest(), content.size());
-        let manifest = OnceCell::from(content.finished.manifest.clone());
-        let shared = self.shared_source(&blob);
-        // A reader that is still looking for the manifest may not find it.
-        let source = match shared.manifest.initialized() {
-            true => shared,
-            false => Arc::new(Source {
-                blobs: self.clone(),
-                blob,
-                manifest,
-            }),
-        };
+    /// Makes the content of a complete spool readable in this process. `blob` must have its digest and size.
+    pub fn open_spooled(&self, blob: Blob, spool: &Arc<Spool>) -> UnstagedBlob {
+        let source = Arc::new(Source {
+            blobs: self.clone(),
+            blob,
+            manifest: OnceCell::new(),
+            spool: Some(Arc::clone(spool)),
+        });
         lock(&self.0.sources).insert(blob, Arc::downgrade(&source));
         UnstagedBlob {
             blob,
-            hashes: content.finished.hashes,
             _source: source,
         }
+    }
+
+    /// Returns the source of a blob that is being read or is spooled.
+    pub(crate) fn open_source(&self, blob: &Blob) -> Option<Arc<Source>> {
+        lock(&self.0.sources).get(blob).and_then(Weak::upgrade)
     }
 
     /// Returns the source that all current readers of `blob` share, so that they fetch and hold
@@ -118,6 +180,7 @@ impl Blobs {
             blobs: self.clone(),
             blob: *blob,
             manifest: OnceCell::new(),
+            spool: None,
         });
         sources.insert(*blob, Arc::downgrade(&source));
         source

@@ -15,7 +15,7 @@ use storage_node_api::limits::PUT_BATCH_BYTES;
 use storage_node_api::order::{Command, Refusal};
 use storage_node_api::{BlobOwner, DedupDomain, OwnerId, Slot, UploadId};
 
-use crate::limits::{OWNER_ATTEMPTS, STAGE_CONCURRENCY};
+use crate::limits::{OWNER_ATTEMPTS, SHORT_GRACE, STAGE_CONCURRENCY};
 use crate::schema::{digest_value, domain_value, from_hex};
 use crate::{Blob, BlobContent, BlobError, Blobs, Expected, SessionId, WriteOptions};
 
@@ -87,7 +87,7 @@ impl Blobs {
             let reservation = self.reserve(content).await?;
             let Reservation { row, slot, owner } = reservation;
             let added = self.add_owner(content, slot, owner).await;
-            let was_slow = inner.db.now().since(started) >= inner.config.grace / 2;
+            let was_slow = inner.db.now().since(started) >= inner.config.grace.min(SHORT_GRACE) / 2;
             let is_reserved = !was_slow || self.renew(&reservation, content.digest()).await?;
             added?;
             if is_reserved {

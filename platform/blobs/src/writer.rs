@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chunking::{BlobId, DigestSet, Hashes, Profile};
+use chunking::{BlobId, ChunkRef, DigestSet, Hashes, Profile};
 use futures_util::{Stream, StreamExt};
 use storage_node_api::blob::{Finished, Upload};
 use storage_node_api::{Content, DedupDomain, Slot};
@@ -108,6 +108,16 @@ pub struct BlobContent {
 }
 
 impl BlobContent {
+    /// The SHA-256 and the digests that were requested.
+    pub fn hashes(&self) -> Hashes {
+        self.finished.hashes
+    }
+
+    /// The chunks in order.
+    pub fn chunks(&self) -> &[ChunkRef] {
+        &self.finished.manifest.chunks
+    }
+
     /// The SHA-256 of the bytes.
     pub fn digest(&self) -> BlobId {
         self.finished.manifest.blob
@@ -194,6 +204,53 @@ impl BlobWriter {
             finished,
             options: self.options,
         })
+    }
+}
+
+/// A writer for a caller that hashes the bytes itself.
+#[derive(Debug)]
+pub struct ChunkWriter(pub(crate) BlobWriter);
+
+impl ChunkWriter {
+    /// Like [`Blobs::writer`].
+    #[boxed::future]
+    pub async fn new(
+        blobs: &Blobs,
+        options: &WriteOptions,
+        expected: &Expected,
+    ) -> Result<Self, BlobError> {
+        let mut writer = blobs.writer(options, expected).await?;
+        writer.upload.skip_hashes();
+        Ok(Self(writer))
+    }
+
+    /// Writes the next bytes, and returns the chunks that are durable so far.
+    // Not boxed: called for every chunk.
+    pub async fn write(&mut self, bytes: Bytes) -> Result<&[ChunkRef], BlobError> {
+        self.0.write(bytes).await?;
+        Ok(self.0.upload.durable_chunks())
+    }
+
+    /// Like [`BlobWriter::finish`]. The caller must have computed `hashes` from the bytes that it wrote.
+    ///
+    /// # Panics
+    ///
+    /// If the SHA-256 is missing.
+    #[boxed::future]
+    pub async fn finish(self, hashes: Hashes) -> Result<BlobContent, BlobError> {
+        let BlobWriter {
+            upload,
+            options,
+            expected,
+            size,
+            ..
+        } = self.0;
+        expected.verify(size, &hashes)?;
+        let mut finished = Box::pin(upload.finish()).await?;
+        finished.manifest.blob =
+            BlobId::from_bytes(hashes.sha256.expect("a blob is named by its SHA-256"));
+        finished.hashes = hashes;
+        Ok(BlobContent { finished, options })
     }
 }
 

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use platform_db::{Db, DbError, ReadPoint, SqlBuilder, sql};
+use platform_resources::TenantId;
 use tokio::sync::{Mutex, watch};
 
 /// The latest count of the cluster's backlog, and its limit. Clones share the count.
@@ -16,7 +17,8 @@ pub struct Backlog(Arc<Shared>);
 #[derive(Debug, Default)]
 struct Shared {
     limit: u64,
-    count: watch::Sender<u64>,
+    /// The number of jobs by the tenant that enqueued them.
+    counts: watch::Sender<Vec<(i64, u64)>>,
     /// Keeps an earlier count from replacing a later one.
     counting: Mutex<()>,
 }
@@ -35,36 +37,53 @@ impl Backlog {
         self.0.limit
     }
 
-    /// Returns whether the latest count has reached the limit.
-    pub fn is_full(&self) -> bool {
-        self.reaches_limit(*self.0.count.borrow())
+    /// Returns whether the backlog is full for a client that enqueues jobs as one of `requesters`.
+    pub fn is_full(&self, requesters: &[TenantId]) -> bool {
+        self.holds_back(&self.0.counts.borrow(), requesters)
     }
 
-    /// Waits until the backlog is not full.
+    /// Waits until the backlog is not full for a client.
     #[boxed::future]
-    pub async fn wait_for_room(&self) {
-        let mut counts = self.0.count.subscribe();
+    pub async fn wait_for_room(&self, requesters: &[TenantId]) {
+        let mut counts = self.0.counts.subscribe();
         // Cannot fail: `self` holds the sender.
-        drop(counts.wait_for(|count| !self.reaches_limit(*count)).await);
+        drop(
+            counts
+                .wait_for(|counts| !self.holds_back(counts, requesters))
+                .await,
+        );
     }
 
-    fn reaches_limit(&self, count: u64) -> bool {
-        self.0.limit > 0 && count >= self.0.limit
+    /// At the limit, it holds back the tenants with at least half the average number of jobs, and at twice the limit
+    /// all. Jobs of the site count for every tenant, since earlier releases record no requester.
+    fn holds_back(&self, counts: &[(i64, u64)], requesters: &[TenantId]) -> bool {
+        let (limit, total) = (self.0.limit, counts.iter().map(|it| it.1).sum::<u64>());
+        if limit == 0 || total < limit {
+            return false;
+        }
+        let is_own = |tenant| tenant == TenantId::SITE || requesters.contains(&tenant);
+        let own: u64 = counts
+            .iter()
+            .filter(|it| is_own(TenantId(it.0)))
+            .map(|it| it.1)
+            .sum();
+        total / 2 >= limit || own * 2 * counts.len() as u64 >= total
     }
 
-    /// Counts the backlog among the jobs with these names, up to the limit.
+    /// Counts the backlog among the jobs with these names, up to twice the limit.
     pub(crate) async fn count(&self, db: &Db, names: Vec<&String>) -> Result<u64, DbError> {
         let _counting = self.0.counting.lock().await;
-        let select = SqlBuilder::new(sql!("SELECT count(*) FROM (SELECT run_at FROM jobs"))
+        let select = SqlBuilder::new(sql!("SELECT requester, count(*) FROM (SELECT requester FROM jobs"))
             .push_in("WHERE name", names)
             .push(sql!(
-                "AND run_at <= $1 AND attempts = 0 AND dedup_key IS NULL LIMIT $2) AS due",
+                "AND run_at <= $1 AND attempts = 0 AND dedup_key IS NULL LIMIT $2) AS due GROUP BY requester",
                 db.now(),
-                self.0.limit
+                self.0.limit.saturating_mul(2)
             ))
             .build();
-        let count: u64 = db.at(ReadPoint::Stale).fetch_one(select).await?;
-        self.0.count.send_replace(count);
+        let counts: Vec<(i64, u64)> = db.at(ReadPoint::Stale).fetch_all(select).await?;
+        let count = counts.iter().map(|it| it.1).sum();
+        self.0.counts.send_replace(counts);
         Ok(count)
     }
 }

@@ -24,12 +24,12 @@ pub(crate) struct Claim {
 
 impl Claim {
     /// Claims a job that is due or whose lease has ended, unless another worker was first. Then
-    /// claims up to `followers` of the next due jobs named `name`, if they are small and untried.
+    /// claims up to `followers` of the next due jobs of its name and tenant, if they are small and untried.
     pub(crate) async fn acquire(
         db: &Db,
         writer: &Writer,
         id: JobId,
-        name: &str,
+        (name, tenant): (&str, i64),
         followers: usize,
     ) -> Result<Vec<Self>, DbError> {
         const CLAIM: &str = "UPDATE jobs SET started = $1, state = 'running', run_at = $2, \
@@ -41,10 +41,18 @@ impl Claim {
         let mut batch = Batch::from(sql!(first, now, lease, id));
         if followers > 0 {
             let next = format!(
-                "{CLAIM} WHERE id IN (SELECT id FROM jobs WHERE name = $3 AND run_at <= $1 \
+                "{CLAIM} WHERE id IN (SELECT id FROM jobs WHERE name = $3 AND tenant = $6 AND run_at <= $1 \
                  ORDER BY run_at, id LIMIT $4) AND attempts = 0 AND length(payload) <= $5 {COLUMNS}"
             );
-            batch.push(sql!(next, now, lease, name, followers, MAX_FOLLOWER_CHARS));
+            batch.push(sql!(
+                next,
+                now,
+                lease,
+                name,
+                followers,
+                MAX_FOLLOWER_CHARS,
+                tenant
+            ));
         }
         let executed = writer.execute(db, batch).await?;
         let mut claims: Vec<Self> = executed.all(0)?;

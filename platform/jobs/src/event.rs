@@ -1,9 +1,10 @@
 use platform_db::{Batch, Db, DbError, SqlBuilder, Statement, sql};
+use platform_resources::Work;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::TOPIC;
-use crate::job::encode;
+use crate::job::{INSERT, ON_DUPLICATE, encode, tenant_values};
 
 /// The end of the job name of bulk deliveries.
 pub(crate) const BULK_SUFFIX: &str = ".bulk";
@@ -18,6 +19,15 @@ pub trait Event: Serialize + DeserializeOwned + Send + 'static {
 
     /// Whether some of these events are [bulk](Self::is_bulk).
     const HAS_BULK: bool = false;
+
+    /// Whether equal events that wait for a subscriber are delivered once. It suits small events that only name
+    /// something that has changed.
+    const COALESCES: bool = false;
+
+    /// Returns a query for the account that the deliveries are charged to, like [`Job::owner`](crate::Job::owner).
+    fn owner(&self) -> Option<Statement> {
+        None
+    }
 
     /// Returns the subscribers that would ignore this occurrence, and therefore get no job for it.
     /// They must still accept it, because an older frontend delivers it to all.
@@ -45,6 +55,9 @@ pub(crate) struct Encoded {
     pub(crate) payload: String,
     skipped: Vec<&'static str>,
     is_bulk: bool,
+    coalesces: bool,
+    pub(crate) owner: Option<Statement>,
+    pub(crate) requester: i64,
 }
 
 impl Encoded {
@@ -54,6 +67,9 @@ impl Encoded {
             payload: encode(E::NAME, event)?,
             skipped: event.skipped_subscribers(),
             is_bulk: E::HAS_BULK && event.is_bulk(),
+            coalesces: E::COALESCES,
+            owner: event.owner(),
+            requester: Work::current_tenant().0,
         })
     }
 
@@ -64,16 +80,18 @@ impl Encoded {
             true => format!("job || '{BULK_SUFFIX}'"),
             false => "job".to_owned(),
         };
-        let insert = format!(
-            "INSERT INTO jobs (id, name, run_at, created, payload) \
-             SELECT ($1 + id) % 9007199254740992, {job}, $2, $2, $3 \
-             FROM event_subscriptions WHERE event = $4"
-        );
-        let name = self.name;
-        let mut insert = SqlBuilder::new(sql!(insert, db.new_id(), db.now(), self.payload, name));
+        let (name, key) = (self.name, if self.coalesces { "$3" } else { "NULL" });
+        let insert =
+            format!("{INSERT} SELECT ($1 + id) % 9007199254740992, {job}, {key}, $2, $2, $3,");
+        let mut insert = SqlBuilder::new(sql!(insert, db.new_id(), db.now(), self.payload));
+        insert.push(tenant_values(self.owner, self.requester));
+        insert.push(sql!("FROM event_subscriptions WHERE event = $1", name));
         if !self.skipped.is_empty() {
             let skipped = self.skipped.iter().map(|it| format!("{name}/{it}"));
             insert.push_in("AND job NOT", skipped);
+        }
+        if self.coalesces {
+            insert.push(sql!(ON_DUPLICATE));
         }
         insert.build()
     }

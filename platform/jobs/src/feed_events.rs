@@ -1,6 +1,6 @@
 //! The events that the relay publishes from the storage tier's push feed.
 
-use platform_db::DbError;
+use platform_db::{DbError, Statement};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use storage_node_api::event::{self as feed, Kind};
@@ -75,6 +75,29 @@ impl Event for RefsPushed {
     const NAME: &'static str = "refs.pushed";
     const HAS_BULK: bool = true;
 
+    /// Each change of a pull request also updates refs that are neither branches nor tags.
+    fn skipped_subscribers(&self) -> Vec<&'static str> {
+        let below = |prefix| {
+            self.updates
+                .iter()
+                .filter(move |it| it.name.starts_with(prefix))
+        };
+        let mut skipped = Vec::new();
+        if below("refs/heads/").next().is_none() {
+            skipped.extend(["ci.marketplace", "licenses", "pulls", "security", "tracker"]);
+            if below("refs/tags/").next().is_none() {
+                skipped.extend(["activity", "ci_triggers", "mirrors", "secrets", "webhooks"]);
+            }
+        }
+        if below("refs/heads/").all(|it| it.old.is_none()) {
+            skipped.push("merge");
+        }
+        if below("refs/tags/").all(|it| it.new.is_some()) {
+            skipped.push("releases");
+        }
+        skipped
+    }
+
     /// A part with a branch is never bulk, or the branch's next push would overtake it.
     fn is_bulk(&self) -> bool {
         let is_branch = |update: &RefUpdate| update.name.starts_with("refs/heads/");
@@ -129,8 +152,26 @@ pub enum RepositoryChange {
 /// The names of all events in this file.
 pub(crate) const FEED_EVENTS: [&str; 2] = [RefsPushed::NAME, RepositoryChanged::NAME];
 
+/// Returns a query for the owner of a repository.
+pub(crate) type OwnerQuery = fn(RepositoryId) -> Statement;
+
 /// Converts `entries[index]` of the feed to an event, unless it is not published.
-pub(crate) fn convert(entries: &[feed::Event], index: usize) -> Result<Option<Encoded>, DbError> {
+pub(crate) fn convert(
+    entries: &[feed::Event],
+    index: usize,
+    owner: Option<OwnerQuery>,
+) -> Result<Option<Encoded>, DbError> {
+    let (entry, mut event) = (&entries[index], encode(entries, index)?);
+    if let Some(event) = &mut event {
+        event.owner = owner.map(|query| query(entry.repository));
+        if let Kind::Pushed { actor, .. } = &entry.kind {
+            event.requester = actor.0.cast_signed();
+        }
+    }
+    Ok(event)
+}
+
+fn encode(entries: &[feed::Event], index: usize) -> Result<Option<Encoded>, DbError> {
     let entry = &entries[index];
     let change = match &entry.kind {
         Kind::Pushed { actor, .. } if actor.0 == RefsPushed::IMPORTER => return Ok(None),

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use platform_db::{Batch, Db, DbError, id_type, sql};
+use platform_db::{Batch, Db, DbError, SqlBuilder, Statement, id_type, sql};
+use platform_resources::Work;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::TOPIC;
 use crate::limits::{DEFAULT_MAX_ATTEMPTS, DEFAULT_TIMEOUT, MAX_PAYLOAD_BYTES};
+use crate::{Lane, TOPIC};
 
 id_type! {
     /// The id of a job in the queue.
@@ -51,9 +52,14 @@ pub trait Job: Serialize + DeserializeOwned + Send + 'static {
     /// [`Backlog`](crate::Backlog), so that an outage elsewhere does not stop changes here.
     const IS_OUTBOUND: bool = false;
 
-    /// Whether a worker runs only one of these at a time. It suits long jobs of low priority, which
-    /// then leave the other workers free.
-    const IS_SERIAL: bool = false;
+    /// The workers that run it.
+    const LANE: Lane = Lane::Ordinary;
+
+    /// Returns a query for the account that the job is charged to, such as its repository's owner. By default that is
+    /// the tenant of the request or job that enqueues it.
+    fn owner(&self) -> Option<Statement> {
+        None
+    }
 
     /// Returns the deduplication key. There is at most one job per name and key: enqueueing it again
     /// replaces the payload, makes a running job run once more, and revives a dead one.
@@ -69,31 +75,59 @@ pub trait Job: Serialize + DeserializeOwned + Send + 'static {
     /// Adds a statement to `batch` that enqueues the job to run after `delay`. A duplicate keeps the
     /// earlier of the two times, unless it is waiting to retry.
     fn enqueue_after(&self, db: &Db, batch: &mut Batch, delay: Duration) -> Result<(), DbError> {
-        let now = db.now();
-        batch.push(sql!(
-            ENQUEUE,
-            db.new_id(),
-            Self::NAME,
-            self.dedup_key(),
-            now.plus(delay),
-            now,
-            encode(Self::NAME, self)?
-        ));
+        let row = (self.dedup_key(), encode(Self::NAME, self)?);
+        batch.push(insert(db, Self::NAME, row, self.owner(), delay));
         batch.notify(TOPIC);
         Ok(())
     }
 }
 
-const ENQUEUE: &str = "\
-INSERT INTO jobs (id, name, dedup_key, run_at, created, payload) VALUES ($1, $2, $3, $4, $5, $6)
+fn insert(
+    db: &Db,
+    name: &str,
+    (key, payload): (Option<String>, String),
+    owner: Option<Statement>,
+    delay: Duration,
+) -> Statement {
+    let (now, requester) = (db.now(), Work::current_tenant().0);
+    let values = format!("{INSERT} VALUES ($1, $2, $3, $4, $5, $6,");
+    SqlBuilder::new(sql!(
+        values,
+        db.new_id(),
+        name,
+        key,
+        now.plus(delay),
+        now,
+        payload
+    ))
+    .push(tenant_values(owner, requester))
+    .push(sql!(format!(") {ON_DUPLICATE}")))
+    .build()
+}
+
+/// Returns the values of the columns `tenant` and `requester`.
+pub(crate) fn tenant_values(owner: Option<Statement>, requester: i64) -> Statement {
+    match owner {
+        Some(owner) => SqlBuilder::new(sql!("coalesce("))
+            .push_subquery(owner)
+            .push(sql!(", $1), $1", requester))
+            .build(),
+        None => sql!("$1, $1", requester),
+    }
+}
+
+pub(crate) const INSERT: &str =
+    "INSERT INTO jobs (id, name, dedup_key, run_at, created, payload, tenant, requester)";
+
+pub(crate) const ON_DUPLICATE: &str = "\
 ON CONFLICT (name, dedup_key) DO UPDATE SET
 payload = excluded.payload,
 state = CASE jobs.state WHEN 'dead' THEN 'queued' ELSE jobs.state END,
 attempts = CASE jobs.state WHEN 'dead' THEN 0 ELSE jobs.attempts END,
 run_at = CASE WHEN jobs.state = 'dead' OR (jobs.state = 'queued' AND jobs.attempts = 0 \
-AND $4 < jobs.run_at) THEN $4 ELSE jobs.run_at END,
-rerun_at = CASE WHEN jobs.state = 'running' AND (jobs.rerun_at IS NULL OR $4 < jobs.rerun_at) \
-THEN $4 ELSE jobs.rerun_at END";
+AND excluded.run_at < jobs.run_at) THEN excluded.run_at ELSE jobs.run_at END,
+rerun_at = CASE WHEN jobs.state = 'running' AND (jobs.rerun_at IS NULL OR excluded.run_at < jobs.rerun_at) \
+THEN excluded.run_at ELSE jobs.rerun_at END";
 
 /// Serializes a payload and checks its size.
 pub(crate) fn encode(name: &str, payload: &impl Serialize) -> Result<String, DbError> {

@@ -25,7 +25,7 @@ pub use dead::{DeadJob, DeadJobs};
 pub use event::Event;
 pub use feed_events::{RefCounts, RefUpdate, RefsPushed, RepositoryChange, RepositoryChanged};
 pub use job::{Job, JobError, JobId, Progress};
-pub use registry::Registry;
+pub use registry::{Lane, Registry};
 pub use relay::RelayHint;
 pub use schedule::{Schedule, ScheduleError};
 pub use schema::SCHEMA;

@@ -67,3 +67,12 @@ pub const RELAY_PAGE: u32 = 128;
 
 /// How often relayed events are removed from the push feed.
 pub const TRUNCATE_INTERVAL: Duration = Duration::from_secs(5 * 60);
+
+/// The most bulk jobs that a worker runs at once, apart from one for a tenant that has none.
+pub const BULK_WORKERS: usize = 2;
+
+/// The most queries of one search for the due jobs of other tenants.
+pub const TENANT_PAGES: usize = 4;
+
+/// The least time between two such searches while only one tenant has due jobs.
+pub const TENANT_SEARCH_INTERVAL: Duration = Duration::from_millis(25);

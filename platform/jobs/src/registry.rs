@@ -9,6 +9,7 @@ use runtime::BoxFuture;
 use serde::de::DeserializeOwned;
 
 use crate::event::BULK_SUFFIX;
+use crate::feed_events::OwnerQuery;
 use crate::limits::{DEFAULT_MAX_ATTEMPTS, DEFAULT_TIMEOUT};
 use crate::{Event, Job, JobError, Progress, RelayHint, Schedule, TOPIC};
 
@@ -24,19 +25,24 @@ pub(crate) struct Handler {
     pub(crate) timeout: Duration,
     pub(crate) is_scan: bool,
     pub(crate) is_outbound: bool,
-    pub(crate) is_serial: bool,
     pub(crate) cron: Option<CronJob>,
     pub(crate) lane: Lane,
     /// The event that the handler subscribes to.
     pub(crate) event: Option<&'static str>,
 }
 
-/// A part of the queue with workers of its own.
+/// A part of the queue with workers of its own. Each lane has one more worker for a tenant that has none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Lane {
+pub enum Lane {
+    /// Short jobs.
     #[default]
     Ordinary,
+    /// Short jobs that a user waits for.
     Urgent,
+    /// Long jobs that nobody waits for. Their blocking calls run on threads of low priority.
+    Bulk,
+    /// One kind of long job, with this many workers.
+    Own(usize),
 }
 
 pub(crate) struct CronJob {
@@ -52,6 +58,7 @@ pub(crate) struct CronJob {
 pub struct Registry {
     pub(crate) handlers: BTreeMap<String, Handler>,
     relay_hint: RelayHint,
+    pub(crate) owner_query: Option<OwnerQuery>,
     /// The lane of the handlers that are registered next.
     lane: Lane,
 }
@@ -87,7 +94,21 @@ impl Registry {
         handler.timeout = J::TIMEOUT;
         handler.is_scan = J::IS_SCAN;
         handler.is_outbound = J::IS_OUTBOUND;
-        handler.is_serial = J::IS_SERIAL;
+        if J::LANE != Lane::Ordinary {
+            handler.lane = J::LANE;
+        }
+    }
+
+    /// Moves the registered handler of `J` to another lane, such as one whose size is a setting.
+    pub fn set_lane<J: Job>(&mut self, lane: Lane) {
+        if let Some(handler) = self.handlers.get_mut(J::NAME) {
+            handler.lane = lane;
+        }
+    }
+
+    /// Sets the query for a repository's owner, to whom the events of the push feed are charged.
+    pub fn set_owner_query(&mut self, query: OwnerQuery) {
+        self.owner_query = Some(query);
     }
 
     /// Registers the handler of `J` and runs `J::default()` once per tick, on one of all workers.
@@ -145,7 +166,6 @@ impl Registry {
             timeout: DEFAULT_TIMEOUT,
             is_scan: false,
             is_outbound: false,
-            is_serial: false,
             cron: None,
             lane: self.lane,
             event: None,

@@ -18,13 +18,13 @@ use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::order::{Answer, Command, Query, ReadError};
 use tokio::sync::Notify;
 
-use crate::feed_events::{FEED_EVENTS, convert};
+use crate::feed_events::{FEED_EVENTS, OwnerQuery, convert};
 use crate::limits::{
     ERROR_PAUSE, HINTED_INTERVAL, HINTED_POLLS, MAX_PAYLOAD_BYTES, RELAY_INTERVAL, RELAY_LEASE,
     RELAY_PAGE, TRUNCATE_INTERVAL,
 };
 use crate::metrics::Metrics;
-use crate::{TOPIC, error_chain};
+use crate::{Registry, TOPIC, error_chain};
 
 /// The most groups that are read at once.
 const CONCURRENT_READS: usize = 16;
@@ -58,6 +58,7 @@ impl RelayHint {
 #[derive(Debug)]
 pub(crate) struct Relay {
     hint: RelayHint,
+    owner_query: Option<OwnerQuery>,
     db: Db,
     holder: i64,
     metrics: Metrics,
@@ -83,9 +84,10 @@ impl Step {
 }
 
 impl Relay {
-    pub(crate) fn new(db: Db, metrics: Metrics, hint: RelayHint) -> Self {
+    pub(crate) fn new(db: Db, metrics: Metrics, registry: &Registry) -> Self {
         Self {
-            hint,
+            hint: registry.relay_hint(),
+            owner_query: registry.owner_query,
             holder: db.new_id(),
             db,
             metrics,
@@ -192,8 +194,12 @@ impl Relay {
                 return Err(FeedError::UnexpectedResponse);
             };
             // Convert first: after an error the step must have no delivery without its cursor move.
-            let entries = relayable(&page, from)
-                .map(|index| Ok((page.events[index].sequence, convert(&page.events, index)?)));
+            let entries = relayable(&page, from).map(|index| {
+                Ok((
+                    page.events[index].sequence,
+                    convert(&page.events, index, self.owner_query)?,
+                ))
+            });
             let entries: Vec<_> = entries.collect::<Result<_, DbError>>()?;
             to = to.max(page.first_kept.saturating_sub(1));
             step.missed += to - from;

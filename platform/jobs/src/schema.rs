@@ -7,6 +7,7 @@ pub const SCHEMA: Schema = Schema {
         ("jobs", JOBS),
         ("start times", "ALTER TABLE jobs ADD COLUMN started BIGINT"),
         ("workers at home", HOME_WORKERS),
+        ("tenants", TENANTS),
     ],
 };
 
@@ -55,3 +56,10 @@ CREATE TABLE feed_lease (
 /// Until when the home region is known to have a worker for scans (1), and for other jobs (0).
 const HOME_WORKERS: &str =
     "CREATE TABLE home_workers (runs_scans BIGINT NOT NULL PRIMARY KEY, until BIGINT NOT NULL)";
+
+/// `tenant` is the account that a job is charged to, and `requester` the tenant that enqueued it. 0 is the site.
+const TENANTS: &str = "
+ALTER TABLE jobs ADD COLUMN tenant BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE jobs ADD COLUMN requester BIGINT NOT NULL DEFAULT 0;
+CREATE INDEX jobs_tenants ON jobs (name, tenant, run_at)
+";

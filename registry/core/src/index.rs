@@ -98,6 +98,21 @@ impl Checksums {
         }
     }
 
+    /// Returns the functions whose hashes are known.
+    pub fn kinds(&self) -> chunking::DigestSet {
+        use chunking::DigestKind::{Md5, Sha1, Sha256, Sha512};
+        let all = [
+            (Sha256, &self.sha256),
+            (Sha512, &self.sha512),
+            (Sha1, &self.sha1),
+            (Md5, &self.md5),
+        ];
+        all.into_iter()
+            .filter(|it| !it.1.is_empty())
+            .map(|it| it.0)
+            .collect()
+    }
+
     /// Compares these hashes with the non-empty ones of `expected`, and describes a difference.
     pub fn verify(&self, expected: &Self) -> Result<(), String> {
         for (name, actual, expected) in [

@@ -11,6 +11,7 @@ mod api;
 mod audit;
 mod catalog;
 mod change;
+mod checksums;
 mod commit;
 mod config;
 mod content;

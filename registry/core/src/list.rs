@@ -323,6 +323,7 @@ impl Registry {
     }
 
     pub(crate) async fn files(&self, version: &Version) -> Result<Vec<PackageFile>, RegistryError> {
+        self.complete_checksums(version).await?;
         let query = "SELECT f.id, f.name, b.size, coalesce(b.md5, '') AS md5, coalesce(b.sha1, '') AS sha1, \
              b.sha256, coalesce(b.sha512, '') AS sha512 FROM registry_files f \
              JOIN registry_blobs b ON b.id = f.blob_id WHERE f.version_id = $1 ORDER BY f.name";

@@ -26,6 +26,7 @@ impl RegistryModule {
         let has_packages = "EXISTS (SELECT 1 FROM registry_packages p WHERE p.owner_id = u.id)";
         let accounts = &registry.state.forge.accounts;
         accounts.add_publisher_condition(Published::Packages, has_packages);
+        registry.state.space.add(registry.clone());
         Self(Arc::clone(registry))
     }
 }

@@ -168,7 +168,7 @@ impl Registry {
         new: &NewVersion,
     ) -> Result<Vec<(String, StagedBlob)>, RegistryError> {
         let options = WriteOptions {
-            digests: DigestSet::ALL,
+            digests: DigestSet::CHECKSUMS,
             ..self.write_options(target)
         };
         let mut staged = Vec::new();

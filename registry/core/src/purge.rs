@@ -5,9 +5,12 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use domain::accounts::{OwnedData, Published};
-use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
+use frontend_core::space::Reclaimable;
+use platform_db::{Batch, DbError, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
+use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::content::REFERENCE_KIND;
@@ -51,6 +54,36 @@ impl Purge {
         let versions = registry.purge_versions().await?;
         let blobs = registry.purge_blobs().await?;
         Ok(Progress::more_if(packages || versions || blobs))
+    }
+}
+
+#[async_trait]
+impl Reclaimable for Registry {
+    fn name(&self) -> &'static str {
+        "Deleted packages"
+    }
+
+    async fn measure(&self) -> Result<(u64, Option<Timestamp>), DbError> {
+        let select = "SELECT CAST(coalesce(sum(b.size), 0) AS BIGINT) AS bytes, max(d.purge_after) AS latest FROM \
+             (SELECT id, purge_after FROM registry_versions WHERE purge_after >= 0 UNION ALL \
+             SELECT v.id, p.purge_after FROM registry_packages p JOIN registry_versions v ON v.package_id = p.id \
+             WHERE p.purge_after >= 0 AND v.purge_after + 0 IS NULL) AS d \
+             JOIN registry_files f ON f.version_id = d.id JOIN registry_blobs b ON b.id = f.blob_id";
+        self.db.fetch_one(sql!(select)).await
+    }
+
+    async fn purge_deleted(&self) -> Result<(), DbError> {
+        for table in ["registry_packages", "registry_versions"] {
+            let expire = format!(
+                "UPDATE {table} SET purge_after = 0 WHERE id IN \
+                 (SELECT id FROM {table} WHERE purge_after > 0 ORDER BY purge_after, id LIMIT {PURGE_VERSIONS})"
+            );
+            while self.db.execute(sql!(expire.clone())).await?.changed(0) > 0 {}
+        }
+        let mut batch = Batch::new();
+        Purge.enqueue(&self.db, &mut batch)?;
+        self.db.execute(batch).await?;
+        Ok(())
     }
 }
 

@@ -128,7 +128,7 @@ async fn write(
     let method = context.parts.method.as_str();
     // Layers cause no jobs, and an import is itself a job.
     if matches!(endpoint, Endpoint::Manifest(_)) && registry_core::Migration::current().is_none() {
-        context.state.wait_for_backlog().await?;
+        context.state.wait_for_backlog(&caller.viewer).await?;
     }
     let permit = uploads::admit(context, &caller).await?;
     let actor = Actor::new(&caller.viewer, Some(context.peer().0));

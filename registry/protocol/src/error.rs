@@ -65,6 +65,14 @@ impl Error {
         )
     }
 
+    /// Converts the error of a temporary file.
+    pub(crate) fn of_file(error: std::io::Error) -> Self {
+        match error.kind() {
+            std::io::ErrorKind::StorageFull => platform_resources::DiskFull.into(),
+            _ => Self::internal(error),
+        }
+    }
+
     pub(crate) fn sign_in() -> Self {
         let message = "authentication required: send an access token with a package scope";
         Self::new(StatusCode::UNAUTHORIZED, message)

@@ -1,6 +1,5 @@
 //! Indexes of hundreds of megabytes, which are parsed and sent as streams and kept compressed.
 
-use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read, Seek, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -10,6 +9,7 @@ use bytes::Bytes;
 use frontend_core::request::{part, set_file_policies};
 use futures_util::{FutureExt, stream};
 use http::{HeaderMap, HeaderValue, header};
+use platform_resources::{Purpose, TemporaryFile};
 use runtime::Timestamp;
 
 use crate::limits::BLOCK_BYTES;
@@ -128,7 +128,7 @@ impl Upstream {
     }
 
     #[boxed::future]
-    async fn copy_to_file(&self, blob: &Blob) -> Result<File> {
+    async fn copy_to_file(&self, blob: &Blob) -> Result<TemporaryFile> {
         if blob.size > MAX_LARGE_INDEX_BYTES {
             return Err(self
                 .remote
@@ -136,16 +136,16 @@ impl Upstream {
                 .into());
         }
         let state = &self.server.registry.state;
-        let directory = state.git.config.cache_directory.clone();
+        let disk = state.config.disk.clone();
         let mut file = self
-            .blocking(|| tempfile::tempfile_in(directory).map_err(Error::internal))
+            .blocking(move || disk.temporary(Purpose::Read).map_err(Error::of_file))
             .await?;
         let mut reader = state.forge.blobs.read(blob, 0..blob.size);
         while let Some(block) = reader.next().await? {
             let append = move || {
                 file.write_all(&block)
                     .map(|()| file)
-                    .map_err(Error::internal)
+                    .map_err(Error::of_file)
             };
             file = self.blocking(append).await?;
         }

@@ -1,10 +1,8 @@
 //! Changes to local packages: publishing, yanking, aliases and deleting.
 
-use chunking::BlobId;
 use frontend_core::permission::Write;
-use futures_util::{StreamExt, stream};
 use http::StatusCode;
-use platform_blobs::{Expected, StagedBlob};
+use platform_blobs::{ChunkWriter, Expected, StagedBlob};
 use registry_core::{Authorized, Cascade, NewFile, NewRelease, Owners, PackageKey};
 
 use crate::limits::BLOCK_BYTES;
@@ -138,23 +136,28 @@ impl Context {
     }
 
     async fn stage(&self, target: &Authorized<Write>, upload: Upload) -> Result<StagedBlob> {
-        let expected = Expected {
-            sha256: upload.hashes.sha256.map(BlobId::from_bytes),
-            size: Some(upload.size()),
-            ..Expected::default()
-        };
-        let (hashes, offsets) = (upload.hashes, (0..upload.size()).step_by(BLOCK_BYTES));
-        let blocks = stream::iter(offsets).then(|offset| {
-            let upload = upload.clone();
-            self.blocking(move || upload.block(offset).map_err(Error::internal))
-        });
         let (blobs, options) = (
             &self.registry().state.forge.blobs,
             self.registry().write_options(target),
         );
-        let mut staged = blobs.put(&options, &expected, blocks).await?;
-        staged.hashes = hashes;
-        Ok(staged)
+        if let Some(content) = upload.stored() {
+            return Ok(blobs.stage(content).await?);
+        }
+        let expected = Expected {
+            size: Some(upload.size()),
+            ..Expected::default()
+        };
+        let mut writer = ChunkWriter::new(blobs, &options, &expected).await?;
+        for offset in (0..upload.size()).step_by(BLOCK_BYTES) {
+            let upload = upload.clone();
+            writer
+                .write(
+                    self.blocking(move || upload.block(offset).map_err(Error::internal))
+                        .await?,
+                )
+                .await?;
+        }
+        Ok(blobs.stage(&writer.finish(upload.hashes).await?).await?)
     }
 
     /// Checks that the viewer may write a name.

@@ -375,7 +375,7 @@ async fn write(context: &Context) -> Result<Response> {
     let state = &context.server.registry.state;
     let length = context.content_length();
     if adds_jobs(context, length) {
-        state.wait_for_backlog().await?;
+        state.wait_for_backlog(&context.viewer).await?;
     }
     let permit = match context.is_anonymous() || length.is_some_and(|length| length <= 4096) {
         true => context.admit().await?,

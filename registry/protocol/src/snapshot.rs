@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::io::{BufReader, Read, Seek};
-use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use git_id::ObjectId;
 use git_pack::{Draft, Kind, ReadError, TreeEntry};
 use git_services::{ArchiveOptions, CachedServices, Format, Mode, Services, archive};
 use git_store::ViewError;
+use platform_resources::{Disk, Purpose};
 use runtime::Timestamp;
 
 use crate::limits::{MAX_ATTRIBUTES_BYTES, MAX_TREE_DEPTH, MAX_TREE_ENTRIES};
@@ -28,7 +28,7 @@ pub struct Snapshot<'a> {
     pub time: Timestamp,
     tree: ObjectId,
     services: CachedServices<'a>,
-    scratch: &'a Path,
+    scratch: &'a Disk,
 }
 
 /// A file or a symbolic link in a [`Snapshot`].
@@ -49,7 +49,7 @@ fn failed(error: impl Into<ViewError>) -> Error {
 impl<'a> Snapshot<'a> {
     pub(crate) fn open(
         services: CachedServices<'a>,
-        scratch: &'a Path,
+        scratch: &'a Disk,
         tag: &'a str,
         id: &ObjectId,
     ) -> Result<Option<Self>, ReadError> {
@@ -155,7 +155,10 @@ impl<'a> Snapshot<'a> {
     ) -> Result<()> {
         let draft = self.services.draft();
         let tree = self.prune(&draft, &self.tree, "", paths)?;
-        let mut file = tempfile::tempfile_in(self.scratch).map_err(Error::internal)?;
+        let mut file = self
+            .scratch
+            .temporary(Purpose::Read)
+            .map_err(Error::of_file)?;
         let options = ArchiveOptions::new(Format::Tar);
         archive(
             draft.objects(),

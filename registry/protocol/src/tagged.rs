@@ -1,6 +1,5 @@
 //! Serving packages straight from the tags of a repository on this forge.
 
-use std::fs::File;
 use std::hash::Hash;
 use std::io::{Read, Seek};
 
@@ -15,6 +14,7 @@ use futures_util::stream;
 use git_id::ObjectId;
 use git_store::View;
 use platform_blobs::Blob;
+use platform_resources::{Purpose, TemporaryFile};
 use registry_core::Owners;
 use registry_upstream::CacheScope;
 
@@ -50,11 +50,11 @@ impl Tags {
         work: impl FnOnce(&[Snapshot<'_>]) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let config = &context.registry().state.git.config;
-        let (tags, directory) = (self.tags.clone(), config.cache_directory.clone());
+        let (tags, disk) = (self.tags.clone(), config.disk.clone());
         let done = self.view.run(move |services| {
             let mut snapshots = Vec::new();
             for (name, id) in &tags {
-                snapshots.extend(Snapshot::open(*services, &directory, name, id)?);
+                snapshots.extend(Snapshot::open(*services, &disk, name, id)?);
             }
             Ok(work(&snapshots))
         });
@@ -183,7 +183,7 @@ impl Context {
         &self,
         tags: &Tags,
         variant: &str,
-        build: impl FnOnce(&[Snapshot<'_>], &mut File) -> Result<()> + Send + 'static,
+        build: impl FnOnce(&[Snapshot<'_>], &mut TemporaryFile) -> Result<()> + Send + 'static,
     ) -> Result<Response> {
         let (state, upstreams) = (&self.registry().state, &self.server.upstreams);
         let Repository { owner, storage, .. } = &tags.repository;
@@ -200,11 +200,11 @@ impl Context {
             }
             let cost = Cost::of_fetch(state.git.cache.stored_bytes(*storage));
             let _permit = state.fetches.enter(self.tenant(), cost).await?;
-            let directory = state.git.config.cache_directory.clone();
+            let disk = state.config.disk.clone();
             let write = move |snapshots: &[Snapshot<'_>]| {
-                let mut file = tempfile::tempfile_in(directory).map_err(Error::internal)?;
+                let mut file = disk.temporary(Purpose::Write).map_err(Error::of_file)?;
                 build(snapshots, &mut file)?;
-                let size = file.rewind().and_then(|()| file.metadata());
+                let size = file.rewind().and_then(|()| file.file().metadata());
                 Ok((size.map_err(Error::internal)?.len(), file))
             };
             let (size, file) = tags.read(self, write).await?;
@@ -224,8 +224,8 @@ impl Context {
     }
 }
 
-fn next_block(file: File) -> Result<Option<(Bytes, File)>> {
+fn next_block(file: TemporaryFile) -> Result<Option<(Bytes, TemporaryFile)>> {
     let mut block = Vec::new();
-    let read = (&file).take(BLOCK_BYTES as u64).read_to_end(&mut block);
+    let read = file.file().take(BLOCK_BYTES as u64).read_to_end(&mut block);
     Ok((read.map_err(Error::internal)? > 0).then(|| (block.into(), file)))
 }

@@ -1,6 +1,5 @@
-//! Request bodies. An upload waits in an unnamed temporary file until it has passed its checks.
+//! Request bodies. An upload that its type must parse waits in a temporary file. Others go straight to storage.
 
-use std::fs::File;
 use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
@@ -11,6 +10,8 @@ use domain::tokens::{Level, TokenPermission};
 use frontend_core::request::{BodyStream, read_body};
 use futures_util::{Stream, StreamExt, TryStreamExt};
 use http::header;
+use platform_blobs::{BlobContent, BlobError, Expected, WriteOptions};
+use platform_resources::{Purpose, TemporaryFile};
 
 use crate::limits::{BLOCK_BYTES, MAX_FIELD_BYTES, MAX_FILE_PARTS, MAX_PARTS};
 use crate::{Checksums, Context, Error, OrInvalid, Result};
@@ -27,13 +28,15 @@ pub struct Upload {
 enum Content {
     Memory(Bytes),
     /// A file and the offset at which the content starts.
-    File(Arc<File>, u64),
+    File(Arc<TemporaryFile>, u64),
+    /// Durable chunks, which cannot be read here.
+    Stored(Arc<BlobContent>),
 }
 
 impl Upload {
     /// Wraps bytes in memory. It hashes them, so call it on a blocking thread if they may be many.
     pub fn from_bytes(bytes: impl Into<Bytes>) -> Self {
-        let (bytes, mut digests) = (bytes.into(), Digests::new(DigestSet::ALL));
+        let (bytes, mut digests) = (bytes.into(), Digests::new(DigestSet::CHECKSUMS));
         digests.update(&bytes);
         Self {
             size: bytes.len() as u64,
@@ -80,6 +83,7 @@ impl Upload {
                 Content::Memory(bytes.slice(start as usize..(start + size) as usize))
             }
             Content::File(file, offset) => Content::File(Arc::clone(file), offset + start),
+            Content::Stored(_) => return Err(Error::internal("an opaque upload cannot be sliced")),
         };
         let (mut slice, mut digests) = (
             Self {
@@ -87,13 +91,21 @@ impl Upload {
                 size,
                 hashes: Hashes::default(),
             },
-            Digests::new(DigestSet::ALL),
+            Digests::new(DigestSet::CHECKSUMS),
         );
         for offset in (0..size).step_by(BLOCK_BYTES) {
             digests.update(&slice.block(offset).map_err(Error::internal)?);
         }
         slice.hashes = digests.finish();
         Ok(slice)
+    }
+
+    /// Returns the content of an [opaque](Context::upload_opaque) upload.
+    pub(crate) fn stored(&self) -> Option<&BlobContent> {
+        match &self.content {
+            Content::Stored(content) => Some(content),
+            _ => None,
+        }
     }
 
     /// Reads the block that starts at `offset`.
@@ -121,9 +133,10 @@ impl Read for Reader {
             Content::Memory(bytes) => {
                 buffer[..length].copy_from_slice(&bytes[start as usize..][..length])
             }
-            Content::File(file, offset) => {
-                file.read_exact_at(&mut buffer[..length], offset + start)?
-            }
+            Content::File(file, offset) => file
+                .file()
+                .read_exact_at(&mut buffer[..length], offset + start)?,
+            Content::Stored(_) => return Err(io::ErrorKind::Unsupported.into()),
         }
         self.position += length as u64;
         Ok(length)
@@ -196,6 +209,45 @@ impl Context {
         let body = self.start_upload(limit)?;
         self.spool(body.map_err(|error| self.body_error(&error)), limit)
             .await
+    }
+
+    /// Receives the body as a file of the package `name` that is not parsed, and so cannot be read. Its SHA-512 is
+    /// computed only `with_sha512`, and otherwise when the list of files is first requested.
+    #[boxed::future]
+    pub async fn upload_opaque(&self, name: &str, with_sha512: bool) -> Result<Upload> {
+        let (registry, target) = (self.registry(), self.target(name).await?);
+        let limit = registry.config.max_upload_bytes;
+        // Without a length, the quota can be checked only afterwards.
+        let Some(length) = self.content_length().filter(|it| *it > BLOCK_BYTES as u64) else {
+            return self.upload().await;
+        };
+        let body = self.start_upload(limit)?;
+        registry.check_quota(&target, length).await?;
+        let digests = if with_sha512 {
+            DigestSet::CHECKSUMS
+        } else {
+            DigestSet::SHA1 | DigestSet::MD5
+        };
+        let options = WriteOptions {
+            digests,
+            ..registry.write_options(&target)
+        };
+        let mut writer = registry
+            .state
+            .forge
+            .blobs
+            .writer(&options, &Expected::default())
+            .await?;
+        writer.write_all(body).await.map_err(|error| match error {
+            BlobError::Body(cause) => self.body_error(&cause),
+            error => error.into(),
+        })?;
+        let content = writer.finish().await?;
+        Ok(Upload {
+            size: content.size(),
+            hashes: content.hashes(),
+            content: Content::Stored(Arc::new(content)),
+        })
     }
 
     /// Whether the body is `multipart/form-data`.
@@ -284,9 +336,10 @@ impl Context {
         body: impl Stream<Item = Result<Bytes>>,
         limit: u64,
     ) -> Result<Upload> {
-        let directory = &self.registry().state.git.config.cache_directory;
+        let disk = &self.registry().state.config.disk;
         let (mut body, mut block) = (std::pin::pin!(body), Vec::new());
-        let (mut file, mut written, mut digests) = (None::<File>, 0, Digests::new(DigestSet::ALL));
+        let (mut file, mut written, mut digests) =
+            (None::<TemporaryFile>, 0, Digests::new(DigestSet::CHECKSUMS));
         loop {
             let chunk = body.next().await.transpose()?;
             block.extend_from_slice(chunk.as_deref().unwrap_or_default());
@@ -300,12 +353,12 @@ impl Context {
             if chunk.is_some() && block.len() < BLOCK_BYTES {
                 continue;
             }
-            let (full, directory) = (std::mem::take(&mut block), directory.clone());
+            let (full, disk) = (std::mem::take(&mut block), disk.clone());
             let append = move || {
                 let file = file
-                    .map_or_else(|| tempfile::tempfile_in(directory), Ok)
-                    .map_err(Error::internal)?;
-                file.write_all_at(&full, written).map_err(Error::internal)?;
+                    .map_or_else(|| disk.temporary(Purpose::Write), Ok)
+                    .map_err(Error::of_file)?;
+                file.write_at(&full, written).map_err(Error::of_file)?;
                 digests.update(&full);
                 Ok((file, digests))
             };

@@ -20,9 +20,10 @@ use runtime::Timestamp;
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::fetch::Read;
+use crate::fill::{Progress, SpoolReader};
 use crate::flight::cancelled;
-use crate::limits::{BLOCK_BYTES, HELD_BYTES, KEEP_ALIVE_INTERVAL, STORED_BLOCK_BYTES};
-use crate::spool::{Progress, SpoolReader};
+use crate::limits::{HELD_BYTES, KEEP_ALIVE_INTERVAL};
+use crate::relay::Relay;
 use crate::{Cached, UpstreamError};
 
 /// Content of an upstream.
@@ -171,6 +172,8 @@ impl Arriving {
             position: range.start,
             range,
             preview: None,
+            size: self.size,
+            relay: None,
         };
         let pieces = stream::try_unfold(follower, |mut follower| async move {
             let piece = follower.next().await?;
@@ -189,6 +192,9 @@ struct Follower {
     /// The start of a range that the download had not reached, from a request of its own. It is compared
     /// with the verified file before the response ends.
     preview: Option<Bytes>,
+    size: Option<u64>,
+    /// The rest of a file that has no room on this server.
+    relay: Option<Relay>,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -197,9 +203,19 @@ impl Follower {
         let clock = Arc::clone(&self.read.upstreams.registry.state.runtime.clock);
         let mut silence = clock.sleep(KEEP_ALIVE_INTERVAL);
         let piece = loop {
-            let Progress { written, end } = self.spool.progress.borrow_and_update().clone();
-            if let Some(entry) = end.transpose()? {
-                break Box::pin(self.read_verified(&entry, written)).await?;
+            let Progress { written, end, .. } = self.spool.progress.borrow_and_update().clone();
+            match end {
+                Some(Ok(_)) => break Box::pin(self.read_verified(written)).await?,
+                Some(Err(error)) if error.is_full() && self.preview.is_none() => {
+                    let sent = (
+                        Arc::clone(&self.spool.bytes),
+                        self.range.start..self.position,
+                    );
+                    let start = || Relay::start(&self.read, self.size, sent, self.range.end);
+                    return self.relay.get_or_insert_with(start).next().await;
+                }
+                Some(Err(error)) => return Err(error),
+                None => {}
             }
             let arrived = written.clamp(self.range.start, self.range.end);
             let free = arrived - HELD_BYTES.min((arrived - self.range.start).div_ceil(2));
@@ -222,8 +238,7 @@ impl Follower {
     }
 
     async fn read_until(&self, end: u64) -> Result<Bytes, UpstreamError> {
-        let length = (end - self.position).min(BLOCK_BYTES as u64);
-        self.spool.read(self.position, length as usize).await
+        Ok(self.spool.bytes.read(self.position..end).await?)
     }
 
     /// Returns the next byte if it is known and is not the last.
@@ -242,37 +257,22 @@ impl Follower {
     }
 
     /// Returns the next piece of a download that has succeeded; an empty one at the end.
-    async fn read_verified(
-        &mut self,
-        entry: &Cached,
-        written: u64,
-    ) -> Result<Bytes, UpstreamError> {
-        let (start, end) = (self.range.start, self.range.end.min(entry.blob.size));
+    async fn read_verified(&mut self, size: u64) -> Result<Bytes, UpstreamError> {
+        let (start, end) = (self.range.start, self.range.end.min(size));
         if let Some(preview) = self.preview.take()
             && preview
                 != self
-                    .read_stored(entry, start..start + preview.len() as u64)
+                    .spool
+                    .bytes
+                    .read_all(start..start + preview.len() as u64)
                     .await?
+                    .concat()
         {
             return Err(self.read.remote.failed("it sent two versions of a file"));
         }
-        if self.position < written.min(end) {
-            return self.read_until(written.min(end)).await;
+        match self.position < end {
+            true => self.read_until(end).await,
+            false => Ok(Bytes::new()),
         }
-        let block_end = (self.position + 1).next_multiple_of(STORED_BLOCK_BYTES);
-        self.read_stored(entry, self.position..end.min(block_end))
-            .await
-    }
-
-    async fn read_stored(&self, entry: &Cached, range: Range<u64>) -> Result<Bytes, UpstreamError> {
-        if range.is_empty() {
-            return Ok(Bytes::new());
-        }
-        let blobs = &self.read.upstreams.registry.state.forge.blobs;
-        let (mut reader, mut bytes) = (blobs.read(&entry.blob, range), Vec::new());
-        while let Some(piece) = Box::pin(reader.next()).await? {
-            bytes.extend_from_slice(&piece);
-        }
-        Ok(bytes.into())
     }
 }

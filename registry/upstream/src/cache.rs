@@ -18,7 +18,7 @@ use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use storage_node_api::DedupDomain;
 
-use crate::limits::EXPIRY_ROWS;
+use crate::limits::{EXPIRY_ROWS, USE_PRECISION};
 use crate::{Fetch, Remote, UpstreamError, Upstreams};
 
 const REFERENCE_KIND: &str = "registry_cache";
@@ -51,7 +51,7 @@ impl CacheScope {
 
     pub(crate) fn write_options(&self, max_size: u64) -> WriteOptions {
         WriteOptions {
-            digests: DigestSet::ALL,
+            digests: DigestSet::CHECKSUMS,
             max_size,
             ..WriteOptions::new(self.domain)
         }
@@ -68,7 +68,7 @@ impl CacheScope {
 pub struct Cached {
     /// The content.
     pub blob: Blob,
-    /// All its hashes.
+    /// Its SHA-256, and the other hashes that were needed when it arrived.
     pub checksums: Checksums,
     /// Its media type; may be empty.
     pub content_type: String,
@@ -81,7 +81,9 @@ pub struct Cached {
     pub(crate) checked: Timestamp,
     pub(crate) expires: Timestamp,
     /// Keeps content readable that is served before it is recorded.
-    pub(crate) _unstaged: Option<Arc<UnstagedBlob>>,
+    pub(crate) unstaged: Option<Arc<UnstagedBlob>>,
+    /// When it was last used, if it may be evicted.
+    pub(crate) last_used: Option<Timestamp>,
 }
 
 impl Cached {
@@ -102,7 +104,8 @@ impl Cached {
             modified: None,
             checked: now,
             expires: scope.expiry(now),
-            _unstaged: None,
+            unstaged: None,
+            last_used: None,
         }
     }
 }
@@ -122,6 +125,7 @@ struct Row {
     removed: Option<Timestamp>,
     checked: Timestamp,
     expires: Timestamp,
+    last_used: Option<Timestamp>,
 }
 
 impl Row {
@@ -148,7 +152,8 @@ impl Row {
             modified: self.modified,
             checked: self.checked,
             expires: self.expires,
-            _unstaged: None,
+            unstaged: None,
+            last_used: self.last_used,
         })
     }
 }
@@ -166,23 +171,26 @@ impl Upstreams {
             return Ok(Some(entry.clone()));
         }
         let query = "SELECT domain, size, sha256, sha512, sha1, md5, content_type, etag, modified, \
-             stored, removed, checked, expires FROM registry_cache WHERE id = $1";
+             stored, removed, checked, expires, last_used FROM registry_cache WHERE id = $1";
         let found = db
             .fetch_optional(sql!(query, id))
             .await?
             .and_then(Row::into_entry);
-        if found
-            .as_ref()
-            .is_some_and(|it| it.expires < db.now().plus(scope.keep))
-        {
-            let renew = "UPDATE registry_cache SET expires = $1 WHERE id = $2";
-            db.record_use(sql!(renew, scope.expiry(db.now()), id).into())
+        if found.as_ref().is_some_and(|it| {
+            it.expires < db.now().plus(scope.keep)
+                || it
+                    .last_used
+                    .is_some_and(|time| db.now().since(time) >= USE_PRECISION)
+        }) {
+            let renew = "UPDATE registry_cache SET expires = $1, last_used = CASE WHEN last_used < $3 THEN $3 ELSE last_used END \
+                 WHERE id = $2";
+            db.record_use(sql!(renew, scope.expiry(db.now()), id, db.now()).into())
                 .await?;
         }
         Ok(found)
     }
 
-    /// Stores bytes under a key, replacing its entry. An offline read stores nothing.
+    /// Stores bytes under a key, replacing its entry. Nothing is stored in an offline read or on a full disk.
     #[boxed::future]
     pub async fn cache_bytes(
         &self,
@@ -195,9 +203,10 @@ impl Upstreams {
             return Ok(());
         }
         let body = stream::iter([Ok::<_, Infallible>(bytes)]);
-        self.cache_stream(scope, key, content_type, body)
-            .await
-            .map(drop)
+        match self.cache_stream(scope, key, content_type, body).await {
+            Err(error) if error.is_full() => Ok(()),
+            stored => stored.map(drop),
+        }
     }
 
     /// Like [`cache_bytes`](Self::cache_bytes) for a stream. Returns the stored content.
@@ -217,7 +226,7 @@ impl Upstreams {
             content_type: content_type.to_owned(),
             ..Cached::new(staged.blob, &staged.hashes, scope, self.registry.db.now())
         };
-        self.store(scope, key, &staged, &entry).await?;
+        self.store(scope, key, &staged, &entry, None).await?;
         Ok(staged.blob)
     }
 
@@ -230,7 +239,7 @@ impl Upstreams {
         staged: &StagedBlob,
     ) -> Result<(), UpstreamError> {
         let entry = Cached::new(staged.blob, &staged.hashes, scope, self.registry.db.now());
-        Box::pin(self.store(scope, key, staged, &entry)).await
+        Box::pin(self.store(scope, key, staged, &entry, None)).await
     }
 
     /// Takes entries off their owner's quota and sets their expiry, unless that was done before.
@@ -274,7 +283,13 @@ impl Upstreams {
         scope::require_exact().await;
         let store = Arc::clone(self).store_copy(scope.clone(), key, copy.clone(), bytes);
         let Some(pending) = self.publish_early(id.clone(), &copy) else {
-            return store.await;
+            return store.await.or_else(|error| {
+                if error.is_full() {
+                    Ok(copy)
+                } else {
+                    Err(error)
+                }
+            });
         };
         self.recent.remove(&id);
         let task = async move {
@@ -306,7 +321,7 @@ impl Upstreams {
             .put_bytes(&options, &Expected::default(), bytes)
             .await?;
         entry.blob = staged.blob;
-        self.store(&scope, &key, &staged, &entry).await?;
+        self.store(&scope, &key, &staged, &entry, None).await?;
         self.recent.remove(&scope.entry_id(&key));
         Ok(entry)
     }
@@ -317,13 +332,14 @@ impl Upstreams {
         key: &str,
         staged: &StagedBlob,
         entry: &Cached,
+        source_url: Option<&str>,
     ) -> Result<(), UpstreamError> {
         let (id, sums) = (scope.entry_id(key), &entry.checksums);
         let mut batch = Batch::from(self.remove_entries(std::slice::from_ref(&id)));
         batch.push(sql!(
             "INSERT INTO registry_cache (id, scope, owner_id, domain, size, sha256, sha512, sha1, md5, \
-             content_type, etag, modified, stored, checked, expires) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)",
+             content_type, etag, modified, stored, checked, expires, source_url, last_used) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17)",
             id,
             scope.id,
             scope.charged_to.map_or(0, |owner| owner.0),
@@ -339,6 +355,8 @@ impl Upstreams {
             entry.stored,
             entry.checked,
             entry.expires,
+source_url,
+source_url.map(|_| entry.checked),
         ));
         let blobs = &self.registry.state.forge.blobs;
         blobs

@@ -38,6 +38,10 @@ pub enum UpstreamError {
 }
 
 impl UpstreamError {
+    pub(crate) fn is_full(&self) -> bool {
+        matches!(self, Self::Other(Failure::Full, _))
+    }
+
     pub(crate) fn invalid(field: &'static str, rule: impl ToString) -> Self {
         let rule = rule.to_string();
         Self::Invalid { field, rule }
@@ -57,6 +61,7 @@ macro_rules! other_errors {
 other_errors!(
     DbError,
     BlobError,
+    platform_resources::DiskFull,
     RegistryError,
     domain::quotas::QuotaError
 );

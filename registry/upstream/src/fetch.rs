@@ -115,6 +115,7 @@ impl Read {
         }
         match outcome {
             Ok((entry, result)) => (Found::current(entry), result),
+            Err(error) if error.is_full() => (Found::failed(cached, error), "relayed"),
             Err(error) if cached.is_some() => {
                 tracing::warn!(%error, "revalidation failed, serving cached content");
                 self.pause_revalidation();
@@ -157,12 +158,6 @@ impl Read {
                     .await;
             }
         };
-        if let Some(value) = response.headers().get(self.fetch.header) {
-            let (upstreams, scope) = (&self.upstreams, &self.remote.scope);
-            let content = value.as_bytes().to_vec().into();
-            upstreams.cache_bytes(scope, &self.key, "", content).await?;
-            return Ok((upstreams.cached(scope, &self.key).await?, "fetched"));
-        }
         let entry = Box::pin(self.receive(*response, cached, waiters, attempt)).await?;
         Ok((Some(entry), "fetched"))
     }

@@ -128,7 +128,11 @@ impl Upstreams {
         fetch: &Fetch,
     ) -> Result<Option<Content>, UpstreamError> {
         let state = self.follow(remote, fetch, Mode::Stream).await?;
-        Ok(match state.found {
+        // A file that has no room here is relayed to each client.
+        let is_relayed = |it: &Found| {
+            state.arriving.is_some() && it.failure.as_ref().is_some_and(UpstreamError::is_full)
+        };
+        Ok(match state.found.filter(|it| !is_relayed(it)) {
             Some(found) => found.outcome(fetch)?.map(Content::Cached),
             None => Some(Content::Arriving(state.arriving.ok_or_else(cancelled)?)),
         })
@@ -212,7 +216,7 @@ impl Upstreams {
         {
             Some(entry) => {
                 self.metrics.record("hit");
-                if !scope::is_stale() {
+                if !scope::is_stale() && entry.unstaged.is_none() {
                     let recent = Recent {
                         checked: entry.checked,
                         until: read.valid_until(Some(&entry)),
@@ -274,7 +278,9 @@ impl Upstreams {
             let (upstreams, waiters) = (&read.upstreams, Waiters { mode, state });
             let (found, result) = Box::pin(read.run(&waiters)).await;
             upstreams.metrics.record(result);
-            if found.failure.is_none() {
+            if found.failure.is_none()
+                && found.entry.as_ref().is_none_or(|it| it.unstaged.is_none())
+            {
                 let entry = found.entry.as_ref();
                 let recent = Recent {
                     entry: entry.cloned(),

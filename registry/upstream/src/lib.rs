@@ -14,7 +14,9 @@ mod docker;
 mod ecr;
 mod encoding;
 mod error;
+mod evict;
 mod fetch;
+mod fill;
 mod flight;
 mod limits;
 mod metrics;
@@ -26,16 +28,15 @@ mod policy;
 mod query;
 mod range;
 mod receive;
+mod relay;
 mod request;
 mod schema;
 mod send;
-mod spool;
 mod store;
 mod transfer;
 mod versions;
 
 use std::collections::HashMap;
-use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
 use platform_outbound::HttpClient;
@@ -73,8 +74,6 @@ pub struct Upstreams {
     down: quick_cache::sync::Cache<String, Timestamp>,
     /// Permits for responses that follow a running download.
     followers: Arc<Semaphore>,
-    /// The size of all spools.
-    spooled_bytes: AtomicU64,
     /// The time until which a remote that failed is not asked about cached content.
     failing: quick_cache::sync::Cache<RegistryId, Timestamp>,
     /// The time until which a remote that was refused access counts as private.
@@ -105,7 +104,6 @@ impl Upstreams {
             paused: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             down: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             followers: Arc::new(Semaphore::new(limits::MAX_FOLLOWERS)),
-            spooled_bytes: AtomicU64::new(0),
             refusing: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             flights: Mutex::default(),
             pending: Mutex::default(),

@@ -120,11 +120,8 @@ pub(crate) const BUFFERED_PERIOD: Duration = Duration::from_secs(2);
 /// The start of a gzip body that is examined before it is decoded.
 pub(crate) const SNIFFED_BYTES: usize = 2048;
 
-/// The bytes that are decoded, or read from a spool, at once.
+/// The bytes that are decoded at once.
 pub(crate) const BLOCK_BYTES: usize = 128 << 10;
-
-/// The bytes that a response reads from the blob store at once when its spool is incomplete.
-pub(crate) const STORED_BLOCK_BYTES: u64 = 512 << 10;
 
 /// The bytes that a response keeps back until its file is verified.
 pub(crate) const HELD_BYTES: u64 = 4096;
@@ -135,8 +132,14 @@ pub(crate) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 /// The most responses of one frontend that follow running downloads. Others wait for the end.
 pub(crate) const MAX_FOLLOWERS: usize = 1024;
 
-/// The size of all spools of one frontend.
-pub(crate) const MAX_SPOOLED_BYTES: u64 = 128 << 30;
+/// The size from which a file's clients do not wait until it is stored.
+pub(crate) const EARLY_BYTES: u64 = 16 << 20;
 
-/// The disk space that spools leave free.
-pub(crate) const MIN_FREE_DISK_BYTES: u64 = 1 << 30;
+/// How long content that could not be cached stays available to further requests.
+pub(crate) const RELAY_PERIOD: Duration = Duration::from_secs(10);
+
+/// The precision of the time at which a file was last used.
+pub(crate) const USE_PRECISION: Duration = Duration::from_secs(24 * 3600);
+
+/// The size from which a file may be evicted.
+pub(crate) const EVICTED_BYTES: u64 = 32 << 10;

@@ -169,6 +169,8 @@ pub struct Remote {
     pub scope: CacheScope,
     /// Whether the upstream is a container registry.
     pub(crate) is_container: bool,
+    /// Whether its clients request every checksum of a file.
+    pub(crate) needs_all_checksums: bool,
     /// Whether its indexes are gzip files without an extension.
     pub(crate) has_gzip_indexes: bool,
 }

@@ -10,6 +10,7 @@ use platform_jobs::Schedule;
 
 use crate::Upstreams;
 use crate::cache::Expire;
+use crate::evict::Evict;
 use crate::limits::{EXPIRY_INTERVAL, RECORD_CHECK_INTERVAL};
 use crate::store::SECRET_KIND;
 use crate::versions::ExpireRecords;
@@ -44,6 +45,7 @@ impl UpstreamModule {
         let has_registries = "EXISTS (SELECT 1 FROM registry_registries g WHERE g.owner_id = u.id)";
         let accounts = &upstreams.registry.state.forge.accounts;
         accounts.add_publisher_condition(Published::Packages, has_registries);
+        upstreams.registry.state.space.add(upstreams.clone());
         Self(Arc::clone(upstreams))
     }
 }
@@ -54,6 +56,7 @@ impl Module for UpstreamModule {
     }
 
     fn register_jobs(&self, jobs: &mut platform_jobs::Registry) {
+        jobs.register(Arc::clone(&self.0), Evict::run);
         jobs.schedule(
             Schedule::every(EXPIRY_INTERVAL),
             Arc::clone(&self.0),

@@ -1,11 +1,11 @@
-//! Cache entries that a remote frontend serves while it records them, which takes several crossings of the link.
+//! Cache entries that are served without a row: while a remote frontend records them, or when there is no room.
 
 use std::collections::HashMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
 use platform_db::Statement;
 
-use crate::limits::MAX_FLIGHTS;
+use crate::limits::{MAX_FLIGHTS, RELAY_PERIOD};
 use crate::{Cached, Upstreams};
 
 /// Keeps an entry visible to this frontend until it is dropped.
@@ -24,9 +24,31 @@ impl Drop for Pending {
 impl Upstreams {
     /// Makes a readable entry visible. Returns `None` if clients must wait for its row instead.
     pub(crate) fn publish_early(self: &Arc<Self>, id: String, entry: &Cached) -> Option<Pending> {
+        self.registry
+            .state
+            .reads
+            .is_remote()
+            .then(|| self.publish(id, entry))?
+    }
+
+    /// Keeps content that could not be cached available for the request's next steps, and for other clients.
+    pub(crate) fn keep_relayed(self: &Arc<Self>, id: String, entry: &Cached) {
+        self.recent.remove(&id);
+        let (runtime, held) = (
+            &self.registry.state.runtime,
+            (self.publish(id, entry), entry.clone()),
+        );
+        let end = runtime.clock.sleep(RELAY_PERIOD);
+        let hold = async move {
+            end.await;
+            drop(held);
+        };
+        runtime.tasks.spawn("relayed content", Box::pin(hold));
+    }
+
+    fn publish(self: &Arc<Self>, id: String, entry: &Cached) -> Option<Pending> {
         let mut pending = self.pending();
-        let has_room = pending.len() < MAX_FLIGHTS && !pending.contains_key(&id);
-        (has_room && self.registry.state.reads.is_remote()).then(|| {
+        (pending.len() < MAX_FLIGHTS && !pending.contains_key(&id)).then(|| {
             pending.insert(id.clone(), entry.clone());
             Pending {
                 upstreams: Arc::clone(self),

@@ -88,7 +88,11 @@ impl Fetch {
         Ok((url, key))
     }
 
+    /// Returns whether an entry has the expected hashes. A SHA-256 makes up for those that it was stored without.
     pub(crate) fn accepts(&self, entry: &Cached) -> bool {
-        entry.checksums.verify(&self.expected).is_ok()
+        let sums = &entry.checksums;
+        sums.verify(&self.expected).is_ok()
+            || sums.kinds() != chunking::DigestSet::CHECKSUMS
+                && sums.sha256.eq_ignore_ascii_case(&self.expected.sha256)
     }
 }

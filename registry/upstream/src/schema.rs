@@ -8,6 +8,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("registries", REGISTRIES),
         ("versions", VERSIONS),
         ("removed", REMOVED),
+        ("eviction", EVICTION),
     ],
 };
 
@@ -89,3 +90,10 @@ CREATE TABLE registry_denied_versions (
 
 /// `removed` is when the upstream first reported the content as missing.
 const REMOVED: &str = "ALTER TABLE registry_cache ADD COLUMN removed BIGINT";
+
+/// A file that may be evicted has the address that it came from, and the approximate time of its last use.
+const EVICTION: &str = "
+ALTER TABLE registry_cache ADD COLUMN source_url TEXT;
+ALTER TABLE registry_cache ADD COLUMN last_used BIGINT;
+CREATE INDEX registry_cache_used ON registry_cache (last_used, id)
+";

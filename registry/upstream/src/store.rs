@@ -108,6 +108,19 @@ impl Upstreams {
         .await
     }
 
+    /// Returns the remote with an id.
+    pub(crate) async fn remote(&self, id: i64) -> Result<Option<Remote>, UpstreamError> {
+        match self
+            .registry
+            .db
+            .fetch_optional(select(sql!("g.id = $1", id)).build())
+            .await?
+        {
+            Some(named) => Ok(self.remotes(&named).await?.pop().filter(|it| it.id.0 == id)),
+            None => Ok(None),
+        }
+    }
+
     /// Returns a virtual registry's remotes in order, or a remote itself.
     #[boxed::future]
     pub async fn remotes(&self, named: &NamedRegistry) -> Result<Vec<Remote>, UpstreamError> {
@@ -128,6 +141,7 @@ impl Upstreams {
                 name: member.name,
                 updated: member.updated,
                 is_container: member.package_type == "container",
+                needs_all_checksums: member.package_type == "maven",
                 has_gzip_indexes: member.package_type == "hex",
                 scope: CacheScope {
                     id: member.id.0,

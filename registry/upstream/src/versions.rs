@@ -144,10 +144,8 @@ impl Upstreams {
                 db.execute(upsert).await?;
             }
         }
-        let (is_removed, until) = (
-            found.is_some_and(|it| it.1.is_some()),
-            now.plus(RECORD_MEMORY),
-        );
+        let is_removed = found.is_some_and(|it| it.1.is_some());
+        let until = now.plus(RECORD_MEMORY);
         // A scope writes the record later, and not at all if it is abandoned.
         if scope::current().is_none_or(|it| !is_due && !it.reader.is_stale()) {
             self.recorded.insert(memo.clone(), (is_removed, until));

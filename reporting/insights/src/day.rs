@@ -70,11 +70,7 @@ impl InsightsModule {
         let job = index::UpdateIndex {
             repository: repository.key,
         };
-        Box::pin(index::update(
-            index::Updater::for_one_round(&self.state),
-            job,
-        ))
-        .await?;
+        Box::pin(index::update(self.state.clone(), job)).await?;
         let selection = Selection {
             module: self,
             target: Target::Repository(repository),

@@ -71,7 +71,7 @@ impl Module for InsightsModule {
 
     fn register_jobs(&self, registry: &mut Registry) {
         let schedule = Schedule::every(limits::SWEEP_INTERVAL);
-        registry.register(index::Updater::new(&self.state), index::update);
+        registry.register(Arc::clone(&self.state), index::update);
         registry.schedule(schedule, Arc::clone(&self.state), index::sweep);
     }
 

@@ -22,7 +22,7 @@ use utoipa::ToSchema;
 
 use crate::coverage::Reports;
 use crate::libraries::library_paths;
-use crate::limits::{BUSY_PAUSE, LISTED_CHANGES, READ_TIMEOUT, TEXT_CHARS};
+use crate::limits::{LISTED_CHANGES, READ_TIMEOUT, TEXT_CHARS};
 use crate::settings::{ReviewType, Settings};
 use crate::store::Json;
 use crate::{Analyzer, ConfigError, files};
@@ -42,6 +42,10 @@ macro_rules! pull_jobs {
         impl Job for $job {
             const NAME: &'static str = $name;
             const TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20 * 60);
+
+            fn owner(&self) -> Option<platform_db::Statement> {
+                Some(self.0.owner_query())
+            }
 
             fn dedup_key(&self) -> Option<String> {
                 Some(format!("{}/{}", self.0, self.1))
@@ -214,13 +218,6 @@ impl Analyzer {
         self.db.execute(batch).await.map(drop)
     }
 
-    pub(crate) async fn postpone(&self, job: impl Job) -> Result<Progress, JobError> {
-        let mut batch = Batch::new();
-        job.enqueue_after(&self.db, &mut batch, BUSY_PAUSE)?;
-        self.db.execute(batch).await?;
-        Ok(Progress::Done)
-    }
-
     pub(crate) async fn issue_changed(self, event: IssueChanged) -> Result<Progress, JobError> {
         use Change::{BaseChanged, Closed, DraftChanged, HeadPushed, Merged, Opened, Reopened};
         Box::pin(self.conversation_changed(&event)).await?;
@@ -291,9 +288,6 @@ impl Analyzer {
     }
 
     pub(crate) async fn analyze(self, Analyze(key, number): Analyze) -> Result<Progress, JobError> {
-        let Ok(_permit) = self.permits.try_acquire() else {
-            return self.postpone(Analyze(key, number)).await;
-        };
         let Some((target, pull)) = Box::pin(self.target(key, number)).await? else {
             return Ok(Progress::Done);
         };

@@ -30,12 +30,11 @@ use domain::repositories::PurgeStep;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use platform_db::{Db, Schema};
-use platform_jobs::{Registry, Schedule};
+use platform_jobs::{Lane, Registry, Schedule};
 use review_findings::Findings;
 use review_model::Model;
 use review_reviews::Reviews;
 use review_suggestions::Suggestions;
-use tokio::sync::Semaphore;
 
 pub use analyze::ReviewRequest;
 pub use comments::BOT_ACCOUNT;
@@ -53,9 +52,6 @@ pub struct Analyzer {
     findings: Findings,
     reviews: Reviews,
     model: Option<Model>,
-    permits: Arc<Semaphore>,
-    model_permits: Arc<Semaphore>,
-    answer_permits: Arc<Semaphore>,
 }
 
 impl Analyzer {
@@ -72,9 +68,6 @@ impl Analyzer {
             findings: findings.clone(),
             reviews: reviews.clone(),
             model,
-            permits: Arc::new(Semaphore::new(limits::CONCURRENT_ANALYSES)),
-            answer_permits: Arc::new(Semaphore::new(limits::CONCURRENT_ANSWERS)),
-            model_permits: Arc::new(Semaphore::new(limits::CONCURRENT_MODEL_RUNS)),
         }
     }
 
@@ -97,6 +90,10 @@ impl Module for Analyzer {
         registry.register(self.clone(), Self::run_model);
         registry.register(self.clone(), Self::publish);
         registry.register(self.clone(), Self::respond);
+        let model_lane = Lane::Own(self.model.as_ref().map_or(1, Model::concurrency));
+        registry.set_lane::<analyze::Analyze>(Lane::Own(limits::CONCURRENT_ANALYSES));
+        registry.set_lane::<analyze::RunModel>(model_lane);
+        registry.set_lane::<model::Respond>(model_lane);
         registry.subscribe("analysis", self.clone(), Self::issue_changed);
         registry.subscribe("analysis", self.clone(), Self::merge_base_moved);
         registry.subscribe("analysis", self.clone(), Self::findings_changed);

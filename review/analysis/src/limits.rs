@@ -28,10 +28,6 @@ pub(crate) const OPEN_FINDINGS: u32 = 10_000;
 pub(crate) const PULLS_PER_HEAD: u32 = 20;
 /// The most analyses that a frontend runs at a time.
 pub(crate) const CONCURRENT_ANALYSES: usize = 2;
-/// The time after which a job that got no permit tries again. It holds no worker meanwhile.
-pub(crate) const BUSY_PAUSE: Duration = Duration::from_secs(3);
-/// The most reviews by the model that a frontend runs at a time.
-pub(crate) const CONCURRENT_MODEL_RUNS: usize = 1;
 /// The most reviews by the model of one pull request in a UTC day.
 pub(crate) const MODEL_RUNS_PER_DAY: u32 = 10;
 /// The same for all pull requests that one account has in repositories where it may not write.
@@ -48,8 +44,6 @@ pub(crate) const ISSUE_REFERENCES: usize = 10;
 pub(crate) const LINKED_ISSUES: usize = 3;
 /// The most files in the walkthrough.
 pub(crate) const WALKTHROUGH_FILES: usize = 50;
-/// The most comments that a frontend answers at a time.
-pub(crate) const CONCURRENT_ANSWERS: usize = 1;
 /// The most comments of one review that are answered.
 pub(crate) const COMMANDS_PER_REVIEW: u32 = 50;
 /// The most earlier comments that accompany a question.

@@ -25,7 +25,6 @@ use platform_db::sql;
 use platform_jobs::{Job, Queue};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
-use tokio::io::AsyncWriteExt;
 use utoipa::ToSchema;
 
 use crate::Advisories;
@@ -210,7 +209,7 @@ pub(crate) async fn upload(
     };
     let mut file = advisories.temporary_file()?;
     while let Some(chunk) = upload.chunk().await? {
-        file.write_all(&chunk).await.map_err(ImportError::from)?;
+        advisories.append(&mut file, &chunk).await?;
     }
     match advisories.import_upload(file).await {
         Ok(outcome) => Ok(redirect(PATH)
@@ -316,7 +315,7 @@ pub(crate) async fn import(
             let message = format!("the file is larger than {} GiB", FILE_BYTES >> 30);
             return Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, message));
         }
-        file.write_all(&chunk).await.map_err(ImportError::from)?;
+        advisories.append(&mut file, &chunk).await?;
     }
     Ok(Json(advisories.import_upload(file).await?))
 }

@@ -204,6 +204,20 @@ impl Advisories {
         Ok(tempfile::tempfile_in(&self.findings.state.config.cache_directory)?.into())
     }
 
+    /// Appends to such a file, if the disk has room.
+    pub(crate) async fn append(
+        &self,
+        file: &mut tokio::fs::File,
+        bytes: &[u8],
+    ) -> Result<(), ImportError> {
+        let (disk, length) = (self.findings.state.config.disk.clone(), bytes.len() as u64);
+        let make_room = move || disk.make_room(length, platform_resources::Purpose::Write);
+        run_blocking(&*self.db.runtime().tasks, "advisories", make_room)
+            .await?
+            .map_err(|full| ImportError::Invalid(full.to_string()))?;
+        Ok(tokio::io::AsyncWriteExt::write_all(file, bytes).await?)
+    }
+
     /// Stores a file's records, and stops early once `limit` have changed. Call [`Self::announce`] next.
     pub(crate) async fn import_file(
         &self,

@@ -5,12 +5,11 @@ use std::time::Duration;
 use domain::{DbError, RepositoryKey};
 use http::{Method, StatusCode, header};
 use platform_db::{Batch, Statement, sql};
-use platform_jobs::{Job, JobError, Progress};
+use platform_jobs::{Job, JobError, Lane, Progress};
 use platform_outbound::{HttpRequest, Url};
 use review_findings::Scope;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
-use tokio::io::AsyncWriteExt;
 
 use crate::import::{FILE_BYTES, Outcome};
 use crate::{Address, Advisories, AdvisoriesChanged};
@@ -28,6 +27,7 @@ impl Job for Sync {
     const NAME: &'static str = "advisories.sync";
     const IS_SCAN: bool = true;
     const TIMEOUT: Duration = Duration::from_secs(2 * 3600);
+    const LANE: Lane = Lane::Own(1);
 }
 
 /// Requests scans of the open pull requests whose ids follow `after`.
@@ -150,7 +150,7 @@ impl Advisories {
         }
         let mut file = self.temporary_file()?;
         while let Some(chunk) = response.chunk().await? {
-            file.write_all(&chunk).await?;
+            self.append(&mut file, &chunk).await?;
         }
         let limit = self.config.records_per_round.get();
         source.outcome = self.import_file(file, limit).await?;

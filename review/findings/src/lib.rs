@@ -15,6 +15,7 @@ mod config;
 mod files;
 mod gate;
 mod identity;
+mod jobs;
 pub mod limits;
 mod list;
 mod model;
@@ -37,6 +38,7 @@ pub use config::{Config, PushProtection};
 pub use files::{FileWalk, Selection, read_file, walk_changes};
 pub use gate::{Gate, UncheckedFiles};
 pub use identity::new_lines;
+pub use jobs::BRANCH_SCAN_JOB;
 pub use list::{Filter, JOINED, STATE};
 pub use model::{
     Causes, DismissReason, Extent, FindingId, FindingsChanged, Report, Scan, ScanStatus, Scope,

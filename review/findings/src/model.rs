@@ -253,8 +253,10 @@ pub struct Scan {
     pub started_at: Timestamp,
     /// When it ended.
     pub completed_at: Option<Timestamp>,
-    pub(crate) scanned_sha: String,
-    pub(crate) version: String,
+    /// The commit of its last success.
+    pub scanned_sha: String,
+    /// The version of the scanner at its last success.
+    pub version: String,
 }
 
 /// A scan ended, or a finding was dismissed or reopened.
@@ -268,6 +270,14 @@ pub struct FindingsChanged {
 
 impl Event for FindingsChanged {
     const NAME: &'static str = "findings.changed";
+    const COALESCES: bool = true;
+
+    fn skipped_subscribers(&self) -> Vec<&'static str> {
+        match self.scope {
+            Scope::DefaultBranch => vec!["analysis", "merge"],
+            Scope::Pull(_) => vec!["updates"],
+        }
+    }
 }
 
 pub(crate) fn from_json<'de, D: Deserializer<'de>, T: DeserializeOwned>(

@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
-use domain::{AccountId, DbError, RepositoryKey};
+use domain::{DbError, RepositoryKey};
 use frontend_core::Module;
 use frontend_core::error::{error_chain, public_message};
 use git_id::ObjectId;
@@ -19,11 +19,10 @@ use platform_jobs::{
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use review_pulls::Pulls;
-use serde::{Deserialize, Serialize};
-use tokio::sync::Semaphore;
 use tracker_core::{Change, IssueChanged};
 
-use crate::limits::{CONCURRENT_SCANS, RETRY_SECONDS, SCAN_TIME, SCOPE_TIME};
+use crate::jobs::{DailySweep, ScanBranch, ScanScope, Sweep};
+use crate::limits::{RETRY_SECONDS, SCAN_TIME, SCOPE_TIME};
 use crate::{Findings, Policy, Report, Scan, ScanStatus, Scope, Target, schema};
 
 /// The number of repositories that one run of a sweep requests scans for.
@@ -48,100 +47,12 @@ pub trait Scanner: Debug + Send + Sync {
     async fn scan(&self, target: &Target, policy: &Policy) -> Result<Report, JobError>;
 }
 
-/// Runs the scanners whose last scan of a scope is out of date.
-#[derive(Serialize, Deserialize)]
-struct ScanScope {
-    repository: RepositoryKey,
-    scope: Scope,
-    /// The number of failed runs since the request.
-    retries: usize,
-}
-
-impl Job for ScanScope {
-    const NAME: &'static str = "security.scan";
-    const IS_SCAN: bool = true;
-    const TIMEOUT: Duration = SCOPE_TIME;
-
-    fn dedup_key(&self) -> Option<String> {
-        Some(format!("{}/{}", self.repository, u64::from(self.scope)))
-    }
-}
-
-/// Requests a scan of every default branch, or of one owner's.
-#[derive(Serialize, Deserialize)]
-struct Sweep {
-    owner: Option<AccountId>,
-    after: RepositoryKey,
-}
-
-impl Job for Sweep {
-    const NAME: &'static str = "security.sweep";
-
-    fn dedup_key(&self) -> Option<String> {
-        // One sweep is under way, and one more can wait for its start.
-        let owner = self.owner.unwrap_or(AccountId(0));
-        Some(format!("{owner}/{}", self.after == RepositoryKey(0)))
-    }
-}
-
-/// Starts a sweep every day.
-#[derive(Default, Serialize, Deserialize)]
-struct DailySweep {}
-
-impl Job for DailySweep {
-    const NAME: &'static str = "security.daily";
-}
-
-impl Findings {
-    /// Adds a job to the batch that brings the scans of a scope up to date.
-    pub fn request_scan(
-        &self,
-        batch: &mut Batch,
-        repository: RepositoryKey,
-        scope: Scope,
-    ) -> Result<(), DbError> {
-        ScanScope {
-            repository,
-            scope,
-            retries: 0,
-        }
-        .enqueue(&self.db, batch)
-    }
-
-    /// Like [`Self::request_scan`], but scans everything again even if nothing changed.
-    pub fn request_rescan(
-        &self,
-        batch: &mut Batch,
-        repository: RepositoryKey,
-        scope: Scope,
-    ) -> Result<(), DbError> {
-        let reset = "UPDATE security_scans SET version = '', status = 'queued', completed_at = NULL \
-                     WHERE repository_id = $1 AND pull_number = $2 AND is_required = 1";
-        batch.push(sql!(reset, repository, scope));
-        self.request_scan(batch, repository, scope)
-    }
-
-    /// Adds a job that brings the scans of all default branches, or of one owner's, up to date.
-    pub fn request_sweep(
-        &self,
-        batch: &mut Batch,
-        owner: Option<AccountId>,
-    ) -> Result<(), DbError> {
-        Sweep {
-            owner,
-            after: RepositoryKey(0),
-        }
-        .enqueue(&self.db, batch)
-    }
-}
-
 /// The tables of findings and the jobs that run scanners.
 #[derive(Clone, Debug)]
 pub struct ScanModule {
     findings: Findings,
     pulls: Pulls,
     scanners: Arc<[Arc<dyn Scanner>]>,
-    permits: Arc<Semaphore>,
     scans: Family<[(&'static str, String); 2], Counter>,
 }
 
@@ -152,7 +63,6 @@ impl ScanModule {
             findings: findings.clone(),
             pulls: pulls.clone(),
             scanners: scanners.into(),
-            permits: Arc::new(Semaphore::new(CONCURRENT_SCANS)),
             scans: Family::default(),
         }
     }
@@ -197,11 +107,6 @@ impl ScanModule {
 
     async fn scan_scope(self, job: ScanScope) -> Result<Progress, JobError> {
         let (findings, db) = (&self.findings, &self.findings.db);
-        // Waiting any longer would keep a worker from other jobs.
-        let _permit = tokio::select! {
-            permit = self.permits.acquire() => permit?,
-            () = db.runtime().clock.sleep(Duration::from_secs(1)) => return Ok(Progress::More),
-        };
         let Some((target, policy)) = Box::pin(self.target(&job)).await? else {
             return Ok(Progress::Done);
         };
@@ -247,7 +152,7 @@ impl ScanModule {
         // Failing the job instead would make the scan of a new push wait for the job's backoff.
         if let Some(seconds) = RETRY_SECONDS.get(job.retries).filter(|_| should_retry) {
             let (retries, delay) = (job.retries + 1, Duration::from_secs(*seconds));
-            ScanScope { retries, ..job }.enqueue_after(db, &mut batch, delay)?;
+            ScanScope { retries, ..job }.request(db, &mut batch, delay)?;
         }
         self.commit(batch).await
     }
@@ -326,7 +231,7 @@ impl ScanModule {
         } else {
             sql!(
                 format!("{select} run_at <= $2 LIMIT 1"),
-                ScanScope::NAME,
+                ScanBranch::NAME,
                 db.now()
             )
         };
@@ -387,7 +292,7 @@ impl ScanModule {
                 scope: Scope::DefaultBranch,
                 retries: 0,
             };
-            job.enqueue_after(&findings.db, &mut batch, findings.config.scan_delay)?;
+            job.request(&findings.db, &mut batch, findings.config.scan_delay)?;
         }
         self.commit(batch).await
     }
@@ -425,6 +330,9 @@ impl Module for ScanModule {
 
     fn register_jobs(&self, registry: &mut Registry) {
         registry.register(self.clone(), Self::scan_scope);
+        registry.register(self.clone(), |module, ScanBranch(job)| {
+            module.scan_scope(job)
+        });
         registry.register(self.clone(), Self::sweep);
         registry.register(self.findings.clone(), Findings::announce);
         let daily = Schedule::every(Duration::from_secs(24 * 3600));

@@ -8,7 +8,7 @@ use frontend_core::error::error_chain;
 use frontend_core::permission::Write;
 use platform_blobs::{Blob, BlobError};
 use platform_db::{Batch, DbError, SqlBuilder, sql};
-use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
+use platform_jobs::{Job, JobError, Lane, Progress, Registry, Schedule};
 use registry_core::query::select_packages;
 use registry_core::{
     Authorized, Package, PackageChanged, PackageId, RegistryError, Version, VersionId,
@@ -22,14 +22,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::inventory::{ImageVulnerability, Inventory, UNREAD_LAYERS};
 use crate::layers::Files;
-use crate::limits::{METADATA_BYTES, READ_TIME, ROUND, TEXT_CHARS};
+use crate::limits::{CONCURRENT_SCANS, METADATA_BYTES, READ_TIME, ROUND, TEXT_CHARS};
 use crate::store::{
     INVENTORY, ImageScanStatus, VULNERABILITIES, select_images, set_status, within,
 };
 use crate::{CONTAINER, ImageScanner, checks};
 
-/// The time after which a scan that found no free permit tries again.
-const BUSY_DELAY: Duration = Duration::from_secs(5);
+/// The time after which a scan that failed in a sweep is tried again.
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// Brings the scans of one package up to date.
 #[derive(Serialize, Deserialize)]
@@ -41,6 +41,7 @@ impl Job for ScanPackage {
     const NAME: &'static str = "images.scan";
     const IS_SCAN: bool = true;
     const TIMEOUT: Duration = READ_TIME.saturating_mul(2);
+    const LANE: Lane = Lane::Own(CONCURRENT_SCANS);
 
     fn dedup_key(&self) -> Option<String> {
         Some(self.package.to_string())
@@ -59,6 +60,7 @@ pub(crate) struct Sweep {
 impl Job for Sweep {
     const NAME: &'static str = "images.sweep";
     const TIMEOUT: Duration = ScanPackage::TIMEOUT;
+    const LANE: Lane = Lane::Own(CONCURRENT_SCANS);
 
     fn dedup_key(&self) -> Option<String> {
         serde_json::to_string(self).ok()
@@ -155,16 +157,13 @@ impl ImageScanner {
     }
 
     async fn scan_package(self, job: ScanPackage) -> Result<Progress, JobError> {
-        // Waiting would keep a worker from other jobs.
-        let Ok(_permit) = self.permits.clone().try_acquire_owned() else {
-            return self.enqueue(job, BUSY_DELAY).await;
-        };
         Ok(Progress::more_if(
             Box::pin(self.advance(job.package, false)).await?,
         ))
     }
 
     async fn sweep(self, job: Sweep) -> Result<Progress, JobError> {
+        platform_resources::Work::current().inspect(|it| it.set_bulk());
         let select = "SELECT id FROM registry_packages WHERE id >= $1 AND type = $2";
         let mut query = SqlBuilder::new(sql!(select, job.from, CONTAINER));
         if let Some(owner) = job.owner {
@@ -173,14 +172,10 @@ impl ImageScanner {
         let query = query.push(sql!("ORDER BY id LIMIT $1", ROUND + 1)).build();
         for (index, from) in (0..).zip(self.db.fetch_all::<i64>(query).await?) {
             let package = PackageId(from);
-            let permit =
-                (!job.only_matches).then(|| self.sweep_permits.clone().try_acquire_owned());
-            let step = match permit {
-                _ if index == ROUND => Ok(true),
-                Some(Err(_)) => return self.enqueue(Sweep { from, ..job }, BUSY_DELAY).await,
-                _ => Box::pin(self.advance(package, job.only_matches)).await,
+            let step = match index == ROUND {
+                true => Ok(true),
+                false => Box::pin(self.advance(package, job.only_matches)).await,
             };
-            drop(permit);
             match step {
                 Ok(false) => {}
                 Ok(true) if from == job.from => return Ok(Progress::More),
@@ -189,7 +184,7 @@ impl ImageScanner {
                 Err(error) => {
                     tracing::warn!(%package, error = %error_chain(&*error), "an image scan failed");
                     let retry = ScanPackage { package };
-                    self.clone().enqueue(retry, BUSY_DELAY).await?;
+                    self.clone().enqueue(retry, RETRY_DELAY).await?;
                 }
             }
         }

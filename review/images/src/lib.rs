@@ -33,7 +33,6 @@ use quick_cache::sync::Cache;
 use registry_core::Registry;
 use review_dependencies::Advisories;
 use review_findings::Findings;
-use tokio::sync::Semaphore;
 
 pub use crate::firewall::Firewall;
 pub use crate::poms::RegistryPoms;
@@ -49,10 +48,6 @@ pub struct ImageScanner {
     findings: Findings,
     advisories: Advisories,
     db: Db,
-    /// Limits the scans after pushes.
-    permits: Arc<Semaphore>,
-    /// Limits the scans of older images, which must not delay those.
-    sweep_permits: Arc<Semaphore>,
     /// Owners without a gate, and the monotonic time until which that is assumed.
     ungated: Arc<Cache<String, Duration>>,
 }
@@ -67,8 +62,6 @@ impl ImageScanner {
             findings: findings.clone(),
             advisories: advisories.clone(),
             db: registry.db.clone(),
-            permits: Arc::new(Semaphore::new(limits::CONCURRENT_SCANS)),
-            sweep_permits: Arc::new(Semaphore::new(limits::CONCURRENT_SCANS)),
             ungated: Arc::new(Cache::new(limits::CACHED_OWNERS)),
         }
     }

@@ -32,6 +32,8 @@ pub struct Config {
     pub token_budget: usize,
     /// The most lookups of one review or answer.
     pub max_tool_calls: usize,
+    /// The most reviews, and the most answers, that a frontend runs at a time for one owner.
+    pub concurrency: usize,
     /// The most requests that a review sends at a time.
     pub parallel_requests: usize,
     /// Whether a second pass checks each finding.
@@ -67,6 +69,7 @@ impl Default for Config {
             context_tokens: None,
             token_budget: 500_000,
             max_tool_calls: 24,
+            concurrency: 4,
             parallel_requests: 4,
             verify: true,
             timeout: Duration::from_secs(120),
@@ -110,6 +113,7 @@ impl Config {
             ),
             ("token_budget", self.token_budget, 1000, 100_000_000),
             ("max_tool_calls", self.max_tool_calls, 0, 200),
+            ("concurrency", self.concurrency, 1, 256),
             ("parallel_requests", self.parallel_requests, 1, 16),
             ("max_findings", self.max_findings, 1, 100),
         ] {

@@ -28,6 +28,11 @@ pub struct Model {
 }
 
 impl Model {
+    /// Returns the setting `review.concurrency`.
+    pub fn concurrency(&self) -> usize {
+        self.config.concurrency
+    }
+
     /// Creates the client, or `None` if no endpoint is configured.
     pub fn new(
         config: &Config,

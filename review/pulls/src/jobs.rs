@@ -30,6 +30,11 @@ pub struct MergeBaseMoved {
 
 impl Event for MergeBaseMoved {
     const NAME: &'static str = "pull.merge_base_moved";
+    const COALESCES: bool = true;
+
+    fn owner(&self) -> Option<platform_db::Statement> {
+        Some(self.repository.owner_query())
+    }
 }
 
 impl Pull {

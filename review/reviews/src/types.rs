@@ -286,6 +286,11 @@ pub struct ReviewsChanged {
 
 impl Event for ReviewsChanged {
     const NAME: &'static str = "reviews.changed";
+    const COALESCES: bool = true;
+
+    fn owner(&self) -> Option<platform_db::Statement> {
+        Some(self.repository.owner_query())
+    }
 }
 
 fn object_id<'de, D: Deserializer<'de>>(input: D) -> Result<ObjectId, D::Error> {

@@ -20,6 +20,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use domain::repositories::PurgeStep;
+use frontend_core::admission::Admission;
 use frontend_core::routes;
 use frontend_core::routing::{ApiRouter, extension, get};
 use frontend_core::{AppState, Module};
@@ -27,7 +28,6 @@ use platform_db::Schema;
 use platform_jobs::Registry;
 use review_findings::Findings;
 use review_pulls::Pulls;
-use tokio::sync::Semaphore;
 
 pub use analyses::{AnalysisFilter, RecordedAnalysis};
 pub use receive::UploadStatus;
@@ -39,7 +39,7 @@ pub struct SarifModule {
     /// The store of findings.
     pub findings: Findings,
     pulls: Pulls,
-    parsers: Arc<Semaphore>,
+    parsers: Admission,
 }
 
 impl SarifModule {
@@ -48,7 +48,7 @@ impl SarifModule {
         Self {
             findings: findings.clone(),
             pulls: pulls.clone(),
-            parsers: Arc::new(Semaphore::new(limits::CONCURRENT_PARSES)),
+            parsers: findings.state.workers("sarif", limits::CONCURRENT_PARSES),
         }
     }
 }

@@ -34,6 +34,6 @@ pub const FILE_BYTES: u64 = 16 << 20;
 pub const TOOL_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The most logs that one frontend parses at a time.
-pub(crate) const CONCURRENT_PARSES: usize = 2;
+pub(crate) const CONCURRENT_PARSES: u32 = 2;
 /// The time limit of placing the results of one source.
 pub(crate) const PLACE_TIMEOUT: Duration = Duration::from_secs(120);

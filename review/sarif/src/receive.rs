@@ -1,7 +1,6 @@
 //! Accepting uploads and reporting their progress, for both REST APIs.
 
 use std::io::Read as _;
-use std::sync::Arc;
 
 use axum::extract::Request;
 use base64::Engine;
@@ -152,7 +151,7 @@ impl SarifModule {
             checkout_uri,
             is_strict: body.validate,
         };
-        let permit = Arc::clone(&self.parsers).acquire_owned().await;
+        let permit = self.parsers.enter_step().await?;
         let task = runtime::run_blocking(&*state.runtime.tasks, "parse SARIF", move || {
             let (_permit, analyses) = (permit, decode(body.sarif, &options)?);
             let sources = Vec::from_iter(analyses.iter().map(|it| it.source.clone()));

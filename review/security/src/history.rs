@@ -10,7 +10,7 @@ use frontend_content::short_id;
 use git_id::ObjectId;
 use git_store::View;
 use platform_db::Batch;
-use platform_jobs::{Job, JobError, Progress, RefsPushed};
+use platform_jobs::{Job, JobError, Lane, Progress, RefsPushed};
 use review_findings::limits::{BYTES_PER_SCAN, FINDINGS_PER_REPORT};
 use review_findings::{Extent, Policy, Report, Scanner, Scope, Selection, Target, walk_changes};
 use scan_core::SkipReason;
@@ -19,8 +19,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::SecurityModule;
 use crate::commits::{CommitScan, FILE_BYTES, Limits, Outcome};
+use crate::inherit::Inheritance;
 use crate::rules;
-use crate::walk::Range;
+use crate::walk::{Link, Range};
 
 /// The time limit of one scan, and of one round.
 pub(crate) const SCAN_TIMEOUT: Duration = Duration::from_secs(9 * 60);
@@ -31,6 +32,16 @@ const ROUND: Limits = Limits {
     pause_bytes: 256 << 20,
     max_bytes: BYTES_PER_SCAN,
 };
+
+/// The limits of the first round after a push or in a fork. The rest is bulk work, which a fork may inherit.
+const SHORT_ROUND: Limits = Limits {
+    commits: 100,
+    pause_bytes: 16 << 20,
+    ..ROUND
+};
+
+/// The time after which a fork looks again whether its parent's search has ended.
+const PARENT_WAIT: Duration = Duration::from_secs(30);
 
 /// The most rounds for one range.
 const ROUNDS: u32 = 1000;
@@ -51,6 +62,11 @@ impl Job for ScanHistory {
     const NAME: &'static str = "security.history";
     const IS_SCAN: bool = true;
     const MAX_ATTEMPTS: u32 = 4;
+    const LANE: Lane = Lane::Bulk;
+
+    fn owner(&self) -> Option<platform_db::Statement> {
+        Some(self.repository.owner_query())
+    }
 }
 
 fn parse<'a>(ids: impl IntoIterator<Item = &'a String>) -> Vec<ObjectId> {
@@ -83,6 +99,20 @@ fn to_report(outcome: Outcome, is_partial: bool) -> Report {
         )
     }));
     report
+}
+
+async fn scan_commits(
+    target: &Target,
+    rules: CustomRules,
+    commits: Vec<Link>,
+) -> Result<Report, JobError> {
+    let scan = target.view.run_with_timeout(SCAN_TIMEOUT, move |services| {
+        CommitScan::new(services.objects, &rules, Limits::WHOLE, services.cancel)
+            .commits(&commits, Vec::new())
+    });
+    let outcome = scan.await?;
+    let is_partial = outcome.is_partial();
+    Ok(to_report(outcome, is_partial))
 }
 
 async fn scan_pull(target: &Target, rules: CustomRules) -> Result<Report, JobError> {
@@ -155,7 +185,8 @@ impl Scanner for SecurityModule {
             tips: vec![target.commit],
             known: Vec::from_iter(target.base),
         };
-        let report = self.round(target, policy, range, 0).await?;
+        let limits = target.repository.fork_of.map_or(ROUND, |_| SHORT_ROUND);
+        let report = self.round(target, policy, range, (0, limits)).await?;
         if target.base.is_none() && !report.is_partial {
             let refs = target.view.refs().refs().iter();
             let refs =
@@ -198,11 +229,11 @@ impl SecurityModule {
         target: &Target,
         policy: &Policy,
         range: Range,
-        round: u32,
+        (round, limits): (u32, Limits),
     ) -> Result<Report, JobError> {
         let (known, rules) = (range.known.clone(), rules::compile(policy)?);
         let scan = target.view.run_with_timeout(SCAN_TIMEOUT, move |services| {
-            CommitScan::new(services.objects, &rules, ROUND, services.cancel).range(&range)
+            CommitScan::new(services.objects, &rules, limits, services.cancel).range(&range)
         });
         let mut outcome = scan.await?;
         let tips = std::mem::take(&mut outcome.rest);
@@ -215,7 +246,7 @@ impl SecurityModule {
     }
 
     /// Opens a repository, unless it is not to be scanned.
-    async fn open(
+    pub(crate) async fn open(
         &self,
         repository: Option<Repository>,
     ) -> Result<Option<(Repository, View)>, JobError> {
@@ -228,12 +259,13 @@ impl SecurityModule {
         }
     }
 
-    /// Runs a round. It writes nothing if it finds nothing.
+    /// Runs a round, or scans only the commits that a fork has `inherited`. It writes nothing if it finds nothing.
     async fn search(
         &self,
         (repository, view): (Repository, View),
         range: Range,
         round: u32,
+        inherited: Option<Vec<Link>>,
     ) -> Result<Progress, JobError> {
         if let Some(commit) = view.refs().head_id().or(range.tips.first().copied()) {
             let (view, scope) = (Arc::new(view), Scope::DefaultBranch);
@@ -245,7 +277,13 @@ impl SecurityModule {
                 base: None,
             };
             let policy = self.findings.policy(&target.repository).await?;
-            let report = self.round(&target, &policy, range, round).await?;
+            let report = match inherited {
+                Some(commits) => scan_commits(&target, rules::compile(&policy)?, commits).await?,
+                None => {
+                    let limits = if round == 0 { SHORT_ROUND } else { ROUND };
+                    self.round(&target, &policy, range, (round, limits)).await?
+                }
+            };
             if report.is_partial || !report.findings.is_empty() {
                 self.findings
                     .record(&target, "secrets-history", report)
@@ -270,7 +308,17 @@ impl SecurityModule {
             tips: parse(&job.tips),
             known: parse(&job.known),
         };
-        Box::pin(self.search(opened, range, job.round)).await
+        let inherited = match Box::pin(self.inherit(&opened.0, &range)).await? {
+            Inheritance::Nothing => None,
+            Inheritance::Commits(commits) => Some(commits),
+            Inheritance::Pending => {
+                let mut batch = Batch::new();
+                job.enqueue_after(&self.findings.db, &mut batch, PARENT_WAIT)?;
+                self.findings.db.execute(batch).await?;
+                return Ok(Progress::Done);
+            }
+        };
+        Box::pin(self.search(opened, range, job.round, inherited)).await
     }
 
     /// Searches the pushed commits that the scans of the default branch will not see.
@@ -303,6 +351,6 @@ impl SecurityModule {
                 range.known.extend(parse(&update.old));
             }
         }
-        Box::pin(self.search((repository, view), range, 0)).await
+        Box::pin(self.search((repository, view), range, 0, None)).await
     }
 }

@@ -3,6 +3,7 @@
 mod commits;
 mod gate;
 mod history;
+mod inherit;
 mod languages;
 pub mod local;
 mod push;

@@ -13,6 +13,7 @@ use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
 use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict, View, error_chain};
 use platform_db::{Db, SqlBuilder, sql};
+use platform_resources::metered;
 use review_findings::limits::FINDINGS_PER_REPORT;
 use review_findings::{Config, JOINED, Policy, PushProtection};
 use scan_core::{Finding, Severity, SkipReason, TextFile, excerpt};
@@ -308,7 +309,7 @@ async fn blocking<T: Send + 'static>(
 ) -> Result<T, CheckError> {
     let guard = CancelOnDrop(Arc::default());
     let cancel = Arc::clone(&guard.0);
-    Ok(tokio::task::spawn_blocking(move || work(&cancel)).await??)
+    Ok(tokio::task::spawn_blocking(metered(move || work(&cancel))).await??)
 }
 
 /// Returns the secrets to show to the pusher, the most severe and then the oldest first.

@@ -9,7 +9,7 @@ pub(crate) const MAX_FILE_BYTES: u64 = git_services::limits::SEARCHED_BYTES;
 pub(crate) const SEARCH_TIME: Duration = Duration::from_secs(3);
 
 /// The most searches that run at once on a frontend.
-pub(crate) const CONCURRENT_SEARCHES: usize = 4;
+pub(crate) const CONCURRENT_SEARCHES: u32 = 4;
 
 /// The longest wait of a search for a permit.
 pub(crate) const QUEUE_TIME: Duration = Duration::from_secs(10);

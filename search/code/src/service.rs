@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use domain::{RepositoryKey, Slice, Viewer};
+use frontend_core::admission::Admission;
 use frontend_core::routing::ApiRouter;
 use frontend_core::{AppState, Module};
 use git_id::ObjectId;
@@ -11,7 +12,6 @@ use platform_db::scope;
 use prometheus_client::registry::Registry;
 use runtime::run_blocking;
 use search_index::{FileHit, Hit, Hits, Index, IndexError, Mode, Query, Request, Source};
-use tokio::sync::Semaphore;
 
 use crate::indexer::Indexer;
 use crate::limits::{
@@ -26,7 +26,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct CodeSearch {
     indexer: Arc<Indexer>,
-    searches: Arc<Semaphore>,
+    searches: Admission,
 }
 
 /// One of the index's searches.
@@ -50,9 +50,13 @@ impl Module for CodeSearch {
 impl CodeSearch {
     /// Creates the service. It opens the index on first use.
     pub fn new(state: &Arc<AppState>, config: Config) -> Self {
+        let indexer = Arc::new(Indexer::new(state, config));
+        state.config.disk.add(indexer.clone());
         Self {
-            indexer: Arc::new(Indexer::new(state, config)),
-            searches: Arc::new(Semaphore::new(CONCURRENT_SEARCHES)),
+            indexer,
+            searches: state
+                .workers("search", CONCURRENT_SEARCHES)
+                .with_timeout(QUEUE_TIME),
         }
     }
 
@@ -162,12 +166,11 @@ impl CodeSearch {
         call: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, SearchError> {
         let runtime = &self.indexer.state.runtime;
-        let permit = tokio::select! {
-            biased;
-            permit = Arc::clone(&self.searches).acquire_owned() => permit.ok(),
-            () = runtime.clock.sleep(QUEUE_TIME) => None,
-        };
-        let permit = permit.ok_or(SearchError::Busy)?;
+        let permit = self
+            .searches
+            .enter_step()
+            .await
+            .map_err(|_| SearchError::Busy)?;
         let call = move || {
             let _permit = permit;
             call()

@@ -193,7 +193,7 @@ pub enum PutError {
         needed: usize,
     },
     /// The disks of the placement are full.
-    #[error("put chunks: the storage is full; free space or add nodes")]
+    #[error("put chunks: the storage is full; free disk space or add nodes")]
     Full,
     /// The session began before a map or generation that is no longer accepted.
     #[error("put chunks: the upload session is too old; begin again")]

@@ -218,7 +218,7 @@ pub enum ExecuteError {
     )]
     Interrupted,
     /// The disk is nearly full: only reads are served.
-    #[error("commit metadata: the storage is full; free space or add nodes")]
+    #[error("commit metadata: the storage is full; free disk space or add nodes")]
     Full,
     /// The batch is a module's migration, and some storage node may not support those yet.
     #[error("commit metadata: module migrations need every storage node to be upgraded first")]

@@ -37,6 +37,10 @@ const PULL_SUBSCRIBERS: [&str; 6] = [
 impl Event for IssueChanged {
     const NAME: &'static str = "issue.changed";
 
+    fn owner(&self) -> Option<platform_db::Statement> {
+        Some(self.repository.owner_query())
+    }
+
     fn skipped_subscribers(&self) -> Vec<&'static str> {
         let mut skipped = Vec::new();
         if !self.is_pull {

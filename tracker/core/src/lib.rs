@@ -152,6 +152,8 @@ impl Tracker {
             db: state.forge.db.clone(),
             blobs: state.forge.blobs.clone(),
         }));
+        let search = Arc::new(search::SearchIndex::new(&state.config.cache_directory));
+        state.config.disk.add(search.clone());
         Self {
             state: Arc::clone(state),
             db: state.forge.db.clone(),
@@ -159,7 +161,7 @@ impl Tracker {
             has_plain_titles: false,
             known_accounts: None,
             texts: Arc::new(links::TextCache::new()),
-            search: Arc::new(search::SearchIndex::new(&state.config.cache_directory)),
+            search,
             downloads: Arc::default(),
             extensions: Arc::default(),
         }

@@ -30,14 +30,34 @@ const REVISIONS: Counter = Counter {
 #[derive(Debug)]
 pub(crate) struct SearchIndex {
     index: Index,
+    path: std::path::PathBuf,
     /// Held while catching up, so that concurrent searches do not repeat the work.
     updating: tokio::sync::Mutex<()>,
 }
 
+impl platform_resources::LocalStore for SearchIndex {
+    fn name(&self) -> &'static str {
+        "Issue search index"
+    }
+
+    fn bytes(&self) -> u64 {
+        self.path.metadata().map_or(0, |it| it.len())
+    }
+
+    /// Issue lists need the whole index, so the other stores give way to it.
+    fn set_limit(&self, _: u64) {}
+
+    fn is_index(&self) -> bool {
+        true
+    }
+}
+
 impl SearchIndex {
     pub(crate) fn new(cache_directory: &Path) -> Self {
+        let path = cache_directory.join("search").join("issues.db");
         Self {
-            index: Index::new(cache_directory.join("search").join("issues.db")),
+            index: Index::new(path.clone()),
+            path,
             updating: tokio::sync::Mutex::default(),
         }
     }

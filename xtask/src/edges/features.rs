@@ -18,6 +18,7 @@ pub(super) const FEATURE_BASE: &[&str] = &[
     "platform-jobs",
     "platform-openpgp",
     "platform-outbound",
+    "platform-resources",
     "platform-search",
     "platform-secrets",
     "runtime",

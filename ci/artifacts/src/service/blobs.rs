@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use ci_engine::Status;
-use frontend_core::admission::Cost;
+use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::{ApiError, Query};
 use frontend_core::request::{BaseUrl, read_body};
 use frontend_core::signed_token::{Purpose, SigningKey};
@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Refusal;
 use crate::Artifacts;
-use crate::archive::{self, Archive, Result, tenant};
+use crate::archive::{self, Archive, Result};
 use crate::caches::check_id;
 use crate::limits::{BLOCK_LIST_BYTES, UPLOAD_BLOCKS, UPLOAD_TIMEOUT};
 use crate::upload::no_upload;
@@ -127,7 +127,7 @@ pub(super) async fn upload(
         "blocklist" => {
             let _permit = state
                 .pushes
-                .enter(tenant(&request), Cost::of_push(None))
+                .enter(Tenant::of_jobs(&repository), Cost::of_push(None))
                 .await?;
             let list = read_body(body, &state.runtime, BLOCK_LIST_BYTES).await?;
             store

@@ -9,9 +9,10 @@ use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router};
 use ci_engine::RunningJob;
-use frontend_core::admission::{Cost, Permit};
+use frontend_core::admission::{Cost, Permit, Tenant};
 use frontend_core::api::ApiError;
 use frontend_core::error::set_retry_after;
+use frontend_core::request::Peer;
 use frontend_core::request::{BaseUrl, read_body};
 use frontend_core::routing::{get, patch, post, put};
 use http::StatusCode;
@@ -20,7 +21,7 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use crate::Artifacts;
-use crate::archive::{Result, tenant};
+use crate::archive::Result;
 use crate::limits::REQUEST_BYTES;
 
 pub(crate) fn routes() -> Router<Artifacts> {
@@ -87,7 +88,7 @@ impl FromRequestParts<Artifacts> for Call {
             .engine
             .state
             .requests
-            .enter(tenant(parts), Cost::ONE)
+            .enter(Tenant::unidentified(Peer::of(&parts.extensions)), Cost::ONE)
             .await?;
         let job = Box::new(store.engine.running_job(&parts.headers).await?);
         Ok(Self {

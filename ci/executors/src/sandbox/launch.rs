@@ -6,6 +6,7 @@ use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 
+use super::limits::Limits;
 use super::overlays::Overlays;
 use super::{mounts, quote, superuser};
 use crate::{JobSpec, toolchains};
@@ -21,6 +22,7 @@ pub(super) struct Launch {
     pub(super) control: PathBuf,
     pub(super) hidden: Vec<PathBuf>,
     pub(super) env: Vec<(String, String)>,
+    pub(super) limits: Limits,
 }
 
 impl Launch {
@@ -61,12 +63,16 @@ impl Launch {
             options += " --remount-ro /proc";
         }
         let path = toolchains::variable(&self.env, "PATH").unwrap_or_default();
+        let groups = self.limits.create_groups();
         let stream = || socket.try_clone().map(OwnedFd::from);
         command
             .args([
                 "sh",
                 "-c",
-                &format!("{script}cd / && exec bwrap \"$@\" 3>&1"),
+                &format!(
+                    "{}{script}cd / && exec bwrap \"$@\" 3>&1",
+                    groups.outer_script()
+                ),
                 "sh",
             ])
             .args(mounts)
@@ -74,7 +80,10 @@ impl Launch {
             .args([
                 "sh",
                 "-c",
-                "setsid -f true && echo ready && exec sh -s >/dev/null 2>&1",
+                &format!(
+                    "{}setsid -f true && echo ready && exec sh -s >/dev/null 2>&1",
+                    groups.inner_script()
+                ),
             ])
             .env_clear()
             .env("PATH", format!("{}:{path}", toolchains::DEFAULT_PATH))

@@ -5,6 +5,7 @@
 //! pipes, for its output and its status, in a directory that the job can only read.
 
 mod launch;
+mod limits;
 mod mounts;
 mod overlays;
 mod snapshot;
@@ -61,6 +62,7 @@ impl Sandbox {
             control: job.directory.join(".sandbox"),
             hidden: settings.hidden.clone(),
             env: env.to_vec(),
+            limits: limits::Limits::of(settings),
         };
         let mut note = None;
         if let Some(cache) = &settings.sandbox_cache

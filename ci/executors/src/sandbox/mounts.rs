@@ -58,6 +58,7 @@ pub(super) fn arguments(
         control,
         hidden,
         env,
+        ..
     } = launch;
     let homes = [
         std::env::home_dir(),

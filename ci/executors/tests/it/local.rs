@@ -267,3 +267,36 @@ async fn sandbox_dies_with_the_runner() {
     assert_eq!(runner.unwrap().status.code(), Some(9));
     daemons_end(&root.path().join("1")).await;
 }
+
+#[tokio::test]
+async fn a_sandbox_has_limits_on_processes_and_memory() {
+    let Some(_) = program("bwrap") else { return };
+    let root = tempfile::tempdir().unwrap();
+    let settings = Settings {
+        sandbox_memory: Some(64 << 20),
+        sandbox_processes: 2000,
+        ..Settings::default()
+    };
+    let job = Job::start(&Kind::Sandbox, &settings, spec(root.path(), "1"))
+        .await
+        .unwrap();
+    let script = "grep -c 'processes *2000 ' /proc/self/limits; cat /proc/self/oom_score_adj";
+    assert_eq!(job.sh(script).await, (0, "1|1000".into()));
+    let groups = std::fs::read_to_string("/proc/self/cgroup").unwrap();
+    let own = groups.lines().find_map(|it| it.split_once(":memory:"));
+    let path = own.map(|it| format!("/sys/fs/cgroup/memory{}/cgroup.procs", it.1));
+    let has_swap = std::fs::read_to_string("/proc/swaps").is_ok_and(|it| it.lines().count() > 1);
+    if has_swap || path.is_none_or(|it| std::fs::File::options().write(true).open(it).is_err()) {
+        return println!(
+            "SKIPPED: memory limits need a writable control group of version 1, and no swap"
+        );
+    }
+    assert_eq!(
+        job.sh("dd if=/dev/zero of=/dev/null bs=200M count=1")
+            .await
+            .0,
+        137
+    );
+    assert_eq!(job.sh("echo alive").await, (0, "alive".into()));
+    job.stop().await;
+}

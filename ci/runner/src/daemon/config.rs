@@ -37,6 +37,10 @@ pub struct Config {
     pub cpus: Option<f64>,
     /// The memory of each container.
     pub memory_bytes: Option<u64>,
+    /// The memory of each sandbox; 0 for no limit. By default, seven eighths of the machine's.
+    pub sandbox_memory_bytes: Option<u64>,
+    /// The processes and threads of each sandbox; 0 for no limit.
+    pub sandbox_processes: u64,
     /// More variables that host and sandbox jobs inherit, separated by commas.
     pub pass_env: String,
     /// More certificate authorities for the server, in PEM.
@@ -66,6 +70,8 @@ impl Default for Config {
             docker_host: None,
             cpus: None,
             memory_bytes: None,
+            sandbox_memory_bytes: None,
+            sandbox_processes: 16_384,
             pass_env: String::new(),
             ca_file: None,
             tool_cache: None,
@@ -175,6 +181,8 @@ impl Config {
             insecure_registry: None,
             cpus: self.cpus,
             memory: self.memory_bytes,
+            sandbox_memory: self.sandbox_memory_bytes,
+            sandbox_processes: self.sandbox_processes,
             hidden,
             sandbox_system: self.sandbox_system,
             image_cache: Some(directory.join("images")),

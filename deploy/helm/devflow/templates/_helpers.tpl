@@ -72,7 +72,7 @@ AWS_REGION: {{ quote . }}
 {{- define "devflow.frontend" -}}
 {{- $own := deepCopy .Values.frontend -}}
 {{- $size := $own.ephemeralStorage -}}
-{{- $hasOwnCaches := regexMatch "(?i)(\\b|__)(cache|answer)_bytes" (print .Values.config (toJson $own.env)) -}}
+{{- $hasOwnCaches := regexMatch "(?i)(\\b|__)(cache|answer|disk)_bytes" (print .Values.config (toJson $own.env)) -}}
 {{- if not (or $size $hasOwnCaches (contains "ephemeral-storage" (toJson $own.resources))) -}}
 {{- $installed := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-frontend" (include "devflow.name" .)) -}}
 {{- if or (not $installed) (contains "ephemeral-storage" (toJson $installed.spec)) -}}
@@ -82,7 +82,7 @@ AWS_REGION: {{ quote . }}
 {{- if $size -}}
 {{- $_ := mergeOverwrite $own (dict "resources" (dict "requests" (dict "ephemeral-storage" $size))) -}}
 {{- if not $hasOwnCaches -}}
-{{- range $name, $eighths := dict "CACHE_BYTES" 4 "ANSWER_BYTES" 1 "BLOBS__CACHE_BYTES" 2 -}}
+{{- range $name, $eighths := dict "DISK_BYTES" 7 "CACHE_BYTES" 4 "ANSWER_BYTES" 1 "BLOBS__CACHE_BYTES" 2 -}}
 {{- $bytes := mul (trimSuffix "Gi" $size) $eighths 134217728 | toString -}}
 {{- $_ := set $own "env" (append ($own.env | default list) (dict "name" (print "DEVFLOW_FRONTEND__" $name) "value" $bytes)) -}}
 {{- end -}}

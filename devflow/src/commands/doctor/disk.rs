@@ -54,8 +54,8 @@ fn check_space(subject: &Subject, report: &mut Report) -> io::Result<()> {
     let message = format!("{} of {} are free", format_size(free), format_size(size));
     let reserve = subject.config.node.reserve_bytes;
     let fix = match subject.role {
-        Role::Frontend => "enlarge the disk, or lower frontend.cache_bytes",
-        _ => "enlarge the disk, or delete data and run `devflow cluster collect`",
+        Role::Frontend => "enlarge the disk, or set frontend.disk_bytes",
+        _ => "enlarge the disk, or see /-/admin/storage for the space that can be reclaimed",
     };
     if subject.role != Role::Frontend && free < reserve {
         let reserve = format_size(reserve);

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod jobs;
+mod load;
 mod new_user;
 mod organizations;
 mod overview;
@@ -49,6 +50,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route("/-/admin/jobs/run", post(jobs::run))
         .route("/-/admin/jobs/retry", post(jobs::retry))
         .route("/-/admin/jobs/discard", post(jobs::discard))
+        .route("/-/admin/load", get(load::show))
         .route("/-/admin/cluster", get(cluster::show))
 }
 

@@ -19,11 +19,12 @@ use maud::{Markup, html};
 use platform_db::sql;
 
 use super::history::{History, Sample, Series};
-use super::sample;
+use super::reclaim::Reclaimer;
+use super::{sample, space};
 use crate::cluster::Cluster;
 use crate::quotas::page::limits_path;
 
-const PATH: &str = "/-/admin/storage";
+pub(super) const PATH: &str = "/-/admin/storage";
 
 /// The series of the chart that compares logical and stored bytes.
 pub(crate) const GROWTH: [(&str, Series); 2] = [
@@ -38,13 +39,17 @@ const KINDS: [(&str, Series); 3] = [
 ];
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
-    Router::new().route(PATH, get(show).merge(post(measure)))
+    Router::new()
+        .route(PATH, get(show).merge(post(measure)))
+        .route(space::COLLECT_PATH, post(space::collect))
+        .route(space::PURGE_PATH, post(space::purge))
 }
 
 async fn show(
     _: AdminUser,
     visitor: Visitor,
     Extension(cluster): Extension<Cluster>,
+    Extension(reclaimer): Extension<Arc<Reclaimer>>,
 ) -> Result<Response, PageError> {
     let report = cluster.report().await;
     let history = History::read(&visitor, report.as_ref().ok()).await?;
@@ -53,6 +58,7 @@ async fn show(
          JOIN users u ON u.id = o.owner_id ORDER BY o.git_bytes + o.lfs_bytes + o.package_bytes DESC"
     );
     let owners: Vec<(String, u64, u64, u64)> = visitor.state().forge.db.fetch_all(owners).await?;
+    let space = space::section(&visitor, &reclaimer).await;
     let latest = history.latest();
     let heading = Heading::page("Storage")
         .description(
@@ -71,6 +77,7 @@ async fn show(
             @if latest.stored_bytes.is_some() { (history.chart("Logical and on disk", &GROWTH).format(byte_size)) }
             (history.chart("Logical size by kind", &KINDS).format(byte_size))
         }
+        (space)
         (Heading::section("Largest owners"))
         (largest_owners(&owners, latest.logical_bytes()))
     };

@@ -2,8 +2,8 @@
 //!
 //! Each kind of request (fetches, pushes, all others) has a capacity in units of work. A request
 //! holds as many units as it costs, and none while its client is slower than the server. A tenant
-//! (an account or an address) and a repository each get at most a share, so a build farm that
-//! clones with one account delays only itself. People go before programs. A request that cannot be
+//! (an account, or all anonymous clients) and a repository each get at most a share. People go before
+//! programs. An admitted request is then paced by its tenant's measured usage. A request that cannot be
 //! served in time gets 429.
 //!
 //! Not here: limits on bytes, connections and failed sign-ins.
@@ -15,6 +15,7 @@ mod held;
 mod metrics;
 mod permit;
 mod queue;
+mod rate;
 mod tenant;
 
 pub use claim::Claim;
@@ -24,4 +25,5 @@ pub(crate) use metrics::{AdmissionMetrics, KindMetrics};
 pub use permit::Admission;
 pub use permit::Permit;
 pub(crate) use queue::Limits;
+pub use rate::{RateLimited, RateLimits, RateLimitsConfig, RateStatus};
 pub use tenant::Tenant;

@@ -7,13 +7,16 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::response::Response;
 use hyper::body::Body as _;
+use platform_resources::{Scheduler, Work};
 use runtime::{Clock, Runtime};
 use tokio::sync::oneshot;
 
 use super::held::Held;
 use super::queue::{Queue, Ticket};
 use super::{AdmissionError, Claim, Cost, KindMetrics, Limits, Tenant};
-use crate::limits::{LONG_QUEUE, QUEUE_TIMEOUT, SLOW_AFTER, SMALL_RESPONSE_BYTES};
+use crate::limits::{
+    GIT_QUEUE_TIMEOUT, LONG_QUEUE, QUEUE_TIMEOUT, SLOW_AFTER, SMALL_RESPONSE_BYTES,
+};
 
 /// Admission control for one kind of request. Clones share the queue.
 #[derive(Clone, Debug)]
@@ -22,6 +25,7 @@ pub struct Admission {
     metrics: KindMetrics,
     clock: Arc<dyn Clock>,
     timeout: Duration,
+    is_for_transfers: bool,
 }
 
 #[derive(Debug)]
@@ -60,11 +64,41 @@ impl Admission {
             metrics,
             clock,
             timeout: QUEUE_TIMEOUT,
+            is_for_transfers: false,
         }
     }
 
+    /// Creates a pool for an expensive step that belongs to no frontend. Others come from [`crate::AppState::workers`].
+    pub fn standalone(workers: u32, runtime: &Runtime) -> Self {
+        let metrics = super::AdmissionMetrics::default().of("standalone");
+        Self::new(
+            Limits::of_workers(workers),
+            metrics,
+            Arc::clone(&runtime.clock),
+        )
+    }
+
+    /// Orders the queue by the scheduler's measurements.
+    pub(crate) fn with_scheduler(self, scheduler: &Scheduler) -> Self {
+        self.lock().queue.scheduler = Some(scheduler.clone());
+        self
+    }
+
+    /// Makes it a pool of clones, pushes, downloads or uploads.
+    pub(crate) fn for_transfers(self) -> Self {
+        Self {
+            is_for_transfers: true,
+            ..self.with_timeout(GIT_QUEUE_TIMEOUT)
+        }
+    }
+
+    /// Returns whether no request has a permit.
+    pub fn is_idle(&self) -> bool {
+        self.metrics.working.get() == 0
+    }
+
     /// Sets how long a request may wait in the queue.
-    pub(crate) fn with_timeout(self, timeout: Duration) -> Self {
+    pub fn with_timeout(self, timeout: Duration) -> Self {
         Self { timeout, ..self }
     }
 
@@ -77,11 +111,44 @@ impl Admission {
     /// Like [`enter`](Self::enter), for a claim that may name a repository.
     #[boxed::future]
     pub async fn admit(&self, claim: Claim) -> Result<Permit, AdmissionError> {
-        let entered = self.enter_within(claim, self.timeout).await;
-        if let Err(refused) = &entered {
-            self.metrics.refused(*refused);
+        let permit = self.enter_within(claim, self.timeout).await;
+        let permit = permit.map_err(|reason| self.refuse(claim.tenant, reason))?;
+        if let Some(work) =
+            Work::current().filter(|it| claim.tenant.assign(it, self.is_for_transfers))
+        {
+            // Git cannot retry at this point, so a transfer is only delayed.
+            let longest = if self.is_for_transfers {
+                LONG_QUEUE
+            } else {
+                self.timeout
+            };
+            tokio::select! {
+                biased;
+                () = work.pace() => {}
+                () = async { self.clock.sleep(longest).await } => if !self.is_for_transfers {
+                    return Err(self.refuse(claim.tenant, AdmissionError::Share));
+                }
+            }
         }
-        entered
+        Ok(permit)
+    }
+
+    /// Waits for a permit for a step of the running request or job.
+    #[boxed::future]
+    pub async fn enter_step(&self) -> Result<Permit, AdmissionError> {
+        let tenant = Tenant::current();
+        let permit = self
+            .enter_within(tenant.asks(Cost::ONE), self.timeout)
+            .await;
+        permit.map_err(|reason| self.refuse(tenant, reason))
+    }
+
+    fn refuse(&self, tenant: Tenant, reason: AdmissionError) -> AdmissionError {
+        self.metrics.refused(reason);
+        if let Some(scheduler) = &self.lock().queue.scheduler {
+            scheduler.count_refusal(tenant.id());
+        }
+        reason
     }
 
     /// Refuses a request that precedes one of this kind if the queue is already slow. Git retries

@@ -1,6 +1,9 @@
+use std::hash::{DefaultHasher, Hash, Hasher};
+
 use domain::permissions::Means;
-use domain::{AccountId, Viewer};
+use domain::{AccountId, RepositoryKey, Viewer};
 use http::{HeaderMap, header};
+use platform_resources::{Class, TenantId, Work};
 
 use crate::request::Peer;
 
@@ -8,7 +11,7 @@ use crate::request::Peer;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tenant {
     pub(super) rank: Rank,
-    identity: Identity,
+    pub(crate) identity: Identity,
 }
 
 /// Priority in the queue. It follows from the kind of credential, because a client could fake
@@ -21,12 +24,17 @@ pub(super) enum Rank {
     Program,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Identity {
+/// A client with a queue and a rate limit of its own. Several may share a [`TenantId`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Identity {
     /// An account, from any address.
     User(AccountId),
+    /// The CI jobs or deploy keys of a repository, and the account that they are charged to.
+    Repository(AccountId, RepositoryKey),
     /// Anonymous clients of one [network](Peer::network).
     Network(Peer),
+    /// Clients of one network whose credentials are checked later.
+    Unidentified(Peer),
 }
 
 /// Words in a user agent that mark automation, as in `git/2.54.0 (github-actions-checkout)` and
@@ -45,11 +53,65 @@ impl Tenant {
             },
             Viewer::DeployKey(_) | Viewer::Anonymous => Rank::Program,
         };
-        let identity = match viewer.user() {
-            Some(user) => Identity::User(user.id),
-            None => Identity::Network(peer.network()),
+        let identity = match viewer {
+            Viewer::SignedIn(signed_in) => match signed_in.user.job {
+                Some(job) => Identity::Repository(job.owner, job.repository),
+                None => Identity::User(signed_in.user.id),
+            },
+            Viewer::DeployKey(key) => Identity::Repository(key.by, key.repository),
+            Viewer::Anonymous => Identity::Network(peer.network()),
         };
         Self { rank, identity }
+    }
+
+    /// Returns the tenant of a repository's CI jobs.
+    pub fn of_jobs(repository: &domain::Repository) -> Self {
+        Self {
+            rank: Rank::Program,
+            identity: Identity::Repository(repository.owner.id, repository.key),
+        }
+    }
+
+    /// Returns the tenant of a client that is signing in or has a signed link. It does not wait behind crawlers.
+    pub fn unidentified(peer: Peer) -> Self {
+        Self {
+            rank: Rank::Program,
+            identity: Identity::Unidentified(peer.network()),
+        }
+    }
+
+    /// Returns the tenant of the running request or job.
+    pub(super) fn current() -> Self {
+        Self {
+            rank: Rank::Program,
+            identity: Identity::User(AccountId(Work::current_tenant().0)),
+        }
+    }
+
+    /// Returns the party that is charged.
+    pub fn id(self) -> TenantId {
+        match self.identity {
+            Identity::User(account) | Identity::Repository(account, _) => TenantId(account.0),
+            Identity::Network(_) => TenantId::ANONYMOUS,
+            Identity::Unidentified(_) => TenantId::UNIDENTIFIED,
+        }
+    }
+
+    /// Returns the key of the share that it counts against.
+    pub(super) fn share(self) -> (Rank, TenantId) {
+        (self.rank, self.id())
+    }
+
+    /// Charges work to it, and returns whether that changed anything.
+    pub(super) fn assign(self, work: &Work, is_transfer: bool) -> bool {
+        let class = match self.rank {
+            _ if is_transfer => Class::Transfer,
+            Rank::Person => Class::Interactive,
+            Rank::Program => Class::Automated,
+        };
+        let mut source = DefaultHasher::new();
+        self.identity.hash(&mut source);
+        work.assign(self.id(), class, source.finish())
     }
 
     /// Lowers the priority if the user agent marks automation. It never raises it.
@@ -67,11 +129,13 @@ impl Tenant {
         self
     }
 
-    /// Returns an anonymous tenant for tests.
+    /// Returns a program's tenant for tests.
     #[cfg(test)]
     pub fn numbered(number: u8) -> Self {
-        let address = std::net::Ipv4Addr::new(192, 0, 2, number);
-        Self::of(&Viewer::Anonymous, Peer(address.into()))
+        Self {
+            rank: Rank::Program,
+            identity: Identity::User(AccountId(number.into())),
+        }
     }
 
     /// Gives it a person's priority.

@@ -12,7 +12,7 @@ use http::{HeaderValue, StatusCode, header};
 use tokio::sync::Mutex;
 
 use crate::AppState;
-use crate::admission::{Cost, Tenant};
+use crate::admission::{Cost, Permit, Tenant};
 use crate::api::{ApiError, caller};
 use crate::backpressure::is_held_api_request;
 use crate::limits::{FILES_JSON_BYTES, JSON_BYTES};
@@ -47,35 +47,28 @@ async fn identify(
     next: Next,
 ) -> Response {
     let peer = Peer::of(request.extensions());
-    let mut response = match caller::viewer(&state, request.uri(), request.headers(), peer).await {
-        // Every change needs an account, so its body is not parsed for an anonymous client.
-        Ok(Viewer::Anonymous) if is_change(&request) => {
-            let (parts, body) = request.into_parts();
-            drain_body(&parts.headers, body, &state.runtime).await;
-            ApiError::require(Access::SignIn).into_response()
+    let viewer = caller::viewer(&state, request.uri(), request.headers(), peer).await;
+    let tenant =
+        Tenant::of(viewer.as_ref().unwrap_or(&Viewer::Anonymous), peer).named(request.headers());
+    let rate = match request.uri().path() {
+        "/rate_limit" => Ok(state.rate_limits.status(tenant)),
+        _ => state.rate_limits.count(tenant),
+    };
+    let admitted = match (viewer, rate) {
+        (Err(error), _) => Err(error),
+        (_, Err(limited)) => Err(limited.into()),
+        (Ok(viewer), Ok(status)) => {
+            request.extensions_mut().insert(status);
+            admit(&state, &viewer, tenant, &mut request)
+                .await
+                .map(|permit| (viewer, permit))
         }
-        Ok(viewer) => {
-            if is_held_api_request(&request)
-                && let Err(error) = state.wait_for_backlog().await
-            {
-                let (parts, body) = request.into_parts();
-                drain_body(&parts.headers, body, &state.runtime).await;
-                return ApiError::from(error).into_response();
-            }
-            let cost = Cost::of_request(request.uri().path(), request.body().size_hint().upper());
-            let tenant = Tenant::of(&viewer, peer).named(request.headers());
-            match state.requests.enter(tenant, cost).await {
-                Ok(permit) => {
-                    let actor = Actor::new(&viewer, Some(peer.0));
-                    request.extensions_mut().insert(viewer);
-                    permit.hold_until_sent(actor.scope(run_and_drain(&state, request, next)).await)
-                }
-                Err(error) => {
-                    let (parts, body) = request.into_parts();
-                    drain_body(&parts.headers, body, &state.runtime).await;
-                    ApiError::from(error).into_response()
-                }
-            }
+    };
+    let mut response = match admitted {
+        Ok((viewer, permit)) => {
+            let actor = Actor::new(&viewer, Some(peer.0));
+            request.extensions_mut().insert(viewer);
+            permit.hold_until_sent(actor.scope(run_and_drain(&state, request, next)).await)
         }
         Err(error) => {
             let (parts, body) = request.into_parts();
@@ -83,6 +76,10 @@ async fn identify(
             error.into_response()
         }
     };
+    match rate {
+        Ok(status) => status.set_headers(response.headers_mut()),
+        Err(limited) => limited.set_headers(response.headers_mut()),
+    }
     // Responses depend on the viewer, so they are not cached unless the handler allows it.
     let control = HeaderValue::from_static("private, no-store");
     response
@@ -90,6 +87,27 @@ async fn identify(
         .entry(header::CACHE_CONTROL)
         .or_insert(control);
     response
+}
+
+async fn admit(
+    state: &AppState,
+    viewer: &Viewer,
+    tenant: Tenant,
+    request: &mut Request,
+) -> Result<Permit, ApiError> {
+    // Every change needs an account, so its body is not parsed for an anonymous client.
+    if *viewer == Viewer::Anonymous && is_change(request) {
+        ApiError::require(Access::SignIn)?;
+    }
+    let is_deletion = state.space.note_deletion(request);
+    if is_held_api_request(request) {
+        if !is_deletion {
+            state.space.check()?;
+        }
+        state.wait_for_backlog(viewer).await?;
+    }
+    let cost = Cost::of_request(request.uri().path(), request.body().size_hint().upper());
+    Ok(state.requests.enter(tenant, cost).await?)
 }
 
 /// Returns whether a request may change something. Rendering a text takes POST, but does not.

@@ -15,7 +15,10 @@ use domain::secrets::{EncryptionKey, Keyring};
 use frontend_ssh::{Authorities, AuthorityError};
 use http::uri::{Authority, Scheme, Uri};
 use platform_outbound::{MailConfig, MailConfigError, Mailer};
+use platform_resources::{Disk, DiskConfig, Probe};
 use serde::Deserialize;
+
+use crate::admission::RateLimitsConfig;
 
 pub use fsck::{FsckConfig, FsckConfigError};
 pub use proxies::Proxies;
@@ -31,6 +34,19 @@ pub struct Config {
     /// cannot be shared. Not a setting: it is inside the data directory.
     #[serde(skip)]
     pub cache_directory: PathBuf,
+    /// The disk space of all caches, indexes and temporary files; 0 for what the file system allows.
+    pub disk_bytes: u64,
+    /// Whether a storage node shares the disk.
+    #[serde(skip)]
+    pub is_beside_node: bool,
+    /// The free space below which storage nodes refuse content.
+    #[serde(skip)]
+    pub node_reserve_bytes: u64,
+    /// Measures threads. Without it, requests are not paced.
+    #[serde(skip)]
+    pub probe: Option<Probe>,
+    /// Hourly limits on page and API requests.
+    pub rate_limits: RateLimitsConfig,
     /// The size limit of the pack cache. A repository in use may exceed it.
     pub cache_bytes: u64,
     /// Disk space for generated packs that several clients share: those being sent and those
@@ -58,7 +74,7 @@ pub struct Config {
     pub concurrent_pushes: u32,
     /// Requests of the API and of pages that are served at the same time.
     pub concurrent_requests: u32,
-    /// The share of each of these that one account or address may use, in percent.
+    /// The share of each of these that one tenant may use, in percent.
     pub tenant_share_percent: u32,
     /// Open connections.
     pub max_connections: usize,
@@ -136,6 +152,11 @@ impl Default for Config {
     fn default() -> Self {
         Self {
             cache_directory: PathBuf::from("frontend-cache"),
+            disk_bytes: 0,
+            is_beside_node: false,
+            node_reserve_bytes: 0,
+            probe: None,
+            rate_limits: RateLimitsConfig::default(),
             cache_bytes: 20 << 30,
             answer_bytes: 4 << 30,
             linked_pack_bytes: 8 << 20,
@@ -197,6 +218,8 @@ pub struct CheckedConfig {
     pub mailer: Option<Mailer>,
     /// The trusted proxies.
     pub proxies: Proxies,
+    /// The disk budget.
+    pub disk: Disk,
 }
 
 /// The reason why a configuration is invalid.
@@ -316,6 +339,11 @@ impl Config {
         Ok(CheckedConfig {
             fsck_policy: self.fsck.policy()?,
             mailer: self.mailer()?,
+            disk: Disk::new(DiskConfig {
+                directory: self.cache_directory.clone(),
+                max_bytes: self.disk_bytes,
+                node_reserve: self.is_beside_node.then_some(self.node_reserve_bytes),
+            }),
             config: self,
             public_url,
             authorities,
@@ -337,6 +365,7 @@ impl CheckedConfig {
     pub fn blob_service(&self) -> platform_blobs::Config {
         platform_blobs::Config {
             cache_directory: Some(self.cache_directory.join("blobs")),
+            disk: self.disk.clone(),
             threads: self.push_threads,
             ..self.blobs.clone()
         }
@@ -347,6 +376,7 @@ impl CheckedConfig {
         let hours = u64::from(self.unreachable_hours);
         git_store::Config {
             cache_directory: self.cache_directory.clone(),
+            disk: self.disk.clone(),
             cache_bytes: self.cache_bytes,
             answer_bytes: self.answer_bytes,
             concurrent_fetches: self.concurrent_fetches,

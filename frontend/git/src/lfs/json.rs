@@ -1,7 +1,6 @@
 //! JSON request bodies.
 
 use axum::body::Body;
-use domain::Viewer;
 use git_wire::lfs::RequestError;
 use http::request::Parts;
 
@@ -12,15 +11,15 @@ use frontend_core::limits::JSON_BYTES;
 use frontend_core::request::{Peer, drain_body, read_body};
 
 /// Reads and parses a body. Authorization depends on the body, so reading it is admitted as an
-/// anonymous request from the client's address.
+/// unidentified request from the client's address.
 pub(super) async fn read_json<T>(
     state: &GitState,
     parts: &Parts,
     body: Body,
     parse: impl FnOnce(&[u8]) -> Result<T, RequestError>,
 ) -> Result<T, LfsError> {
-    let anonymous = Tenant::of(&Viewer::Anonymous, Peer::of(&parts.extensions));
-    let permit = match state.requests.enter(anonymous, Cost::ONE).await {
+    let unidentified = Tenant::unidentified(Peer::of(&parts.extensions));
+    let permit = match state.requests.enter(unidentified, Cost::ONE).await {
         Ok(permit) => permit,
         Err(refused) => {
             drain_body(&parts.headers, body, &state.runtime).await;

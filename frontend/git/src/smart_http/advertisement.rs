@@ -51,7 +51,7 @@ pub(super) async fn info_refs(
     let target = resolve(&state, &context.viewer, service, path, context.found.take()).await?;
     let mut policy = state.git.config.policy(id.to_string());
     if service == Service::ReceivePack {
-        state.wait_for_backlog().await?;
+        state.wait_for_backlog(&context.viewer).await?;
         policy = with_nonces(policy, &state, &context.viewer, &target).await?;
         let agent = headers.get(http::header::USER_AGENT);
         let agent = agent.and_then(|agent| agent.to_str().ok());

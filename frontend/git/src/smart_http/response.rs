@@ -90,6 +90,9 @@ fn error_response(error: ServeError, fault: Option<Fault>) -> GitError {
         ServeError::Input(_) | ServeError::ClientGone => {
             GitError::new(StatusCode::BAD_REQUEST, "the request was interrupted")
         }
+        ServeError::Repository(error @ RepositoryError::Full) => {
+            GitError::new(StatusCode::INSUFFICIENT_STORAGE, error.to_string())
+        }
         ServeError::Repository(error @ RepositoryError::Unavailable { .. }) => {
             GitError::new(StatusCode::SERVICE_UNAVAILABLE, error.to_string())
         }

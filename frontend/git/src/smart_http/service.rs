@@ -221,7 +221,7 @@ async fn admit_push(
     if let Target::Existing(row) | Target::Delegated(row) = &target {
         claim = claim.on(row.storage);
     }
-    state.wait_for_backlog().await?;
+    state.wait_for_backlog(&context.viewer).await?;
     let permit = state.pushes.admit(claim).await?;
     Ok((context, target, permit))
 }

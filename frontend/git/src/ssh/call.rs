@@ -9,6 +9,7 @@ use frontend_ssh::{Call, Command, Operation, Status, Verb};
 use futures_util::FutureExt;
 use git_serve::{ProtocolVersion, ServeError, Service};
 use http::StatusCode;
+use platform_resources::Work;
 use storage_node_api::ReadPoint;
 use storage_node_api::scope::{self, ReadOnly, Scope};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
@@ -89,7 +90,7 @@ pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Stat
         scope::enter(scope, Box::pin(dispatch(invocation, &command))).await
     };
     let actor = Actor::new(&caller.viewer, Some(address));
-    let running = actor.scope(Box::pin(running));
+    let running = actor.scope(Work::new(&state.scheduler).run(Box::pin(running)));
     match running.instrument(span.clone()).await {
         Ok(Ok(())) => Status::Success,
         // The service has already reported the error to the client.

@@ -22,7 +22,7 @@ pub(super) async fn push(invocation: Invocation<'_>) -> Result<Result<(), ServeE
         client_version,
         ..
     } = invocation;
-    state.wait_for_backlog().await?;
+    state.wait_for_backlog(&context.viewer).await?;
     // The size is not known in advance.
     let permit = state.pushes.enter(tenant, Cost::SSH_PUSH).await?;
     let mut policy = state.git.config.policy(id);

@@ -62,7 +62,7 @@ pub(crate) fn routes(state: &Arc<AppState>) -> Router<Arc<AppState>> {
 async fn admit(State(state): State<Arc<AppState>>, request: Request, next: Next) -> Response {
     let peer = Peer::of(request.extensions());
     let cost = Cost::of_request(request.uri().path(), request.body().size_hint().upper());
-    let tenant = Tenant::of(&Viewer::Anonymous, peer);
+    let tenant = Tenant::unidentified(peer);
     let actor = Actor::new(&Viewer::Anonymous, Some(peer.0));
     match state.requests.enter(tenant, cost).await {
         Ok(permit) => permit.hold_until_sent(actor.scope(next.run(request)).await),

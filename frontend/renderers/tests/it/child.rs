@@ -2,6 +2,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use async_trait::async_trait;
+use frontend_core::admission::Admission;
 use frontend_documents::limits::DEADLINE;
 use frontend_documents::{ChildProcess, Documents, Failure, Renderer, Task};
 use platform_testkit::manual_clock;
@@ -57,7 +58,11 @@ impl Renderer for Counting {
 #[tokio::test]
 async fn results_and_refusals_are_cached_but_outages_are_not() {
     let renderer = Counting::default();
-    let documents = Documents::new(&Runtime::real(), renderer.clone());
+    let documents = Documents::with_workers(
+        &Runtime::real(),
+        Admission::standalone(2, &Runtime::real()),
+        renderer.clone(),
+    );
     for (text, calls) in [("good", 1), ("bad", 1), ("busy", 2)] {
         for _ in 0..2 {
             let result = documents.convert(Task::Diagram, text).await;
@@ -70,7 +75,11 @@ async fn results_and_refusals_are_cached_but_outages_are_not() {
 #[tokio::test]
 async fn a_task_ends_at_its_deadline() {
     let ((runtime, clock), renderer) = (manual_clock(), Counting::default());
-    let documents = Documents::new(&runtime, renderer.clone());
+    let documents = Documents::with_workers(
+        &runtime,
+        Admission::standalone(2, &runtime),
+        renderer.clone(),
+    );
     let expire = async {
         renderer.0.1.notified().await;
         clock.advance(DEADLINE);

@@ -37,7 +37,7 @@ struct Project {
 impl Project {
     async fn new(files: &[(&str, &[u8])]) -> Self {
         let builder = TestForge::builder().modules(|state| {
-            let documents = Documents::new(&state.runtime, InProcess);
+            let documents = Documents::new(state, InProcess);
             vec![Box::new(
                 CodeModule.with_services(&CrossLinks::default(), documents),
             )]

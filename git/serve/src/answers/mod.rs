@@ -18,6 +18,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use git_pack::{Objects, PackOptions, Progress, Selection, Written};
+use platform_resources::{LocalStore, metered};
 
 use crate::ServeError;
 use flight::{Flight, Outcome, Writing};
@@ -28,6 +29,7 @@ use table::{Entered, Table};
 #[derive(Debug)]
 pub struct Answers {
     directory: PathBuf,
+    limit: u64,
     table: Mutex<Table>,
     counts: AnswerCounts,
 }
@@ -86,6 +88,7 @@ impl Answers {
     pub fn new(directory: PathBuf, limit: u64, counts: AnswerCounts) -> Self {
         Self {
             directory,
+            limit,
             table: Mutex::new(Table::new(limit)),
             counts,
         }
@@ -93,6 +96,23 @@ impl Answers {
 
     fn table(&self) -> MutexGuard<'_, Table> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl LocalStore for Answers {
+    fn name(&self) -> &'static str {
+        "Generated packs"
+    }
+
+    fn bytes(&self) -> u64 {
+        self.table().kept_bytes()
+    }
+
+    fn set_limit(&self, bytes: u64) {
+        self.table().set_limit(bytes.min(self.limit));
+        self.counts
+            .kept_bytes
+            .store(self.bytes(), Ordering::Relaxed);
     }
 }
 
@@ -126,7 +146,9 @@ impl Shared {
                     flight: Arc::clone(&flight),
                 };
                 // As in `Pulse::run`: it waits on clients, which the seam's blocking calls may not.
-                drop(tokio::task::spawn_blocking(move || maker.make(&order)));
+                drop(tokio::task::spawn_blocking(metered(move || {
+                    maker.make(&order)
+                })));
                 flight
             }
             Entered::Follow(flight) => {

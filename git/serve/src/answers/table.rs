@@ -52,6 +52,12 @@ impl Table {
         }
     }
 
+    /// Changes the limit, and drops the idle packs above it.
+    pub(super) fn set_limit(&mut self, limit: u64) {
+        self.limit = limit;
+        self.make_room(0);
+    }
+
     /// Bytes of the packs that are kept.
     pub(super) fn kept_bytes(&self) -> u64 {
         let kept = self.flights.values().filter(|slot| slot.is_whole);

@@ -18,6 +18,7 @@ use git_pack::{Objects, ReceivedPack};
 use git_wire::receive::{PushRequest, RefStatus, Report, RequestParser};
 use git_wire::sideband::{Band, KEEPALIVE_PROGRESS};
 use git_wire::{ProtocolError, ProtocolVersion, Service, pkt};
+use platform_resources::metered;
 use tokio::io::AsyncRead;
 use tokio::sync::OnceCell;
 
@@ -378,7 +379,7 @@ impl Serving<'_> {
         // Not `Pulse::run`: a client that closed its side after the pack still
         // wants its push.
         let cancel = pulse.cancel_on_drop();
-        let work = tokio::task::spawn_blocking(work);
+        let work = tokio::task::spawn_blocking(metered(work));
         let done = tokio::select! {
             done = work => done,
             never = pulse.beat(self.voice.output(), KEEPALIVE_PROGRESS) => match never {},

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use git_id::HashKind;
 use git_pack::{Progress, ReceiveError, ReceiveOptions, ReceivedPack, Severity};
 use git_wire::sideband::KEEPALIVE_PROGRESS;
+use platform_resources::metered;
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
 
@@ -102,7 +103,7 @@ impl PackStream<'_> {
         let mut pump = pin!(pump(packets, session, sender, limit));
         let (output, pulse) = (self.output, self.pulse);
         let mut beat = pin!(pulse.beat(output, KEEPALIVE_PROGRESS));
-        let mut indexing = tokio::task::spawn_blocking(self.indexing(pipe, directory));
+        let mut indexing = tokio::task::spawn_blocking(metered(self.indexing(pipe, directory)));
         let mut pumped = None;
         let indexed = loop {
             tokio::select! {

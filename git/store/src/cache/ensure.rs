@@ -37,6 +37,8 @@ impl PackCache {
             self.metrics.hits.inc();
             return Ok(None);
         }
+        self.make_room(pack.bytes, platform_resources::Purpose::Read)
+            .await?;
         if pack.bytes >= MIN_STREAMED_PACK_BYTES {
             let (download, index_bytes) = tokio::try_join!(
                 self.begin_download(entry, domain, pack.pack),

@@ -28,6 +28,9 @@ pub enum CacheError {
     /// A downloaded file failed hash verification.
     #[error("fetch blob {0}: hash mismatch")]
     HashMismatch(BlobId),
+    /// The disk has no room for a pack.
+    #[error(transparent)]
+    Full(#[from] platform_resources::DiskFull),
     /// The cache directory could not be read or written.
     #[error("use the cache at {path}")]
     Io {
@@ -66,6 +69,7 @@ impl CacheError {
             | Self::Download(_)
             | Self::DownloadInterrupted(_)
             | Self::ShuttingDown => Failure::Unavailable,
+            Self::Full(_) => Failure::Full,
             Self::Io { source, .. } if source.kind() == io::ErrorKind::StorageFull => Failure::Full,
             Self::UnexpectedResponse
             | Self::NoManifest(_)

@@ -2,36 +2,41 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use platform_resources::{LocalStore, Purpose};
 use storage_node_api::{RepositoryId, UploadId};
 
-use super::PackCache;
 use super::pack_cache::State;
+use super::{CacheError, PackCache};
 
 impl PackCache {
     /// Evicts the least recently used idle repositories until the cache is within its limit.
     pub(crate) async fn evict(&self) {
-        let evicted_paths = self.move_out_evicted();
+        let evicted_paths = self.move_out_evicted(self.limit);
         if evicted_paths.is_empty() {
             return;
         }
-        let removal = self.blocking("evict repositories", move || {
-            for path in evicted_paths {
-                // Leftovers are removed at the next start.
-                if let Err(error) = fs::remove_dir_all(&path) {
-                    tracing::warn!(path = %path.display(), %error, "cannot delete an evicted repository");
-                }
-            }
-        });
+        let removal = self.blocking("evict repositories", move || delete(evicted_paths));
         // During shutdown, the deletion is left to the next start.
         let _ = removal.await;
     }
 
+    /// Shrinks the frontend's caches if the disk lacks room for `bytes` more.
+    pub(crate) async fn make_room(&self, bytes: u64, purpose: Purpose) -> Result<(), CacheError> {
+        if self.budget.has_room(bytes, purpose) {
+            return Ok(());
+        }
+        let budget = self.budget.clone();
+        Ok(self
+            .blocking("shrink caches", move || budget.make_room(bytes, purpose))
+            .await??)
+    }
+
     /// Chooses the repositories to evict and moves their directories away, so that the next request
     /// for one starts from an empty directory.
-    fn move_out_evicted(&self) -> Vec<PathBuf> {
+    fn move_out_evicted(&self, limit: u64) -> Vec<PathBuf> {
         let mut state = self.state();
         let mut evicted_paths = Vec::new();
-        while state.bytes() > self.limit
+        while state.bytes() > limit
             && let Some(id) = state.least_recently_used()
         {
             state.open.remove(&id);
@@ -47,6 +52,29 @@ impl PackCache {
         }
         self.update_gauges(&state);
         evicted_paths
+    }
+}
+
+impl LocalStore for PackCache {
+    fn name(&self) -> &'static str {
+        "Copies of packs"
+    }
+
+    fn bytes(&self) -> u64 {
+        self.state().bytes()
+    }
+
+    fn set_limit(&self, bytes: u64) {
+        delete(self.move_out_evicted(bytes));
+    }
+}
+
+/// Deletes evicted repositories. Leftovers are removed at the next start.
+fn delete(paths: Vec<PathBuf>) {
+    for path in paths {
+        if let Err(error) = fs::remove_dir_all(&path) {
+            tracing::warn!(path = %path.display(), %error, "cannot delete an evicted repository");
+        }
     }
 }
 

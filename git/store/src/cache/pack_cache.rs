@@ -27,6 +27,7 @@ use crate::refs::VersionedRefs;
 pub struct PackCache {
     pub(crate) layout: Layout,
     pub(crate) limit: u64,
+    pub(crate) budget: platform_resources::Disk,
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) runtime: Runtime,
     pub(crate) metrics: CacheMetrics,
@@ -95,6 +96,7 @@ impl PackCache {
             )),
             layout,
             limit: config.cache_bytes,
+            budget: config.disk.clone(),
             storage,
             runtime,
             metrics: metrics.cache.clone(),

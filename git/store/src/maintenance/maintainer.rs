@@ -126,6 +126,11 @@ impl Maintainer {
         if open.objects.stored_bytes() > self.cache.limit / 2 {
             return Ok(MaintenanceStatus::TooLarge);
         }
+        // The new pack may be as large as all old ones.
+        let bytes = self.cache.stored_bytes(request.id).unwrap_or(0);
+        self.cache
+            .make_room(bytes, platform_resources::Purpose::Write)
+            .await?;
         let outcome = self.repack(source, request.extent).await?;
         let status = match outcome.replaced.len() {
             0 if request.extent == Extent::Derive => MaintenanceStatus::Derived,

@@ -287,6 +287,7 @@ pub fn decline(push: &Push, message: &str) -> Vec<RefOutcome> {
 
 fn commit_error(error: domain::CommitError) -> CommitError {
     let is_unknown = match &error {
+        _ if error.failure() == domain::Failure::Full => return CommitError::Full,
         domain::CommitError::Propose(error) => error.effect() == Effect::Unknown,
         domain::CommitError::Refused(_) => false,
     };

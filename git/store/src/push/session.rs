@@ -9,14 +9,19 @@ use bytes::Bytes;
 use git_id::ObjectId;
 use git_pack::ReceivedPack;
 use git_serve::{CommitError, Push, PushSession, RefOutcome, RepositoryError};
+use platform_resources::Purpose;
 use storage_node_api::blob::UploadError;
 use storage_node_api::content::PutError;
 use tokio::sync::oneshot;
 use tracing::Instrument;
 
+use crate::CacheError;
 use crate::cache::{Entry, PackCache, Quarantine};
 use crate::pack_store::{DurablePack, PackStore, PackUpload, StoreError};
 use crate::storage_repository::Pusher;
+
+/// The bytes of a pack between two checks of the disk budget.
+const ROOM_STEP: u64 = 4 << 20;
 
 /// One push into the storage tier.
 #[derive(Debug)]
@@ -24,6 +29,8 @@ pub(crate) struct StoragePush {
     pub(super) context: PushContext,
     pub(super) upload: UploadState,
     quarantine: Quarantine,
+    /// The bytes of the pack so far.
+    received: u64,
 }
 
 /// The destination of a push and the pusher's authorization.
@@ -88,6 +95,7 @@ impl StoragePush {
             context,
             upload: UploadState::NotStarted,
             quarantine,
+            received: 0,
         }
     }
 
@@ -125,12 +133,14 @@ impl PushSession for StoragePush {
     }
 
     async fn received(&mut self, bytes: Bytes) -> Result<(), RepositoryError> {
-        self.forward(bytes)
-            .await
-            .map_err(|error| RepositoryError::Unavailable {
-                action: "store a pack",
-                source: error.into(),
-            })
+        let (before, cache) = (self.received, &self.context.cache);
+        self.received += bytes.len() as u64;
+        if before / ROOM_STEP != self.received / ROOM_STEP
+            && let Err(CacheError::Full(_)) = cache.make_room(ROOM_STEP, Purpose::Write).await
+        {
+            return Err(RepositoryError::Full);
+        }
+        self.forward(bytes).await.map_err(|_| RepositoryError::Full)
     }
 
     fn indexed(&mut self, pack: &ReceivedPack) {
@@ -162,6 +172,7 @@ impl PushSession for StoragePush {
             context,
             upload,
             quarantine: _quarantine,
+            ..
         } = *self;
         context.check_and_commit(push, upload).await
     }
@@ -169,6 +180,11 @@ impl PushSession for StoragePush {
 
 /// Wraps an error that left the repository unchanged.
 pub(super) fn not_stored(error: impl Error + Send + Sync + 'static) -> CommitError {
+    if let Some(StoreError::Upload(UploadError::Put(PutError::Full))) =
+        (&error as &dyn Error).downcast_ref()
+    {
+        return CommitError::Full;
+    }
     CommitError::NotStored {
         source: Box::new(error),
     }

@@ -152,7 +152,7 @@ impl CertificateLog {
             Ok(outcomes) if outcomes.iter().any(Result::is_ok) => {
                 pending.certificates.confirm(request).await
             }
-            Ok(_) | Err(CommitError::NotStored { .. }) => {
+            Ok(_) | Err(CommitError::NotStored { .. } | CommitError::Full) => {
                 pending.certificates.forget(request).await
             }
             Err(CommitError::Unknown { .. }) => Ok(()),

@@ -18,7 +18,14 @@ async fn the_server_describes_itself_and_renders_markdown() {
         );
     }
     assert_eq!(anyone.get("/meta").await["installed_version"], "3.17.0");
-    assert_eq!(anyone.get("/rate_limit").await["rate"]["remaining"], 5000);
+    let used = async || {
+        anyone.get("/rate_limit").await["rate"]["used"]
+            .as_u64()
+            .unwrap()
+    };
+    let before = used().await;
+    anyone.get("/meta").await;
+    assert_eq!(used().await, before + 1);
     let body = json!({ "text": "a\n[b](c.md)", "mode": "gfm", "context": "alice/project" });
     let html = anyone.send("POST /markdown", body, 200).await.text();
     assert!(

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use domain::tokens::Category;
-use github_core::{RATE_LIMIT, rate_limit_reset};
+use frontend_core::admission::Tenant;
 use github_models::issues::IssueSearch;
 use runtime::Timestamp;
 
@@ -28,17 +28,21 @@ impl Object for Query {
             "__schema" => introspection::schema(),
             "__type" => introspection::named_type(field.args.text("name")),
             "viewer" => AccountNode::viewer(field.cx).into(),
-            "rateLimit" => Record::new()
-                .with("cost", 0)
-                .with("used", 0)
-                .with("limit", RATE_LIMIT)
-                .with("remaining", RATE_LIMIT)
-                .with("nodeCount", self.nodes)
-                .with(
-                    "resetAt",
-                    Timestamp(rate_limit_reset(&field.cx.state) * 1000),
-                )
-                .into(),
+            "rateLimit" => {
+                let status = field
+                    .cx
+                    .state
+                    .rate_limits
+                    .status(Tenant::of(&field.cx.viewer, field.cx.committer.peer));
+                Record::new()
+                    .with("cost", 1)
+                    .with("used", status.used)
+                    .with("limit", status.limit)
+                    .with("remaining", status.remaining())
+                    .with("nodeCount", self.nodes)
+                    .with("resetAt", Timestamp(status.reset * 1000))
+                    .into()
+            }
             _ => return None,
         })
     }

@@ -8,7 +8,7 @@ use domain::{AccountId, DbError, Viewer};
 use frontend_core::permission::Administer;
 use integrations_sources::registries::RegistrySource;
 use platform_db::{Batch, ReadPoint, Statement, sql};
-use platform_jobs::{Job, JobError, Progress};
+use platform_jobs::{Job, JobError, Lane, Progress};
 use registry_core::{Migration, RegistryError};
 use serde::{Deserialize, Serialize};
 
@@ -32,6 +32,7 @@ pub(crate) struct RunRegistryImports {
 impl Job for RunRegistryImports {
     const NAME: &'static str = "import.registry";
     const TIMEOUT: Duration = JOB_TIMEOUT;
+    const LANE: Lane = Lane::Own(4);
 
     fn dedup_key(&self) -> Option<String> {
         Some(self.owner.to_string())

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock};
 
 use bytes::Bytes;
+use platform_resources::LocalStore;
 
 use super::lock;
 use super::lru::WeightedLru;
@@ -144,6 +145,22 @@ impl DiskCache {
 
     fn path(&self, key: SegmentKey) -> PathBuf {
         self.directory.join(key.file_name())
+    }
+}
+
+impl LocalStore for DiskCache {
+    fn name(&self) -> &'static str {
+        "Copies of downloads"
+    }
+
+    fn bytes(&self) -> u64 {
+        lock(self.index.get_or_init(|| Mutex::new(self.scan()))).weight()
+    }
+
+    fn set_limit(&self, bytes: u64) {
+        let index = self.index.get_or_init(|| Mutex::new(self.scan()));
+        let evicted = self.update(index, |index| index.set_capacity(bytes.min(self.capacity)));
+        evicted.into_iter().for_each(|key| self.unlink(key));
     }
 }
 

@@ -15,6 +15,17 @@ impl Blobs {
     /// dropped. It is not a job, because every frontend has a cache of its own.
     #[boxed::future]
     pub async fn run_cache_eviction(&self) {
+        if let Some(directory) = self
+            .0
+            .config
+            .cache_directory
+            .clone()
+            .filter(|_| self.0.config.reads_directly)
+        {
+            // Only an earlier release has made the directory.
+            let remove = || std::fs::remove_dir_all(directory);
+            let _maybe_missing = run_blocking(&*self.0.runtime.tasks, "evict blobs", remove).await;
+        }
         let interval = self.0.config.grace.max(Duration::from_secs(1));
         loop {
             self.0.runtime.clock.sleep(interval).await;

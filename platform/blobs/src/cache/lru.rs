@@ -5,14 +5,14 @@ use std::hash::Hash;
 use hashlink::LinkedHashMap;
 
 #[derive(Debug)]
-pub(super) struct WeightedLru<K: Hash + Eq, V> {
+pub(crate) struct WeightedLru<K: Hash + Eq, V> {
     entries: LinkedHashMap<K, (V, u64)>,
     weight: u64,
     capacity: u64,
 }
 
 impl<K: Hash + Eq, V> WeightedLru<K, V> {
-    pub(super) fn new(capacity: u64) -> Self {
+    pub(crate) fn new(capacity: u64) -> Self {
         Self {
             entries: LinkedHashMap::new(),
             weight: 0,
@@ -20,25 +20,31 @@ impl<K: Hash + Eq, V> WeightedLru<K, V> {
         }
     }
 
-    pub(super) fn weight(&self) -> u64 {
+    pub(crate) fn weight(&self) -> u64 {
         self.weight
     }
 
-    pub(super) fn keys(&self) -> impl Iterator<Item = &K> {
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &K> {
         self.entries.keys()
     }
 
     /// Returns the entry and marks it as the most recently used.
-    pub(super) fn get(&mut self, key: &K) -> Option<&V> {
+    pub(crate) fn get(&mut self, key: &K) -> Option<&V> {
         self.entries.to_back(key).map(|(value, _)| &*value)
     }
 
     /// Adds or replaces an entry. Returns the evicted keys, which include `key` if the entry
     /// alone exceeds the capacity.
-    pub(super) fn insert(&mut self, key: K, value: V, weight: u64) -> Vec<K> {
+    pub(crate) fn insert(&mut self, key: K, value: V, weight: u64) -> Vec<K> {
         self.remove(&key);
         self.entries.insert(key, (value, weight));
         self.weight += weight;
+        self.set_capacity(self.capacity)
+    }
+
+    /// Changes the capacity, and returns the evicted keys.
+    pub(crate) fn set_capacity(&mut self, capacity: u64) -> Vec<K> {
+        self.capacity = capacity;
         let mut evicted = Vec::new();
         while self.weight > self.capacity
             && let Some((key, (_, weight))) = self.entries.pop_front()
@@ -49,9 +55,9 @@ impl<K: Hash + Eq, V> WeightedLru<K, V> {
         evicted
     }
 
-    pub(super) fn remove(&mut self, key: &K) {
-        if let Some((_, weight)) = self.entries.remove(key) {
-            self.weight -= weight;
-        }
+    pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
+        let (value, weight) = self.entries.remove(key)?;
+        self.weight -= weight;
+        Some(value)
     }
 }

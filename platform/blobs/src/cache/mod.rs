@@ -21,7 +21,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tracing::Instrument;
 
 use self::disk::DiskCache;
-use self::lru::WeightedLru;
+pub(crate) use self::lru::WeightedLru;
 pub(crate) use self::segment::{Segment, SegmentKey, block_range};
 use crate::limits::{BLOCK_BYTES, FILL_BYTES, FILL_MIN_BYTES, MEMORY_ENTRY_MIN_BYTES};
 use crate::source::Source;
@@ -42,10 +42,17 @@ pub(crate) struct Cache {
 
 impl Cache {
     pub(crate) fn new(config: &Config, runtime: Runtime, metrics: Metrics) -> Self {
-        let directory = config.cache_directory.clone();
-        let disk = directory.map(|path| DiskCache::new(path, config.cache_bytes, metrics.clone()));
+        let directory = config
+            .cache_directory
+            .clone()
+            .filter(|_| !config.reads_directly);
+        let disk = directory
+            .map(|path| Arc::new(DiskCache::new(path, config.cache_bytes, metrics.clone())));
+        if let Some(disk) = disk.clone() {
+            config.disk.add(disk);
+        }
         Self {
-            disk: disk.map(Arc::new),
+            disk,
             memory: Mutex::new(WeightedLru::new(config.memory_bytes)),
             fills: Mutex::default(),
             fill_budget: Semaphore::new(FILL_BYTES),

@@ -9,12 +9,14 @@ use bytes::Bytes;
 use chunking::{DigestKind, DigestSet, Hashes};
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use platform_db::sql;
+use storage_node_api::content::batches;
+use storage_node_api::limits::PUT_BATCH_BYTES;
 
-use super::UploadSession;
 use super::parts::{PART_COLUMNS, Part, PartRow};
+use super::{Joined, UploadSession};
 use crate::limits::PARTS_AHEAD;
 use crate::writer::body_error;
-use crate::{BlobError, BlobWriter, Blobs, Expected, StagedBlob, WriteOptions};
+use crate::{BlobContent, BlobError, BlobWriter, Blobs, Expected, StagedBlob, WriteOptions};
 
 impl Blobs {
     /// Stages the blob that consists of the session's parts followed by `last_body`. The session
@@ -27,27 +29,82 @@ impl Blobs {
         last_body: impl Stream<Item = Result<Bytes, E>>,
     ) -> Result<StagedBlob, BlobError> {
         let body = last_body.map(body_error);
-        let mut body = pin!(body.try_filter(|bytes| ready(!bytes.is_empty())));
+        let mut body = pin!(body.try_filter(|bytes| ready(!bytes.is_empty())).fuse());
         let first = body.try_next().await?;
         let digests = options.digests | expected.digests();
         let whole = session.first_part.as_ref().filter(|part| {
             first.is_none() && part.blob.size == session.size && has_all(&part.hashes, digests)
+        });
+        let joined = self.take_joined(session).filter(|it| {
+            digests.kinds().all(|kind| it.kinds.contains(kind))
+                && it
+                    .parts
+                    .iter()
+                    .all(|part| part.options.profile == options.profile)
         });
         let mut staged = match whole {
             Some(part) => self.stage_part(part, options, expected)?,
             None => {
                 let domain = session.domain;
                 let options = WriteOptions { domain, ..*options };
-                let mut writer = self.writer(&options, expected).await?;
-                Box::pin(self.copy_parts(session, &mut writer)).await?;
-                writer.write(first.unwrap_or_default()).await?;
-                writer.write_all(body).await?;
-                self.stage(&writer.finish().await?).await?
+                let body = stream::iter(first.map(Ok)).chain(body);
+                self.stage(&Box::pin(self.join(session, (&options, expected), joined, body)).await?)
+                    .await?
             }
         };
         let is_saved = session.unsaved.is_none();
         staged.session = is_saved.then_some((session.id, session.parts));
         Ok(staged)
+    }
+
+    async fn join(
+        &self,
+        session: &UploadSession,
+        (options, expected): (&WriteOptions, &Expected),
+        joined: Option<Joined>,
+        mut body: impl Stream<Item = Result<Bytes, BlobError>> + Unpin,
+    ) -> Result<BlobContent, BlobError> {
+        let (parts, mut writer) = (
+            self.contiguous_parts(session).await?,
+            self.writer(options, expected).await?,
+        );
+        // A named session may have ended and begun again on another frontend.
+        let is_current = |it: &Joined| {
+            it.parts
+                .iter()
+                .map(BlobContent::digest)
+                .eq(parts.iter().map(|it| it.blob.digest))
+        };
+        let Some(mut joined) = joined
+            .filter(is_current)
+            .filter(|_| session.size <= options.max_size)
+        else {
+            Box::pin(self.copy_parts(&parts, &mut writer)).await?;
+            while let Some(bytes) = body.try_next().await? {
+                writer.write(bytes).await?;
+            }
+            return writer.finish().await;
+        };
+        let last = self
+            .write_part(
+                session.size,
+                (options, &Expected::default()),
+                Some(&mut joined),
+                body,
+            )
+            .await?;
+        expected.verify(session.size + last.size(), &joined.digests.clone().finish())?;
+        joined.parts.push(last.clone());
+        if let Some(whole) = self.concatenate(joined, *options).await? {
+            return Ok(whole);
+        }
+        Box::pin(self.copy_parts(&parts, &mut writer)).await?;
+        for batch in batches(last.chunks(), PUT_BATCH_BYTES) {
+            for bytes in self.0.storage.get(options.domain, batch).await? {
+                writer.write(bytes).await?;
+            }
+        }
+        writer.finish().await
     }
 
     /// Like [`Self::complete`] when all bytes have arrived as parts.
@@ -85,12 +142,8 @@ impl Blobs {
         })
     }
 
-    async fn copy_parts(
-        &self,
-        session: &UploadSession,
-        writer: &mut BlobWriter,
-    ) -> Result<(), BlobError> {
-        for parts in self.contiguous_parts(session).await?.chunks(PARTS_AHEAD) {
+    async fn copy_parts(&self, parts: &[Part], writer: &mut BlobWriter) -> Result<(), BlobError> {
+        for parts in parts.chunks(PARTS_AHEAD) {
             let sources = parts.iter().map(|part| self.shared_source(&part.blob));
             let sources: Vec<_> = sources.collect();
             let manifests = sources.iter().map(|source| source.manifest());

@@ -1,9 +1,10 @@
 //! Upload sessions: a blob that arrives in parts, over several requests and frontends.
 //!
-//! Each part is a blob that the session references. Completing a session reads the parts once; if
-//! there is only one, it is the result and nothing is read.
+//! Each part is a blob that the session references. A frontend that receives all parts in order hashes and joins
+//! them as they arrive. Otherwise, completing the session reads them once.
 
 mod complete;
+mod joined;
 mod named;
 mod parts;
 
@@ -14,6 +15,7 @@ use platform_db::{Statement, ToValue, Value, sql};
 use runtime::Timestamp;
 use storage_node_api::DedupDomain;
 
+pub(crate) use self::joined::Joined;
 pub use self::named::SessionPart;
 use self::parts::{PART_COLUMNS, Part, PartRow};
 use crate::reference::drop_references;

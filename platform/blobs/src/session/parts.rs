@@ -1,18 +1,20 @@
 //! Adding parts to a session.
 
 use std::fmt::Display;
+use std::pin::pin;
 
 use bytes::Bytes;
-use chunking::{BlobId, Hashes};
-use futures_util::Stream;
+use chunking::{BlobId, DigestSet, Digests, Hashes};
+use futures_util::{Stream, StreamExt};
 use platform_db::{Batch, DbError, Guard, Statement, sql};
 use serde::Deserialize;
 use storage_node_api::{DedupDomain, Slot};
 
-use super::{REFERENCE_KIND, UploadSession};
+use super::{Joined, REFERENCE_KIND, UploadSession};
 use crate::limits::SESSION_PARTS;
 use crate::schema::from_hex;
-use crate::{Blob, BlobContent, BlobError, Blobs, Expected, Reference, WriteOptions};
+use crate::writer::body_error;
+use crate::{Blob, BlobContent, BlobError, Blobs, ChunkWriter, Expected, Reference, WriteOptions};
 
 /// The columns of a [`PartRow`], from `blob_upload_parts p` and `blobs b`.
 pub(super) const PART_COLUMNS: &str =
@@ -79,10 +81,14 @@ impl Blobs {
         }
         let domain = session.domain;
         let options = WriteOptions { domain, ..*options };
-        let mut writer = self.writer(&options, expected).await?;
-        writer.size_before = offset;
-        writer.write_all(body).await?;
-        let content = writer.finish().await?;
+        let mut joined = match session.parts {
+            0 => Some(Joined::new(options.digests | expected.digests())),
+            _ => self.take_joined(session),
+        };
+        let body = pin!(body.map(body_error));
+        let content = self
+            .write_part(offset, (&options, expected), joined.as_mut(), body)
+            .await?;
         if content.size() == 0 {
             return Ok(session.clone());
         }
@@ -96,6 +102,10 @@ impl Blobs {
             self.0.db.now(),
         );
         let part = self.add_part(session, offset, &content, advance).await?;
+        if let Some(mut joined) = joined {
+            joined.parts.push(content);
+            self.keep_joined(session, joined);
+        }
         Ok(UploadSession {
             size,
             parts: session.parts + 1,
@@ -103,6 +113,38 @@ impl Blobs {
             unsaved: None,
             ..*session
         })
+    }
+
+    /// Writes a part, and continues the hashes of the whole. Those of a first part are the same.
+    pub(super) async fn write_part(
+        &self,
+        offset: u64,
+        (options, expected): (&WriteOptions, &Expected),
+        joined: Option<&mut Joined>,
+        mut body: impl Stream<Item = Result<Bytes, BlobError>> + Unpin,
+    ) -> Result<BlobContent, BlobError> {
+        let mut writer = ChunkWriter::new(self, options, expected).await?;
+        writer.0.size_before = offset;
+        let mut whole = joined.as_ref().map(|it| self.hasher(it.digests.clone()));
+        let own = Digests::new(DigestSet::SHA256 | expected.digests());
+        let mut own = whole
+            .take_if(|_| offset == 0)
+            .unwrap_or_else(|| self.hasher(own));
+        while let Some(bytes) = body.next().await.transpose()? {
+            if let Some(whole) = &mut whole {
+                whole.update(bytes.clone()).await?;
+            }
+            own.update(bytes.clone()).await?;
+            writer.write(bytes).await?;
+        }
+        let own = own.into_state().await?;
+        if let Some(joined) = joined {
+            joined.digests = match whole {
+                Some(whole) => whole.into_state().await?,
+                None => own.clone(),
+            };
+        }
+        writer.finish(own.finish()).await
     }
 
     /// Stores a part at any offset, replacing an earlier one there. This is for protocols that

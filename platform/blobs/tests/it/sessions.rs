@@ -248,3 +248,41 @@ async fn a_named_session_takes_parts_in_any_order() {
     assert_eq!(world.collect_after_grace().await, 4);
     assert_eq!(world.fetch(&blob).await.unwrap(), "abcdef");
 }
+
+#[tokio::test]
+async fn parts_through_one_frontend_get_the_chunks_of_one_upload_without_a_second_pass() {
+    let uniform = [&content(3, MIB + 1)[..], &vec![0; 12 * MIB]].concat();
+    for (bytes, part, is_read_again) in [
+        (content(1, 6 * MIB), 2 * MIB - 7, false),
+        (content(2, MIB / 2), 20_000, false),
+        (uniform.into(), 2 * MIB + 5, false),
+        (vec![0; 20 * MIB].into(), 10 * MIB + 1, true),
+    ] {
+        let world = World::new().await;
+        let ((blobs, metrics), mut session) =
+            (world.instance(Config::default()), create(&world).await);
+        let mut parts = bytes.chunks(part);
+        let last = parts.next_back().unwrap();
+        for part in parts {
+            session = append(&blobs, &session, session.size, part).await.unwrap();
+        }
+        let staged = complete(&blobs, &session, &bytes, last).await.unwrap();
+        assert_eq!(metrics.fetched_bytes.get() > 0, is_read_again);
+        let blob = world.attach(&staged, "a").await.unwrap();
+        let (direct, _) = world.instance(Config {
+            reads_directly: true,
+            ..Config::default()
+        });
+        let (mut reader, mut lengths, mut expected) =
+            (direct.read(&blob, 0..blob.size), Vec::new(), Vec::new());
+        while let Some(chunk) = reader.next().await.unwrap() {
+            lengths.push(chunk.len());
+        }
+        let mut cutter = chunking::Cutter::new(options().profile);
+        cutter.push(bytes.clone(), |it| expected.push(it.len()));
+        cutter.finish(|it| expected.push(it.len()));
+        // A small blob is read in one piece.
+        assert!(lengths == expected || bytes.len() < MIB);
+        assert!(world.fetch(&blob).await.unwrap() == bytes);
+    }
+}

@@ -6,6 +6,7 @@ use std::pin::pin;
 
 use futures_util::FutureExt;
 use platform_db::{Batch, DbError};
+use platform_resources::{Class, TenantId, Work};
 use runtime::Timestamp;
 use tokio_util::sync::CancellationToken;
 
@@ -13,7 +14,7 @@ use super::{Candidate, Worker};
 use crate::claim::Claim;
 use crate::limits::{BACKLOG_TURN, LEASE_RENEWAL};
 use crate::registry::Handler;
-use crate::{JobError, Progress, error_chain};
+use crate::{JobError, Lane, Progress, error_chain};
 
 /// How an attempt ended.
 enum Outcome {
@@ -33,7 +34,14 @@ impl Worker {
         followers: usize,
         shutdown: &CancellationToken,
     ) -> Result<bool, DbError> {
-        let claims = Claim::acquire(&self.db, &self.writer, job.id, &job.name, followers).await?;
+        let claims = Claim::acquire(
+            &self.db,
+            &self.writer,
+            job.id,
+            (&job.name, job.tenant),
+            followers,
+        )
+        .await?;
         let (mut waiting, mut outcomes) = (VecDeque::from(claims), Batch::new());
         let has_claimed = !waiting.is_empty();
         let mut end_of_turn = pin!(self.sleep(BACKLOG_TURN));
@@ -81,17 +89,26 @@ impl Worker {
         let clock = &self.db.runtime().clock;
         let started = clock.monotonic();
         let next_tick = self.next_tick(job, claim, handler);
+        let work = Work::new(&self.scheduler);
+        if handler.lane == Lane::Bulk {
+            work.set_bulk();
+        }
+        work.assign(TenantId(job.tenant), Class::Job, 0);
         let outcome = if claim.attempts > handler.max_attempts && !claim.is_cron {
             Outcome::Returned(Err("the worker stopped during the last attempt".into()))
         } else {
             tokio::select! {
                 biased;
-                result = self.call(handler, &claim.payload) => Outcome::Returned(result),
+                result = work.clone().run(Box::pin(self.call(handler, &claim.payload))) => Outcome::Returned(result),
                 () = shutdown.cancelled() => Outcome::Interrupted,
                 () = self.keep_lease(claim) => Outcome::LeaseLost,
             }
         };
         let duration = clock.monotonic().saturating_sub(started);
+        // These workers are scarce even while they only wait, such as for a model.
+        if matches!(handler.lane, Lane::Own(_)) {
+            work.charge(duration);
+        }
         let (label, batch) = self.conclude(job, claim, next_tick, outcome);
         self.metrics.record_run(&job.name, label, duration);
         batch

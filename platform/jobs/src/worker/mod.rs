@@ -1,28 +1,24 @@
 //! The loop that claims and runs jobs.
 
 mod attempt;
+mod dispatch;
 mod standby;
 mod writer;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
 use platform_db::scope::Readers;
-use platform_db::{Db, DbError, MigrateError, SqlBuilder, Watch, sql};
+use platform_db::{Db, DbError, MigrateError, SqlBuilder, sql};
+use platform_resources::Scheduler;
 use runtime::Timestamp;
 use serde::Deserialize;
 use tokio::sync::{OnceCell, watch};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::writer::Writer;
-use crate::limits::{
-    BACKLOG_DELAY, BACKLOG_FOLLOWERS, COUNT_INTERVAL, ERROR_PAUSE, POLL_INTERVAL, SHUTDOWN_TIMEOUT,
-};
+use crate::limits::{BACKLOG_DELAY, BACKLOG_FOLLOWERS, COUNT_INTERVAL, ERROR_PAUSE, POLL_INTERVAL};
 use crate::metrics::Metrics;
-use crate::registry::Lane;
 use crate::relay::Relay;
 use crate::{Backlog, JobId, Registry, SCHEMA, TOPIC, error_chain};
 
@@ -76,23 +72,18 @@ pub struct Worker {
     relay: Relay,
     writer: Writer,
     backlog: Backlog,
+    scheduler: Scheduler,
     metrics: Metrics,
     installed: OnceCell<()>,
 }
 
 /// A job that can be claimed from `run_at` on.
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 struct Candidate {
     id: JobId,
     name: String,
+    tenant: i64,
     run_at: Timestamp,
-}
-
-/// The result of reading a lane's queue.
-struct Due {
-    jobs: Vec<Candidate>,
-    /// When to read again at the latest, if `jobs` are all that are due.
-    next_poll: Option<Timestamp>,
 }
 
 impl Worker {
@@ -100,7 +91,8 @@ impl Worker {
     pub fn new(db: Db, registry: Registry, config: Config) -> Self {
         let metrics = Metrics::new();
         Self {
-            relay: Relay::new(db.clone(), metrics.clone(), registry.relay_hint()),
+            relay: Relay::new(db.clone(), metrics.clone(), &registry),
+            scheduler: Scheduler::new(Arc::clone(&db.runtime().clock), 1, None),
             db,
             registry,
             concurrency: config.concurrency.max(1),
@@ -126,6 +118,12 @@ impl Worker {
         self
     }
 
+    /// Makes it charge jobs to the scheduler of the requests, and order them by its measurements.
+    pub fn with_scheduler(mut self, scheduler: Scheduler) -> Self {
+        self.scheduler = scheduler;
+        self
+    }
+
     /// Makes it keep the count of `backlog` up to date while it runs.
     pub fn with_backlog(mut self, backlog: Backlog) -> Self {
         self.metrics.set_backlog_limit(backlog.limit());
@@ -133,7 +131,7 @@ impl Worker {
         self
     }
 
-    /// Counts the backlog now, up to its limit. Returns the count.
+    /// Counts the backlog now, up to twice its limit. Returns the count.
     #[boxed::future]
     pub async fn count_backlog(&self) -> Result<u64, DbError> {
         let handlers = self.registry.handlers.iter();
@@ -145,10 +143,9 @@ impl Worker {
         Ok(count)
     }
 
-    /// Returns the names of the jobs that it claims in a lane, or in all lanes.
-    fn job_names(&self, lane: Option<Lane>) -> Vec<&String> {
+    /// Returns the names of the jobs that it claims.
+    fn job_names(&self) -> Vec<&String> {
         let handlers = self.registry.handlers.iter();
-        let handlers = handlers.filter(|(_, it)| lane.is_none_or(|lane| it.lane == lane));
         let claimed = handlers.filter(|(_, handler)| match self.role {
             Role::All => true,
             Role::Scans => handler.is_scan,
@@ -185,8 +182,8 @@ impl Worker {
         };
         if let Some(pause) = shutdown.run_until_cancelled(install).await {
             tokio::join!(
-                self.dispatch(Lane::Ordinary, &shutdown),
-                self.dispatch(Lane::Urgent, &shutdown),
+                self.dispatch(false, &shutdown),
+                self.dispatch(true, &shutdown),
                 shutdown.run_until_cancelled(self.relay_unless_standby()),
                 shutdown.run_until_cancelled(self.follow_home(pause)),
                 shutdown.run_until_cancelled(self.report_depth()),
@@ -204,7 +201,7 @@ impl Worker {
         let mut attempts = 0;
         loop {
             while self.relay.pass(false).await? {}
-            let next = self.candidates(self.job_names(None), 1).await?.pop();
+            let next = self.candidates(self.job_names(), 1).await?.pop();
             let Some(job) = next.filter(|job| job.run_at <= self.db.now()) else {
                 self.metrics.refresh_depth(&self.db).await?;
                 return Ok(attempts);
@@ -217,7 +214,7 @@ impl Worker {
     #[boxed::future]
     pub async fn is_idle(&self) -> Result<bool, DbError> {
         let busy = SqlBuilder::new(sql!("SELECT id FROM jobs"))
-            .push_in("WHERE name", self.job_names(None))
+            .push_in("WHERE name", self.job_names())
             .push(sql!(
                 "AND (state = 'running' OR run_at <= $1) LIMIT 1",
                 self.db.now()
@@ -226,109 +223,13 @@ impl Worker {
         Ok(self.db.fetch_optional::<JobId>(busy).await?.is_none())
     }
 
-    async fn dispatch(&self, lane: Lane, shutdown: &CancellationToken) {
-        if self.job_names(Some(lane)).is_empty() {
-            return;
-        }
-        let mut watch = self.db.watch(TOPIC);
-        let mut running = FuturesUnordered::new();
-        let (mut active, mut served) = (BTreeMap::new(), BTreeSet::new());
-        let mut next_poll = None;
-        loop {
-            let free = self.concurrency - active.len();
-            tokio::select! {
-                biased;
-                () = shutdown.cancelled() => break,
-                Some(id) = running.next() => {
-                    active.remove(&id);
-                    // The outcome may have queued the job again.
-                    next_poll = None;
-                }
-                due = self.wait_for_due(lane, &mut watch, &active, &mut served, next_poll),
-                    if free > 0 =>
-                {
-                    next_poll = due.next_poll.filter(|_| due.jobs.len() <= free);
-                    for job in due.jobs.into_iter().take(free) {
-                        if self.is_excluded(&job.name, &active) {
-                            next_poll = None;
-                            continue;
-                        }
-                        active.insert(job.id, job.name.clone());
-                        if next_poll.is_none() {
-                            served.insert(job.name.clone());
-                        }
-                        running.push(self.attempt_or_pause(job, shutdown));
-                    }
-                }
-            }
-        }
-        tokio::select! {
-            _ = running.count() => {}
-            () = self.sleep(SHUTDOWN_TIMEOUT) => {}
-        }
-    }
-
-    /// Waits until some jobs of a lane other than the `active` ones are due.
-    ///
-    /// Names take turns, so that a backlog of one does not delay the others. `served` holds the
-    /// names that have had their turn, until no other name has a due job. With `next_poll`, nothing is
-    /// due before then unless the topic is notified.
-    async fn wait_for_due(
-        &self,
-        lane: Lane,
-        watch: &mut Watch,
-        active: &BTreeMap<JobId, String>,
-        served: &mut BTreeSet<String>,
-        mut next_poll: Option<Timestamp>,
-    ) -> Due {
-        loop {
-            if let Some(time) = next_poll.take() {
-                watch
-                    .wait(time.since(self.db.now()).min(POLL_INTERVAL))
-                    .await;
-            }
-            let limit = self.concurrency.saturating_mul(2);
-            let mut names = self.job_names(Some(lane));
-            names.retain(|name| !self.is_left_to_home(self.registry.handlers[*name].is_scan));
-            if names.is_empty() {
-                self.sleep(standby::CHECK_INTERVAL).await;
-                continue;
-            }
-            names.retain(|name| !served.contains(*name) && !self.is_excluded(name, active));
-            let mut jobs = match self.candidates(names, limit).await {
-                Ok(jobs) => jobs,
-                Err(error) => {
-                    tracing::warn!(%error, "cannot read the job queue, retrying");
-                    self.sleep(ERROR_PAUSE).await;
-                    continue;
-                }
-            };
-            let now = self.db.now();
-            let is_cut_off = jobs.len() == limit;
-            jobs.retain(|job| !active.contains_key(&job.id));
-            let later = jobs.iter().map(|job| job.run_at).find(|at| *at > now);
-            jobs.retain(|job| job.run_at <= now);
-            let has_seen_all = served.is_empty() && (later.is_some() || !is_cut_off);
-            next_poll = has_seen_all.then(|| later.unwrap_or(now.plus(POLL_INTERVAL)));
-            if !jobs.is_empty() {
-                return Due { jobs, next_poll };
-            }
-            served.clear();
-        }
-    }
-
-    /// Returns whether a name is that of serial jobs, one of which is running.
-    fn is_excluded(&self, name: &str, active: &BTreeMap<JobId, String>) -> bool {
-        self.registry.handlers[name].is_serial && active.values().any(|it| it == name)
-    }
-
     /// Reads the earliest jobs with one of these names, due or not.
     async fn candidates(
         &self,
         names: Vec<&String>,
         limit: usize,
     ) -> Result<Vec<Candidate>, DbError> {
-        let select = SqlBuilder::new(sql!("SELECT id, name, run_at FROM jobs"))
+        let select = SqlBuilder::new(sql!("SELECT id, name, tenant, run_at FROM jobs"))
             .push_in("WHERE name", names)
             .push(sql!("AND run_at >= 0 ORDER BY run_at LIMIT $1", limit))
             .build();

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use platform_db::Batch;
 use platform_jobs::limits::{COUNT_INTERVAL, MAX_PAYLOAD_BYTES};
-use platform_jobs::{Backlog, Config, Event, Job, Progress, Registry, Worker};
+use platform_jobs::{Backlog, Config, Event, Job, Lane, Progress, Registry, Worker};
 use serde::{Deserialize, Serialize};
 
 use crate::world::{Action, SECOND, Task, World, run_task, settle, start};
@@ -41,7 +41,7 @@ struct Parse;
 
 impl Job for Parse {
     const NAME: &'static str = "test.parse";
-    const IS_SERIAL: bool = true;
+    const LANE: Lane = Lane::Own(1);
 }
 
 async fn subscribed(world: &World, names: &[&str], concurrency: usize) -> Arc<Worker> {
@@ -147,14 +147,14 @@ async fn the_backlog_has_only_jobs_that_wait_for_a_worker() {
     enqueue(&world, Parse).await;
     world.enqueue_now("due").await;
     assert_eq!(worker.count_backlog().await.unwrap(), 1);
-    assert!(!backlog.is_full());
+    assert!(!backlog.is_full(&[]));
 
     world.enqueue_now("due").await;
     assert_eq!(worker.count_backlog().await.unwrap(), 2);
-    assert!(backlog.is_full());
+    assert!(backlog.is_full(&[]));
     start(&worker);
     world.pass(COUNT_INTERVAL).await;
-    assert!(!backlog.is_full());
+    assert!(!backlog.is_full(&[]));
 }
 
 #[test]

@@ -8,5 +8,6 @@ mod cron;
 mod queue;
 mod regions;
 mod relay;
+mod tenants;
 mod workers;
 mod world;

@@ -208,7 +208,8 @@ impl Registry {
                 continue;
             };
             let hashes = [
-                (&file.sha512, &blob.sha512),
+                // Large generic files get their SHA-512 on first request.
+                (&file.sha512, &blob.sha512.clone().or(file.sha512.clone())),
                 (&file.sha1, &blob.sha1),
                 (&file.md5, &blob.md5),
             ];

@@ -2,7 +2,6 @@
 //! from git, so both get the same hash (<https://go.dev/ref/mod#vcs>).
 
 use std::collections::{BTreeSet, HashSet};
-use std::fs::File;
 use std::io::{self, BufWriter, Read, Write};
 
 use axum::response::Response;
@@ -81,7 +80,7 @@ impl Module {
         let response = match resource {
             Resource::Zip(version) => {
                 let is_stored_name = tags.repository_name() == (&self.owner, &self.repository);
-                let build = move |tags: &[Snapshot<'_>], file: &mut File| {
+                let build = move |tags: &[Snapshot<'_>], file: &mut _| {
                     let tag = tags
                         .first()
                         .ok_or_else(|| Error::invalid("the tag is not a commit"))?;
@@ -196,7 +195,12 @@ impl Module {
         }
     }
 
-    fn write_zip(&self, tag: &Snapshot<'_>, version: &str, file: &mut File) -> Result<()> {
+    fn write_zip(
+        &self,
+        tag: &Snapshot<'_>,
+        version: &str,
+        file: &mut (impl io::Write + io::Seek),
+    ) -> Result<()> {
         let (directory, go_mod) = self.root(tag)?;
         let go_mod = go_mod
             .map(|bytes| GoMod::read(&self.path, &bytes))

@@ -48,7 +48,7 @@ impl Lifecycle {
         key: &PackageKey,
     ) -> WriteOptions {
         let mut options = self.registry.write_options(target);
-        options.digests = DigestSet::ALL;
+        options.digests = DigestSet::CHECKSUMS;
         if key.package_type == CONTAINER {
             options.profile = Profile::ArchiveV1;
         }

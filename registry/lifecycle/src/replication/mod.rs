@@ -13,7 +13,7 @@ use domain::AccountId;
 use domain::automations::{Kind, Origin, Source};
 use frontend_core::error::public_message;
 use platform_db::{Batch, Db, DbError, Page, Slice, sql};
-use platform_jobs::{Job, JobError, Progress};
+use platform_jobs::{Job, JobError, Lane, Progress};
 use platform_outbound::Url;
 use registry_core::PackageChanged;
 use serde::{Deserialize, Serialize};
@@ -169,6 +169,7 @@ pub(crate) struct Replicate {
 impl Job for Replicate {
     const NAME: &'static str = "registry.replicate";
     const TIMEOUT: Duration = JOIN_TIMEOUT.saturating_mul(2);
+    const LANE: Lane = Lane::Own(2);
 
     fn dedup_key(&self) -> Option<String> {
         Some(self.rule.to_string())

@@ -76,6 +76,7 @@ pub(super) async fn get(
     let access = packages.open_by_id::<Read>(&path.id).await?;
     let (registry, owner, package) = (packages.registry(), access.owner(), access.package()?);
     let version = registry.version(&access, &path.version).await?;
+    registry.complete_checksums(&version).await?;
     let mut files = files(registry, &version).await?;
     if package.package_type != CONTAINER {
         for file in &mut files.items {

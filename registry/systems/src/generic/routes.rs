@@ -61,7 +61,14 @@ async fn upload(context: &Context, path: FilePath<'_>) -> Result<Response> {
         Some("true") => true,
         Some(_) => return Err(Error::invalid("overwrite must be true or false")),
     };
-    let upload = distro::single(distro::receive(context).await?)?;
+    let upload = match context.is_multipart() {
+        true => distro::single(distro::receive(context).await?)?,
+        false => {
+            context
+                .upload_opaque(&path.name, context.header("x-checksum-sha512").is_some())
+                .await?
+        }
+    };
     let announced = |name: &str| context.header(name).unwrap_or_default().to_owned();
     upload.verify(&Checksums {
         sha256: announced(SHA256),

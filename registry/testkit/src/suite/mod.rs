@@ -5,6 +5,7 @@ pub mod misbehaving;
 mod outage;
 pub mod regions;
 pub mod remote;
+pub mod space;
 pub mod versions;
 
 use platform_testkit::{Request, Response};
@@ -120,6 +121,7 @@ macro_rules! shared_suite {
             a_remote_serves_from_its_cache_while_the_upstream_is_down
             a_virtual_registry_applies_patterns_and_the_minimum_age
         );
+        $crate::shared_suite!($fixture, $formats, space: a_remote_without_room_relays);
         $crate::shared_suite!($fixture, $formats, regions: a_region_serves_a_miss_before_recording_it_and_its_cache_offline);
         $crate::shared_suite!($fixture, $formats, local_names);
         $crate::shared_suite!($fixture, $formats, mutated_upstreams);

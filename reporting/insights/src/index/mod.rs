@@ -6,7 +6,7 @@
 mod commits;
 mod complexity;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use domain::accounts::USER_IS_LISTED;
 use domain::{DbError, Failure, Repository, RepositoryKey};
@@ -14,8 +14,7 @@ use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use git_store::View;
 use platform_db::{Batch, Db, Guard, Statement, sql};
-use platform_jobs::{Job, JobError, Progress};
-use runtime::Runtime;
+use platform_jobs::{Job, JobError, Lane, Progress};
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{SWEEP_INTERVAL, SWEEP_REPOSITORIES};
@@ -33,7 +32,11 @@ pub(crate) struct UpdateIndex {
 
 impl Job for UpdateIndex {
     const NAME: &'static str = "insights.index";
-    const IS_SERIAL: bool = true;
+    const LANE: Lane = Lane::Bulk;
+
+    fn owner(&self) -> Option<Statement> {
+        Some(self.repository.owner_query())
+    }
 
     fn dedup_key(&self) -> Option<String> {
         Some(self.repository.to_string())
@@ -86,39 +89,7 @@ pub(crate) async fn request_if_stale(
     Ok(true)
 }
 
-/// The context of [`update`]. Cheap to clone.
-#[derive(Clone)]
-pub(crate) struct Updater {
-    state: Arc<AppState>,
-    threads: Arc<OnceLock<Runtime>>,
-}
-
-impl Updater {
-    pub(crate) fn new(state: &Arc<AppState>) -> Self {
-        Self {
-            state: Arc::clone(state),
-            threads: Arc::default(),
-        }
-    }
-
-    /// Creates an updater that starts no threads of its own.
-    pub(crate) fn for_one_round(state: &Arc<AppState>) -> Self {
-        Self {
-            state: Arc::clone(state),
-            threads: Arc::new(OnceLock::from(state.runtime.clone())),
-        }
-    }
-
-    /// Returns threads of low priority, so that parsing does not slow requests or code search.
-    fn threads(&self) -> Runtime {
-        let runtime = &self.state.runtime;
-        let start = || runtime.in_background().unwrap_or_else(|_| runtime.clone());
-        self.threads.get_or_init(start).clone()
-    }
-}
-
-pub(crate) async fn update(updater: Updater, job: UpdateIndex) -> Result<Progress, JobError> {
-    let state = &updater.state;
+pub(crate) async fn update(state: Arc<AppState>, job: UpdateIndex) -> Result<Progress, JobError> {
     let (db, key) = (&state.forge.db, job.repository);
     let checked = db.now();
     let Some(repository) = state.forge.repositories.by_key(key).await? else {
@@ -126,7 +97,7 @@ pub(crate) async fn update(updater: Updater, job: UpdateIndex) -> Result<Progres
     };
     let view = match View::open(&state.git, &repository).await {
         Err(error) if error.failure() == Failure::NotFound => return Ok(Progress::Done),
-        view => view?.on_threads(updater.threads()),
+        view => view?,
     };
     let tip = tip_of(&view);
     if indexed_tip(db, key).await?.as_ref() == Some(&tip) {

@@ -216,9 +216,6 @@ impl Analyzer {
     }
 
     pub(crate) async fn respond(self, job: Respond) -> Result<Progress, JobError> {
-        let Ok(_permit) = self.answer_permits.try_acquire() else {
-            return self.postpone(job).await;
-        };
         let loaded = Box::pin(self.target(job.repository, job.number)).await?;
         if let Some((target, pull)) = loaded.filter(|it| it.0.repository.archived.is_none())
             && let Some(message) = Box::pin(self.message(&target.repository, &pull, &job)).await?

@@ -9,6 +9,8 @@ mod run;
 mod summary;
 pub(crate) mod tools;
 
+pub(crate) use commands::Respond;
+
 pub(crate) use run::ModelState;
 
 /// The source of the model's findings.

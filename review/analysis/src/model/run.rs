@@ -166,9 +166,6 @@ impl Analyzer {
         RunModel(key, number): RunModel,
     ) -> Result<Progress, JobError> {
         let (db, mut batch) = (&self.db, Batch::new());
-        let Ok(_permit) = self.model_permits.try_acquire() else {
-            return self.postpone(RunModel(key, number)).await;
-        };
         let Some((target, pull)) = Box::pin(self.target(key, number)).await? else {
             return Ok(Progress::Done);
         };

@@ -8,7 +8,7 @@ use frontend_core::api::ApiError;
 use git_id::{ObjectId, RefName};
 use git_store::View;
 use platform_db::{Batch, Statement};
-use platform_jobs::{Job, JobError, Progress};
+use platform_jobs::{Job, JobError, Lane, Progress};
 use review_findings::{FindingsChanged, Scope};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -27,8 +27,6 @@ pub(super) const OPEN_REQUESTED: usize = 20;
 const RETRY_AFTER: Duration = Duration::from_secs(20 * 3600);
 /// The time after which the job yields to others.
 const ROUND_TIME: Duration = Duration::from_secs(60);
-/// The time after which a job that got no permit tries again.
-const BUSY_PAUSE: Duration = Duration::from_secs(10);
 /// The most rows that one batch writes.
 const ROWS_PER_BATCH: usize = 100;
 
@@ -37,6 +35,11 @@ pub(super) struct UpdateDependencies(pub(super) RepositoryKey);
 
 impl Job for UpdateDependencies {
     const NAME: &'static str = "dependencies.update";
+    const LANE: Lane = Lane::Own(super::CONCURRENT_JOBS);
+
+    fn owner(&self) -> Option<Statement> {
+        Some(self.0.owner_query())
+    }
 
     fn dedup_key(&self) -> Option<String> {
         Some(self.0.to_string())
@@ -109,12 +112,6 @@ impl Updates {
     }
 
     pub(super) async fn run(self, job: UpdateDependencies) -> Result<Progress, JobError> {
-        let Ok(_permit) = self.permits.try_acquire() else {
-            let mut batch = Batch::new();
-            job.enqueue_after(&self.db, &mut batch, BUSY_PAUSE)?;
-            self.db.execute(batch).await?;
-            return Ok(Progress::Done);
-        };
         let Some(run) = Box::pin(self.start(job.0)).await? else {
             return Ok(Progress::Done);
         };

@@ -18,7 +18,6 @@ use platform_db::{Db, Schema};
 use platform_jobs::Registry;
 use review_findings::Findings;
 use review_pulls::Pulls;
-use tokio::sync::Semaphore;
 
 pub use self::store::{DependencyUpdate, UpdateState};
 use crate::Advisories;
@@ -33,7 +32,6 @@ pub struct Updates {
     findings: Findings,
     pulls: Pulls,
     db: Db,
-    permits: Arc<Semaphore>,
 }
 
 impl Updates {
@@ -44,7 +42,6 @@ impl Updates {
             findings: advisories.findings.clone(),
             pulls: pulls.clone(),
             db: advisories.db.clone(),
-            permits: Arc::new(Semaphore::new(CONCURRENT_JOBS)),
         }
     }
 }

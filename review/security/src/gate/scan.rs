@@ -9,7 +9,7 @@ use domain::{DbError, Repository, RepositoryKey};
 use frontend_core::error::{error_chain, public_message};
 use git_store::{View, ViewError};
 use platform_db::sql;
-use platform_jobs::{Job, JobError, Progress};
+use platform_jobs::{Job, JobError, Lane, Progress};
 use review_findings::{
     Policy, Report, Scanner, Scope, Selection, Target, UncheckedFiles, walk_changes,
 };
@@ -41,6 +41,11 @@ impl Job for ScanCommit {
     const NAME: &'static str = "security.scan_commit";
     const IS_SCAN: bool = true;
     const TIMEOUT: Duration = Duration::from_secs(20 * 60);
+    const LANE: Lane = Lane::Own(2);
+
+    fn owner(&self) -> Option<platform_db::Statement> {
+        Some(self.repository.owner_query())
+    }
 
     fn dedup_key(&self) -> Option<String> {
         Some(format!("{}/{}", self.repository, self.commit))

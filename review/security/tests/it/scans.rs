@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
+use platform_db::{Batch, sql};
+use platform_testkit::api;
 use review_findings::{DismissReason, Gate, PushProtection, Scope, State};
 use review_testkit::Harness;
+use serde_json::json;
 
 use crate::review_security::push::push;
 use crate::review_security::{UNSAFE, import, set_mode, start, token};
@@ -120,6 +123,62 @@ async fn a_long_history_is_searched_to_its_first_commit() {
     .await;
     let text = push(&harness, "clean long:main", true).await;
     assert!(!text.contains("secret"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_fork_searches_only_the_old_commits_that_its_parent_has_findings_in() {
+    let harness = start().await;
+    import(
+        &harness.work,
+        (0..120).map(|it| {
+            (
+                format!("{it}.txt"),
+                if it < 2 { token(it) } else { it.to_string() },
+            )
+        }),
+    );
+    push(&harness, "project +long:main", true).await;
+    wait_for(&harness, Scope::DefaultBranch, &["0.txt:1", "1.txt:1"]).await;
+    let (findings, parent) = (&harness.findings, harness.repository().await.key);
+    harness.forge.run_jobs().await;
+    // A second search of the history would find this one again.
+    findings
+        .db
+        .execute(sql!(
+            "DELETE FROM security_findings WHERE file_path = '1.txt'"
+        ))
+        .await
+        .unwrap();
+    api::send(
+        &harness.forge,
+        "bob",
+        "POST /repos/alice/project/forks",
+        json!({}),
+        202,
+    )
+    .await;
+    let fork = findings
+        .db
+        .fetch_one(sql!(
+            "SELECT id FROM repositories WHERE fork_of = $1",
+            parent
+        ))
+        .await
+        .unwrap();
+    let mut batch = Batch::new();
+    findings
+        .request_scan(&mut batch, fork, Scope::DefaultBranch)
+        .unwrap();
+    findings.db.execute(batch).await.unwrap();
+    harness.forge.run_jobs().await;
+    let paths = sql!(
+        "SELECT file_path FROM security_findings WHERE repository_id = $1",
+        fork
+    );
+    assert_eq!(
+        findings.db.fetch_all::<String>(paths).await.unwrap(),
+        ["0.txt"]
+    );
 }
 
 #[tokio::test]

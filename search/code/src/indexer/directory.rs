@@ -8,12 +8,54 @@ use std::sync::atomic::Ordering;
 use std::{fs, io};
 
 use frontend_core::error::error_chain;
+use platform_resources::LocalStore;
 use search_index::{FORMAT, Index, IndexError};
 
 use super::schedule::Schedule;
 use super::{Indexer, Result, lock};
 
+/// The bytes by which the index may exceed its part of the disk budget. An empty index has some too.
+const TOLERANCE: u64 = 16 << 20;
+
+impl LocalStore for Indexer {
+    fn name(&self) -> &'static str {
+        "Code search index"
+    }
+
+    fn bytes(&self) -> u64 {
+        let index = lock(&self.index).clone();
+        index
+            .and_then(|it| it.path().metadata().ok())
+            .map_or(0, |it| it.len())
+    }
+
+    /// Its file cannot shrink quickly, so it is deleted when little else is free, and built again within the limit.
+    fn set_limit(&self, bytes: u64) {
+        self.budget.store(bytes, Ordering::Relaxed);
+        if self.bytes() > bytes.saturating_mul(2).saturating_add(TOLERANCE)
+            && let Some(index) = self.current_index()
+            && fs::remove_file(index.path()).is_ok()
+        {
+            tracing::warn!(
+                "the disk is nearly full, so the code index is built again with fewer repositories"
+            );
+            self.current_index();
+        }
+    }
+
+    fn is_index(&self) -> bool {
+        true
+    }
+}
+
 impl Indexer {
+    /// Returns the size up to which the index may grow.
+    pub(super) fn size_limit(&self) -> u64 {
+        self.config
+            .index_bytes
+            .min(self.budget.load(Ordering::Relaxed))
+    }
+
     fn directory(&self) -> PathBuf {
         self.state.config.cache_directory.join("code-search")
     }

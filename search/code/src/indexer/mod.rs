@@ -11,7 +11,7 @@ mod repository;
 mod schedule;
 mod snapshot;
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -45,6 +45,8 @@ pub(crate) struct Indexer {
     publishing: AsyncMutex<()>,
     /// Shared by those who add contents; exclusive to remove the contents that no file has.
     contents: RwLock<()>,
+    /// Its part of the disk budget.
+    budget: AtomicU64,
     needs_compaction: AtomicBool,
     schedule: Mutex<Schedule>,
     /// Announces changes of the schedule.
@@ -68,6 +70,7 @@ impl Indexer {
             opening: AsyncMutex::default(),
             publishing: AsyncMutex::default(),
             contents: RwLock::default(),
+            budget: AtomicU64::new(u64::MAX),
             needs_compaction: AtomicBool::new(false),
             schedule: Mutex::default(),
             changes: watch::Sender::new(()),

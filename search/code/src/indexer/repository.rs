@@ -92,8 +92,8 @@ impl Indexer {
         }
         let old = stored.map(|it| it.0).filter(|old| !old.commit.is_empty());
         let limit = match old {
-            Some(_) => self.config.index_bytes,
-            None => self.config.index_bytes / 100 * NEW_REPOSITORIES_PERCENT,
+            Some(_) => self.size_limit(),
+            None => self.size_limit() / 100 * NEW_REPOSITORIES_PERCENT,
         };
         let Some(tip) = tip else {
             self.remove(index, state.id).await?;
@@ -192,7 +192,7 @@ fn omitted(repository: &Repository) -> Outcome {
     let name = repository.full_name();
     tracing::warn!(
         repo = name,
-        "the code index is full; raise search.index_bytes"
+        "the code index is full; raise search.index_bytes, or free disk space"
     );
     Outcome::Omitted
 }

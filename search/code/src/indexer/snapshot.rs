@@ -63,7 +63,7 @@ impl Indexer {
         };
         let reference = Reference::new(KIND, snapshot.holder);
         let blob = blobs.find_referenced(&reference).await?;
-        let Some(blob) = blob.filter(|blob| blob.size <= self.config.index_bytes) else {
+        let Some(blob) = blob.filter(|blob| blob.size <= self.size_limit()) else {
             return Ok(());
         };
         let partial = self.new_path("tmp");
@@ -114,7 +114,13 @@ impl Indexer {
         };
         // Deleted code goes even if no new snapshot can be stored.
         let (outdated, recent): (Vec<_>, Vec<_>) = stored.into_iter().partition(is_outdated);
-        let is_wanted = self.config.snapshots && size >= self.config.snapshot_min_bytes;
+        let is_wanted = self.config.snapshots
+            && size >= self.config.snapshot_min_bytes
+            && self
+                .state
+                .config
+                .disk
+                .has_room(2 * size, platform_resources::Purpose::Write);
         let mut result = Ok(());
         if let Some(index) = index.filter(|_| is_wanted && !recent.iter().any(|it| it.is_readable))
         {

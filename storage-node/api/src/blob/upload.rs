@@ -38,6 +38,8 @@ pub struct Upload {
     batch_bytes: usize,
     in_flight: VecDeque<BoxFuture<'static, Result<Vec<Held>, PutError>>>,
     certificate: Certificate,
+    /// The number of chunks in the certificate.
+    durable: usize,
 }
 
 /// A blob that is durable, but that nothing names yet.
@@ -87,7 +89,20 @@ impl Upload {
             batch_bytes: 0,
             in_flight: VecDeque::new(),
             certificate: Certificate::default(),
+            durable: 0,
         }
+    }
+
+    /// See [`Pipeline::skip_hashes`].
+    pub fn skip_hashes(&mut self) {
+        self.pipeline.iter_mut().for_each(Pipeline::skip_hashes);
+    }
+
+    /// Returns the first chunks, as far as they are known to be durable.
+    pub fn durable_chunks(&self) -> &[chunking::ChunkRef] {
+        self.pipeline
+            .as_ref()
+            .map_or(&[], |it| &it.chunks()[..self.durable])
     }
 
     /// Takes the next bytes. Waits while too much is on its way, so that a fast
@@ -207,6 +222,7 @@ impl Upload {
         if let Some(put) = self.in_flight.pop_front() {
             for held in put.await? {
                 self.certificate.push(&held);
+                self.durable += 1;
             }
         }
         Ok(())

@@ -361,7 +361,7 @@ pub enum ProposeError {
         group: GroupId,
     },
     /// The disk is nearly full: only reads are served.
-    #[error("commit: the storage is full; free space or add nodes")]
+    #[error("commit: the storage is full; free disk space or add nodes")]
     Full,
     /// Some node may run a release that does not know this kind of entry.
     #[error(

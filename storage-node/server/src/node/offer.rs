@@ -26,6 +26,7 @@ use storage_node_api::order::{
 use storage_node_api::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
+use storage_node_api::repository::Commands;
 use storage_node_api::scrub::{ScrubOrder, ScrubReport};
 use storage_node_api::{DedupDomain, GroupId, NodeId, ReadPoint, Timestamp, Token};
 use storage_node_machine::{decode_reply, encode_request, query};
@@ -418,6 +419,11 @@ impl StorageNode {
 fn adds(command: &Command) -> bool {
     if let Command::Stamped { command, .. } = command {
         return adds(command);
+    }
+    if let Command::Push(push) | Command::CheckedPush { push, .. } = command
+        && let (None, Commands::Inline(commands)) = (&push.pack, &push.commands)
+    {
+        return commands.iter().any(|it| it.new.is_some());
     }
     matches!(
         command,

@@ -23,6 +23,15 @@ pub(crate) struct Limits {
 }
 
 impl Limits {
+    /// Returns limits under which one tenant can use all `workers`, and another still starts at once.
+    pub(crate) fn of_workers(workers: u32) -> Self {
+        Self {
+            share: workers,
+            programs: workers + 1,
+            ..Self::of(workers + 1, 100)
+        }
+    }
+
     /// Derives all limits from the capacity and a tenant's share of it.
     pub(crate) fn of(working: u32, share_percent: u32) -> Self {
         let part = |percent: u32| {

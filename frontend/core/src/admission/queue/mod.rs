@@ -6,6 +6,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use platform_resources::{Scheduler, TenantId};
 use storage_node_api::RepositoryId;
 
 use self::tenant_queue::{TenantQueue, Waiting};
@@ -23,7 +24,7 @@ pub(super) type Ticket = u64;
 ///
 /// People go before programs, but one program is admitted after every few people, and programs
 /// never get all capacity. Within a rank, the tenant with the least running work goes first, then
-/// the one that was served least recently; each tenant's requests are served in order. Cheaper
+/// the one that has used the least time recently; each tenant's requests are served in order. Cheaper
 /// requests cannot overtake the next in line. Other tenants' requests can, but only while it waits
 /// for its tenant's or repository's share, so no request starves.
 #[derive(Debug)]
@@ -33,6 +34,9 @@ pub(super) struct Queue {
     working: u32,
     programs: u32,
     repositories: BTreeMap<RepositoryId, u32>,
+    /// Running units by [share](Tenant::share).
+    shares: BTreeMap<(Rank, TenantId), u32>,
+    pub(super) scheduler: Option<Scheduler>,
     /// Units whose clients are slower than the server.
     lent: u32,
     tenants: BTreeMap<Tenant, TenantQueue>,
@@ -68,6 +72,8 @@ impl Queue {
             working: 0,
             programs: 0,
             repositories: BTreeMap::new(),
+            shares: BTreeMap::new(),
+            scheduler: None,
             lent: 0,
             tenants: BTreeMap::new(),
             sequence: 0,
@@ -114,9 +120,15 @@ impl Queue {
             self.give_up(tenant, ticket);
             return Some(AdmissionError::Share);
         }
-        let of_rank = self.tenant_queues(tenant.rank);
-        let waiting: usize = of_rank
-            .map(|(_, tenant_queue)| tenant_queue.waiting.len())
+        // For a client's first waiting request, each other client's backlog counts as one.
+        let is_first = tenant_queue.waiting.len() == 1;
+        let is_anonymous = |it: &Tenant| it.id() == TenantId::ANONYMOUS;
+        let rivals = self
+            .tenant_queues(tenant.rank)
+            .filter(|it| is_anonymous(it.0) == is_anonymous(&tenant));
+        let lengths = rivals.map(|(_, it)| it.waiting.len());
+        let waiting: usize = lengths
+            .map(|it| if is_first { it.min(1) } else { it })
             .sum();
         if waiting > self.limits.waiting {
             return self.give_up(tenant, ticket);
@@ -227,19 +239,34 @@ impl Queue {
         // Repositories that an earlier request waits for; later ones must not overtake it.
         let mut awaited = BTreeSet::new();
         for rank in ranks {
+            let mut full_shares = Vec::new();
             let waits =
                 |(_, tenant_queue): &(&Tenant, &TenantQueue)| !tenant_queue.waiting.is_empty();
             let mut candidates: Vec<_> = self.tenant_queues(rank).filter(waits).collect();
-            candidates.sort_by_key(|(_, tenant_queue)| {
-                (tenant_queue.working, tenant_queue.last_admitted)
+            candidates.sort_by_cached_key(|(tenant, tenant_queue)| {
+                // Whole seconds, so that the clients of one share compare equal.
+                let used = self
+                    .scheduler
+                    .as_ref()
+                    .map(|it| it.recent_time(tenant.id()).as_secs());
+                (
+                    self.share_of(**tenant),
+                    used,
+                    tenant_queue.working,
+                    tenant_queue.last_admitted,
+                )
             });
             for (tenant, tenant_queue) in candidates {
+                if full_shares.contains(&tenant.id()) {
+                    continue;
+                }
                 let is_free = |waiting: &Waiting| self.is_free(waiting.claim, &mut awaited);
                 let first = tenant_queue.waiting.iter().position(is_free);
                 let Some(place) = first else { continue };
                 match self.obstacle(tenant_queue.waiting[place].claim) {
                     None => return Some((*tenant, place)),
-                    Some(Obstacle::Share | Obstacle::Repository) => {}
+                    Some(Obstacle::Share) => full_shares.push(tenant.id()),
+                    Some(Obstacle::Repository) => {}
                     Some(Obstacle::Programs) => break,
                     Some(Obstacle::Capacity) => return None,
                 }
@@ -275,6 +302,10 @@ impl Queue {
         false
     }
 
+    fn share_of(&self, tenant: Tenant) -> u32 {
+        self.shares.get(&tenant.share()).copied().unwrap_or(0)
+    }
+
     fn has_room_on(&self, repository: RepositoryId, cost: Cost) -> bool {
         let working = self.repositories.get(&repository).copied();
         working.unwrap_or(0) + cost.0 <= self.limits.repository
@@ -282,7 +313,7 @@ impl Queue {
 
     fn obstacle(&self, claim: Claim) -> Option<Obstacle> {
         let (limits, cost) = (self.limits, claim.cost.0);
-        let own = self.tenants.get(&claim.tenant).map_or(0, |s| s.working);
+        let own = self.share_of(claim.tenant);
         let is_program = claim.tenant.rank == Rank::Program;
         let has_room = |repository| self.has_room_on(repository, claim.cost);
         if own + cost > limits.share {
@@ -307,6 +338,11 @@ impl Queue {
     fn count_working(&mut self, claim: Claim, count: impl Fn(&mut u32, u32)) {
         let cost = claim.cost.0;
         count(&mut self.working, cost);
+        let share = self.shares.entry(claim.tenant.share()).or_default();
+        count(share, cost);
+        if *share == 0 {
+            self.shares.remove(&claim.tenant.share());
+        }
         if claim.tenant.rank == Rank::Program {
             count(&mut self.programs, cost);
         }

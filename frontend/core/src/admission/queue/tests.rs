@@ -184,11 +184,16 @@ fn waiting_is_bounded_for_each_and_for_all() {
     for _ in 0..2 {
         wait(&mut queue, program(2, 1));
     }
-    assert_eq!(
-        arrive(&mut queue, program(3, 1)),
-        Err(AdmissionError::Overloaded)
-    );
-    assert_eq!(queue.tenants.len(), 2, "nothing is kept of the refused");
+    for number in 3..7 {
+        wait(&mut queue, program(number, 1));
+    }
+    for number in [2, 7] {
+        assert_eq!(
+            arrive(&mut queue, program(number, 1)),
+            Err(AdmissionError::Overloaded)
+        );
+    }
+    assert_eq!(queue.tenants.len(), 6, "nothing is kept of the refused");
     wait(&mut queue, person(3, 1));
 }
 
@@ -216,6 +221,23 @@ fn slow_clients_leave_room_up_to_a_limit() {
     }
     assert_eq!(queue.working, 5, "for a while it is more than should be");
     wait(&mut queue, program(3, 1));
+}
+
+#[test]
+fn anonymous_addresses_take_turns_in_one_share() {
+    let mut queue = Queue::new(Limits { share: 2, ..LIMITS });
+    let from = |last| {
+        Tenant::of(
+            &domain::Viewer::Anonymous,
+            crate::request::Peer([192, 0, 2, last].into()),
+        )
+        .asks(Cost::ONE)
+    };
+    work(&mut queue, from(1));
+    work(&mut queue, from(1));
+    let tickets = [1, 2].map(|last| wait(&mut queue, from(last)));
+    work(&mut queue, program(1, 1));
+    assert_eq!(leave(&mut queue, from(1)), [tickets[1]]);
 }
 
 proptest! {
@@ -277,7 +299,7 @@ proptest! {
             }
             let waits = queue.tenants.values().map(|tenant_queue| tenant_queue.waiting.len());
             prop_assert_eq!(waits.sum::<usize>(), waiting.len());
-            prop_assert!(waiting.len() <= 2 * limits.waiting);
+            prop_assert!(waiting.len() <= 4 * limits.waiting);
         }
         // Every queued request is eventually admitted.
         while let Some(done) = working.pop() {

@@ -62,6 +62,9 @@ const DEAD_PERCENT: u8 = 30;
 /// The least dead space for which the open volume is sealed early and compacted.
 const OPEN_DEAD_BYTES: u64 = 16 << 20;
 
+/// Both thresholds while the disk is full, when a little space is worth much copying.
+const WHEN_FULL: (u8, u64) = (3, 1 << 20);
+
 /// What a look came to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Looked {
@@ -196,11 +199,16 @@ impl StorageNode {
         let collecting = &self.parts.collecting;
         collecting.enter(Phase::Compacts);
         let chunks = &self.parts.chunks;
-        if let Err(error) = chunks.seal_if_sparse(DEAD_PERCENT, OPEN_DEAD_BYTES).await {
+        let (percent, bytes) = if self.parts.space.is_full() {
+            WHEN_FULL
+        } else {
+            (DEAD_PERCENT, OPEN_DEAD_BYTES)
+        };
+        if let Err(error) = chunks.seal_if_sparse(percent, bytes).await {
             tracing::warn!(%error, "the open volume cannot be sealed for compaction");
         }
         loop {
-            match chunks.compact(DEAD_PERCENT, collecting.pace()).await {
+            match chunks.compact(percent, collecting.pace()).await {
                 Ok(compacted) if compacted.volumes == 0 => return,
                 Ok(compacted) => collecting.compacted(&compacted),
                 Err(error) => {

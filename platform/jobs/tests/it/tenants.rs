@@ -1,0 +1,101 @@
+//! A tenant with many or long jobs delays only itself, in every lane.
+
+use std::sync::Arc;
+
+use platform_db::Batch;
+use platform_jobs::{Backlog, Config, Event, Lane, Progress, Registry, Worker};
+use platform_resources::{Class, Scheduler, TenantId, Work};
+use serde::{Deserialize, Serialize};
+
+use crate::world::{SECOND, Task, World, run_task, start};
+
+/// Enqueues jobs as a request of the tenant would. Their text is the tenant's number.
+async fn enqueue(world: &World, tenant: i64, count: usize) {
+    let work = Work::new(&Scheduler::new(world.db.runtime().clock.clone(), 1, None));
+    work.assign(TenantId(tenant), Class::Automated, 0);
+    for _ in 0..count {
+        work.clone()
+            .run(Box::pin(world.enqueue_now(&tenant.to_string())))
+            .await;
+    }
+}
+
+#[tokio::test]
+async fn another_tenant_passes_a_backlog_that_holds_every_worker() {
+    for (lane, workers) in [
+        (Lane::Ordinary, 4),
+        (Lane::Urgent, 4),
+        (Lane::Bulk, 2),
+        (Lane::Own(1), 1),
+    ] {
+        let world = World::new().await;
+        let _endless = Vec::from_iter((0..workers).map(|_| world.script.then_wait()));
+        enqueue(&world, 5, 30).await;
+        start(&world.worker_with(|registry| {
+            registry.register(world.script.clone(), run_task);
+            registry.set_lane::<Task>(lane);
+        }));
+        world.pass(SECOND).await;
+        enqueue(&world, 9, 1).await;
+        enqueue(&world, 2, 1).await;
+        world.pass(SECOND).await;
+        let mut runs = world.script.runs();
+        runs[workers..].sort();
+        assert_eq!(
+            runs,
+            [vec!["5"; workers], vec!["2", "9"]].concat(),
+            "{lane:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_full_backlog_holds_back_the_tenant_that_caused_it() {
+    let (world, backlog, mut registry) = (World::new().await, Backlog::new(8), Registry::new());
+    registry.register(world.script.clone(), run_task);
+    let worker =
+        Worker::new(world.db.clone(), registry, Config::default()).with_backlog(backlog.clone());
+    enqueue(&world, 2, 1).await;
+    for held in [[true, false, false], [true; 3]] {
+        enqueue(&world, 1, 8).await;
+        worker.count_backlog().await.unwrap();
+        assert_eq!([1, 2, 3].map(|it| backlog.is_full(&[TenantId(it)])), held);
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct Touched(String);
+
+impl Event for Touched {
+    const NAME: &'static str = "test.touched";
+    const COALESCES: bool = true;
+}
+
+#[tokio::test]
+async fn equal_events_coalesce_while_they_wait_but_not_with_a_running_delivery() {
+    let world = World::new().await;
+    let worker: Arc<Worker> = world.worker_with(|registry| {
+        registry.subscribe("test", world.script.clone(), |script, Touched(text)| {
+            run_task(script, Task { text, key: None })
+        });
+    });
+    worker.install().await.unwrap();
+    let publish = async |texts: &[&str]| {
+        let mut batch = Batch::new();
+        for text in texts {
+            Touched((*text).to_owned())
+                .publish(&world.db, &mut batch)
+                .unwrap();
+        }
+        world.db.execute(batch).await.unwrap();
+    };
+    publish(&["a"; 3]).await;
+    let first = world.script.then_wait();
+    start(&worker);
+    world.pass(SECOND).await;
+    publish(&["a", "b", "a"]).await;
+    world.pass(SECOND).await;
+    first.send(Ok(Progress::Done)).unwrap();
+    world.pass(SECOND).await;
+    assert_eq!(world.script.runs(), ["a", "b", "a"]);
+}
