@@ -141,7 +141,7 @@ test('a full disk', { skip }, async (t) => {
   await t.test('nothing else is lost, and the pages show the space and the tenants', async () => {
     await has(keptPath, kept);
     git('.', '-c', 'transfer.fsckObjects=true', 'clone', '-q', remote('kept'), 'copy');
-    for (const [page, text] of [['storage', 'Content of remotes'], ['load', 'Sign-ins and signed links']]) {
+    for (const [page, text] of [['storage', 'Content of remotes'], ['load', 'Sign-ins']]) {
       await admin.page.goto(`/-/admin/${page}`);
       await admin.sees(text);
       assert.deepEqual(await inspect(admin.page, `admin-${page}`), []);

@@ -64,6 +64,17 @@ impl Space {
             .collect()
     }
 
+    /// Fails if content that can be fetched again has no room at present.
+    pub fn check_cache(&self, bytes: u64) -> Result<(), DiskFull> {
+        let room = *self
+            .cache_room
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        room.is_none_or(|room| bytes < room)
+            .then_some(())
+            .ok_or(DiskFull)
+    }
+
     /// Takes space for content that can be fetched again. The last of the disk is left to other content.
     pub fn take_for_cache(&self, bytes: u64) -> Result<(), DiskFull> {
         if let Some(room) = &mut *self
@@ -71,7 +82,7 @@ impl Space {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
         {
-            *room = room.checked_sub(bytes.max(1)).ok_or(DiskFull)?;
+            *room = room.checked_sub(bytes).ok_or(DiskFull)?;
         }
         Ok(())
     }

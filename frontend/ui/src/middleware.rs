@@ -161,7 +161,7 @@ async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Respons
     let peer = Peer::of(request.extensions());
     let actor = Actor::new(&visitor.viewer, Some(peer.0));
     let tenant = match visitor.viewer.user().is_none() && is_sign_in(request.uri().path()) {
-        true => Tenant::unidentified(peer),
+        true => Tenant::signing_in(peer),
         false => Tenant::of(&visitor.viewer, peer),
     };
     if let Err(limited) = visitor.state().rate_limits.count(tenant) {

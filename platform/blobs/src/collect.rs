@@ -39,9 +39,7 @@ impl Blobs {
         let schedule = self.0.config.collect_schedule.clone();
         registry.schedule(schedule, self.clone(), |blobs, Collect| async move {
             match blobs.is_ready().await? {
-                true => Ok(blobs
-                    .collect_batch(&mut Collected::default(), false)
-                    .await?),
+                true => Ok(blobs.collect_batch(&mut Collected::default(), None).await?),
                 false => Ok(Progress::Done),
             }
         });
@@ -53,15 +51,19 @@ impl Blobs {
     #[boxed::future]
     pub async fn collect(&self) -> Result<Collected, BlobError> {
         let mut collected = Collected::default();
-        while self.collect_batch(&mut collected, false).await? == Progress::More {}
+        while self.collect_batch(&mut collected, None).await? == Progress::More {}
         Ok(collected)
     }
 
-    /// Like [`collect`](Self::collect) for released blobs, with [`SHORT_GRACE`]. New uploads keep their grace period.
+    /// Like [`collect`](Self::collect) for released blobs, with a shorter grace period. New uploads keep theirs.
     #[boxed::future]
-    pub async fn collect_released(&self) -> Result<Collected, BlobError> {
+    pub async fn collect_released(&self, grace: Duration) -> Result<Collected, BlobError> {
         let mut collected = Collected::default();
-        while self.collect_batch(&mut collected, true).await? == Progress::More {}
+        while self
+            .collect_batch(&mut collected, Some(grace.max(SHORT_GRACE)))
+            .await?
+            == Progress::More
+        {}
         Ok(collected)
     }
 
@@ -77,10 +79,10 @@ impl Blobs {
     async fn collect_batch(
         &self,
         collected: &mut Collected,
-        is_urgent: bool,
+        short_grace: Option<Duration>,
     ) -> Result<Progress, BlobError> {
         let sessions = self.expire_sessions().await?;
-        let examined = self.bury_idle(is_urgent).await?;
+        let examined = self.bury_idle(short_grace).await?;
         let blobs = self.remove_buried().await?;
         collected.sessions += sessions;
         collected.blobs += blobs;
@@ -143,18 +145,14 @@ impl Blobs {
 
     /// Replaces idle rows without references by tombstones; returns how many rows it examined.
     /// The batch checks every condition again, so the query may be arbitrarily old.
-    async fn bury_idle(&self, is_urgent: bool) -> Result<u64, BlobError> {
+    async fn bury_idle(&self, short_grace: Option<Duration>) -> Result<u64, BlobError> {
         let db = &self.0.db;
-        let cutoff = self.cutoff(if is_urgent {
-            SHORT_GRACE
-        } else {
-            self.0.config.grace
-        });
+        let cutoff = self.cutoff(short_grace.unwrap_or(self.0.config.grace));
         let query = sql!(
             "SELECT id FROM blobs WHERE idle_since <= $1 AND stored >= $3 ORDER BY idle_since LIMIT $2",
             cutoff,
             COLLECT_BATCH,
-            is_urgent,
+            short_grace.is_some(),
         );
         let ids: Vec<i64> = db.fetch_all(query).await?;
         if ids.is_empty() {

@@ -33,6 +33,8 @@ pub(crate) struct Inner {
     pub(crate) spooled_bytes: AtomicU64,
     /// The sessions whose parts all came through this process.
     pub(crate) joined: Mutex<WeightedLru<SessionId, Joined>>,
+    /// Has one more reference for each writer and spool whose chunks have no owner yet.
+    pub(crate) writers: Arc<()>,
     is_ready: AtomicBool,
 }
 
@@ -46,6 +48,7 @@ impl Blobs {
             sources: Mutex::default(),
             spooled_bytes: AtomicU64::new(0),
             joined: Mutex::new(WeightedLru::new(JOINED_CHUNKS)),
+            writers: Arc::default(),
             is_ready: AtomicBool::new(false),
             db,
             storage,
@@ -53,6 +56,11 @@ impl Blobs {
             config,
             metrics,
         }))
+    }
+
+    /// Returns whether this process depends on chunks that a garbage collection would drop.
+    pub fn is_writing(&self) -> bool {
+        Arc::strong_count(&self.0.writers) > 1
     }
 
     /// Returns whether the tables exist. They do not during a rolling upgrade from machine

@@ -35,6 +35,8 @@ struct State {
     length: u64,
     memory_bytes: u64,
     file: Option<Arc<TemporaryFile>>,
+    /// Counts it as a writer once it depends on chunks.
+    counted: Option<Arc<()>>,
 }
 
 #[derive(Clone, Debug)]
@@ -105,6 +107,9 @@ impl Spool {
         let mut state = lock(&self.state);
         let mut end = state.durable.last().map_or(0, |it| it.0.end);
         for chunk in chunks.iter().skip(state.durable.len()) {
+            state
+                .counted
+                .get_or_insert_with(|| Arc::clone(&self.blobs.0.writers));
             let start = end;
             end += u64::from(chunk.length);
             state.durable.push((start..end, Piece::Chunk(*chunk)));

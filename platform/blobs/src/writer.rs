@@ -96,6 +96,7 @@ pub struct BlobWriter {
     options: WriteOptions,
     expected: Expected,
     size: u64,
+    _counted: Arc<()>,
     /// Bytes that earlier parts of a session count against `options.max_size`.
     pub(crate) size_before: u64,
 }
@@ -158,6 +159,7 @@ impl Blobs {
             expected: *expected,
             size: 0,
             size_before: 0,
+            _counted: Arc::clone(&inner.writers),
         })
     }
 }

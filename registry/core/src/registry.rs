@@ -21,6 +21,7 @@ pub struct Registry {
     pub(crate) blobs: Blobs,
     pub(crate) downloads: PendingDownloads,
     pub(crate) flushing: tokio::sync::Mutex<()>,
+    pub(crate) checksums: crate::checksums::Computations,
 }
 
 impl Registry {
@@ -28,6 +29,7 @@ impl Registry {
     pub fn new(state: &Arc<AppState>, config: Config) -> Arc<Self> {
         state.forge.quotas.add_source(crate::quota::USAGE);
         Arc::new(Self {
+            checksums: Default::default(),
             state: Arc::clone(state),
             config,
             db: state.forge.db.clone(),

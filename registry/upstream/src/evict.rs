@@ -15,8 +15,9 @@ use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::fetch::Read;
-use crate::limits::{EXPIRY_ROWS, RECENT_PERIOD, USE_PRECISION};
-use crate::{Fetch, Remote, UpstreamError, Upstreams};
+use crate::flight::Mode;
+use crate::limits::{EVICTED_BYTES, EXPIRY_ROWS, RECENT_PERIOD, USE_PRECISION};
+use crate::{Cached, Fetch, Freshness, Remote, UpstreamError, Upstreams};
 
 /// Makes room in an owner's quota.
 #[derive(Serialize, Deserialize)]
@@ -75,6 +76,35 @@ impl Reclaimable for Upstreams {
         Ok(self
             .evict_files(AccountId(0), self.registry.db.now(), bytes)
             .await?)
+    }
+}
+
+impl Read {
+    /// Whether it reads a file, as opposed to an index.
+    pub(crate) fn is_file(&self, mode: Mode) -> bool {
+        mode == Mode::Stream || self.fetch.freshness == Freshness::Immutable
+    }
+
+    /// Records the address of a file that an earlier release cached, so that it can be evicted.
+    pub(crate) async fn note_source(&self, entry: &Cached, mode: Mode) {
+        if entry.last_used.is_none()
+            && entry.blob.size >= EVICTED_BYTES
+            && self.is_file(mode)
+            && self.url.scheme() != "oci"
+        {
+            let update = "UPDATE registry_cache SET source_url = $2, last_used = $3 WHERE id = $1";
+            let update = sql!(
+                update,
+                self.remote.scope.entry_id(&self.key),
+                self.url.as_str(),
+                self.now()
+            );
+            if entry.unstaged.is_none()
+                && let Err(error) = self.upstreams.registry.db.record_use(update.into()).await
+            {
+                tracing::debug!(%error, "the address of a cached file was not recorded");
+            }
+        }
     }
 }
 

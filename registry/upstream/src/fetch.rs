@@ -88,6 +88,7 @@ impl Read {
             Err(error) => return (Found::failed(None, error), "failed"),
         };
         if let Some(entry) = &cached {
+            self.note_source(entry, waiters.mode).await;
             if self.is_fresh(entry, waiters.mode) {
                 return (Found::current(cached), "hit");
             }

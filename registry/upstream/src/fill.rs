@@ -91,7 +91,7 @@ impl<'a> Fill<'a> {
         {
             Ok(()) => state
                 .space
-                .take_for_cache(bytes)
+                .check_cache(bytes)
                 .map(|()| owner)
                 .map_err(Into::into),
             Err(error @ QuotaError::Exceeded { limit, .. }) => {
@@ -180,6 +180,11 @@ impl<'a> Fill<'a> {
             }
             let bytes = self.spool.read(offset..written).await?;
             offset += bytes.len() as u64;
+            read.upstreams
+                .registry
+                .state
+                .space
+                .take_for_cache(bytes.len() as u64)?;
             self.spool.release(writer.write(bytes).await?);
             self.passed.send_replace(Some(offset));
         };
@@ -187,13 +192,13 @@ impl<'a> Fill<'a> {
         if offset > BUFFERED_BYTES {
             self.spool.release(content.chunks());
         }
-        let staged = forge.blobs.stage(&content).await?;
         if cached.is_none_or(|old| old.blob.digest != entry.blob.digest) {
             forge
                 .quotas
                 .charge(owner, QuotaKind::Packages, offset)
                 .await?;
         }
+        let staged = forge.blobs.stage(&content).await?;
         let source_url = (is_file && offset >= EVICTED_BYTES).then(|| read.url.as_str());
         read.upstreams
             .store(&read.remote.scope, &read.key, &staged, entry, source_url)

@@ -215,6 +215,7 @@ impl Upstreams {
         match cached.filter(|it| read.fetch.accepts(it) && (is_offline || read.is_fresh(it, mode)))
         {
             Some(entry) => {
+                read.note_source(&entry, mode).await;
                 self.metrics.record("hit");
                 if !scope::is_stale() && entry.unstaged.is_none() {
                     let recent = Recent {

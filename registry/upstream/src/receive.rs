@@ -16,10 +16,10 @@ use runtime::Timestamp;
 use crate::encoding::Decoded;
 use crate::fetch::Read;
 use crate::fill::Fill;
-use crate::flight::{Mode, Waiters};
+use crate::flight::Waiters;
 use crate::limits::{BUFFERED_BYTES, BUFFERED_PERIOD, EARLY_BYTES, MAX_TEXT_BYTES};
 use crate::transfer::Transfer;
-use crate::{Arriving, Cached, Freshness, UpstreamError};
+use crate::{Arriving, Cached, UpstreamError};
 
 /// The storing of a download, which runs beside it.
 type Storing<'a> = Shared<BoxFuture<'a, Result<(), UpstreamError>>>;
@@ -98,7 +98,7 @@ impl Read {
         } else {
             body.length
         };
-        let is_file = waiters.mode == Mode::Stream || self.fetch.freshness == Freshness::Immutable;
+        let is_file = self.is_file(waiters.mode);
         if is_file && !is_all {
             let arriving = Arriving::new(self, fill.reader(), length, modified);
             waiters.state.send_modify(|it| it.arriving = Some(arriving));

@@ -22,7 +22,7 @@ use review_pulls::Pulls;
 use tracker_core::{Change, IssueChanged};
 
 use crate::jobs::{DailySweep, ScanBranch, ScanScope, Sweep};
-use crate::limits::{RETRY_SECONDS, SCAN_TIME, SCOPE_TIME};
+use crate::limits::{RETRY_SECONDS, SCAN_TIME};
 use crate::{Findings, Policy, Report, Scan, ScanStatus, Scope, Target, schema};
 
 /// The number of repositories that one run of a sweep requests scans for.

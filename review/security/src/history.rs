@@ -26,6 +26,9 @@ use crate::walk::{Link, Range};
 /// The time limit of one scan, and of one round.
 pub(crate) const SCAN_TIMEOUT: Duration = Duration::from_secs(9 * 60);
 
+/// The source of the findings of later rounds.
+const HISTORY: &str = "secrets-history";
+
 /// The limits of one round.
 const ROUND: Limits = Limits {
     commits: 2000,
@@ -43,6 +46,9 @@ const SHORT_ROUND: Limits = Limits {
 /// The time after which a fork looks again whether its parent's search has ended.
 const PARENT_WAIT: Duration = Duration::from_secs(30);
 
+/// The most such waits before each round.
+const PARENT_WAITS: u32 = 120;
+
 /// The most rounds for one range.
 const ROUNDS: u32 = 1000;
 
@@ -56,6 +62,9 @@ pub(crate) struct ScanHistory {
     tips: Vec<String>,
     known: Vec<String>,
     round: u32,
+    /// How often it has waited for the search of the fork's parent.
+    #[serde(default)]
+    waits: u32,
 }
 
 impl Job for ScanHistory {
@@ -187,7 +196,12 @@ impl Scanner for SecurityModule {
         };
         let limits = target.repository.fork_of.map_or(ROUND, |_| SHORT_ROUND);
         let report = self.round(target, policy, range, (0, limits)).await?;
-        if target.base.is_none() && !report.is_partial {
+        if report.is_partial {
+            // The next push replaces this scan's row, but the gap in the history stays.
+            self.findings
+                .record(target, HISTORY, to_report(Outcome::default(), true))
+                .await?;
+        } else if target.base.is_none() {
             let refs = target.view.refs().refs().iter();
             let refs =
                 refs.filter(|it| is_branch_or_tag(it.name.as_str()) && it.id != target.commit);
@@ -216,6 +230,7 @@ impl SecurityModule {
                 tips: text(tips),
                 known: text(&range.known),
                 round,
+                waits: 0,
             };
             job.enqueue(&self.findings.db, &mut batch)?;
             self.findings.db.execute(batch).await?;
@@ -277,7 +292,7 @@ impl SecurityModule {
                 base: None,
             };
             let policy = self.findings.policy(&target.repository).await?;
-            let report = match inherited {
+            let mut report = match inherited {
                 Some(commits) => scan_commits(&target, rules::compile(&policy)?, commits).await?,
                 None => {
                     let limits = if round == 0 { SHORT_ROUND } else { ROUND };
@@ -285,9 +300,15 @@ impl SecurityModule {
                 }
             };
             if report.is_partial || !report.findings.is_empty() {
-                self.findings
-                    .record(&target, "secrets-history", report)
-                    .await?;
+                // A later round does not cover the commits that an earlier one left out.
+                let scans = self.findings.scans(target.repository.key, scope).await?;
+                if let Some(partial) = scans
+                    .into_iter()
+                    .find(|it| it.source == HISTORY && it.is_partial)
+                {
+                    (report.is_partial, report.warnings) = (true, partial.warnings);
+                }
+                self.findings.record(&target, HISTORY, report).await?;
             }
         }
         Ok(Progress::Done)
@@ -311,7 +332,12 @@ impl SecurityModule {
         let inherited = match Box::pin(self.inherit(&opened.0, &range)).await? {
             Inheritance::Nothing => None,
             Inheritance::Commits(commits) => Some(commits),
+            Inheritance::Pending if job.waits >= PARENT_WAITS => None,
             Inheritance::Pending => {
+                let job = ScanHistory {
+                    waits: job.waits + 1,
+                    ..job
+                };
                 let mut batch = Batch::new();
                 job.enqueue_after(&self.findings.db, &mut batch, PARENT_WAIT)?;
                 self.findings.db.execute(batch).await?;

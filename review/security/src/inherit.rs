@@ -23,6 +23,11 @@ const MAX_FINDINGS: usize = 2000;
 /// The most commits that are listed to tell whether the parent's findings are in the fork's history.
 const MAX_LISTED: usize = 100_000;
 
+/// The commits of the secrets that the parent `$1` has found and the fork `$2` has not.
+const MISSING: &str = "SELECT p.first_sha FROM security_findings p WHERE p.repository_id = $1 AND p.pull_number = 0 \
+     AND p.sources LIKE '%\"secrets%' AND NOT EXISTS (SELECT 1 FROM security_findings f \
+     WHERE f.repository_id = $2 AND f.fingerprint = p.fingerprint AND f.pull_number = 0) LIMIT $3";
+
 /// The result of consulting a fork's parent.
 pub(crate) enum Inheritance {
     Nothing,
@@ -46,6 +51,10 @@ impl SecurityModule {
         let Some((parent, view)) = self.open(parent).await? else {
             return Ok(Inheritance::Nothing);
         };
+        let objects = view.objects().await?;
+        if !range.tips.iter().all(|it| objects.contains(it)) {
+            return Ok(Inheritance::Nothing);
+        }
         let states = async |name: &str| {
             let select = "SELECT DISTINCT state FROM jobs WHERE name = $1 AND substr(payload, 1, length($2)) = $2";
             db.fetch_all::<String>(sql!(
@@ -76,11 +85,8 @@ impl SecurityModule {
         let is_whole = !latest
             .iter()
             .any(|it| it.source.starts_with("secrets") && it.is_partial);
-        let select = "SELECT p.first_sha FROM security_findings p WHERE p.repository_id = $1 AND p.pull_number = 0 \
-             AND p.sources LIKE '%\"secrets%' AND NOT EXISTS (SELECT 1 FROM security_findings f \
-             WHERE f.repository_id = $2 AND f.fingerprint = p.fingerprint AND f.pull_number = 0) LIMIT $3";
         let missing: Vec<String> = db
-            .fetch_all(sql!(select, parent.key, fork.key, MAX_FINDINGS))
+            .fetch_all(sql!(MISSING, parent.key, fork.key, MAX_FINDINGS))
             .await?;
         let Some(last) = last.filter(|_| is_whole && missing.len() < MAX_FINDINGS) else {
             return Ok(Inheritance::Nothing);

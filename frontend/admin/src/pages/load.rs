@@ -62,7 +62,8 @@ fn tenant(id: TenantId, names: &BTreeMap<i64, String>) -> Markup {
         @match (id, names.get(&id.0)) {
             (TenantId::SITE, _) => "The site's own jobs",
             (TenantId::ANONYMOUS, _) => "Anonymous clients",
-            (TenantId::UNIDENTIFIED, _) => "Sign-ins and signed links",
+            (TenantId::UNIDENTIFIED, _) => "Signed links, OAuth and SCIM",
+            (TenantId::SIGNING_IN, _) => "Sign-ins",
             (_, Some(name)) => a.name href={ "/" (name) } { (name) },
             (_, None) => "A deleted account",
         }

@@ -18,14 +18,17 @@ const CLUSTER_INTERVAL: Duration = Duration::from_secs(30);
 /// The time between two attempts while space stays low and nothing is deleted.
 const RETRY_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// How long the other frontends of a cluster may still serve an evicted file from their memory.
-const EVICTION_DELAY: Duration = Duration::from_secs(60);
+/// How long the other frontends of a cluster may still serve a released file from their memory.
+const CLUSTER_GRACE: Duration = Duration::from_secs(60);
 
 /// How long one frontend's attempt keeps the others from starting theirs.
 const LEASE: Duration = Duration::from_secs(300);
 
-/// The most seconds that a collection waits for uploads, which it could make fail.
-const UPLOAD_WAIT_SECONDS: u32 = 120;
+/// The most seconds that a collection waits for uploads, which it could make fail; and the same on a full disk.
+const UPLOAD_WAIT_SECONDS: (u32, u32) = (1800, 60);
+
+/// The least time between two attempts after deletions.
+const MIN_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The space of a storage node above its reserve, in bytes.
 #[derive(Clone, Copy)]
@@ -33,6 +36,12 @@ struct Room {
     bytes: u64,
     /// The space below which reclaiming starts. It aims for twice as much.
     low: u64,
+}
+
+impl Room {
+    fn is_full(self) -> bool {
+        self.bytes < self.low / 4
+    }
 }
 
 #[derive(Debug)]
@@ -69,19 +78,28 @@ impl Reclaimer {
         } else {
             CLUSTER_INTERVAL
         };
-        let (mut retry_at, mut is_requested) = (Duration::ZERO, false);
+        let (mut retry_at, mut paused_until, mut is_requested) =
+            (Duration::ZERO, Duration::ZERO, false);
         loop {
             let room = self.measure(cluster).await.filter(|it| it.bytes < it.low);
+            if room.is_none() {
+                (retry_at, paused_until) = (Duration::ZERO, Duration::ZERO);
+            }
             let attempt = async {
+                let may_evict = is_requested || clock.monotonic() >= retry_at;
                 let is_due = match room {
-                    Some(room) if !is_requested => self.is_due(room, retry_at).await?,
+                    Some(room) if !is_requested && clock.monotonic() >= paused_until => {
+                        self.is_due(room, may_evict).await?
+                    }
                     _ => is_requested,
                 };
                 if is_due {
                     self.is_running.store(true, Ordering::Relaxed);
-                    retry_at = clock.monotonic() + LEASE;
-                    let has_gained = self.reclaim(cluster).await?;
-                    retry_at = clock.monotonic() + RETRY_INTERVAL * u32::from(!has_gained);
+                    let has_gained = self.reclaim(cluster, may_evict).await;
+                    paused_until = clock.monotonic() + MIN_INTERVAL;
+                    if !has_gained? && may_evict {
+                        retry_at = clock.monotonic() + RETRY_INTERVAL;
+                    }
                 }
                 Ok::<_, JobError>(())
             };
@@ -134,23 +152,27 @@ impl Reclaimer {
         Some(room)
     }
 
-    async fn is_due(&self, room: Room, retry_at: Duration) -> Result<bool, JobError> {
-        let (state, is_full) = (&self.state, room.bytes < room.low / 4);
-        let may_gain = state.runtime.clock.monotonic() >= retry_at
-            || is_full && state.space.take_deletions()
-            || state.forge.blobs.released().await?.0 > room.bytes / 2;
+    async fn is_due(&self, room: Room, may_evict: bool) -> Result<bool, JobError> {
+        let state = &self.state;
+        let may_gain = may_evict
+            || room.is_full() && state.space.take_deletions()
+            || state.forge.blobs.released().await?.0 > (room.bytes / 2).max(1 << 20);
         Ok(may_gain
             && (state.config.is_beside_node || state.forge.leases.take("reclaim", LEASE).await?))
     }
 
     /// Returns whether there is enough room, or else whether another round may evict more.
-    async fn reclaim(&self, cluster: &dyn ClusterSource) -> Result<bool, JobError> {
-        self.collect(cluster, SHORT_GRACE).await?;
+    async fn reclaim(
+        &self,
+        cluster: &dyn ClusterSource,
+        may_evict: bool,
+    ) -> Result<bool, JobError> {
+        self.collect(cluster).await?;
         let Some(room) = self.measure(cluster).await.filter(|it| it.bytes < it.low) else {
             return Ok(true);
         };
         let mut evicted = 0;
-        for source in self.state.space.sources() {
+        for source in self.state.space.sources().into_iter().filter(|_| may_evict) {
             evicted += source.evict(2 * room.low - room.bytes).await?;
         }
         if evicted == 0 {
@@ -160,15 +182,7 @@ impl Reclaimer {
             );
             return Ok(false);
         }
-        self.collect(
-            cluster,
-            if self.state.config.is_beside_node {
-                SHORT_GRACE
-            } else {
-                EVICTION_DELAY
-            },
-        )
-        .await?;
+        self.collect(cluster).await?;
         // A running backup keeps all content, so evicting more would not help.
         Ok(self
             .measure(cluster)
@@ -176,17 +190,29 @@ impl Reclaimer {
             .is_some_and(|it| it.bytes > room.bytes))
     }
 
-    async fn collect(&self, cluster: &dyn ClusterSource, delay: Duration) -> Result<(), JobError> {
-        let (clock, second) = (&self.state.runtime.clock, Duration::from_secs(1));
+    async fn collect(&self, cluster: &dyn ClusterSource) -> Result<(), JobError> {
+        let (state, second) = (&self.state, Duration::from_secs(1));
+        let grace = if state.config.is_beside_node {
+            SHORT_GRACE
+        } else {
+            CLUSTER_GRACE
+        };
         // The further second lets a purge that was just requested release its files.
-        clock.sleep(delay + second).await;
-        for _ in 0..UPLOAD_WAIT_SECONDS {
-            if self.state.pushes.is_idle() {
+        state.runtime.clock.sleep(grace + second).await;
+        let (longest, when_full) = UPLOAD_WAIT_SECONDS;
+        for waited in 1..longest {
+            if state.pushes.is_idle() && !state.forge.blobs.is_writing()
+                || waited % when_full == 0 && self.measure(cluster).await.is_some_and(Room::is_full)
+            {
                 break;
             }
-            clock.sleep(second).await;
+            state.runtime.clock.sleep(second).await;
         }
-        self.state.forge.blobs.collect_released().await?;
-        cluster.collect_garbage().await
+        state.forge.blobs.collect_released(grace).await?;
+        // The other nodes sweep even if one is down.
+        if let Err(error) = cluster.collect_garbage().await {
+            tracing::warn!(%error, "garbage collection is incomplete");
+        }
+        Ok(())
     }
 }

@@ -15,8 +15,8 @@ use maud::{Markup, html};
 use super::page::PATH;
 use super::reclaim::Reclaimer;
 
-pub(super) const COLLECT_PATH: &str = "/-/admin/storage/collect";
-pub(super) const PURGE_PATH: &str = "/-/admin/storage/purge";
+pub(super) const COLLECT_PATH: &str = "/-/admin/space/collect";
+pub(super) const PURGE_PATH: &str = "/-/admin/space/purge";
 
 pub(super) async fn section(visitor: &Visitor, reclaimer: &Reclaimer) -> Markup {
     let state = visitor.state();

@@ -16,6 +16,9 @@ use crate::error::ToFailure;
 /// The limit that applies if none is set. No client reaches it, and it fits the integers of GraphQL.
 const NO_LIMIT: u64 = 1_000_000_000;
 
+/// The least limit on the pages for signing in, since a whole office may have one address.
+const MIN_SIGN_IN_LIMIT: u64 = 5000;
+
 /// The most clients that are counted in an hour before further anonymous addresses share one count.
 const MAX_CLIENTS: usize = 200_000;
 
@@ -120,7 +123,10 @@ impl RateLimits {
             Identity::User(_) => (self.config.account, false),
             Identity::Repository(..) => (self.config.jobs, false),
             Identity::Network(_) => (self.config.anonymous, true),
-            Identity::Unidentified(_) => (0, true),
+            Identity::SigningIn(_) if self.config.anonymous > 0 => {
+                (self.config.anonymous.max(MIN_SIGN_IN_LIMIT), true)
+            }
+            Identity::SigningIn(_) | Identity::Unidentified(_) => (0, true),
         };
         let limit = if limit == 0 {
             NO_LIMIT

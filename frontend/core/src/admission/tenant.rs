@@ -35,6 +35,8 @@ pub(crate) enum Identity {
     Network(Peer),
     /// Clients of one network whose credentials are checked later.
     Unidentified(Peer),
+    /// Clients of one network on the pages for signing in.
+    SigningIn(Peer),
 }
 
 /// Words in a user agent that mark automation, as in `git/2.54.0 (github-actions-checkout)` and
@@ -72,7 +74,15 @@ impl Tenant {
         }
     }
 
-    /// Returns the tenant of a client that is signing in or has a signed link. It does not wait behind crawlers.
+    /// Returns the tenant of a client that is signing in. It does not wait behind crawlers.
+    pub fn signing_in(peer: Peer) -> Self {
+        Self {
+            rank: Rank::Program,
+            identity: Identity::SigningIn(peer.network()),
+        }
+    }
+
+    /// Returns the tenant of a client whose credentials or signed link are checked later.
     pub fn unidentified(peer: Peer) -> Self {
         Self {
             rank: Rank::Program,
@@ -93,6 +103,7 @@ impl Tenant {
         match self.identity {
             Identity::User(account) | Identity::Repository(account, _) => TenantId(account.0),
             Identity::Network(_) => TenantId::ANONYMOUS,
+            Identity::SigningIn(_) => TenantId::SIGNING_IN,
             Identity::Unidentified(_) => TenantId::UNIDENTIFIED,
         }
     }

@@ -35,7 +35,9 @@ impl TenantId {
     pub const SITE: Self = Self(0);
     /// All anonymous clients.
     pub const ANONYMOUS: Self = Self(-1001);
-    /// Clients that are signing in, or whose credentials have not been checked yet.
+    /// Anonymous clients on the pages for signing in.
+    pub const SIGNING_IN: Self = Self(-1003);
+    /// Clients whose credentials or signed links are checked later.
     pub const UNIDENTIFIED: Self = Self(-1002);
 }
 

@@ -199,7 +199,7 @@ impl Module {
         &self,
         tag: &Snapshot<'_>,
         version: &str,
-        file: &mut (impl io::Write + io::Seek),
+        file: &mut (impl Write + io::Seek),
     ) -> Result<()> {
         let (directory, go_mod) = self.root(tag)?;
         let go_mod = go_mod
