@@ -132,7 +132,10 @@ test('a full disk', { skip }, async (t) => {
     files.delete('/tool/1/withdrawn');
     for (let number = 0; number < 90; number++) await proxy(`new-${number}`, randomBytes(4 * MIB));
     push('kept', 'still writable');
-    await until('an eviction', () => requests.includes('HEAD /tool/1/new-0'));
+    await until('an eviction', async () => {
+      await proxy(`more-${files.size}`, randomBytes(4 * MIB));
+      return requests.includes('HEAD /tool/1/new-0');
+    });
     await has('/api/registries/admin/up/tool/1/withdrawn', withdrawn);
     await proxy('old', old);
     assert.equal(requests.filter((it) => it === 'GET /tool/1/old').length, 2);

@@ -5,10 +5,12 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use jepsen::harness::ADMINISTRATOR;
 use serde_json::json;
 
-use super::put;
+use super::{put, token};
 use crate::git::http::{Connection, Target};
 use crate::gitea;
 use crate::packages::layers::{pull, with_upstream};
@@ -66,6 +68,12 @@ fn round(process: u32, target: &Target, user: &str, number: usize) -> Result<Vec
         "/user/repos",
         &json!({ "name": format!("r{number}") }),
     )?;
+    // Gitea's LFS routes take a token only as a password.
+    let login = STANDARD.encode(format!("{user}:{}", token(target)?));
+    let target = &Target {
+        authorization: Some(format!("Basic {login}")),
+        ..target.clone()
+    };
     let (file, object) = (Content::random(FILE_BYTES)?, Content::random(FILE_BYTES)?);
     let generic = format!("/api/packages/{user}/generic/tool/{number}/file");
     let lfs = format!(

@@ -5,11 +5,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use jepsen::harness::{Git, Http};
 use serde_json::json;
 
-use super::{Part, user};
+use super::{Part, token, user};
 use crate::git::http::{Connection, Request, Target};
 use crate::web::client;
 
@@ -64,12 +64,7 @@ impl<'a> Neighbour<'a> {
             &format!("/api/v1/repos/busy/{name}/security/settings"),
             Some(&settings),
         )?;
-        let token = self
-            .owner
-            .authorization
-            .as_deref()
-            .and_then(|it| it.strip_prefix("token "))
-            .context("no token")?;
+        let token = token(&self.owner)?;
         let url = format!("http://busy:{token}@{}/busy/{name}.git", self.owner.address);
         git.run(&["push", "-q", &url, "HEAD:refs/heads/main"])
             .map(drop)

@@ -86,6 +86,14 @@ fn put(target: &Target, path: &str, body: &[u8]) -> Result<()> {
     )
 }
 
+fn token(target: &Target) -> Result<&str> {
+    target
+        .authorization
+        .as_deref()
+        .and_then(|it| it.strip_prefix("token "))
+        .context("no token")
+}
+
 fn timed(work: impl FnOnce() -> Result<()>) -> Result<f64> {
     let started = Instant::now();
     work().map(|()| millis(started.elapsed()))
@@ -98,13 +106,7 @@ fn file_path() -> String {
 impl Observer<'_> {
     /// Returns the 95th percentile of each operation, in milliseconds.
     fn measure(&self, label: &str, samples: u16) -> Result<[f64; 4]> {
-        let token = self
-            .site
-            .owner
-            .authorization
-            .as_deref()
-            .and_then(|it| it.strip_prefix("token "))
-            .context("no token")?;
+        let token = token(&self.site.owner)?;
         let (http, mut rounds) = (
             Http::new(self.base).as_user(ADMINISTRATOR, token),
             Vec::new(),
@@ -133,6 +135,7 @@ impl Observer<'_> {
                     .push(&name, &["fn main() {}\n".to_owned()])
                     .and_then(|_| self.project.review(&http, &name))?,
             ]);
+            eprintln!("{name}: {:.0?} ms", rounds[usize::from(sample)]);
             thread::sleep(Duration::from_millis(300));
         }
         Ok([0, 1, 2, 3].map(|index| at(&Vec::from_iter(rounds.iter().map(|it| it[index])), 95)))

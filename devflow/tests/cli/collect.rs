@@ -20,7 +20,7 @@ fn size(directory: &Path) -> u64 {
 }
 
 #[tokio::test]
-async fn a_deleted_image_leaves_the_volumes_and_the_cache() {
+async fn an_image_is_stored_once_and_leaves_the_volumes_when_deleted() {
     let sandbox = Sandbox::new();
     let variables = [
         ("DEVFLOW_FRONTEND__BLOBS__GRACE", "1s"),
@@ -57,8 +57,12 @@ async fn a_deleted_image_leaves_the_volumes_and_the_cache() {
     }
     send(Request::get(&layers[1].0), 200).await;
     let data = sandbox.root().join("data");
-    let sizes = || ["volumes", "cache/blobs"].map(|name| size(&data.join(name)));
-    assert!(sizes().iter().all(|size| *size >= 24 * MIB));
+    let sizes = || ["volumes", "cache"].map(|name| size(&data.join(name)));
+    let [stored, cached] = sizes();
+    assert!(
+        stored >= 24 * MIB && cached < MIB,
+        "{stored} and {cached} bytes"
+    );
 
     let packages = format!("/api/v1/packages/{ADMINISTRATOR}");
     send(

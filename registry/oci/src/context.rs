@@ -151,7 +151,9 @@ impl Context {
     }
 
     pub(crate) fn tenant(&self, viewer: &Viewer) -> Tenant {
-        Tenant::of(viewer, self.peer()).named(&self.parts.headers)
+        Tenant::of(viewer, self.peer())
+            .fetching()
+            .named(&self.parts.headers)
     }
 
     /// Waits for a permit to serve a small request.

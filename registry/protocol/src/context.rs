@@ -202,7 +202,9 @@ impl Context {
     }
 
     pub(crate) fn tenant(&self) -> Tenant {
-        Tenant::of(&self.viewer, Peer::of(&self.parts.extensions)).named(&self.parts.headers)
+        Tenant::of(&self.viewer, Peer::of(&self.parts.extensions))
+            .fetching()
+            .named(&self.parts.headers)
     }
 
     /// Waits for a permit to serve a small request. None is held while waiting for an upstream.

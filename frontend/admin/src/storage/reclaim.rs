@@ -8,7 +8,7 @@ use frontend_core::AppState;
 use frontend_core::cluster::ClusterSource;
 use frontend_core::error::error_chain;
 use platform_blobs::limits::SHORT_GRACE;
-use platform_jobs::JobError;
+use platform_jobs::{JobError, Progress};
 use tokio::sync::Notify;
 
 /// The time between two measurements of a local disk, and of a cluster's.
@@ -29,6 +29,9 @@ const UPLOAD_WAIT_SECONDS: (u32, u32) = (1800, 60);
 
 /// The least time between two attempts after deletions.
 const MIN_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The most batches of pending purges that are finished before a collection.
+const RECONCILE_ROUNDS: u32 = 100;
 
 /// The space of a storage node above its reserve, in bytes.
 #[derive(Clone, Copy)]
@@ -197,6 +200,12 @@ impl Reclaimer {
         } else {
             CLUSTER_GRACE
         };
+        // Purged repositories release their LFS objects here.
+        for _ in 0..RECONCILE_ROUNDS {
+            if !matches!(state.forge.reconcile().await, Ok(Progress::More)) {
+                break;
+            }
+        }
         // The further second lets a purge that was just requested release its files.
         state.runtime.clock.sleep(grace + second).await;
         let (longest, when_full) = UPLOAD_WAIT_SECONDS;

@@ -12,7 +12,11 @@ use crate::request::Peer;
 pub struct Tenant {
     pub(super) rank: Rank,
     pub(crate) identity: Identity,
+    is_fetching: bool,
 }
+
+/// Identifies the tenants that have one limit of running requests.
+pub(super) type Share = (Rank, TenantId, bool);
 
 /// Priority in the queue. It follows from the kind of credential, because a client could fake
 /// anything else.
@@ -63,39 +67,46 @@ impl Tenant {
             Viewer::DeployKey(key) => Identity::Repository(key.by, key.repository),
             Viewer::Anonymous => Identity::Network(peer.network()),
         };
-        Self { rank, identity }
+        Self {
+            rank,
+            ..Self::program(identity)
+        }
+    }
+
+    fn program(identity: Identity) -> Self {
+        Self {
+            rank: Rank::Program,
+            identity,
+            is_fetching: false,
+        }
+    }
+
+    /// Marks a request of git or a package client. An anonymous one then does not wait behind a crawler's pages.
+    pub fn fetching(self) -> Self {
+        Self {
+            is_fetching: self.id() == TenantId::ANONYMOUS,
+            ..self
+        }
     }
 
     /// Returns the tenant of a repository's CI jobs.
     pub fn of_jobs(repository: &domain::Repository) -> Self {
-        Self {
-            rank: Rank::Program,
-            identity: Identity::Repository(repository.owner.id, repository.key),
-        }
+        Self::program(Identity::Repository(repository.owner.id, repository.key))
     }
 
     /// Returns the tenant of a client that is signing in. It does not wait behind crawlers.
     pub fn signing_in(peer: Peer) -> Self {
-        Self {
-            rank: Rank::Program,
-            identity: Identity::SigningIn(peer.network()),
-        }
+        Self::program(Identity::SigningIn(peer.network()))
     }
 
     /// Returns the tenant of a client whose credentials or signed link are checked later.
     pub fn unidentified(peer: Peer) -> Self {
-        Self {
-            rank: Rank::Program,
-            identity: Identity::Unidentified(peer.network()),
-        }
+        Self::program(Identity::Unidentified(peer.network()))
     }
 
     /// Returns the tenant of the running request or job.
     pub(super) fn current() -> Self {
-        Self {
-            rank: Rank::Program,
-            identity: Identity::User(AccountId(Work::current_tenant().0)),
-        }
+        Self::program(Identity::User(AccountId(Work::current_tenant().0)))
     }
 
     /// Returns the party that is charged.
@@ -109,14 +120,14 @@ impl Tenant {
     }
 
     /// Returns the key of the share that it counts against.
-    pub(super) fn share(self) -> (Rank, TenantId) {
-        (self.rank, self.id())
+    pub(super) fn share(self) -> Share {
+        (self.rank, self.id(), self.is_fetching)
     }
 
     /// Charges work to it, and returns whether that changed anything.
     pub(super) fn assign(self, work: &Work, is_transfer: bool) -> bool {
         let class = match self.rank {
-            _ if is_transfer => Class::Transfer,
+            _ if is_transfer || self.is_fetching => Class::Transfer,
             Rank::Person => Class::Interactive,
             Rank::Program => Class::Automated,
         };
@@ -143,10 +154,7 @@ impl Tenant {
     /// Returns a program's tenant for tests.
     #[cfg(test)]
     pub fn numbered(number: u8) -> Self {
-        Self {
-            rank: Rank::Program,
-            identity: Identity::User(AccountId(number.into())),
-        }
+        Self::program(Identity::User(AccountId(number.into())))
     }
 
     /// Gives it a person's priority.
@@ -174,6 +182,14 @@ mod tests {
         assert_ne!(tenant("192.0.2.1"), tenant("192.0.2.2"));
         assert_eq!(tenant("2001:db8::1"), tenant("2001:db8::ffff:2"));
         assert_ne!(tenant("2001:db8::1"), tenant("2001:db8:0:1::1"));
+    }
+
+    #[test]
+    fn anonymous_fetches_queue_apart_from_pages_and_are_charged_with_them() {
+        let pages = Tenant::of(&Viewer::Anonymous, Peer("192.0.2.1".parse().unwrap()));
+        assert_ne!(pages.fetching().share(), pages.share());
+        assert_eq!(pages.fetching().id(), pages.id());
+        assert_eq!(Tenant::numbered(1).fetching(), Tenant::numbered(1));
     }
 
     #[test]

@@ -76,7 +76,9 @@ impl LfsContext {
             false => target.preview(state).await?,
         };
         Ok(Self {
-            tenant: Tenant::of(&request.viewer, peer).named(&head.headers),
+            tenant: Tenant::of(&request.viewer, peer)
+                .fetching()
+                .named(&head.headers),
             viewer: request.viewer,
             repository,
             is_delegated,

@@ -47,7 +47,7 @@ pub(super) async fn info_refs(
     let needs = Needs::for_advertisement(service, version);
     let mut context =
         GitRequestContext::read(&state, headers, peer, path, (service, needs)).await?;
-    let tenant = Tenant::of(&context.viewer, peer).named(headers);
+    let tenant = Tenant::of(&context.viewer, peer).fetching().named(headers);
     let target = resolve(&state, &context.viewer, service, path, context.found.take()).await?;
     let mut policy = state.git.config.policy(id.to_string());
     if service == Service::ReceivePack {

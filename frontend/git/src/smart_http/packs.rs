@@ -84,7 +84,7 @@ pub(super) async fn get_pack(
     set_content_headers(&mut headers, !repository.is_public(), &file, range.as_ref());
     let body = match range {
         Some(range) if parts.method == Method::GET => {
-            let tenant = Tenant::of(&context.viewer, Peer::of(&parts.extensions));
+            let tenant = Tenant::of(&context.viewer, Peer::of(&parts.extensions)).fetching();
             let cost = Cost::of_fetch(Some(range.end - range.start));
             let permit = state.fetches.enter(tenant, cost).await?;
             let pack_file = PackFile { header, pack };

@@ -164,7 +164,9 @@ async fn authorize_fetch(
     check_content_type(&parts.headers, service)?;
     match resolve(state, &context.viewer, service, path, context.found).await? {
         Target::Existing(row) => {
-            let tenant = Tenant::of(&context.viewer, peer).named(&parts.headers);
+            let tenant = Tenant::of(&context.viewer, peer)
+                .fetching()
+                .named(&parts.headers);
             let repository = StorageRepository::new(state.git.cache.clone(), &row).with_audit(
                 &state.forge.audit,
                 &row,

@@ -154,7 +154,7 @@ async fn lists_have_links_and_entity_tags() {
         "etag",
         "content-length",
         "x-github-enterprise-version",
-        "x-ratelimit-remaining",
+        "x-ratelimit-limit",
     ] {
         assert_eq!(head.header(name).unwrap(), page.header(name).unwrap());
     }

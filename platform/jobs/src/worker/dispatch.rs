@@ -88,7 +88,12 @@ impl Dispatcher<'_> {
                 continue;
             }
             match self.read_due(names).await.map(|due| self.choose(due)) {
-                Ok(jobs) if jobs.is_empty() => self.served.clear(),
+                Ok(jobs) if jobs.is_empty() => {
+                    // The other names of a full lane have not had their turn yet.
+                    let mut served = std::mem::take(&mut self.served);
+                    served.retain(|name| self.in_lane(name).count() >= self.capacity(name));
+                    self.served = served;
+                }
                 Ok(jobs) => return jobs,
                 Err(error) => {
                     tracing::warn!(%error, "cannot read the job queue, retrying");
@@ -105,6 +110,7 @@ impl Dispatcher<'_> {
         let mut open = names.clone();
         open.retain(|name| self.in_lane(name).count() < self.capacity(name));
         let has_full_lane = open.len() < names.len();
+        let skips_names = open.iter().any(|name| self.served.contains(*name));
         open.retain(|name| !self.served.contains(*name));
         let mut jobs = match open.is_empty() {
             true => Vec::new(),
@@ -114,7 +120,7 @@ impl Dispatcher<'_> {
         jobs.retain(|job| !self.active.contains_key(&job.id));
         let later = jobs.iter().map(|job| job.run_at).find(|at| *at > now);
         jobs.retain(|job| job.run_at <= now);
-        let has_seen_all = self.served.is_empty() && (later.is_some() || !is_cut_off);
+        let has_seen_all = !skips_names && (later.is_some() || !is_cut_off);
         let mut pause = POLL_INTERVAL;
         if has_full_lane || !has_seen_all && !jobs.is_empty() {
             pause = TENANT_SEARCH_INTERVAL;

@@ -15,6 +15,9 @@ use crate::lock;
 /// The space that is left free on a disk without a storage node.
 const FRONTEND_RESERVE: u64 = 64 << 20;
 
+/// The most of the reserve that reads leave free.
+const DELETION_BYTES: u64 = 256 << 20;
+
 /// A cache or an index: local data that can be made again. Its methods may block.
 pub trait LocalStore: Debug + Send + Sync {
     /// Returns its name for administrators.
@@ -48,7 +51,7 @@ pub struct DiskConfig {
 pub enum Purpose {
     /// To receive new content. It leaves the reserve free.
     Write,
-    /// To serve a read. It may use half of the reserve; the other half is for deletions.
+    /// To serve a read. It may use the reserve, except for a part that is kept for deletions.
     Read,
 }
 
@@ -147,7 +150,7 @@ impl Disk {
     fn is_free(&self, bytes: u64, purpose: Purpose) -> bool {
         let floor = match purpose {
             Purpose::Write => self.reserve(),
-            Purpose::Read => self.reserve() / 2,
+            Purpose::Read => (self.reserve() / 2).min(DELETION_BYTES),
         };
         self.free_bytes()
             .is_none_or(|free| free >= floor.saturating_add(bytes))

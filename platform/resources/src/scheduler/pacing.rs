@@ -19,7 +19,7 @@ const LONG_AFTER: Duration = Duration::from_secs(2);
 const FIRST_ESTIMATE: Duration = Duration::from_millis(20);
 
 /// The memory of a tenant's active requests from which its later ones wait.
-pub(super) const MEMORY_BYTES: i64 = 96 << 20;
+pub(super) const MEMORY_BYTES: i64 = 48 << 20;
 
 /// The work that a tenant may have in progress: this many requests, or more if together they need less than `time`.
 #[derive(Clone, Copy, Debug)]

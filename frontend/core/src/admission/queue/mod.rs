@@ -10,7 +10,7 @@ use platform_resources::{Scheduler, TenantId};
 use storage_node_api::RepositoryId;
 
 use self::tenant_queue::{TenantQueue, Waiting};
-use super::tenant::Rank;
+use super::tenant::{Rank, Share};
 use super::{AdmissionError, Claim, Cost, Tenant};
 use crate::limits::PEOPLE_IN_A_ROW;
 
@@ -35,7 +35,7 @@ pub(super) struct Queue {
     programs: u32,
     repositories: BTreeMap<RepositoryId, u32>,
     /// Running units by [share](Tenant::share).
-    shares: BTreeMap<(Rank, TenantId), u32>,
+    shares: BTreeMap<Share, u32>,
     pub(super) scheduler: Option<Scheduler>,
     /// Units whose clients are slower than the server.
     lent: u32,
@@ -122,10 +122,10 @@ impl Queue {
         }
         // For a client's first waiting request, each other client's backlog counts as one.
         let is_first = tenant_queue.waiting.len() == 1;
-        let is_anonymous = |it: &Tenant| it.id() == TenantId::ANONYMOUS;
+        let anonymous_share = |it: &Tenant| (it.id() == TenantId::ANONYMOUS).then(|| it.share());
         let rivals = self
             .tenant_queues(tenant.rank)
-            .filter(|it| is_anonymous(it.0) == is_anonymous(&tenant));
+            .filter(|it| anonymous_share(it.0) == anonymous_share(&tenant));
         let lengths = rivals.map(|(_, it)| it.waiting.len());
         let waiting: usize = lengths
             .map(|it| if is_first { it.min(1) } else { it })
@@ -257,7 +257,7 @@ impl Queue {
                 )
             });
             for (tenant, tenant_queue) in candidates {
-                if full_shares.contains(&tenant.id()) {
+                if full_shares.contains(&tenant.share()) {
                     continue;
                 }
                 let is_free = |waiting: &Waiting| self.is_free(waiting.claim, &mut awaited);
@@ -265,7 +265,7 @@ impl Queue {
                 let Some(place) = first else { continue };
                 match self.obstacle(tenant_queue.waiting[place].claim) {
                     None => return Some((*tenant, place)),
-                    Some(Obstacle::Share) => full_shares.push(tenant.id()),
+                    Some(Obstacle::Share) => full_shares.push(tenant.share()),
                     Some(Obstacle::Repository) => {}
                     Some(Obstacle::Programs) => break,
                     Some(Obstacle::Capacity) => return None,

@@ -200,7 +200,7 @@ async fn every_mutation_admits_the_owner_and_changes_nothing_for_readers() {
     let after = Crawl::run(&schema, &site.alice, &start).await.values;
     let changes = before
         .symmetric_difference(&after)
-        .filter(|it| it.0 != "RateLimit.resetAt");
+        .filter(|it| !it.0.starts_with("RateLimit."));
     faults.extend(changes.map(|it| format!("changed: {it:?}")));
 
     let mut unsuitable = Vec::new();
