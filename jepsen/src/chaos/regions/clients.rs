@@ -30,7 +30,8 @@ pub(super) struct Clients {
     /// The home frontend with the password, which manages tokens.
     owner: Door,
     promised: Topology,
-    keeps_cookies: bool,
+    /// Whether the remote frontends ignore their bounds, and the browser drops its cookies.
+    has_bug: bool,
     numbers: AtomicU64,
     /// The acknowledged writes, with their times.
     written: Mutex<Vec<(Register, u64, Instant)>>,
@@ -77,7 +78,7 @@ impl Clients {
     pub(super) fn connect(
         mut frontends: Vec<Door>,
         promised: Topology,
-        keeps_cookies: bool,
+        has_bug: bool,
     ) -> anyhow::Result<Self> {
         let owner = frontends[HOME].clone();
         use_token(&mut frontends, "regions", &["all"])?;
@@ -89,7 +90,7 @@ impl Clients {
             frontends,
             owner,
             promised,
-            keeps_cookies,
+            has_bug,
             numbers: AtomicU64::new(1),
             written: Mutex::default(),
             revoked: Mutex::default(),
@@ -184,6 +185,10 @@ impl Clients {
         let began = Instant::now();
         let response = self.frontends[frontend].send(&register.request())?;
         let (guarantee, seconds) = match frontend {
+            // It never goes offline, so it exceeds the bound for a whole cut. The other does only for a moment.
+            EXACT if self.has_bug && register == Register::Description => {
+                ("bounded", self.promised.local_reads[BOUNDED])
+            }
             EXACT => ("exact", 0),
             _ if response.is_offline => ("offline", self.promised.offline_reads),
             _ => ("bounded", self.promised.local_reads[frontend]),
@@ -230,7 +235,7 @@ impl Clients {
         write.headers.push("Cookie: theme=dark".to_owned());
         let cookie = require(self.frontends[writer].send(&write)?, 200)?.cookie;
         read.headers
-            .extend((writer == HOME && self.keeps_cookies).then(|| format!("Cookie: {cookie}")));
+            .extend((writer == HOME && !self.has_bug).then(|| format!("Cookie: {cookie}")));
         let response = self.frontends[BOUNDED].send(&read)?;
         let seen = number_in(&response)?;
         if !response.is_offline {

@@ -55,7 +55,7 @@ pub(super) fn judge(options: &Options, directory: &Path) -> anyhow::Result<Repor
         let clients = Clients::connect(
             doors_of(&regions.cluster, "frontend")?,
             promised,
-            options.bug.is_none(),
+            options.bug.is_some(),
         )?;
         let faults = clients.run_during(|| inflict_all(regions, &clients, options));
         let mut verdicts = vec![Verdict::of("faults", faults)];

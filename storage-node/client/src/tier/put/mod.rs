@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use chunking::{Chunk, ChunkId};
 use storage_node_api::content::{Held, PutError, Receipt, Session};
-use storage_node_api::map::{ClusterMap, Copies};
+use storage_node_api::map::{ClusterMap, Copies, SCOPED_READS_VERSION};
 use storage_node_api::node::NodeError;
 
 use batch::{distinct, split};
@@ -106,10 +106,16 @@ impl Client {
         let mut flight = Flight::new(self, session, batch, deadline);
         // A small batch goes to every node, so that a silent one delays nothing.
         let bytes: usize = batch.iter().map(|chunk| chunk.bytes.len()).sum();
-        let region = self
-            .region(map)
-            .filter(|_| bytes > UNASKED_BYTES && map.pulls_across_regions());
-        if region.is_some() && matches!(map.policy_of(session.domain).copies, Copies::Regions(_)) {
+        let region = self.region(map).filter(|own| {
+            bytes > UNASKED_BYTES
+                && map.machine_version >= SCOPED_READS_VERSION
+                && map.nodes.iter().any(|node| node.region != *own)
+        });
+        // Nodes that are all in one region pull only when they are asked to, so no copy is deferred.
+        if region.is_some()
+            && map.pulls_across_regions()
+            && matches!(map.policy_of(session.domain).copies, Copies::Regions(_))
+        {
             quorum.defer_other_regions(&self.ranks(map, &self.stores));
         }
         let began = region.map(|_| self.runtime.clock.monotonic());
