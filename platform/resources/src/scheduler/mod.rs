@@ -20,7 +20,7 @@ pub use self::usage::TenantUsage;
 pub use self::work::{Class, Work};
 use crate::lock;
 
-/// The time after the start of a tenant's work during which heavy tenants make way for it.
+/// The time after the start of a tenant's work during which heavy tenants yield to it.
 const CONTENTION: Duration = Duration::from_secs(3);
 
 /// The number of ledgers from which the lighter half of the idle ones is dropped.
