@@ -1,7 +1,7 @@
 // Fills a small disk through each kind of content. The server recovers without a restart, and loses nothing.
 
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import fs from 'node:fs';
@@ -38,6 +38,41 @@ async function startUpstream(t, files) {
   await once(upstream.listen(0, '127.0.0.1'), 'listening');
   t.after(() => upstream.close().closeAllConnections());
   return { address: `http://127.0.0.1:${upstream.address().port}`, requests };
+}
+
+const WORKFLOW = `
+on: { workflow_dispatch: { inputs: { kind: {} } } }
+jobs:
+  fill:
+    runs-on: self-hosted
+    steps:
+      - run: head -c 8M /dev/urandom >file
+      - if: inputs.kind == 'log'
+        run: head -c 1M file | base64 -w 1000
+      - if: inputs.kind == 'artifact'
+        uses: actions/upload-artifact@v4
+        with: { path: file, compression-level: 0 }
+      - if: inputs.kind == 'cache'
+        uses: actions/cache/save@v4
+        with: { path: file, key: "run-\${{ github.run_id }}" }
+`;
+
+/** Starts a runner with a disk of its own. Returns a function that runs the workflow of `filler`, and throws the log of a failure. */
+async function startRunner(t, { url, api, send, directory }) {
+  const { token } = await api('POST', '/admin/actions/runners/registration-token');
+  const options = ['--url', url, '--token', token, '--data', path.join(directory, 'runner'), '--labels', 'test:host'];
+  const runner = spawn(process.env.E2E_DEVFLOW, ['runner', ...options], { stdio: 'ignore' });
+  t.after(() => runner.kill('SIGKILL'));
+  const actions = '/repos/admin/filler/actions';
+  const latest = async () => (await api('GET', `${actions}/runs?limit=1`)).workflow_runs[0];
+  return async (kind) => {
+    const before = await latest();
+    await api('POST', `${actions}/workflows/fill.yml/dispatches`, { ref: 'main', inputs: { kind } });
+    let run;
+    await until('the run', async () => (run = await latest())?.id !== before?.id && run.status === 'completed');
+    const [job] = (await api('GET', `${actions}/runs/${run.id}/jobs`)).jobs;
+    assert.equal(run.conclusion, 'success', String(await send('GET', `/api/v1${actions}/jobs/${job.id}/logs`)).slice(-2000));
+  };
 }
 
 test('a full disk', { skip }, async (t) => {
@@ -84,6 +119,26 @@ test('a full disk', { skip }, async (t) => {
   await api('POST', '/registry/registries/admin', { name: 'up', type: 'generic', kind: 'remote', url: address });
   const proxy = (name, bytes) => has(`/api/registries/admin/up/tool/1/${name}`, files.set(`/tool/1/${name}`, bytes).get(`/tool/1/${name}`));
 
+  const runJob = await startRunner(t, { url, api, send, directory });
+  async function createFiller() {
+    await api('POST', '/user/repos', { name: 'filler', auto_init: true });
+    await api('POST', '/repos/admin/filler/contents/.github/workflows/fill.yml', { content: btoa(WORKFLOW) });
+  }
+
+  await t.test('a package that is parsed needs its space only once', async () => {
+    fs.writeFileSync(path.join(directory, 'box.img'), randomBytes(190 * MIB));
+    fs.writeFileSync(path.join(directory, 'metadata.json'), '{"provider": "libvirt"}');
+    const box = execFileSync('tar', ['c', 'box.img', 'metadata.json'], { cwd: directory, maxBuffer: 200 * MIB });
+    await send('PUT', '/api/packages/admin/vagrant/large/1.0.0/libvirt.box', box);
+    await has('/api/packages/admin/vagrant/large/1.0.0/libvirt.box', box);
+    await until('the other checksums', async () => {
+      const page = await admin.page.goto('/admin/-/packages/vagrant/large?tab=files');
+      return (await page.text()).includes(createHash('md5').update(box).digest('hex'));
+    });
+    await api('DELETE', '/packages/admin/vagrant/large');
+    await purge();
+  });
+
   let release;
   const kinds = {
     packages: (bytes) => send('PUT', `/api/packages/admin/generic/filler/1/${sha256(bytes)}`, bytes),
@@ -101,11 +156,12 @@ test('a full disk', { skip }, async (t) => {
     pushes: async (bytes) => push('filler', bytes),
     'release assets': (bytes) => attach(`releases/${release.id}`, bytes),
     attachments: (bytes) => attach('issues/1', bytes),
+    'CI artifacts': () => runJob('artifact'),
   };
   const packageTypes = { packages: 'generic', images: 'container' };
   for (const [kind, add] of Object.entries(kinds)) {
     await t.test(`${kind} fill it, and deleting them frees it`, async () => {
-      await api('POST', '/user/repos', { name: 'filler', auto_init: true });
+      await createFiller();
       await api('POST', '/repos/admin/filler/issues', { title: 'Files' });
       release = await api('POST', '/repos/admin/filler/releases', { tag_name: 'v1' });
       const branch = push('kept', kind);
@@ -115,6 +171,11 @@ test('a full disk', { skip }, async (t) => {
       }, FULL);
       // A repository in use keeps the copy of its packs.
       assert.ok(count >= (kind === 'pushes' ? 9 : 18), `only ${count} files fit`);
+      if (kind === 'CI artifacts') {
+        await assert.rejects(async () => {
+          for (; count < 100; count++) await runJob('log');
+        }, FULL);
+      }
       await has(keptPath, kept);
       for (const size of [100, 2 * MIB, 80 * MIB]) await proxy(`${sha256(kind)}-${size}`, randomBytes(size));
       files.clear();
@@ -124,6 +185,21 @@ test('a full disk', { skip }, async (t) => {
       await purge();
     });
   }
+
+  await t.test('CI caches are evicted, and fail neither jobs nor pushes', async () => {
+    await createFiller();
+    const keys = async () => (await api('GET', '/repos/admin/filler/actions/caches?limit=50')).actions_caches.map((it) => it.key);
+    await runJob('cache');
+    const [first] = await keys();
+    assert.ok(first);
+    await until('an eviction', async () => {
+      await runJob('cache');
+      return !(await keys()).includes(first);
+    });
+    push('kept', 'beside caches');
+    await api('DELETE', '/repos/admin/filler');
+    await purge();
+  });
 
   await t.test('a remote evicts only what its upstream still has, and leaves room for pushes', async () => {
     const [withdrawn, old] = [randomBytes(4 * MIB), randomBytes(4 * MIB)];

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use platform_db::{Db, DbError, time};
+use platform_db::{Db, DbError, sql, time};
 use storage_node_api::metadata::{ExecuteError, Statement};
 use storage_node_api::{RequestId, Timestamp};
 
@@ -39,6 +39,22 @@ impl Leases {
             Err(ExecuteError::Constraint { .. }) => Ok(false),
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// Takes a lease that any number of processes can have at once.
+    #[boxed::future]
+    pub async fn share(&self, name: &str, lasts: Duration) -> Result<(), DbError> {
+        let own = format!("{name}/{}", self.holder);
+        self.take(&own, lasts).await.map(drop)
+    }
+
+    /// Returns whether another process has a [shared](Self::share) lease.
+    #[boxed::future]
+    pub async fn is_shared_by_another(&self, name: &str) -> Result<bool, DbError> {
+        let select =
+            "SELECT count(*) FROM leases WHERE name = $1 || holder AND holder <> $2 AND until > $3";
+        let select = sql!(select, format!("{name}/"), self.holder, self.db.now());
+        Ok(self.db.fetch_one::<u64>(select).await? > 0)
     }
 
     /// Gives a lease back before its time.

@@ -12,11 +12,13 @@ mod listing;
 mod pages;
 mod quota;
 mod service;
+mod space;
 mod upload;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use axum::Router;
 use ci_engine::{Engine, Run};
 use domain::repositories::PurgeStep;
@@ -92,6 +94,7 @@ impl Artifacts {
     }
 }
 
+#[async_trait]
 impl Module for Artifacts {
     fn schema(&self) -> Option<Schema> {
         Some(Schema {
@@ -118,6 +121,16 @@ impl Module for Artifacts {
         registry.register(self.clone(), cleanup::evict);
         registry.register(self.clone(), quota::make_room);
         registry.subscribe("artifacts", self.clone(), cleanup::remove_of_run);
+    }
+
+    async fn run_background(&self) {
+        // They stay registered while they are held here.
+        let sources =
+            [Kind::Cache, Kind::Artifact].map(|it| Arc::new(space::Stored(self.clone(), it)));
+        for source in &sources {
+            self.engine.state.space.add(source.clone());
+        }
+        std::future::pending().await
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -252,6 +252,9 @@ impl Artifacts {
         }
         let admit = |size| self.admit_block(&repository.owner, archive, name, size);
         admit(size.unwrap_or(0)).await?;
+        if archive.kind == Kind::Cache {
+            self.engine.state.space.check_cache(0)?;
+        }
         let options = self.write_options(repository, limit.saturating_sub(bytes));
         let staged = self
             .blobs

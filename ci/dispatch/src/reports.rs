@@ -124,7 +124,7 @@ pub(crate) async fn update_log(
         .append(&job, index, &rows, request.no_more && !is_cut)
         .await
     {
-        Err(error @ LogError::TooLarge(_)) => {
+        Err(error @ (LogError::TooLarge(_) | LogError::DiskFull)) => {
             if job.stopped.is_none() && !job.is_completed() {
                 dispatch.engine.fail_job(&job, &error.to_string()).await?;
             }

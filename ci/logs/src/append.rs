@@ -5,7 +5,8 @@ use std::time::Duration;
 use ci_engine::{Job, JobId};
 use domain::{Repository, RepositoryKey};
 use platform_blobs::{Expected, Reference, WriteOptions};
-use platform_db::{Batch, DbError, Guard, Statement, sql, text_enum};
+use platform_db::{Batch, DbError, Failure, Guard, Statement, sql, text_enum};
+use runtime::Timestamp;
 use serde::Deserialize;
 
 use crate::limits::{PART_BYTES, PART_MIN_BYTES, TAIL_BYTES};
@@ -45,9 +46,22 @@ pub(crate) struct Change {
     text: String,
     rows: u64,
     state: State,
+    /// Whether it must not write a blob.
+    stays_in_tail: bool,
 }
 
 impl Change {
+    /// Ends a log with a row about the full disk.
+    fn for_full_disk(time: Timestamp) -> Self {
+        let text = format!("##[error]{}", LogError::DiskFull);
+        Self {
+            text: Row { time, text }.encode(),
+            rows: 1,
+            state: State::Truncated,
+            stays_in_tail: true,
+        }
+    }
+
     /// Takes as many rows as fit in one part and in the log.
     fn new(log: &Log, rows: &[Row], is_last: bool, limit: u64) -> Self {
         let mut change = Self::default();
@@ -89,7 +103,7 @@ pub(crate) fn topic(job: JobId) -> String {
 impl Logs {
     /// Stores the rows from `index` on, skipping those that it has, and returns the number of stored
     /// rows. After a gap it stores nothing. A log that would exceed `ci.max_log_bytes` ends with a row
-    /// that says so, and this and all later calls return [`LogError::TooLarge`].
+    /// that says so, and this and all later calls return [`LogError::TooLarge`]. A full disk ends it likewise.
     #[boxed::future]
     pub async fn append(
         &self,
@@ -115,9 +129,18 @@ impl Logs {
                 _ => return Err(LogError::Complete),
             }
             let change = Change::new(&log, new, is_last && known <= rows.len() as u64, limit);
-            let batch = Batch::from(Vec::from_iter(creation));
-            if !Box::pin(self.commit(&log, &change, false, batch)).await? {
-                continue;
+            let batch = || Batch::from(Vec::from_iter(creation.clone()));
+            match Box::pin(self.commit(&log, &change, false, batch())).await {
+                Ok(true) => {}
+                Ok(false) => continue,
+                Err(LogError::Blob(error)) if error.failure() == Failure::Full => {
+                    let end = Change::for_full_disk(self.db.now());
+                    match Box::pin(self.commit(&log, &end, false, batch())).await? {
+                        true => return Err(LogError::DiskFull),
+                        false => continue,
+                    }
+                }
+                Err(error) => return Err(error),
             }
             if let Some(loki) = &self.loki {
                 loki.send(job, log.row_count, change.text);
@@ -199,7 +222,7 @@ impl Logs {
             change.text.len() as u64,
         );
         let tail_bytes = log.tail_bytes + bytes.max(PART_MIN_BYTES * change.rows.min(1));
-        let merges = must_merge || tail_bytes >= TAIL_BYTES;
+        let merges = must_merge || tail_bytes >= TAIL_BYTES && !change.stays_in_tail;
         let update = "UPDATE ci_logs SET version = version + 1, state = $3, row_count = $4, \
                       byte_count = byte_count + $5, tail_bytes = $6 WHERE job_id = $1 AND version = $2";
         let update = sql!(

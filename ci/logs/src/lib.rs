@@ -45,6 +45,9 @@ pub enum LogError {
     /// The log has reached `ci.max_log_bytes`, and takes no more rows.
     #[error("The job's log exceeded its limit of {0} bytes.")]
     TooLarge(u64),
+    /// The log has ended, because there is no room for it.
+    #[error("The job's log cannot be stored, because the server's disk is full.")]
+    DiskFull,
     /// The log has had its last row.
     #[error("the log is already complete")]
     Complete,
@@ -66,6 +69,7 @@ impl ToFailure for LogError {
     fn failure(&self) -> Failure {
         match self {
             Self::TooLarge(_) | Self::Invalid(_) => Failure::Invalid,
+            Self::DiskFull => Failure::Full,
             Self::Complete => Failure::Conflict,
             Self::Removed => Failure::NotFound,
             Self::Blob(error) => error.failure(),

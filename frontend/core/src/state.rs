@@ -11,7 +11,7 @@ use runtime::Runtime;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
 use crate::Endpoints;
-use crate::admission::{Admission, Limits, RateLimits};
+use crate::admission::{Admission, Limits, RateLimits, Slots};
 use crate::auth::{FailureBudget, PasswordDirectory, Throttle};
 use crate::config::CheckedConfig;
 use crate::metrics::Metrics;
@@ -150,6 +150,11 @@ impl AppState {
             Arc::clone(&self.runtime.clock),
         );
         Admission::new(Limits::of_workers(count), metrics, clock).with_scheduler(&self.scheduler)
+    }
+
+    /// Creates a pool for tasks that wait for other servers. One tenant can use `count` slots, and all twice as many.
+    pub fn slots(&self, kind: &'static str, count: u32) -> Slots {
+        Slots(self.workers(kind, 2 * count - 1))
     }
 
     /// Returns the deduplication domain in which an owner's new content is stored.

@@ -25,6 +25,7 @@ use std::sync::Arc;
 use axum::Router;
 use domain::automations::Source;
 use domain::repositories::PurgeStep;
+use frontend_core::admission::Slots;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use git_client::GitClient;
@@ -34,7 +35,6 @@ use platform_jobs::{Registry, Schedule};
 use platform_outbound::HttpClient;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
-use tokio::sync::Semaphore;
 
 pub use crate::error::MirrorError;
 use crate::limits::{CONCURRENT_SYNCS, SCHEDULE_INTERVAL};
@@ -47,7 +47,7 @@ pub struct MirrorsModule {
     db: Db,
     client: Arc<GitClient>,
     /// One permit for each sync that this process runs.
-    permits: Arc<Semaphore>,
+    slots: Slots,
     syncs: Family<[(&'static str, &'static str); 2], Counter>,
 }
 
@@ -61,10 +61,10 @@ impl MirrorsModule {
             max_lfs_object_bytes: state.config.lfs_max_object_bytes,
         };
         Self {
+            slots: state.slots("mirror", CONCURRENT_SYNCS),
             db: state.forge.db.clone(),
             state,
             client: Arc::new(client),
-            permits: Arc::new(Semaphore::new(CONCURRENT_SYNCS)),
             syncs: Family::default(),
         }
     }

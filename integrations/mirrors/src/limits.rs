@@ -8,8 +8,8 @@ pub(crate) const PUSH_MIRRORS: u64 = 10;
 /// The longest user name or password.
 pub(crate) const CREDENTIAL_BYTES: usize = 4096;
 
-/// The number of syncs that one frontend runs at once.
-pub(crate) const CONCURRENT_SYNCS: usize = 8;
+/// The number of syncs that one frontend runs at once for an owner.
+pub(crate) const CONCURRENT_SYNCS: u32 = 8;
 
 /// How often mirrors are checked for an elapsed interval, a due retry or an expired lease.
 pub(crate) const SCHEDULE_INTERVAL: Duration = Duration::from_secs(60);
@@ -34,3 +34,6 @@ pub(crate) const MIN_BACKOFF: Duration = Duration::from_secs(60);
 
 /// The longest stored error or warning, in characters.
 pub(crate) const MESSAGE_CHARS: usize = 2000;
+
+/// The most attempts to start a sync before the waiting owners are listed again.
+pub(crate) const STARTS_PER_RUN: u32 = 32;

@@ -15,11 +15,11 @@ use crate::run::Dispatch;
 const ACTIVE: &str = "JOIN repositories r ON r.id = m.repository_id \
     WHERE r.state || '' = 'active' AND (m.direction = 'push' OR r.archived IS NULL)";
 
-/// Returns the rest of a query for mirrors `m` that should start a sync now, the most overdue first.
-pub(crate) fn startable(now: Timestamp, limit: usize) -> Statement {
-    let rest = "AND m.due <= $1 AND m.busy_until <= $1 ORDER BY m.due, m.id LIMIT $2";
+/// Returns the rest of a query for mirrors `m` that should start a sync now, which `tail` completes.
+pub(crate) fn startable(now: Timestamp, tail: Statement) -> Statement {
     let pause = pause_of("m.id");
-    sql!(format!("{ACTIVE} AND {pause} IS NULL {rest}"), now, limit)
+    let filter = format!("{ACTIVE} AND {pause} IS NULL AND m.due <= $1 AND m.busy_until <= $1");
+    SqlBuilder::new(sql!(filter, now)).push(tail).build()
 }
 
 /// Queues a sync of each mirror. One that is running syncs once more afterwards.
@@ -70,7 +70,9 @@ pub(crate) async fn schedule(db: Db, _: ScheduleMirrors) -> Result<Progress, Job
     let elapsed: Vec<MirrorId> = db.fetch_all(query).await?;
     request(&db, &elapsed).await?;
     let mut waiting = SqlBuilder::new(sql!("SELECT m.id FROM mirrors m"));
-    let waiting = waiting.push(startable(db.now(), 1)).build();
+    let waiting = waiting
+        .push(startable(db.now(), sql!("ORDER BY m.due LIMIT 1")))
+        .build();
     if elapsed.is_empty() && db.fetch_optional::<MirrorId>(waiting).await?.is_some() {
         let mut batch = Batch::new();
         Dispatch.enqueue(&db, &mut batch)?;

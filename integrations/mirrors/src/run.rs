@@ -3,28 +3,36 @@
 //! A mirror stays due until its sync has ended, so it starts again when the lease of a dead frontend
 //! expires. Every write of a task names its fence, so a task that has lost its lease changes nothing.
 
-use std::sync::Arc;
+use std::collections::VecDeque;
 
 use domain::Repositories;
 use domain::automations::pause_of;
-use platform_db::{Batch, DbError, Guard, sql};
+use frontend_core::admission::Permit;
+use platform_db::{Batch, DbError, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
+use platform_resources::{Class, TenantId, Work};
 use serde::{Deserialize, Serialize};
-use tokio::sync::OwnedSemaphorePermit;
 
 use crate::credentials::Credentials;
-use crate::limits::{LEASE, LEASE_RENEWAL, MESSAGE_CHARS, MIN_BACKOFF, RETRIES, SYNC_TIMEOUT};
+use crate::limits::{
+    CONCURRENT_SYNCS, LEASE, LEASE_RENEWAL, MESSAGE_CHARS, MIN_BACKOFF, RETRIES, STARTS_PER_RUN,
+    SYNC_TIMEOUT,
+};
 use crate::mirror::{Mirror, select};
 use crate::queue::startable;
 use crate::sync::{SyncError, Synced};
 use crate::{MirrorError, MirrorsModule};
 
-/// Starts as many due syncs as this frontend has room for.
+/// Starts as many due syncs as this frontend has room for. Owners take turns.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Dispatch;
 
 impl Job for Dispatch {
     const NAME: &'static str = "mirror.dispatch";
+
+    fn owner(&self) -> Option<Statement> {
+        Some(sql!("SELECT CAST($1 AS BIGINT)", TenantId::SITE.0))
+    }
 
     fn dedup_key(&self) -> Option<String> {
         Some(String::new())
@@ -32,12 +40,28 @@ impl Job for Dispatch {
 }
 
 pub(crate) async fn dispatch(module: MirrorsModule, _: Dispatch) -> Result<Progress, JobError> {
-    let (db, mut has_more) = (&module.db, false);
-    let query = select(startable(db.now(), module.permits.available_permits()));
-    for mut mirror in db.fetch_all::<Mirror>(query).await? {
-        let Ok(permit) = Arc::clone(&module.permits).try_acquire_owned() else {
+    let db = &module.db;
+    let owners = "GROUP BY r.owner_id + 0 ORDER BY min(m.due) LIMIT $1";
+    let owners = SqlBuilder::new(sql!("SELECT r.owner_id + 0 AS owner FROM mirrors m"))
+        .push(startable(db.now(), sql!(owners, 2 * CONCURRENT_SYNCS)))
+        .build();
+    let mut owners = VecDeque::<i64>::from(db.fetch_all(owners).await?);
+    for _ in 0..STARTS_PER_RUN {
+        let Some(owner) = owners.pop_front() else {
             break;
         };
+        let Some(permit) = module.slots.try_take(TenantId(owner)) else {
+            continue;
+        };
+        let first = sql!(
+            "AND r.owner_id + 0 = $1 ORDER BY m.due, m.id LIMIT 1",
+            owner
+        );
+        let first = select(startable(db.now(), first));
+        let Some(mut mirror) = db.fetch_optional::<Mirror>(first).await? else {
+            continue;
+        };
+        owners.push_back(owner);
         let credentials = match module.credentials(&mirror).await {
             Err(MirrorError::Db(error)) => return Err(error.into()),
             credentials => credentials,
@@ -52,14 +76,15 @@ pub(crate) async fn dispatch(module: MirrorsModule, _: Dispatch) -> Result<Progr
             db.now().plus(LEASE),
         );
         let Some(requests) = db.execute(claim).await?.optional(0)? else {
-            has_more = true;
             continue;
         };
         (mirror.fence, mirror.requests) = (mirror.fence + 1, requests);
-        let task = module.clone().run(mirror, credentials, permit);
+        let work = Work::new(&module.state.scheduler);
+        work.assign(TenantId(owner), Class::Job, 0);
+        let task = work.run(Box::pin(module.clone().run(mirror, credentials, permit)));
         db.runtime().tasks.spawn("sync a mirror", Box::pin(task));
     }
-    Ok(Progress::more_if(has_more))
+    Ok(Progress::more_if(!owners.is_empty()))
 }
 
 impl MirrorsModule {
@@ -67,7 +92,7 @@ impl MirrorsModule {
         self,
         mirror: Mirror,
         credentials: Result<Credentials, MirrorError>,
-        permit: OwnedSemaphorePermit,
+        permit: Permit,
     ) {
         let result = match credentials {
             Ok(credentials) => {

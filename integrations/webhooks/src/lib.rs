@@ -27,6 +27,7 @@ use axum::Router;
 use domain::accounts::OwnedData;
 use domain::automations::Source;
 use domain::repositories::PurgeStep;
+use frontend_core::admission::Slots;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
@@ -34,7 +35,6 @@ use platform_db::{Db, Schema};
 use platform_jobs::{Registry, Schedule};
 use platform_outbound::HttpClient;
 use review_reviews::Reviews;
-use tokio::sync::Semaphore;
 
 use crate::limits::{CONCURRENT_HOOKS, SWEEP_INTERVAL};
 use crate::metrics::Metrics;
@@ -47,7 +47,7 @@ pub struct WebhooksModule {
     reviews: Reviews,
     client: HttpClient,
     /// One permit for each hook whose target this process is calling.
-    senders: Arc<Semaphore>,
+    senders: Slots,
     metrics: Metrics,
 }
 
@@ -60,7 +60,7 @@ impl WebhooksModule {
             db: state.forge.db.clone(),
             reviews: reviews.clone(),
             client,
-            senders: Arc::new(Semaphore::new(CONCURRENT_HOOKS)),
+            senders: state.slots("webhook", CONCURRENT_HOOKS),
             metrics: Metrics::new(),
         }
     }

@@ -62,8 +62,8 @@ pub(crate) const DISCORD_NAME_CHARS: usize = 80;
 /// The part of a response's body, and of its headers, that the log keeps.
 pub(crate) const LOGGED_BYTES: usize = 16 << 10;
 
-/// The most hooks whose targets one process calls at once.
-pub(crate) const CONCURRENT_HOOKS: usize = 128;
+/// The number of an owner's hooks that one frontend serves at once.
+pub(crate) const CONCURRENT_HOOKS: u32 = 128;
 
 /// The most requests to one hook's target at once, in the whole cluster.
 pub(crate) const CONCURRENT_DELIVERIES: u32 = 8;

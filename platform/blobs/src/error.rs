@@ -60,8 +60,8 @@ pub enum BlobError {
     /// The upload took longer than the grace period to commit.
     #[error("the upload was collected before it was committed; send it again")]
     Expired,
-    /// A temporary file could not be read.
-    #[error("read a temporary file: {0}")]
+    /// A temporary file could not be read or written.
+    #[error("use a temporary file: {0}")]
     Spool(std::io::ErrorKind),
     /// The process is shutting down.
     #[error("the server is shutting down; try again")]
@@ -99,7 +99,9 @@ impl BlobError {
             Self::WrongOffset { .. } | Self::MissingPart { .. } => Failure::Conflict,
             Self::Db(error) => error.failure(),
             Self::Commit(error) => error.failure(),
-            Self::Put(PutError::Full) => Failure::Full,
+            Self::Put(PutError::Full) | Self::Spool(std::io::ErrorKind::StorageFull) => {
+                Failure::Full
+            }
             Self::Expired
             | Self::Spool(_)
             | Self::ShuttingDown

@@ -34,6 +34,7 @@ mod source;
 mod spool;
 mod stage;
 mod writer;
+mod written;
 
 pub use blob::Blob;
 pub use collect::Collected;
@@ -51,3 +52,4 @@ pub use source::UnstagedBlob;
 pub use spool::Spool;
 pub use stage::StagedBlob;
 pub use writer::{BlobContent, BlobWriter, ChunkWriter, Expected, WriteOptions};
+pub use written::WrittenContent;

@@ -106,7 +106,8 @@ impl Blobs {
     }
 
     /// Inserts the blob's row, or restarts the grace period of the existing one. Concurrent
-    /// uploads of the same content share the row and write the same owner record.
+    /// uploads of the same content share the row and write the same owner record. A released blob
+    /// becomes a new upload again, which an urgent collection spares.
     async fn reserve(&self, content: &BlobContent) -> Result<Reservation, BlobError> {
         let Self(inner) = self;
         let (domain, hashes) = (content.options.domain, &content.finished.hashes);
@@ -119,6 +120,8 @@ impl Blobs {
              (id, domain, sha256, size, sha512, sha1, md5, blake3, slot, owner, stored, idle_since) \
              VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11) \
              ON CONFLICT (domain, sha256) DO UPDATE SET idle_since = excluded.idle_since, \
+             stored = CASE WHEN EXISTS (SELECT 1 FROM blob_references WHERE blob_id = blobs.id) \
+             THEN blobs.stored ELSE 0 END, \
              sha512 = coalesce(blobs.sha512, excluded.sha512), \
              sha1 = coalesce(blobs.sha1, excluded.sha1), \
              md5 = coalesce(blobs.md5, excluded.md5), \

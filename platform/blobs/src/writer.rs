@@ -114,6 +114,11 @@ impl BlobContent {
         self.finished.hashes
     }
 
+    /// The deduplication domain that has its chunks.
+    pub fn domain(&self) -> DedupDomain {
+        self.options.domain
+    }
+
     /// The chunks in order.
     pub fn chunks(&self) -> &[ChunkRef] {
         &self.finished.manifest.chunks

@@ -49,7 +49,7 @@ pub struct ReleaseFile {
     pub name: String,
     /// Its length. 0 if an upstream does not state it.
     pub size: u64,
-    /// Its hashes. A local file has all of them.
+    /// Its hashes. A local file has at least SHA-256 and those that its type needs.
     pub checksums: Checksums,
     /// Type-specific JSON.
     pub metadata: String,

@@ -1,13 +1,13 @@
 //! The registry service. Its operations are in the files named after them.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use frontend_core::AppState;
 use platform_blobs::Blobs;
 use platform_db::{Batch, Db, Failure};
 
 use crate::download::PendingDownloads;
-use crate::{Config, RegistryError};
+use crate::{Config, RegistryError, VersionGate};
 
 /// The package registry of one frontend, shared by the modules of all package types.
 #[derive(Debug, boxed::ThreadSafe)]
@@ -22,6 +22,7 @@ pub struct Registry {
     pub(crate) downloads: PendingDownloads,
     pub(crate) flushing: tokio::sync::Mutex<()>,
     pub(crate) checksums: crate::checksums::Computations,
+    pub(crate) gate: OnceLock<Box<dyn VersionGate>>,
 }
 
 impl Registry {
@@ -30,6 +31,7 @@ impl Registry {
         state.forge.quotas.add_source(crate::quota::USAGE);
         Arc::new(Self {
             checksums: Default::default(),
+            gate: OnceLock::new(),
             state: Arc::clone(state),
             config,
             db: state.forge.db.clone(),

@@ -318,7 +318,7 @@ impl Request<'_> {
 /// `POST /commit/{branch}`.
 pub(crate) async fn create(context: &Context, repo: &Repo, branch: &str) -> Outcome {
     refs::branch(&repo.open(context).await?, branch)?;
-    let body = context.upload_at_most(MAX_BODY_BYTES).await?;
+    let body = context.envelope(MAX_BODY_BYTES).await?;
     let copy = body.clone();
     let request = Request {
         context,

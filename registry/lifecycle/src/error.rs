@@ -25,6 +25,10 @@ pub(crate) enum Error {
     UncheckedMetadata,
     #[error("{version} cannot be promoted: {cause}")]
     NotPromoted { version: String, cause: String },
+    #[error(
+        "{image} is refused: {reason}. To export the rest, choose to skip refused images (skip_refused=true)"
+    )]
+    NotExported { image: String, reason: String },
     #[error("the package is {} here, but would be {} at the target; allow wider visibility to promote it", .0.as_str(), .1.as_str())]
     WiderVisibility(Visibility, Visibility),
     #[error("invalid {field}: {rule}")]
@@ -78,7 +82,9 @@ impl ToFailure for Error {
         match self {
             Self::RuleNotFound | Self::BuildNotFound => Failure::NotFound,
             Self::TargetForbidden | Self::UncheckedMetadata => Failure::Forbidden,
-            Self::NotPromoted { .. } | Self::WiderVisibility(..) => Failure::Conflict,
+            Self::NotPromoted { .. } | Self::NotExported { .. } | Self::WiderVisibility(..) => {
+                Failure::Conflict
+            }
             Self::Invalid { .. } | Self::Bundle(_) => Failure::Invalid,
             Self::Paused | Self::Unauthorized(_) => Failure::Conflict,
             // Unlike `Unavailable`, this kind is not logged as a failure of the storage tier.

@@ -12,6 +12,7 @@ mod module;
 mod outline;
 mod pages;
 mod promotion;
+mod refusal;
 mod replication;
 mod retention;
 mod rules;

@@ -76,3 +76,6 @@ pub(crate) const MAX_PROMOTED_VERSIONS: usize = 500;
 
 /// The most tags that one promotion sets.
 pub(crate) const MAX_PROMOTED_TAGS: usize = 32;
+
+/// The longest time until a replication judges a withheld version again.
+pub(crate) const MAX_RECHECK: Duration = Duration::from_secs(60 * 60);

@@ -50,7 +50,8 @@ pub(crate) struct Promoted {
     visibility: Visibility,
     /// False if the target already had all of it.
     pub(crate) changed: bool,
-    /// The signature tags that were left out, because the target has other signatures under them.
+    /// The signature tags and referrers that were left out, because the target has other signatures under them or the
+    /// source's policy refuses them.
     pub(crate) skipped_signatures: Vec<String>,
     /// The path of the target package's page.
     #[serde(skip)]
@@ -110,7 +111,8 @@ impl Lifecycle {
         }
         let tags = self.promoted_tags(package, &root, promotion).await?;
         let moved = self.moved_tags(&target, &tags, &root.target).await?;
-        let (mut records, skipped_signatures) = self.promoted_records(&root, &target).await?;
+        let (mut records, skipped_signatures) =
+            self.promoted_records(package, &root, &target).await?;
         if records.iter().any(|(record, _)| !record.is_checked) {
             self.check_may_import(viewer, &key.owner).await?;
         }
@@ -247,9 +249,10 @@ impl Lifecycle {
         Ok(moved)
     }
 
-    /// Reads what is promoted. Also returns the signature tags whose move would drop the target's own.
+    /// Reads what is promoted. Also returns the attachments that are left out.
     async fn promoted_records(
         &self,
+        package: &Package,
         root: &Version,
         target: &Authorized<Write>,
     ) -> Result<(Records, Vec<String>)> {
@@ -259,11 +262,20 @@ impl Lifecycle {
         if root.state == VersionState::Yanked || items.iter().any(is_yanked) {
             return Err(refused(&root.name, "it is yanked"));
         }
+        let reasons = self.refused(&package.key(), &items).await?;
+        if let Some(reason) = reasons.get(&root.target_id) {
+            return Err(refused(&root.name, reason));
+        }
         let tags = items.iter().filter(|item| item.is_tag());
         let tags = Vec::from_iter(tags.map(|tag| tag.version.clone()));
         let mut existing = self.registry.find_versions(target, &tags).await?;
         existing.retain(|tag| items.iter().all(|item| item.version != tag.target));
-        let skipped = Vec::from_iter(existing.into_iter().map(|tag| tag.name));
+        let mut skipped = Vec::from_iter(existing.into_iter().map(|tag| tag.name));
+        for item in items.iter().filter(|it| reasons.contains_key(&it.id)) {
+            if !skipped.contains(&item.version) {
+                skipped.push(item.version.clone());
+            }
+        }
         let mut records = Vec::new();
         for item in with_signatures(&outline, root, &skipped)? {
             let found = self.record(item.id).await?;

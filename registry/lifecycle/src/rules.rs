@@ -101,6 +101,8 @@ pub(crate) struct Status {
     /// The versions that the latest retention run removed.
     pub(crate) removed: u64,
     pub(crate) removed_bytes: u64,
+    /// The time at which a replication judges the versions that it has withheld again.
+    pub(crate) recheck: Option<Timestamp>,
 }
 
 impl Status {

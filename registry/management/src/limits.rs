@@ -27,3 +27,6 @@ pub(crate) const STATISTICS_LIFE: Duration = Duration::from_secs(6 * 3600);
 
 /// The interval at which the job checks that age.
 pub(crate) const STATISTICS_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// How long a page waits for checksums that are computed on first request.
+pub(crate) const CHECKSUM_WAIT: Duration = Duration::from_secs(2);

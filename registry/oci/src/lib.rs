@@ -11,6 +11,7 @@ mod cosign;
 mod digest;
 mod endpoint;
 mod error;
+mod gate;
 mod limits;
 mod lists;
 mod manifest;
@@ -71,10 +72,13 @@ impl OciModule {
         self
     }
 
-    /// Lets a scanner refuse pulls and add to the pages of images.
+    /// Lets a scanner refuse pulls and copies, and add to the pages of images.
     #[must_use]
     pub fn with_security(mut self, security: impl ImageSecurity + 'static) -> Self {
-        self.security = Some(Arc::new(security));
+        let security: Arc<dyn ImageSecurity> = Arc::new(security);
+        let gate = gate::ImageGate(Arc::downgrade(&security));
+        self.upstreams.registry.set_gate(Box::new(gate));
+        self.security = Some(security);
         self
     }
 }

@@ -12,6 +12,7 @@ use crate::auth::Caller;
 use crate::context::Context;
 use crate::digest::Digest;
 use crate::error::{Code, OciError, excerpt};
+use crate::gate::{RequestedImage, blob_refusal, is_publishing};
 use crate::limits::MAX_MANIFEST_BYTES;
 use crate::manifest::Manifest;
 use crate::name::{ImageName, Reference};
@@ -52,16 +53,13 @@ pub(crate) async fn manifest(
     let download = rolled_out(context, &caller, (image, reference), download).await?;
     if is_gated? && let Some(gate) = gate {
         let (_permit, base) = (context.admit(&caller.viewer).await?, context.base_url());
-        let keys = gate.signing_keys(image.key(), &download.version).await?;
-        let pulled = (reference, download.version.as_str());
-        Box::pin(crate::signatures::require(
-            (context, &caller),
-            image,
-            pulled,
-            &keys,
-        ))
-        .await?;
-        if let Some(message) = gate.refusal(image.key(), &download.version, &base).await? {
+        let requested = RequestedImage {
+            key: image.key(),
+            reference,
+            digest: &download.version,
+            is_publishing: is_publishing(context, &caller, image).await?,
+        };
+        if let Some(message) = requested.refusal(&context.registry, &**gate, &base).await? {
             return Err(Code::Denied.error(message));
         }
     }
@@ -136,6 +134,11 @@ pub(crate) async fn blob(
     let found = found.ok_or_else(|| unknown_blob(image, digest))?;
     if context.parts.method == Method::HEAD {
         context.registry.keep_blob(&caller.viewer, &found).await?;
+    } else if context.registry.is_gated(&key).await? {
+        let _permit = context.admit(&caller.viewer).await?;
+        if let Some(message) = blob_refusal((context, &caller), image, &found.blob()).await? {
+            return Err(Code::Denied.error(message));
+        }
     }
     serve(context, &caller, &found.blob(), &digest.to_string()).await
 }

@@ -12,6 +12,7 @@ use crate::auth::Caller;
 use crate::context::Context;
 use crate::digest::{Algorithm, Digest};
 use crate::error::{Code, OciError, excerpt};
+use crate::gate::blob_refusal;
 use crate::name::ImageName;
 use crate::push::{Push, created};
 use crate::scope::Action;
@@ -63,7 +64,7 @@ impl Push<'_> {
         Ok(self.progress(StatusCode::ACCEPTED, &session))
     }
 
-    /// Mounts a blob that the caller may read. An unreadable blob is treated like a missing one.
+    /// Mounts a blob that the caller may read. An unreadable or refused one is treated like a missing one.
     async fn mount(&self, digest: &Digest) -> Result<bool, OciError> {
         let Some((source, blob)) = self.find_mount_source(digest).await? else {
             return Ok(false);
@@ -71,6 +72,13 @@ impl Push<'_> {
         if !self.caller.scopes.allows(Action::Pull, &source) {
             let scopes = [Action::Push.scope(self.image), Action::Pull.scope(&source)];
             return Err(OciError::insufficient_scope(scopes.join(" ")));
+        }
+        if self.context.registry.is_gated(&source.key()).await?
+            && blob_refusal((self.context, &self.caller), &source, &blob.blob())
+                .await?
+                .is_some()
+        {
+            return Ok(false);
         }
         Ok(self
             .context

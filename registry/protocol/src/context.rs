@@ -15,6 +15,7 @@ use registry_upstream::{NamedRegistry, Policy, Remote, Settings};
 use runtime::Timestamp;
 
 use crate::resolution::Resolution;
+use crate::upload::ReadFailure;
 use crate::{Error, Format, PackageServer, Result};
 
 const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC
@@ -94,6 +95,7 @@ pub struct Context {
     pub(crate) body: Mutex<Body>,
     /// Set once the body is being streamed.
     pub(crate) body_state: OnceLock<Fault>,
+    pub(crate) read_failure: ReadFailure,
     pub(crate) resolution: Mutex<Resolution>,
 }
 
@@ -186,7 +188,8 @@ impl Context {
         &self,
         work: impl FnOnce() -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.server.blocking(work).await
+        let result = self.server.blocking(work).await;
+        self.read_failure.get().cloned().map_or(result, Err)
     }
 
     pub(crate) fn registry(&self) -> &Registry {

@@ -1,7 +1,6 @@
 //! Signing a stored file on request.
 
 use axum::response::Response;
-use futures_util::TryStreamExt;
 
 use crate::server::Fingerprint;
 use crate::{Context, Document, Error, FileSource, ReleaseFile, Result};
@@ -18,9 +17,7 @@ impl Context {
         let inputs = (blob.digest, signer.fingerprint(), time.seconds());
         let sign = async {
             let _permit = self.admit_expensive().await?;
-            let content = self.registry().state.forge.blobs.read(blob, 0..blob.size);
-            let content = content.into_stream().map_err(Error::from);
-            let copy = self.spool(content, blob.size).await?;
+            let copy = self.spool(blob).await?;
             let signature = self.blocking(move || signer.sign_binary(copy.reader(), time));
             let mut document = Document::new("application/pgp-signature", signature.await?);
             document.prepare();

@@ -5,6 +5,7 @@ use std::fmt::Debug;
 
 use async_trait::async_trait;
 use axum::response::{IntoResponse, Response};
+use chunking::DigestSet;
 
 use crate::{Context, Error, PackageIndex, Release, Result, Upstream, VersionState};
 
@@ -28,6 +29,12 @@ pub trait Format: Debug + Send + Sync {
     /// Whether publishing under a name in another case means the same package.
     fn ignores_case(&self) -> bool {
         false
+    }
+
+    /// The hashes besides SHA-256 that its protocol announces or verifies. A large upload gets no others until a page
+    /// or the REST API shows them.
+    fn checksums(&self) -> DigestSet {
+        DigestSet::NONE
     }
 
     /// Orders versions. It must be a total order on any strings, since upstreams send any.

@@ -94,3 +94,9 @@ pub(crate) const REMOVED_FILE_ROWS: usize = 32;
 
 /// How long an index with removed files is used before it is compared with the cache again.
 pub(crate) const REMOVED_FILES_PERIOD: Duration = Duration::from_secs(60 * 60);
+
+/// The largest body with files inside that is parsed in memory.
+pub(crate) const ENVELOPE_MEMORY_BYTES: usize = 8 << 20;
+
+/// The size of an owner's running and rejected uploads from which further ones wait in temporary files.
+pub(crate) const MAX_UNPUBLISHED_BYTES: u64 = 1 << 30;

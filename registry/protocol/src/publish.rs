@@ -1,11 +1,11 @@
 //! Changes to local packages: publishing, yanking, aliases and deleting.
 
 use frontend_core::permission::Write;
+use futures_util::TryStreamExt;
 use http::StatusCode;
 use platform_blobs::{ChunkWriter, Expected, StagedBlob};
 use registry_core::{Authorized, Cascade, NewFile, NewRelease, Owners, PackageKey};
 
-use crate::limits::BLOCK_BYTES;
 use crate::metrics::ByType;
 use crate::{
     Context, Dependency, Details, Error, Package, Result, Upload, VersionState, VisibilitySetting,
@@ -140,7 +140,12 @@ impl Context {
             &self.registry().state.forge.blobs,
             self.registry().write_options(target),
         );
-        if let Some(content) = upload.stored() {
+        if let Some(content) = upload.stored().filter(|it| it.domain() == options.domain) {
+            self.server.unpublished.add(
+                target.owner().id,
+                -content.size().cast_signed(),
+                self.now(),
+            );
             return Ok(blobs.stage(content).await?);
         }
         let expected = Expected {
@@ -148,14 +153,9 @@ impl Context {
             ..Expected::default()
         };
         let mut writer = ChunkWriter::new(blobs, &options, &expected).await?;
-        for offset in (0..upload.size()).step_by(BLOCK_BYTES) {
-            let upload = upload.clone();
-            writer
-                .write(
-                    self.blocking(move || upload.block(offset).map_err(Error::internal))
-                        .await?,
-                )
-                .await?;
+        let mut blocks = self.blocks(&upload);
+        while let Some(block) = blocks.try_next().await? {
+            writer.write(block).await?;
         }
         Ok(blobs.stage(&writer.finish(upload.hashes).await?).await?)
     }

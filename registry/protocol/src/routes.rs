@@ -202,6 +202,7 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
         path,
         body: Mutex::new(body),
         body_state: OnceLock::new(),
+        read_failure: Arc::default(),
         resolution: Mutex::default(),
     };
     let result = match open(&mut context, address).await {

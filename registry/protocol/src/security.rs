@@ -142,13 +142,12 @@ impl Context {
         blob: Blob,
         read: fn(&Upload) -> Result<T>,
     ) -> Result<T> {
-        let registry = self.registry();
+        let limit = self.registry().config.max_upload_bytes;
+        if blob.size > limit {
+            return Err(Error::too_large("the file", limit));
+        }
         let _permit = self.admit_expensive().await?;
-        let reader = registry.state.forge.blobs.read(&blob, 0..blob.size);
-        let blocks = futures_util::stream::try_unfold(reader, |mut reader| async move {
-            Ok::<_, Error>(reader.next().await?.map(|block| (block, reader)))
-        });
-        let content = Box::pin(self.spool(blocks, registry.config.max_upload_bytes)).await?;
+        let content = self.spool(&blob).await?;
         self.blocking(move || read(&content)).await
     }
 

@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, OnceLock};
 
 use axum::Router;
@@ -13,7 +14,9 @@ use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 use registry_core::Registry;
 use registry_upstream::Upstreams;
 
+use crate::limits::BLOCK_BYTES;
 use crate::metrics::Metrics;
+use crate::unpublished::Unpublished;
 use crate::{Error, Format, Result};
 
 /// A hash of everything that a cached value was computed from. Values are never invalidated: a
@@ -63,6 +66,9 @@ pub struct PackageServer {
     pub upstreams: Arc<Upstreams>,
     /// The types.
     pub formats: &'static [&'static dyn Format],
+    /// The largest upload that stays in memory and gets all hashes. Tests lower it.
+    pub small_upload_bytes: AtomicUsize,
+    pub(crate) unpublished: Unpublished,
     pub(crate) metrics: Metrics,
     pub(crate) security: OnceLock<Arc<dyn crate::PackageSecurity>>,
     cache: Cache<Fingerprint, (Arc<dyn Any + Send + Sync>, usize), ByBytes>,
@@ -90,6 +96,8 @@ impl PackageServer {
             formats,
             metrics: Metrics::new(),
             security: OnceLock::new(),
+            unpublished: Unpublished::default(),
+            small_upload_bytes: BLOCK_BYTES.into(),
             cache: Cache::with_options(
                 options,
                 ByBytes,

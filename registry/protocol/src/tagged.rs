@@ -1,26 +1,24 @@
 //! Serving packages straight from the tags of a repository on this forge.
 
 use std::hash::Hash;
-use std::io::{Read, Seek};
 
 use axum::response::Response;
-use bytes::Bytes;
 use domain::accounts::Published;
 use domain::permissions::authorize_unit;
 use domain::quotas::QuotaKind;
 use domain::{Access, Action, Repository, Unit, Viewer};
 use frontend_core::admission::Cost;
-use futures_util::stream;
+use futures_util::{StreamExt, TryStreamExt};
 use git_id::ObjectId;
 use git_store::View;
-use platform_blobs::Blob;
+use platform_blobs::BlobError;
 use platform_resources::{Purpose, TemporaryFile};
 use registry_core::Owners;
-use registry_upstream::CacheScope;
+use registry_upstream::{CacheScope, Cached};
 
-use crate::limits::{BLOCK_BYTES, BUILT_FILES_KEPT_FOR, MAX_TAGS};
+use crate::limits::{BUILT_FILES_KEPT_FOR, MAX_TAGS};
 use crate::server::{Fingerprint, Weighed};
-use crate::{Context, Document, Error, Result, Snapshot};
+use crate::{Context, Document, Error, Result, Snapshot, Upload};
 
 /// Some tags of a repository whose code the viewer may read.
 #[derive(Debug)]
@@ -31,7 +29,7 @@ pub struct Tags {
     tags: Vec<(String, ObjectId)>,
 }
 
-impl Weighed for Blob {
+impl Weighed for Cached {
     fn bytes(&self) -> usize {
         size_of::<Self>()
     }
@@ -196,36 +194,39 @@ impl Context {
         let entry = format!("tags {storage:?} {:?} {variant}", tags.tags);
         let find_or_build = async {
             if let Some(found) = upstreams.cached(&scope, &entry).await? {
-                return Ok(found.blob);
+                return Ok(found);
             }
             let cost = Cost::of_fetch(state.git.cache.stored_bytes(*storage));
             let _permit = state.fetches.enter(self.tenant(), cost).await?;
             let disk = state.config.disk.clone();
             let write = move |snapshots: &[Snapshot<'_>]| {
-                let mut file = disk.temporary(Purpose::Write).map_err(Error::of_file)?;
+                let mut file = disk.temporary(Purpose::Read).map_err(Error::of_file)?;
                 build(snapshots, &mut file)?;
-                let size = file.rewind().and_then(|()| file.file().metadata());
-                Ok((size.map_err(Error::internal)?.len(), file))
+                Upload::from_file(file).map_err(Error::internal)
             };
-            let (size, file) = tags.read(self, write).await?;
-            state
-                .forge
-                .quotas
-                .charge(owner, QuotaKind::Packages, size)
-                .await?;
-            let blocks = stream::try_unfold(file, |file| self.blocking(move || next_block(file)));
-            Ok(upstreams.cache_stream(&scope, &entry, "", blocks).await?)
+            let file = tags.read(self, write).await?;
+            if state.space.take_for_cache(file.size()).is_ok() {
+                let quotas = &state.forge.quotas;
+                quotas
+                    .charge(owner, QuotaKind::Packages, file.size())
+                    .await?;
+                match upstreams
+                    .cache_stream(&scope, &entry, "", self.blocks(&file))
+                    .await
+                {
+                    Err(error) if error.is_full() => {}
+                    stored => return Ok(stored?),
+                }
+            }
+            let blocks = self.blocks(&file).map_err(|it| BlobError::Body(it.message));
+            Ok(upstreams
+                .relay_stream(&scope, &entry, blocks.boxed())
+                .await?)
         };
         // The memory cache only lets concurrent requests share the work.
         let key = tags.fingerprint(("file", variant));
-        let blob = self.server.cached(key, find_or_build).await?;
-        self.server.forget(key, &blob);
-        self.send_blob(&blob, false).await
+        let built = self.server.cached(key, find_or_build).await?;
+        self.server.forget(key, &built);
+        self.send_blob(&built.blob, false).await
     }
-}
-
-fn next_block(file: TemporaryFile) -> Result<Option<(Bytes, TemporaryFile)>> {
-    let mut block = Vec::new();
-    let read = file.file().take(BLOCK_BYTES as u64).read_to_end(&mut block);
-    Ok((read.map_err(Error::internal)? > 0).then(|| (block.into(), file)))
 }

@@ -1,25 +1,28 @@
-//! Request bodies. An upload that its type must parse waits in a temporary file. Others go straight to storage.
+//! A received file, which its type can parse wherever it is kept.
 
 use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use chunking::{DigestSet, Digests, Hashes};
-use domain::tokens::{Level, TokenPermission};
-use frontend_core::request::{BodyStream, read_body};
-use futures_util::{Stream, StreamExt, TryStreamExt};
-use http::header;
-use platform_blobs::{BlobContent, BlobError, Expected, WriteOptions};
-use platform_resources::{Purpose, TemporaryFile};
+use futures_util::stream::BoxStream;
+use futures_util::{StreamExt, stream};
+use platform_blobs::{BlobContent, WrittenContent};
+use platform_resources::TemporaryFile;
 
-use crate::limits::{BLOCK_BYTES, MAX_FIELD_BYTES, MAX_FILE_PARTS, MAX_PARTS};
-use crate::{Checksums, Context, Error, OrInvalid, Result};
+use crate::limits::BLOCK_BYTES;
+use crate::{Checksums, Context, Error, Result};
+
+/// The first failure to read one of a request's uploads from storage. Parsers would take it for a damaged file.
+pub(crate) type ReadFailure = Arc<OnceLock<Error>>;
 
 /// The content of a file that is being published. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Upload {
     content: Content,
+    /// The offset at which it starts in `content`.
+    start: u64,
     size: u64,
     pub(crate) hashes: Hashes,
 }
@@ -27,21 +30,49 @@ pub struct Upload {
 #[derive(Clone, Debug)]
 enum Content {
     Memory(Bytes),
-    /// A file and the offset at which the content starts.
-    File(Arc<TemporaryFile>, u64),
-    /// Durable chunks, which cannot be read here.
-    Stored(Arc<BlobContent>),
+    File(Arc<TemporaryFile>),
+    Stored(Arc<WrittenContent>, ReadFailure),
 }
 
 impl Upload {
     /// Wraps bytes in memory. It hashes them, so call it on a blocking thread if they may be many.
     pub fn from_bytes(bytes: impl Into<Bytes>) -> Self {
-        let (bytes, mut digests) = (bytes.into(), Digests::new(DigestSet::CHECKSUMS));
+        Self::in_memory(bytes.into(), DigestSet::CHECKSUMS)
+    }
+
+    /// Like [`from_bytes`](Self::from_bytes). A large file gets only SHA-256 and the `needed` hashes.
+    pub fn with_hashes(bytes: Bytes, needed: DigestSet) -> Self {
+        let kinds = hashes_for(bytes.len() as u64, needed | DigestSet::SHA256);
+        Self::in_memory(bytes, kinds)
+    }
+
+    pub(crate) fn in_memory(bytes: Bytes, kinds: DigestSet) -> Self {
+        let mut digests = Digests::new(kinds);
         digests.update(&bytes);
         Self {
+            start: 0,
             size: bytes.len() as u64,
             content: Content::Memory(bytes),
             hashes: digests.finish(),
+        }
+    }
+
+    /// Wraps a file without hashing it.
+    pub(crate) fn from_file(file: TemporaryFile) -> io::Result<Self> {
+        Ok(Self {
+            start: 0,
+            size: file.file().metadata()?.len(),
+            content: Content::File(Arc::new(file)),
+            hashes: Hashes::default(),
+        })
+    }
+
+    pub(crate) fn from_storage(written: WrittenContent, failure: &ReadFailure) -> Self {
+        Self {
+            start: 0,
+            size: written.content.size(),
+            hashes: written.content.hashes(),
+            content: Content::Stored(Arc::new(written), Arc::clone(failure)),
         }
     }
 
@@ -50,7 +81,7 @@ impl Upload {
         self.size
     }
 
-    /// Returns all hashes.
+    /// Returns its SHA-256, and at least the hashes that [its type needs](crate::Format::checksums).
     pub fn checksums(&self) -> Checksums {
         Checksums::of(&self.hashes)
     }
@@ -71,28 +102,20 @@ impl Upload {
         )
     }
 
-    /// Returns `size` bytes from `start` as an upload of their own. Use it within [`Context::blocking`].
-    pub fn slice(&self, start: u64, size: u64) -> Result<Self> {
+    /// Returns `size` bytes from `start` as an upload of their own, with these hashes. Use it within
+    /// [`Context::blocking`].
+    pub fn slice(&self, start: u64, size: u64, kinds: DigestSet) -> Result<Self> {
         if start.checked_add(size).is_none_or(|end| end > self.size) {
             return Err(Error::invalid(
                 "the request body is shorter than its own length fields say",
             ));
         }
-        let content = match &self.content {
-            Content::Memory(bytes) => {
-                Content::Memory(bytes.slice(start as usize..(start + size) as usize))
-            }
-            Content::File(file, offset) => Content::File(Arc::clone(file), offset + start),
-            Content::Stored(_) => return Err(Error::internal("an opaque upload cannot be sliced")),
+        let mut slice = Self {
+            start: self.start + start,
+            size,
+            ..self.clone()
         };
-        let (mut slice, mut digests) = (
-            Self {
-                content,
-                size,
-                hashes: Hashes::default(),
-            },
-            Digests::new(DigestSet::CHECKSUMS),
-        );
+        let mut digests = Digests::new(hashes_for(size, kinds));
         for offset in (0..size).step_by(BLOCK_BYTES) {
             digests.update(&slice.block(offset).map_err(Error::internal)?);
         }
@@ -100,16 +123,18 @@ impl Upload {
         Ok(slice)
     }
 
-    /// Returns the content of an [opaque](Context::upload_opaque) upload.
+    /// Returns its chunks, if they are durable already.
     pub(crate) fn stored(&self) -> Option<&BlobContent> {
         match &self.content {
-            Content::Stored(content) => Some(content),
+            Content::Stored(written, _) if written.content.size() == self.size => {
+                Some(&written.content)
+            }
             _ => None,
         }
     }
 
     /// Reads the block that starts at `offset`.
-    pub(crate) fn block(&self, offset: u64) -> io::Result<Bytes> {
+    fn block(&self, offset: u64) -> io::Result<Bytes> {
         let mut block = vec![0; BLOCK_BYTES.min((self.size - offset) as usize)];
         Reader {
             upload: self.clone(),
@@ -117,6 +142,27 @@ impl Upload {
         }
         .read_exact(&mut block)?;
         Ok(block.into())
+    }
+}
+
+/// Returns the hashes to compute. For a small file, that is cheaper than storing the others on request.
+fn hashes_for(size: u64, needed: DigestSet) -> DigestSet {
+    match size <= BLOCK_BYTES as u64 {
+        true => DigestSet::CHECKSUMS,
+        false => needed,
+    }
+}
+
+impl Context {
+    /// Reads an upload on other threads.
+    pub(crate) fn blocks<'a>(&'a self, upload: &'a Upload) -> BoxStream<'a, Result<Bytes>> {
+        let read = move |offset| {
+            let upload = upload.clone();
+            self.blocking(move || upload.block(offset).map_err(Error::internal))
+        };
+        stream::iter((0..upload.size).step_by(BLOCK_BYTES))
+            .then(read)
+            .boxed()
     }
 }
 
@@ -129,14 +175,15 @@ impl Read for Reader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let start = self.position.min(self.upload.size);
         let length = buffer.len().min((self.upload.size - start) as usize);
+        let (buffer, start) = (&mut buffer[..length], self.upload.start + start);
         match &self.upload.content {
-            Content::Memory(bytes) => {
-                buffer[..length].copy_from_slice(&bytes[start as usize..][..length])
+            Content::Memory(bytes) => buffer.copy_from_slice(&bytes[start as usize..][..length]),
+            Content::File(file) => file.file().read_exact_at(buffer, start)?,
+            Content::Stored(written, failure) => {
+                written.read_exact_at(buffer, start).map_err(|error| {
+                    io::Error::other(failure.get_or_init(|| error.into()).message.clone())
+                })?;
             }
-            Content::File(file, offset) => file
-                .file()
-                .read_exact_at(&mut buffer[..length], offset + start)?,
-            Content::Stored(_) => return Err(io::ErrorKind::Unsupported.into()),
         }
         self.position += length as u64;
         Ok(length)
@@ -152,225 +199,5 @@ impl Seek for Reader {
         };
         self.position = position.ok_or(io::ErrorKind::InvalidInput)?;
         Ok(self.position)
-    }
-}
-
-/// A `multipart/form-data` body.
-#[derive(Debug, Default)]
-pub struct Multipart {
-    /// The names and values of the parts without a file name, in order.
-    pub fields: Vec<(String, Bytes)>,
-    /// The parts with a file name, in order.
-    pub files: Vec<Part>,
-}
-
-/// A file in a [`Multipart`] body.
-#[derive(Debug)]
-pub struct Part {
-    /// The field's name.
-    pub name: String,
-    /// The file name as the client sent it.
-    pub file_name: String,
-    /// The content.
-    pub upload: Upload,
-}
-
-impl Multipart {
-    /// Returns the first field of a name, unless it is empty or not UTF-8.
-    pub fn text(&self, name: &str) -> Option<&str> {
-        let (_, value) = self.fields.iter().find(|(field, _)| field == name)?;
-        str::from_utf8(value).ok().filter(|text| !text.is_empty())
-    }
-
-    /// Returns the first file of a field.
-    pub fn file(&self, name: &str) -> Option<&Part> {
-        self.files.iter().find(|part| part.name == name)
-    }
-}
-
-impl Context {
-    /// Reads a small body, such as a form, into memory. Anonymous clients may send one too.
-    #[boxed::future]
-    pub async fn body(&self, limit: usize) -> Result<Bytes> {
-        self.check_length(limit as u64)?;
-        Ok(read_body(self.take_body(), &self.registry().state.runtime, limit).await?)
-    }
-
-    /// Receives the body as a file. The viewer must have a token that may publish.
-    #[boxed::future]
-    pub async fn upload(&self) -> Result<Upload> {
-        self.upload_at_most(u64::MAX).await
-    }
-
-    /// Like [`upload`](Self::upload), with a lower limit than `registry.max_upload_bytes`.
-    #[boxed::future]
-    pub async fn upload_at_most(&self, limit: u64) -> Result<Upload> {
-        let limit = limit.min(self.registry().config.max_upload_bytes);
-        let body = self.start_upload(limit)?;
-        self.spool(body.map_err(|error| self.body_error(&error)), limit)
-            .await
-    }
-
-    /// Receives the body as a file of the package `name` that is not parsed, and so cannot be read. Its SHA-512 is
-    /// computed only `with_sha512`, and otherwise when the list of files is first requested.
-    #[boxed::future]
-    pub async fn upload_opaque(&self, name: &str, with_sha512: bool) -> Result<Upload> {
-        let (registry, target) = (self.registry(), self.target(name).await?);
-        let limit = registry.config.max_upload_bytes;
-        // Without a length, the quota can be checked only afterwards.
-        let Some(length) = self.content_length().filter(|it| *it > BLOCK_BYTES as u64) else {
-            return self.upload().await;
-        };
-        let body = self.start_upload(limit)?;
-        registry.check_quota(&target, length).await?;
-        let digests = if with_sha512 {
-            DigestSet::CHECKSUMS
-        } else {
-            DigestSet::SHA1 | DigestSet::MD5
-        };
-        let options = WriteOptions {
-            digests,
-            ..registry.write_options(&target)
-        };
-        let mut writer = registry
-            .state
-            .forge
-            .blobs
-            .writer(&options, &Expected::default())
-            .await?;
-        writer.write_all(body).await.map_err(|error| match error {
-            BlobError::Body(cause) => self.body_error(&cause),
-            error => error.into(),
-        })?;
-        let content = writer.finish().await?;
-        Ok(Upload {
-            size: content.size(),
-            hashes: content.hashes(),
-            content: Content::Stored(Arc::new(content)),
-        })
-    }
-
-    /// Whether the body is `multipart/form-data`.
-    pub fn is_multipart(&self) -> bool {
-        self.header(header::CONTENT_TYPE)
-            .is_some_and(|value| multer::parse_boundary(value).is_ok())
-    }
-
-    /// Receives a multipart body. The viewer must have a token that may publish.
-    #[boxed::future]
-    pub async fn multipart(&self) -> Result<Multipart> {
-        let limit = self.registry().config.max_upload_bytes;
-        let body = self.start_upload(limit)?;
-        let boundary =
-            multer::parse_boundary(self.header(header::CONTENT_TYPE).unwrap_or_default());
-        let boundary = boundary.or_invalid("the body must be multipart/form-data")?;
-        let limits =
-            multer::Constraints::new().size_limit(multer::SizeLimit::new().whole_stream(limit));
-        let mut parts = multer::Multipart::with_constraints(body, boundary, limits);
-        let failed = |error| match error {
-            multer::Error::StreamSizeExceeded { limit } => Error::too_large("the upload", limit),
-            error => self.body_error(&format!("the multipart body is malformed: {error}")),
-        };
-        let (mut form, mut field_bytes) = (Multipart::default(), 0);
-        while let Some(mut field) = parts.next_field().await.map_err(failed)? {
-            if form.fields.len() >= MAX_PARTS || form.files.len() >= MAX_FILE_PARTS {
-                return Err(Error::invalid(format!(
-                    "a form can have at most {MAX_PARTS} fields and {MAX_FILE_PARTS} files"
-                )));
-            }
-            let name = field.name().unwrap_or_default().to_owned();
-            if let Some(file_name) = field.file_name().map(str::to_owned) {
-                let upload = self.spool(field.map_err(failed), limit).await?;
-                form.files.push(Part {
-                    name,
-                    file_name,
-                    upload,
-                });
-                continue;
-            }
-            let mut value = BytesMut::new();
-            while let Some(chunk) = field.chunk().await.map_err(failed)? {
-                field_bytes += chunk.len();
-                if field_bytes > MAX_FIELD_BYTES {
-                    return Err(Error::too_large(
-                        "the text of the form",
-                        MAX_FIELD_BYTES as u64,
-                    ));
-                }
-                value.extend_from_slice(&chunk);
-            }
-            form.fields.push((name, value.freeze()));
-        }
-        Ok(form)
-    }
-
-    fn check_length(&self, limit: u64) -> Result<()> {
-        match self.content_length() {
-            Some(length) if length > limit => Err(Error::too_large("the request body", limit)),
-            _ => Ok(()),
-        }
-    }
-
-    /// Checks what can be checked before the package's name is known, and returns the body.
-    pub(crate) fn start_upload(&self, limit: u64) -> Result<BodyStream> {
-        self.check_writable()?;
-        if (self.viewer.signed_in())
-            .is_some_and(|it| !it.scopes.has(Level::Write, TokenPermission::Packages))
-        {
-            return Err(Error::forbidden("the token needs the scope write:package"));
-        }
-        self.check_length(limit)?;
-        let stream = BodyStream::new(self.take_body(), self.registry().state.runtime.clone());
-        self.body_state.get_or_init(|| stream.fault());
-        Ok(stream)
-    }
-
-    pub(crate) fn body_error(&self, cause: &dyn std::fmt::Display) -> Error {
-        let fault = self.body_state.get().and_then(|body| body.get());
-        fault.map_or_else(|| Error::invalid(cause), Error::from)
-    }
-
-    /// Receives a stream. Up to one block stays in memory.
-    pub(crate) async fn spool(
-        &self,
-        body: impl Stream<Item = Result<Bytes>>,
-        limit: u64,
-    ) -> Result<Upload> {
-        let disk = &self.registry().state.config.disk;
-        let (mut body, mut block) = (std::pin::pin!(body), Vec::new());
-        let (mut file, mut written, mut digests) =
-            (None::<TemporaryFile>, 0, Digests::new(DigestSet::CHECKSUMS));
-        loop {
-            let chunk = body.next().await.transpose()?;
-            block.extend_from_slice(chunk.as_deref().unwrap_or_default());
-            let size = written + block.len() as u64;
-            if size > limit {
-                return Err(Error::too_large("the upload", limit));
-            }
-            if chunk.is_none() && file.is_none() {
-                return self.blocking(|| Ok(Upload::from_bytes(block))).await;
-            }
-            if chunk.is_some() && block.len() < BLOCK_BYTES {
-                continue;
-            }
-            let (full, disk) = (std::mem::take(&mut block), disk.clone());
-            let append = move || {
-                let file = file
-                    .map_or_else(|| disk.temporary(Purpose::Write), Ok)
-                    .map_err(Error::of_file)?;
-                file.write_at(&full, written).map_err(Error::of_file)?;
-                digests.update(&full);
-                Ok((file, digests))
-            };
-            let appended = self.blocking(append).await?;
-            if chunk.is_none() {
-                return Ok(Upload {
-                    content: Content::File(Arc::new(appended.0), 0),
-                    size,
-                    hashes: appended.1.finish(),
-                });
-            }
-            (file, digests, written) = (Some(appended.0), appended.1, size);
-        }
     }
 }

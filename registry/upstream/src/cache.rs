@@ -209,14 +209,14 @@ impl Upstreams {
         }
     }
 
-    /// Like [`cache_bytes`](Self::cache_bytes) for a stream. Returns the stored content.
+    /// Like [`cache_bytes`](Self::cache_bytes) for a stream. Returns the entry.
     pub async fn cache_stream<E: Display>(
         &self,
         scope: &CacheScope,
         key: &str,
         content_type: &str,
         body: impl Stream<Item = Result<Bytes, E>>,
-    ) -> Result<Blob, UpstreamError> {
+    ) -> Result<Cached, UpstreamError> {
         let (blobs, options) = (
             &self.registry.state.forge.blobs,
             scope.write_options(u64::MAX),
@@ -227,7 +227,7 @@ impl Upstreams {
             ..Cached::new(staged.blob, &staged.hashes, scope, self.registry.db.now())
         };
         self.store(scope, key, &staged, &entry, None).await?;
-        Ok(staged.blob)
+        Ok(entry)
     }
 
     /// Stores a blob of the scope's domain under a key, replacing its entry.

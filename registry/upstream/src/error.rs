@@ -38,7 +38,8 @@ pub enum UpstreamError {
 }
 
 impl UpstreamError {
-    pub(crate) fn is_full(&self) -> bool {
+    /// Returns whether the disk is full.
+    pub fn is_full(&self) -> bool {
         matches!(self, Self::Other(Failure::Full, _))
     }
 

@@ -3,10 +3,16 @@
 use std::collections::HashMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
-use platform_db::Statement;
+use bytes::Bytes;
+use chunking::{BlobId, DigestSet, Digests};
+use futures_util::TryStreamExt;
+use futures_util::stream::BoxStream;
+use platform_blobs::{Blob, BlobError, Spool};
+use platform_db::{Failure, Statement};
+use platform_resources::{DiskFull, Purpose};
 
 use crate::limits::{MAX_FLIGHTS, RELAY_PERIOD};
-use crate::{Cached, Upstreams};
+use crate::{CacheScope, Cached, UpstreamError, Upstreams};
 
 /// Keeps an entry visible to this frontend until it is dropped.
 pub(crate) struct Pending {
@@ -44,6 +50,36 @@ impl Upstreams {
             drop(held);
         };
         runtime.tasks.spawn("relayed content", Box::pin(hold));
+    }
+
+    /// Like [`cache_stream`](Self::cache_stream) without room. The content stays readable on this frontend for a short
+    /// time, and while the entry is held.
+    #[boxed::future]
+    pub async fn relay_stream(
+        self: &Arc<Self>,
+        scope: &CacheScope,
+        key: &str,
+        mut body: BoxStream<'_, Result<Bytes, BlobError>>,
+    ) -> Result<Cached, UpstreamError> {
+        let blobs = &self.registry.state.forge.blobs;
+        let (spool, mut size) = (Spool::new(blobs, scope.domain), 0);
+        let mut hasher = blobs.hasher(Digests::new(DigestSet::SHA256));
+        while let Some(bytes) = body.try_next().await? {
+            size += bytes.len() as u64;
+            hasher.update(bytes.clone()).await?;
+            if !spool.append(bytes, Purpose::Read).await {
+                return Err(UpstreamError::Other(Failure::Full, DiskFull.to_string()));
+            }
+        }
+        let hashes = hasher.into_state().await?.finish();
+        let digest = BlobId::from_bytes(hashes.sha256.unwrap_or_default());
+        let blob = Blob::new(scope.domain, digest, size);
+        let entry = Cached {
+            unstaged: Some(Arc::new(blobs.open_spooled(blob, &spool))),
+            ..Cached::new(blob, &hashes, scope, self.registry.db.now())
+        };
+        self.keep_relayed(scope.entry_id(key), &entry);
+        Ok(entry)
     }
 
     fn publish(self: &Arc<Self>, id: String, entry: &Cached) -> Option<Pending> {

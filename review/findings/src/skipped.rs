@@ -63,6 +63,12 @@ pub(crate) fn is_shell_script(file: &Skipped) -> bool {
 }
 
 impl Scan {
+    /// Returns whether `skipped` has every file of a supported language that could not be checked.
+    pub fn names_all_failures(&self) -> bool {
+        let named = self.unchecked().filter(|it| !is_unsupported(it)).count();
+        named as u64 + self.unsupported_count == self.unchecked_count
+    }
+
     /// Returns the first files that needed a check and got none, or only a part of one.
     pub fn unchecked(&self) -> impl Iterator<Item = &Skipped> {
         self.skipped

@@ -9,6 +9,7 @@ use std::sync::atomic::AtomicBool;
 use domain::Repository;
 use git_id::ObjectId;
 use git_pack::{History, Objects, ReadError};
+use git_store::View;
 use platform_db::sql;
 use platform_jobs::{Job, JobError};
 use review_findings::{BRANCH_SCAN_JOB, Scope};
@@ -38,17 +39,25 @@ pub(crate) enum Inheritance {
 }
 
 impl SecurityModule {
+    /// Opens the parent of a fork, if that is scanned.
+    pub(crate) async fn open_parent(
+        &self,
+        fork: &Repository,
+    ) -> Result<Option<(Repository, View)>, JobError> {
+        let repositories = &self.findings.state.forge.repositories;
+        match fork.fork_of {
+            Some(key) => self.open(repositories.by_key(key).await?).await,
+            None => Ok(None),
+        }
+    }
+
     pub(crate) async fn inherit(
         &self,
         fork: &Repository,
         range: &Range,
     ) -> Result<Inheritance, JobError> {
         let (findings, db) = (&self.findings, &self.findings.db);
-        let parent = match fork.fork_of {
-            Some(key) => findings.state.forge.repositories.by_key(key).await?,
-            None => None,
-        };
-        let Some((parent, view)) = self.open(parent).await? else {
+        let Some((parent, view)) = self.open_parent(fork).await? else {
             return Ok(Inheritance::Nothing);
         };
         let objects = view.objects().await?;

@@ -1,5 +1,6 @@
 //! Secrets in pushes and in history, the scans of source code, and the gate before deployments.
 
+mod clean_files;
 mod commits;
 mod gate;
 mod history;
@@ -37,7 +38,10 @@ impl SecurityModule {
 
     /// Returns the scanners `secrets` and `sast`, which need this module's jobs.
     pub fn scanners(&self) -> Vec<Arc<dyn Scanner>> {
-        vec![Arc::new(self.clone()), Arc::new(sast::SastScanner)]
+        vec![
+            Arc::new(self.clone()),
+            Arc::new(sast::SastScanner(Some(self.clone()))),
+        ]
     }
 }
 

@@ -1,5 +1,7 @@
 //! The scanner `sast`.
 
+use std::collections::HashSet;
+
 use async_trait::async_trait;
 use platform_jobs::JobError;
 use review_findings::{
@@ -7,6 +9,7 @@ use review_findings::{
 };
 use scan_core::{ChangedFile, Finding, MAX_SOURCE_BYTES, SkipReason, Skipped, TextFile};
 
+use crate::SecurityModule;
 use crate::history::SCAN_TIMEOUT;
 use crate::languages::unsupported_files;
 
@@ -43,8 +46,9 @@ fn is_old_gap(change: &ChangedFile, gap: &Skipped) -> bool {
     old.is_some_and(|old| is_same_gap(&old, gap))
 }
 
+/// The scanner. With the module, a fork's whole scans use the results of its parent.
 #[derive(Debug)]
-pub(crate) struct SastScanner;
+pub(crate) struct SastScanner(pub(crate) Option<SecurityModule>);
 
 #[async_trait]
 impl Scanner for SastScanner {
@@ -56,7 +60,7 @@ impl Scanner for SastScanner {
         Ok(format!("{} with languages", scan_sast::VERSION))
     }
 
-    async fn scan(&self, target: &Target, _: &Policy) -> Result<Report, JobError> {
+    async fn scan(&self, target: &Target, policy: &Policy) -> Result<Report, JobError> {
         let (range, is_whole) = (
             (target.base, target.commit),
             target.scope == Scope::DefaultBranch,
@@ -65,9 +69,26 @@ impl Scanner for SastScanner {
             wanted: scan_sast::applies_to,
             max_bytes: MAX_SOURCE_BYTES,
         };
+        let clean = match self
+            .0
+            .as_ref()
+            .filter(|_| is_whole && target.base.is_none())
+        {
+            Some(module) => {
+                module
+                    .clean_files(target, &self.version(policy).await?)
+                    .await?
+            }
+            None => HashSet::new(),
+        };
+        let is_clean =
+            move |it: &TextFile| clean.contains(&it.path) && it.require_handwritten().is_ok();
         let scan = target.view.run_with_timeout(SCAN_TIMEOUT, move |services| {
             let mut report = Report::default();
             let walk = walk_changes(services, range, selection, |change| {
+                if change.new.as_ref().is_some_and(&is_clean) {
+                    return;
+                }
                 match weaknesses(&change, is_whole) {
                     Ok(findings) => report.findings.extend(findings),
                     Err(skipped) => {

@@ -34,7 +34,7 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("review", 1, "./dev clients web review", "e2e/review.test.js frontend/ui review/pages review/reviews"),
     suite("browser", 14, "./dev clients web browser", "e2e/browser.test.js e2e/browser.js e2e/pages.js e2e/server.js frontend"),
     suite("regions", 3, "./dev clients web regions", "e2e/regions.test.js devflow/src/commands/cluster_demo frontend/src/reads").needs("git-lfs skopeo pip"),
-    suite("disk", 5, "./dev clients web disk", "e2e/disk.test.js frontend/admin platform/blobs platform/resources registry/upstream"),
+    suite("disk", 9, "./dev clients web disk", "e2e/disk.test.js ci/artifacts frontend/admin platform/blobs platform/resources registry/upstream"),
     suite("identity", 3, "./dev clients web identity", "e2e/identity.test.js frontend/oauth frontend/passkeys"),
     suite("collaboration", 3, "./dev clients web collaboration", "e2e/collaboration.test.js review/merge review/pages tracker/pages"),
     suite("documents", 1, "./dev clients web documents", "e2e/documents.test.js frontend/documents frontend/markup frontend/renderers"),

@@ -1,4 +1,4 @@
-//! Watches the free space of the storage nodes. When it is low, it collects garbage, then evicts content of remotes.
+//! Watches the free space of the storage nodes. When it is low, it collects garbage, then evicts cached content.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,6 +8,7 @@ use frontend_core::AppState;
 use frontend_core::cluster::ClusterSource;
 use frontend_core::error::error_chain;
 use platform_blobs::limits::SHORT_GRACE;
+use platform_db::DbError;
 use platform_jobs::{JobError, Progress};
 use tokio::sync::Notify;
 
@@ -21,11 +22,22 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(3600);
 /// How long the other frontends of a cluster may still serve a released file from their memory.
 const CLUSTER_GRACE: Duration = Duration::from_secs(60);
 
-/// How long one frontend's attempt keeps the others from starting theirs.
+/// The lease by which one frontend's attempt keeps the others from starting theirs, and its duration.
+const RECLAIMING: &str = "reclaim";
 const LEASE: Duration = Duration::from_secs(300);
+
+/// The shared leases by which a frontend announces a collection, and the others answer that they receive uploads.
+const COLLECTING: &str = "collecting";
+const UPLOADING: &str = "uploading";
+
+/// The time between two renewals of those leases, which last three times as long.
+const RENEWAL: Duration = Duration::from_secs(10);
 
 /// The most seconds that a collection waits for uploads, which it could make fail; and the same on a full disk.
 const UPLOAD_WAIT_SECONDS: (u32, u32) = (1800, 60);
+
+/// The same for the uploads of other frontends, which on a busy site never pause together.
+const OTHERS_WAIT_SECONDS: u32 = 300;
 
 /// The least time between two attempts after deletions.
 const MIN_INTERVAL: Duration = Duration::from_secs(30);
@@ -75,6 +87,38 @@ impl Reclaimer {
 
     /// Runs until it is dropped.
     pub(crate) async fn run(&self, cluster: &dyn ClusterSource) {
+        tokio::join!(self.watch(cluster), self.renew_leases());
+    }
+
+    fn has_uploads(&self) -> bool {
+        !self.state.pushes.is_idle() || self.state.forge.blobs.is_writing()
+    }
+
+    async fn renew_leases(&self) {
+        let state = &self.state;
+        if state.config.is_beside_node {
+            return;
+        }
+        loop {
+            state.runtime.clock.sleep(RENEWAL).await;
+            let renew = async {
+                let leases = &state.forge.leases;
+                if self.is_running() {
+                    leases.share(COLLECTING, 3 * RENEWAL).await?;
+                    leases.take(RECLAIMING, LEASE).await?;
+                }
+                if self.has_uploads() && leases.is_shared_by_another(COLLECTING).await? {
+                    leases.share(UPLOADING, 3 * RENEWAL).await?;
+                }
+                Ok::<_, DbError>(())
+            };
+            if let Err(error) = renew.await {
+                tracing::debug!(%error, "cannot coordinate uploads with garbage collection");
+            }
+        }
+    }
+
+    async fn watch(&self, cluster: &dyn ClusterSource) {
         let (state, clock) = (&self.state, &self.state.runtime.clock);
         let interval = if state.config.is_beside_node {
             LOCAL_INTERVAL
@@ -161,7 +205,7 @@ impl Reclaimer {
             || room.is_full() && state.space.take_deletions()
             || state.forge.blobs.released().await?.0 > (room.bytes / 2).max(1 << 20);
         Ok(may_gain
-            && (state.config.is_beside_node || state.forge.leases.take("reclaim", LEASE).await?))
+            && (state.config.is_beside_node || state.forge.leases.take(RECLAIMING, LEASE).await?))
     }
 
     /// Returns whether there is enough room, or else whether another round may evict more.
@@ -174,9 +218,11 @@ impl Reclaimer {
         let Some(room) = self.measure(cluster).await.filter(|it| it.bytes < it.low) else {
             return Ok(true);
         };
-        let mut evicted = 0;
+        let (wanted, mut evicted) = (2 * room.low - room.bytes, 0);
         for source in self.state.space.sources().into_iter().filter(|_| may_evict) {
-            evicted += source.evict(2 * room.low - room.bytes).await?;
+            if evicted < wanted {
+                evicted += source.evict(wanted - evicted).await?;
+            }
         }
         if evicted == 0 {
             tracing::warn!(
@@ -210,7 +256,9 @@ impl Reclaimer {
         state.runtime.clock.sleep(grace + second).await;
         let (longest, when_full) = UPLOAD_WAIT_SECONDS;
         for waited in 1..longest {
-            if state.pushes.is_idle() && !state.forge.blobs.is_writing()
+            if !self.has_uploads()
+                && (waited > OTHERS_WAIT_SECONDS
+                    || !state.forge.leases.is_shared_by_another(UPLOADING).await?)
                 || waited % when_full == 0 && self.measure(cluster).await.is_some_and(Room::is_full)
             {
                 break;

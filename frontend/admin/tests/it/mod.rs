@@ -9,5 +9,6 @@ mod membership;
 mod pages;
 mod policies;
 mod quotas;
+mod reclaim;
 mod reserved_names;
 mod rest;

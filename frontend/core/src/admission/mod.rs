@@ -16,6 +16,7 @@ mod metrics;
 mod permit;
 mod queue;
 mod rate;
+mod slots;
 mod tenant;
 
 pub use claim::Claim;
@@ -26,4 +27,5 @@ pub use permit::Admission;
 pub use permit::Permit;
 pub(crate) use queue::Limits;
 pub use rate::{RateLimited, RateLimits, RateLimitsConfig, RateStatus};
+pub use slots::Slots;
 pub use tenant::Tenant;

@@ -143,6 +143,30 @@ impl Admission {
         permit.map_err(|reason| self.refuse(tenant, reason))
     }
 
+    /// Admits a claim at once if its tenant holds less than is free. Nothing may wait in such a pool.
+    pub(super) fn try_enter(&self, claim: Claim) -> Option<Permit> {
+        let mut state = self.lock();
+        if !state.queue.holds_less_than_is_free(claim.tenant) {
+            return None;
+        }
+        let ticket = state.queue.arrive(claim, self.clock.monotonic());
+        state.admit();
+        state
+            .queue
+            .give_up(claim.tenant, ticket)
+            .is_none()
+            .then(|| self.permit(claim))
+    }
+
+    fn permit(&self, claim: Claim) -> Permit {
+        self.metrics.working.inc();
+        Permit {
+            admission: self.clone(),
+            claim,
+            is_lent: false,
+        }
+    }
+
     fn refuse(&self, tenant: Tenant, reason: AdmissionError) -> AdmissionError {
         self.metrics.refused(reason);
         if let Some(scheduler) = &self.lock().queue.scheduler {
@@ -279,12 +303,7 @@ impl QueueEntry<'_> {
     /// Turns the entry into a permit.
     fn permit(&mut self) -> Permit {
         self.is_over = true;
-        self.admission.metrics.working.inc();
-        Permit {
-            admission: self.admission.clone(),
-            claim: self.claim,
-            is_lent: false,
-        }
+        self.admission.permit(self.claim)
     }
 
     /// Leaves the queue, unless the request has just been admitted.

@@ -106,7 +106,11 @@ impl Tenant {
 
     /// Returns the tenant of the running request or job.
     pub(super) fn current() -> Self {
-        Self::program(Identity::User(AccountId(Work::current_tenant().0)))
+        Self::with_id(Work::current_tenant())
+    }
+
+    pub(super) fn with_id(id: TenantId) -> Self {
+        Self::program(Identity::User(AccountId(id.0)))
     }
 
     /// Returns the party that is charged.

@@ -306,3 +306,34 @@ async fn an_empty_remote_deletes_nothing() {
     assert!(text(&world.synced(PULL).await["last_warning"]).contains("remote is empty"));
     assert!(world.are_same("source", "copy").await);
 }
+
+#[tokio::test]
+async fn an_owner_whose_syncs_hang_delays_no_other() {
+    let world = World::start().await;
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let remote =
+        |number: u32| json!({ "remote_address": format!("http://{address}/{number}.git") });
+    for number in 0..10 {
+        world.add_push_mirror(remote(number)).await;
+    }
+    world
+        .api("POST /repos/alice/source/push_mirrors-sync", json!({}), 200)
+        .await;
+    world.forge.run_jobs().await;
+    assert_eq!(world.count("mirrors WHERE busy_until > 0").await, 8);
+    let (forge, path) = (&world.forge, PULL.replace("alice", "bob"));
+    forge.user("bob").await;
+    api::send(
+        forge,
+        "bob",
+        "POST /user/repos",
+        json!({ "name": "copy" }),
+        201,
+    )
+    .await;
+    api::send(forge, "bob", &format!("PUT {path}"), remote(10), 200).await;
+    forge.run_jobs().await;
+    let mirror = api::call(forge, "bob", &format!("GET {path}"), 200).await;
+    assert_eq!(mirror.json()["status"], "running");
+}

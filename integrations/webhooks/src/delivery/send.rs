@@ -11,6 +11,7 @@ use futures_util::future::join_all;
 use platform_db::{Batch, DbError, Guard, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use platform_outbound::HttpError;
+use platform_resources::Work;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -34,6 +35,12 @@ pub(crate) struct Deliver {
 impl Job for Deliver {
     const NAME: &'static str = "webhook.deliver";
 
+    fn owner(&self) -> Option<Statement> {
+        let select = "SELECT coalesce(r.owner_id, w.holder_id) FROM webhooks w \
+             LEFT JOIN repositories r ON r.id = w.holder_id AND w.scope = 'repository' WHERE w.id = $1";
+        Some(sql!(select, self.hook))
+    }
+
     fn dedup_key(&self) -> Option<String> {
         Some(self.hook.to_string())
     }
@@ -50,7 +57,7 @@ pub(crate) async fn deliver(webhooks: WebhooksModule, job: Deliver) -> Result<Pr
         return Ok(Progress::Done);
     };
     let wait = next.max(hook.busy_until).since(db.now());
-    let permit = Arc::clone(&webhooks.senders).try_acquire_owned().ok();
+    let permit = webhooks.senders.try_take(Work::current_tenant());
     let mut batch = Batch::new();
     let Some(permit) = permit.filter(|_| wait.is_zero()) else {
         let delay = if wait.is_zero() { BUSY_PAUSE } else { wait };

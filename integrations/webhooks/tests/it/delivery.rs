@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use domain::secrets::{EncryptionKey, Keyring};
+use platform_testkit::api;
 use serde_json::json;
 
 use crate::integrations_webhooks::{HOOKS, World, assert_fields};
@@ -239,4 +240,41 @@ async fn an_event_waits_for_the_configured_delay() {
         world.clock.advance(Duration::from_secs(seconds));
     }
     world.expect(&["push refs/heads/main"]).await;
+}
+
+#[tokio::test]
+async fn an_owner_with_many_silent_targets_delays_no_other() {
+    let world = World::start().await;
+    let add = async |user: &str, name: &str, path: &str, count: usize| {
+        let send = async |line: &str, body, status| {
+            api::send(&world.forge, user, line, body, status).await
+        };
+        send("POST /user/repos", json!({ "name": name }), 201).await;
+        let config = json!({ "url": format!("{}{path}", world.sink.url) });
+        let hook =
+            json!({ "type": "gitea", "active": true, "events": ["issues"], "config": config });
+        for _ in 0..count {
+            send(
+                &format!("POST /repos/{user}/{name}/hooks"),
+                hook.clone(),
+                201,
+            )
+            .await;
+        }
+        send(
+            &format!("POST /repos/{user}/{name}/issues"),
+            json!({ "title": "Event" }),
+            201,
+        )
+        .await;
+    };
+    let received = || world.sink.received.lock().unwrap().len();
+    for name in ["first", "second", "third"] {
+        add("alice", name, "/slow", 43).await;
+    }
+    world.wait_until(async || received() == 128).await;
+    world.forge.user("neighbour").await;
+    add("neighbour", "other", "/fast", 1).await;
+    world.wait_until(async || received() == 129).await;
+    assert_eq!(world.sink.received.lock().unwrap()[128].path, "/fast");
 }

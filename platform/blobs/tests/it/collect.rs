@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
-use platform_blobs::limits::COLLECT_BATCH;
+use platform_blobs::limits::{COLLECT_BATCH, SHORT_GRACE};
 use platform_blobs::{BlobError, Config};
 use platform_db::Commits;
 use platform_jobs::{Registry, Schedule, Worker};
@@ -179,4 +179,19 @@ async fn the_cron_job_collects_on_the_configured_schedule() {
     worker.run_until_idle().await.unwrap();
     assert_eq!(metrics.collected.get(), 1);
     world.assert_empty().await;
+}
+
+#[tokio::test]
+async fn an_urgent_collection_spares_a_released_blob_that_is_uploaded_again() {
+    let (world, again) = (World::new().await, content(1, 1000));
+    for content in [&again, &content(2, 1000)] {
+        let blob = world.store(content, "a").await.unwrap();
+        world.unlink(&blob, "a").await;
+    }
+    let staged = world.stage(&again).await.unwrap();
+    world.clock.advance(2 * SHORT_GRACE);
+    let collected = world.blobs.collect_released(SHORT_GRACE).await;
+    assert_eq!(collected.unwrap().blobs, 1);
+    world.db.execute(staged.attach(&holder("b"))).await.unwrap();
+    assert_eq!(world.fetch(&staged.blob).await, Ok(again));
 }

@@ -9,3 +9,4 @@ mod serve;
 mod sessions;
 mod store;
 mod world;
+mod written;

@@ -208,9 +208,9 @@ impl Registry {
                 continue;
             };
             let hashes = [
-                // Large generic files get their SHA-512 on first request.
+                // Large files may get these two on first request.
                 (&file.sha512, &blob.sha512.clone().or(file.sha512.clone())),
-                (&file.sha1, &blob.sha1),
+                (&file.sha1, &blob.sha1.clone().or(file.sha1.clone())),
                 (&file.md5, &blob.md5),
             ];
             if file.size != blob.size

@@ -54,7 +54,7 @@ pub(crate) async fn receive_xorb(context: &Context, repo: &Repo, hash: &str) -> 
 /// `POST /v1/shards`. It returns once the files are stored. A repeated request skips those that are.
 pub(crate) async fn receive_shard(context: &Context, repo: &Repo) -> Outcome {
     repo.open(context).await?;
-    let body = context.upload_at_most(MAX_SHARD_BYTES).await?;
+    let body = context.envelope(MAX_SHARD_BYTES).await?;
     let files = context
         .blocking(move || shard::parse(body.reader()))
         .await?;

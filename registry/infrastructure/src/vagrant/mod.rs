@@ -12,7 +12,7 @@ use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use registry_common::file_names::{is_name, is_plain};
 use registry_protocol::{
-    Context, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, DigestSet, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream,
 };
 use serde_json::json;
 
@@ -44,6 +44,10 @@ impl Format for Vagrant {
 
     fn ignores_case(&self) -> bool {
         true
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::SHA512
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -5,7 +5,8 @@ use std::io::{BufRead, Read};
 
 use registry_common::parse::{self, Links, MAX_MANIFEST_BYTES};
 use registry_protocol::{
-    Dependency, Details, Error, OrInvalid, Publication, PublishedFile, Result, Site, Upload,
+    Dependency, Details, DigestSet, Error, OrInvalid, Publication, PublishedFile, Result, Site,
+    Upload,
 };
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -167,7 +168,11 @@ fn split(body: &Upload) -> Result<(Announcement, Upload)> {
     }
     let mut json = vec![0; json_length as usize];
     reader.read_exact(&mut json).ok().or_invalid(SHORT)?;
-    let archive = body.slice(json_length + 8, read_length(&mut reader)?)?;
+    let archive = body.slice(
+        json_length + 8,
+        read_length(&mut reader)?,
+        DigestSet::SHA256,
+    )?;
     if json_length + 8 + archive.size() < body.size() {
         return Err(Error::invalid("the request body continues after the crate"));
     }

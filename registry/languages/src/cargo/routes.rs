@@ -46,7 +46,7 @@ async fn api(context: &Context, path: &[&str]) -> Result<Response> {
         }
         ("GET", []) => search(context).await?,
         ("PUT", ["new"]) => {
-            let (body, site) = (context.upload().await?, context.site().clone());
+            let (body, site) = (context.envelope(u64::MAX).await?, context.site().clone());
             let parse = move || manifest::parse_publish(&body, &site);
             context.publish(context.blocking(parse).await?).await?;
             json!({"ok": true})

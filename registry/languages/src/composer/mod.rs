@@ -13,7 +13,8 @@ use async_trait::async_trait;
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_protocol::{
-    Context, Error, Format, Inspector, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, DigestSet, Error, Format, Inspector, Instruction, PackageIndex, Result, Setup,
+    Upstream,
 };
 use serde_json::json;
 
@@ -33,6 +34,10 @@ impl Format for Composer {
     fn canonical_name(&self, name: &str) -> Result<String> {
         let name = name.to_ascii_lowercase();
         package::check_name(&name).map(|()| name)
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::SHA1
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

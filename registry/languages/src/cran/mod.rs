@@ -10,7 +10,9 @@ use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_protocol::{Context, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+use registry_protocol::{
+    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+};
 
 const CRAN: &str = "https://cloud.r-project.org";
 
@@ -34,6 +36,10 @@ impl Format for Cran {
 
     fn canonical_name(&self, name: &str) -> Result<String> {
         names::check_name(name)
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::MD5
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

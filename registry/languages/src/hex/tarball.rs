@@ -5,8 +5,8 @@ use std::io::{self, BufRead, Read};
 use registry_common::file_names::is_plain;
 use registry_common::parse::{Links, decode, read_tar, to_metadata, unpack_limit};
 use registry_protocol::{
-    Dependency, Details, Error, Format, OrInvalid, Property, Publication, PublishedFile, Result,
-    Upload,
+    Dependency, Details, DigestSet, Error, Format, OrInvalid, Property, Publication, PublishedFile,
+    Result, Upload,
 };
 use serde_json::Value;
 use sha2::{Digest, Sha256};
@@ -79,7 +79,8 @@ fn members(upload: &Upload) -> Result<[Upload; 4]> {
         let position = (MEMBERS.iter()).position(|it| *entry.path_bytes() == *it.as_bytes());
         let is_new = |at: &usize| found[*at].is_none() && entry.header().entry_type().is_file();
         let position = position.filter(is_new).or_invalid(&rule)?;
-        found[position] = Some(upload.slice(entry.raw_file_position(), entry.size())?);
+        found[position] =
+            Some(upload.slice(entry.raw_file_position(), entry.size(), DigestSet::NONE)?);
     }
     let found = Vec::from_iter(found.into_iter().flatten());
     found.try_into().ok().or_invalid(&rule)

@@ -14,8 +14,8 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    BuildFile, Context, Error, Fetch, Format, Inspector, Instruction, PackageIndex, Result, Setup,
-    Upstream,
+    BuildFile, Context, DigestSet, Error, Fetch, Format, Inspector, Instruction, PackageIndex,
+    Result, Setup, Upstream,
 };
 
 use self::layout::{METADATA_FILE, Resource};
@@ -44,6 +44,10 @@ impl Format for Maven {
                 "{name:?} is not a valid group:artifact"
             ))),
         }
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::CHECKSUMS
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -23,8 +23,8 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use registry_common::parse::compare_semver;
 use registry_protocol::{
-    Context, Error, Format, Inspector, Instruction, PackageIndex, Result, Setup, Upstream,
-    VersionState,
+    Context, DigestSet, Error, Format, Inspector, Instruction, PackageIndex, Result, Setup,
+    Upstream, VersionState,
 };
 
 #[derive(Debug)]
@@ -42,6 +42,10 @@ impl Format for Npm {
 
     fn canonical_name(&self, name: &str) -> Result<String> {
         names::check_name(name).map(|()| name.to_owned())
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::SHA512 | DigestSet::SHA1
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -10,7 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::{StatusCode, header};
 use registry_common::parse::to_metadata;
 use registry_protocol::{
-    Context, Error, OrInvalid, Publication, PublishedFile, Result, Upload, VersionState,
+    Context, Error, Format, OrInvalid, Publication, PublishedFile, Result, Upload, VersionState,
     VisibilitySetting,
 };
 use serde::Deserialize;
@@ -65,7 +65,7 @@ enum Change {
 /// Publishes or edits. `revision` is that of a `/-rev/` path.
 pub(super) async fn put(context: &Context, name: &str, revision: Option<&str>) -> Result<Response> {
     context.check_write(name).await?;
-    let upload = context.upload_at_most(MAX_REQUEST_BYTES).await?;
+    let upload = context.envelope(MAX_REQUEST_BYTES).await?;
     let (package, user) = (name.to_owned(), context.user_name()?.to_owned());
     let change = context.blocking(move || parse(&package, &user, &upload));
     let mut new = match change.await? {
@@ -203,7 +203,7 @@ fn attachments(all: &BTreeMap<String, Attachment<'_>>) -> Result<(Upload, Option
             if !bytes.starts_with(&[0x1f, 0x8b]) {
                 return Err(Error::invalid("the tarball is not compressed with gzip"));
             }
-            tarball = Some(Upload::from_bytes(bytes));
+            tarball = Some(Upload::with_hashes(bytes.into(), super::Npm.checksums()));
         } else if name.ends_with(".sigstore") && provenance.is_none() {
             provenance = Some(Upload::from_bytes(attachment.data.to_string()));
         } else {

@@ -7,7 +7,8 @@ use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use registry_common::parse::from_metadata;
 use registry_protocol::{
-    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
+    Context, DigestSet, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    VersionState,
 };
 
 use super::manifest::Manifest;
@@ -69,6 +70,10 @@ impl Format for Chocolatey {
 
     fn ignores_case(&self) -> bool {
         true
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::SHA512
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -18,8 +18,8 @@ use async_trait::async_trait;
 use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use registry_protocol::{
-    Context, Error, Format, Freshness, Inspector, Instruction, Package, PackageIndex, Release,
-    Result, Setup, Upstream, VersionState,
+    Context, DigestSet, Error, Format, Freshness, Inspector, Instruction, Package, PackageIndex,
+    Release, Result, Setup, Upstream, VersionState,
 };
 
 pub(crate) use self::chocolatey::Chocolatey;
@@ -44,6 +44,10 @@ impl Format for NuGet {
 
     fn ignores_case(&self) -> bool {
         true
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::SHA512
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -13,7 +13,8 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    Context, Format, Inspector, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
+    Context, DigestSet, Format, Inspector, Instruction, PackageIndex, Result, Setup, Upstream,
+    VersionState,
 };
 
 use names::parse_version;
@@ -37,6 +38,10 @@ impl Format for PyPi {
 
     fn canonical_name(&self, name: &str) -> Result<String> {
         names::normalize(name)
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::MD5
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -42,7 +42,7 @@ async fn publish(context: &Context) -> Result<Response> {
         && let Some(file) = (package.releases[at].files.iter()).find(|it| parse(&it.name) == new)
     {
         let sent = &publication.files[0];
-        if sent.name != file.name || sent.upload.verify(&file.checksums).is_err() {
+        if sent.name != file.name || sent.upload.checksums().sha256 != file.checksums.sha256 {
             return Err(Error::conflict(format!(
                 "the file {} already exists; a version has one source distribution, and one wheel for \
                  each set of tags",

@@ -6,7 +6,7 @@ use std::io::Read;
 use registry_common::file_names::{MAX_VERSION_BYTES, check_name};
 use registry_common::parse::{self, Links, MAX_MANIFEST_BYTES};
 use registry_protocol::{
-    Dependency, Details, Error, OrInvalid, Publication, PublishedFile, Result, Upload,
+    Dependency, Details, DigestSet, Error, OrInvalid, Publication, PublishedFile, Result, Upload,
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -148,7 +148,8 @@ impl Members {
                 let message = format!("the gem has an unexpected or repeated entry {name:?}");
                 return Err(Error::invalid(message));
             }
-            let content = gem.slice(entry.raw_file_position(), entry.size());
+            let kinds = DigestSet::SHA1 | DigestSet::SHA256 | DigestSet::SHA512;
+            let content = gem.slice(entry.raw_file_position(), entry.size(), kinds);
             members.insert(name, content.ok().or_invalid("the gem is cut short")?);
         }
         Ok(Self(members))

@@ -19,7 +19,7 @@ use registry_core::{OwnerAccess, Package, RegistryError, VersionId};
 use serde::Deserialize;
 
 use super::{PackageRecord, Writer, padding};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::module::Lifecycle;
 use crate::selection::Selection;
 
@@ -33,6 +33,8 @@ pub(crate) struct ExportQuery {
     pub(crate) package_type: String,
     /// Patterns of package names, separated by spaces or commas. `*` matches any text.
     pub(crate) name: String,
+    /// Leaves out the images that the owner's policies refuse. By default, one of them fails the export.
+    skip_refused: bool,
 }
 
 /// A part of the bundle that is still to be sent. Each step may expand into further ones.
@@ -48,6 +50,7 @@ enum Step {
 struct Export {
     service: Arc<Lifecycle>,
     selection: Selection,
+    skips_refused: bool,
     writer: Writer,
     steps: VecDeque<Step>,
     /// The content of the current package that the bundle has.
@@ -75,10 +78,14 @@ impl Lifecycle {
             .fetches
             .enter(Tenant::of(viewer, peer), Cost::ONE)
             .await?;
+        if !query.skip_refused {
+            self.check_none_refused(&selection).await?;
+        }
         let mut writer = Writer::default();
         let export = Export {
             steps: VecDeque::from([Step::Bytes(writer.start()), Step::Packages(0)]),
             service: self,
+            skips_refused: query.skip_refused,
             written: HashSet::new(),
             selection,
             writer,
@@ -93,6 +100,43 @@ impl Lifecycle {
             (header::CONTENT_DISPOSITION, file),
         ];
         Ok((headers, permit.hold_while_streaming(&state.runtime, body)).into_response())
+    }
+
+    /// Finds a refusal while it can still be an error response.
+    async fn check_none_refused(&self, selection: &Selection) -> Result<()> {
+        let mut packages = self.packages_after(selection, 0).await?;
+        while let Some(last) = packages.last() {
+            for package in &packages {
+                if self.registry.is_gated(&package.key()).await? {
+                    self.exported_versions(package, false).await?;
+                }
+            }
+            packages = self.packages_after(selection, last.id.0).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the versions to export in order, and the names of those that are skipped.
+    async fn exported_versions(
+        &self,
+        package: &Package,
+        skips_refused: bool,
+    ) -> Result<(Vec<VersionId>, Vec<String>)> {
+        let outline = self.outline(package.id).await?;
+        let items = outline.with_parts(&outline.live());
+        let mut refused = self.refused(&package.key(), &items).await?;
+        let (mut exported, mut skipped) = (Vec::new(), Vec::new());
+        for item in items {
+            match refused.remove(&item.id) {
+                None => exported.push(item.id),
+                Some(_) if skips_refused => skipped.push(item.version.clone()),
+                Some(reason) => {
+                    let image = format!("{} {}", package.name, item.version);
+                    return Err(Error::NotExported { image, reason });
+                }
+            }
+        }
+        Ok((exported, skipped))
     }
 }
 
@@ -130,16 +174,19 @@ impl Export {
     async fn package(&mut self, package: &Package) -> Result<Vec<Step>> {
         // The aliases are read first, so that the outline has the versions that they name.
         let aliases = self.service.aliases(package.id).await?;
-        let outline = self.service.outline(package.id).await?;
+        let (versions, refused) = self
+            .service
+            .exported_versions(package, self.skips_refused)
+            .await?;
         let record = PackageRecord {
             package_type: package.package_type.clone(),
             name: package.name.clone(),
             visibility: package.visibility,
+            refused,
         };
         self.written.clear();
         let mut steps = vec![Step::Bytes(self.writer.package(&record))];
-        let items = outline.with_parts(&outline.live());
-        steps.extend(items.iter().map(|item| Step::Version(item.id)));
+        steps.extend(versions.into_iter().map(Step::Version));
         if !aliases.is_empty() {
             steps.push(Step::Bytes(self.writer.aliases(&aliases)));
         }

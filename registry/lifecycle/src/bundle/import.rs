@@ -73,7 +73,7 @@ impl Import<'_> {
             let path = self.reader.path.clone();
             match (&Vec::from_iter(path.split('/'))[..], &current) {
                 (["end.json"], _) => break,
-                ([_, "package.json"], _) => current = Some(self.reader.json().await?),
+                ([_, "package.json"], _) => current = Some(self.read_package().await?),
                 ([_, "blobs", digest], Some(package)) => {
                     Box::pin(self.blob(package, digest, size)).await?
                 }
@@ -128,6 +128,15 @@ impl Import<'_> {
             }
         };
         Err(Error::Bundle(message))
+    }
+
+    async fn read_package(&mut self) -> Result<PackageRecord> {
+        let package: PackageRecord = self.reader.json().await?;
+        for version in &package.refused {
+            let error = invalid("version", "the source's policy kept it out of the bundle");
+            self.report.add(&package, version, Err(error))?;
+        }
+        Ok(package)
     }
 
     fn key(&self, package: &PackageRecord) -> Result<PackageKey> {

@@ -52,6 +52,9 @@ pub(crate) struct PackageRecord {
     pub(crate) name: String,
     /// The visibility in effect at the source.
     pub(crate) visibility: Visibility,
+    /// The versions and tags that the source's policy kept out of the bundle.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) refused: Vec<String>,
 }
 
 /// An item of `deletions.json`, which only replication writes.

@@ -74,6 +74,7 @@ async fn page(
         (Heading::section("Export").description("Download packages as one file, for a site without a network connection."))
         form.fields method="get" action={ (overview_path(access)) "/export" } {
             @for field in selection_fields(service, values) { (field) }
+            (values.checkbox("skip_refused", "Skip images that a policy refuses"))
             div.row.actions { (Button::submit("Download bundle").icon(icons::LuDownload)) }
         }
         (Heading::section("Import").description("Send a bundle with a token that has the scopes write:package and write:user."))

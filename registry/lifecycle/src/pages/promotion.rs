@@ -59,7 +59,7 @@ pub(super) async fn submit(
         Ok(promoted) => {
             let mut message = format!("{version} was promoted to {}.", promoted.owner);
             if !promoted.skipped_signatures.is_empty() {
-                message += " Its signatures there were kept instead of the source's.";
+                message += " Some signatures or attachments were left out: the target has its own, or a policy refuses them.";
             }
             return Ok(redirect(promoted.path).success(message).into_response());
         }

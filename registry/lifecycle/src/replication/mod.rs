@@ -5,6 +5,7 @@
 
 mod push;
 mod target;
+mod withheld;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -130,7 +131,7 @@ impl Settings for Replication {
     }
 }
 
-/// A version or tag that the target did not accept.
+/// A version or tag that the target did not accept, or that a policy here withholds.
 #[derive(Debug, Serialize, Deserialize, utoipa::ToSchema)]
 #[schema(as = PackageReplicationProblem)]
 pub(crate) struct Rejected {
@@ -141,7 +142,7 @@ pub(crate) struct Rejected {
     pub(crate) name: String,
     /// The version or tag.
     pub(crate) version: String,
-    /// The cause, as the target states it.
+    /// The cause.
     pub(crate) message: String,
 }
 
@@ -184,7 +185,12 @@ impl Replicate {
         };
         let (db, mut status, mut batch) = (&service.db, rule.status.clone(), Batch::new());
         let progress = match Box::pin(service.push(&rule, &mut status)).await {
-            Ok(progress) => progress,
+            Ok(progress) => {
+                if let Some(time) = status.recheck.filter(|_| progress == Progress::Done) {
+                    job.enqueue_after(db, &mut batch, time.since(db.now()))?;
+                }
+                progress
+            }
             // The queue's own retries would end, and a corrected token could not bring them forward.
             Err(error) => {
                 let delay = MIN_RETRY.saturating_mul(2_u32.saturating_pow(status.failures));
@@ -196,6 +202,8 @@ impl Replicate {
         };
         if status != rule.status {
             batch.push(write_status(rule.id, &status));
+        }
+        if !batch.is_empty() {
             db.execute(batch).await?;
         }
         Ok(progress)

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use http::StatusCode;
 use platform_blobs::Blob;
-use platform_db::{Batch, SqlBuilder, Statement, sql};
+use platform_db::{SqlBuilder, Statement, sql};
 use platform_jobs::Progress;
 use registry_core::query::{JOIN_REPOSITORY, VISIBILITY};
 use registry_core::{PackageId, VersionRecord, Visibility};
@@ -19,6 +19,7 @@ use crate::limits::{
 };
 use crate::module::Lifecycle;
 use crate::outline::{Item, Outline};
+use crate::refusal::Refused;
 use crate::rules::{Rule, Status, one_line};
 use crate::selection::Selection;
 
@@ -26,12 +27,12 @@ use crate::selection::Selection;
 const SENT: &str = "rule_id = $1 AND package_id = $2";
 
 /// The fingerprints of the versions that were sent, and whether the target accepted them.
-type Sent = BTreeMap<String, (String, bool)>;
+pub(super) type Sent = BTreeMap<String, (String, bool)>;
 
-struct Push<'a> {
-    service: &'a Lifecycle,
-    rule: &'a Rule<Replication>,
-    status: &'a mut Status,
+pub(super) struct Push<'a> {
+    pub(super) service: &'a Lifecycle,
+    pub(super) rule: &'a Rule<Replication>,
+    pub(super) status: &'a mut Status,
     target: Target<'a>,
     deadline: Timestamp,
 }
@@ -60,6 +61,7 @@ impl Lifecycle {
         if is_in_doubt {
             push.target.import(|_| Vec::new()).await?;
         }
+        push.recheck_withheld().await?;
         // Deletions come first, because a new package may have the name of a deleted one.
         let has_worked =
             push.deleted_packages(&selection).await? || push.changed_packages(&selection).await?;
@@ -101,6 +103,7 @@ impl Push<'_> {
                     package_type,
                     name,
                     visibility: Visibility::Private,
+                    refused: Vec::new(),
                 };
                 self.send_deletions(
                     &package,
@@ -150,6 +153,7 @@ impl Push<'_> {
                 package_type,
                 name,
                 visibility,
+                refused: Vec::new(),
             };
             if !Box::pin(self.package(id, &package)).await? {
                 break;
@@ -169,9 +173,15 @@ impl Push<'_> {
             sent.get(&item.version)
                 .is_none_or(|(old, _)| *old != item.fingerprint())
         });
-        let items = outline.with_parts(&changed);
+        let mut items = outline.with_parts(&changed);
+        let started = self.service.db.now();
+        let refused = self.withhold((id, package), &mut items, &sent).await?;
+        // Otherwise judging a large package could use up every run.
+        self.deadline = self.deadline.plus(self.service.db.now().since(started));
         for items in items.chunks(VERSIONS_PER_REQUEST) {
-            if self.is_out_of_time() || !Box::pin(self.versions(id, package, items)).await? {
+            if self.is_out_of_time()
+                || !Box::pin(self.versions(id, package, items, &refused)).await?
+            {
                 return Ok(false);
             }
         }
@@ -185,19 +195,26 @@ impl Push<'_> {
         let deleted = deleted_versions(&outline, &sent, self.service.db.now());
         for deleted in deleted.chunks(VERSIONS_PER_REQUEST) {
             let mut deletions = Vec::new();
-            let mut forget = Batch::new();
             for (version, time) in deleted {
-                let delete =
-                    format!("DELETE FROM registry_sent_versions WHERE {SENT} AND version = $3");
-                forget.push(sql!(delete, self.rule.id, id, version));
                 if self.rule.settings.deletions && sent[version].1 {
                     let (version, time) = (Some(version.clone()), *time);
                     deletions.push(Deletion { version, time });
                 }
             }
+            let mut problems = Vec::new();
             if !deletions.is_empty() {
-                self.send_deletions(package, &deletions).await?;
+                problems = self.send_deletions(package, &deletions).await?.problems;
             }
+            // A withheld tag may still point at a version there, so its deletion is sent again later.
+            problems.retain(|it| is_lasting(it) && !refused.is_empty());
+            let done = deleted
+                .iter()
+                .map(|it| &it.0)
+                .filter(|version| problems.iter().all(|it| it.version != **version));
+            let forget = format!("DELETE FROM registry_sent_versions WHERE {SENT}");
+            let forget = SqlBuilder::new(sql!(forget, self.rule.id, id))
+                .push_in("AND version", done)
+                .build();
             self.service.db.execute(forget).await?;
         }
         Ok(true)
@@ -233,13 +250,13 @@ impl Push<'_> {
         &mut self,
         package: &PackageRecord,
         deletions: &[Deletion],
-    ) -> Result<()> {
+    ) -> Result<Report> {
         let report = self
             .target
             .import(|it| vec![it.package(package), it.deletions(deletions)])
             .await?;
         self.note(package, &report);
-        Ok(())
+        Ok(report)
     }
 
     async fn send_records(
@@ -262,6 +279,7 @@ impl Push<'_> {
         id: PackageId,
         package: &PackageRecord,
         items: &[&Item],
+        refused: &Refused,
     ) -> Result<bool> {
         let (mut records, mut blobs, mut read) = (Vec::new(), HashMap::new(), Vec::new());
         for item in items {
@@ -269,6 +287,7 @@ impl Push<'_> {
                 blobs.extend(
                     content
                         .into_iter()
+                        .filter(|_| !refused.contains_key(&item.id))
                         .map(|blob| (blob.digest.to_string(), blob)),
                 );
                 records.push(record);

@@ -63,6 +63,14 @@ pub(super) async fn download(
         download.blob(),
         Tenant::of(&packages.viewer, Peer::of(&parts.extensions)),
     );
+    let key = packages.key(&path.owner, &path.package_type, &path.name)?;
+    let refusals = packages
+        .registry()
+        .refusals(&key, &[&download.version])
+        .await?;
+    if let Some(reason) = refusals.into_values().next() {
+        return Err(ApiError::new(StatusCode::FORBIDDEN, reason));
+    }
     let permit = state
         .fetches
         .enter(tenant, Cost::of_fetch(Some(blob.size)))

@@ -15,6 +15,7 @@ use frontend_ui::format::{byte_size, number};
 use frontend_ui::icons;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
+use futures_util::future::{Either, select};
 use maud::{Markup, html};
 use platform_db::Slice;
 use registry_core::pages::{RecentDownloads, badges, owner_path, state_badge, version_path};
@@ -24,7 +25,7 @@ use registry_core::{
 };
 use serde::Deserialize;
 
-use crate::limits::VERSION_ITEMS;
+use crate::limits::{CHECKSUM_WAIT, VERSION_ITEMS};
 use crate::packages::Packages;
 use crate::pages::properties;
 use crate::pages::readme::web_address;
@@ -95,6 +96,29 @@ async fn with_files(
     (whole.map(Some)).map_err(|error| ApiError::new(error.status, error.message))
 }
 
+/// Reads a version's files with all checksums that can be had soon. The others appear on a later visit.
+async fn with_checksums(
+    registry: &Registry,
+    access: &Authorized<Read>,
+    index: &Index,
+    release: &Release,
+) -> Result<Arc<Release>, RegistryError> {
+    let version = registry.version(access, &release.version).await?;
+    let (complete, timeout) = (
+        registry.complete_checksums(&version),
+        registry.state.runtime.clock.sleep(CHECKSUM_WAIT),
+    );
+    if let Either::Left((result, _)) = select(complete, timeout).await {
+        result?;
+    }
+    let head = index.package.head().ok_or(RegistryError::VersionNotFound)?;
+    let files = registry.read_files(head, &release.version).await?;
+    Ok(Arc::new(Release {
+        files,
+        ..release.clone()
+    }))
+}
+
 /// Returns the name in `Name <email> (url)`.
 fn author_name(author: &str) -> &str {
     let end = [" <", " (http"]
@@ -128,18 +152,19 @@ pub(super) async fn show(
             package.path(),
         ),
     };
-    let release = with_files(&packages, index, release).await?;
+    let requested = visitor.query("tab").unwrap_or_default();
+    let shows_files = requested == Tab::Files.name();
+    let release = match release.filter(|it| shows_files && !it.files.is_empty()) {
+        Some(release) => Some(with_checksums(registry, &access, index, release).await?),
+        None => with_files(&packages, index, release).await?,
+    };
     let selected = match &release {
         Some(release) => Some(Selected::read(registry, &access, release).await?),
         None => None,
     };
     let offered = Tab::offered(selected.is_some(), access.may_write());
-    let requested = visitor.query("tab").unwrap_or_default();
-    let tab = offered
-        .iter()
-        .copied()
-        .find(|tab| tab.name() == requested)
-        .unwrap_or(offered[0]);
+    let tab = offered.iter().find(|tab| tab.name() == requested);
+    let tab = *tab.unwrap_or(&offered[0]);
     let slice = match tab {
         Tab::Dependents => Pager::new(&visitor).slice(),
         _ => Slice {

@@ -12,7 +12,9 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_common::distro::placed;
-use registry_protocol::{Context, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+use registry_protocol::{
+    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+};
 
 #[derive(Debug)]
 pub(crate) struct Arch;
@@ -33,6 +35,10 @@ impl Format for Arch {
 
     fn canonical_name(&self, name: &str) -> Result<String> {
         names::check_name(name)
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::MD5
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -18,7 +18,7 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    Context, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
+    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
 };
 
 #[derive(Debug)]
@@ -39,6 +39,10 @@ impl Format for Conan {
     }
 
     /// The revisions of a version are equal, so they stay in the order of their publishing.
+    fn checksums(&self) -> DigestSet {
+        DigestSet::SHA1 | DigestSet::MD5
+    }
+
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {
         version::compare(self.release_of(a), self.release_of(b))
     }

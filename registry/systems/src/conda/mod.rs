@@ -12,7 +12,9 @@ use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_protocol::{Context, Format, Instruction, PackageIndex, Result, Setup, Upstream};
+use registry_protocol::{
+    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+};
 
 #[derive(Debug)]
 pub(crate) struct Conda;
@@ -30,6 +32,10 @@ impl Format for Conda {
     fn canonical_name(&self, name: &str) -> Result<String> {
         name.split('/').try_for_each(names::check_name)?;
         Ok(name.to_owned())
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::MD5
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -13,7 +13,7 @@ use async_trait::async_trait;
 use axum::response::Response;
 use registry_common::distro::placed;
 use registry_protocol::{
-    Context, Format, Instruction, PackageIndex, Result, Setup, SystemInspector, Upstream,
+    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, SystemInspector, Upstream,
 };
 
 #[derive(Debug)]
@@ -35,6 +35,10 @@ impl Format for Debian {
 
     fn canonical_name(&self, name: &str) -> Result<String> {
         names::check_name(name).map(|()| name.to_owned())
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::CHECKSUMS
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -8,7 +8,7 @@ use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_protocol::{Context, Format, Instruction, Result, Setup};
+use registry_protocol::{Context, DigestSet, Format, Instruction, Result, Setup};
 
 use self::path::FilePath;
 
@@ -32,6 +32,10 @@ impl Format for Generic {
     fn canonical_name(&self, name: &str) -> Result<String> {
         name.split('/').try_for_each(path::check_segment)?;
         Ok(name.to_owned())
+    }
+
+    fn checksums(&self) -> DigestSet {
+        DigestSet::SHA1 | DigestSet::MD5
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

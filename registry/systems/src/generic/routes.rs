@@ -63,11 +63,7 @@ async fn upload(context: &Context, path: FilePath<'_>) -> Result<Response> {
     };
     let upload = match context.is_multipart() {
         true => distro::single(distro::receive(context).await?)?,
-        false => {
-            context
-                .upload_opaque(&path.name, context.header("x-checksum-sha512").is_some())
-                .await?
-        }
+        false => context.upload_opaque(&path.name).await?,
     };
     let announced = |name: &str| context.header(name).unwrap_or_default().to_owned();
     upload.verify(&Checksums {

@@ -7,6 +7,7 @@ mod dying;
 pub mod public;
 pub mod upstream;
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use domain::{User, Viewer};
@@ -73,6 +74,8 @@ async fn start_forge(
         let registry = Registry::new(state, config.clone());
         let upstreams = Upstreams::new(&registry, HttpClient::new(&outbound).unwrap());
         let server = PackageServer::new(&upstreams, formats);
+        // So every type's tests show that it can parse stored chunks, and declares the hashes that it uses.
+        server.small_upload_bytes.store(0, Ordering::Relaxed);
         slot.get_or_init(|| Arc::clone(&server));
         let packages: [Box<dyn Module>; _] = [
             Box::new(RegistryModule::new(&registry)),

@@ -96,6 +96,7 @@ macro_rules! shared_suite {
             a_frontend_that_dies_while_publishing_leaves_all_or_nothing
         );
         $crate::shared_suite!($fixture, $formats, regions: a_region_that_is_cut_off_serves_packages);
+        $crate::shared_suite!($fixture, $formats, space: other_checksums_are_computed_on_first_request);
         $crate::shared_suite!($fixture, $formats, fuzz: mutated_uploads_are_refused_or_served);
     };
     ($fixture:ty, $formats:expr, mutated_upstreams) => {

@@ -1,12 +1,14 @@
-//! The shared test of a remote that may not cache.
+//! The shared tests of what content costs in disk space and hashing.
 
 use platform_db::sql;
+use registry_protocol::{Upload, encode_segment};
 use registry_upstream::VirtualSettings;
+use serde_json::Value;
 
 use super::Fixture;
 use super::local::{WORD, offered, publish};
 use super::remote::connect;
-use crate::harness::{Formats, Harness, expect};
+use crate::harness::{Formats, Harness, base, expect};
 
 pub async fn a_remote_without_room_relays<F: Fixture>(formats: Formats) {
     let (h, upstream) = (Harness::start(formats).await, Harness::start(formats).await);
@@ -22,4 +24,27 @@ pub async fn a_remote_without_room_relays<F: Fixture>(formats: Formats) {
         content.len()
     );
     assert_eq!(h.forge.forge.db.fetch_one::<u64>(cached).await.unwrap(), 0);
+}
+
+pub async fn other_checksums_are_computed_on_first_request<F: Fixture>(formats: Formats) {
+    let h = Harness::start(formats).await;
+    let (_, content) = publish::<F>(&h, WORD, "1.0.0", "hashed").await;
+    let sums = Upload::from_bytes(content).checksums();
+    let index = async || {
+        let body = expect(200, h.get(&F::index(&base(F::TYPE), WORD)).await).body;
+        let text = String::from_utf8_lossy(&body);
+        [&sums.sha512, &sums.sha1, &sums.md5].map(|hash| text.contains(hash))
+    };
+    let announced = index().await;
+    let path = format!("/{}/files", encode_segment(&F::version("1.0.0")));
+    let files = h
+        .manage("GET", (F::TYPE, &F::name(WORD)), &path, Value::Null)
+        .await;
+    let files = expect(200, files).text();
+    for hash in [&sums.sha256, &sums.sha512, &sums.sha1, &sums.md5] {
+        assert!(files.contains(hash), "{hash} is missing from {files}");
+    }
+    // This renders the index again, now with all hashes at hand.
+    publish::<F>(&h, WORD, "0.9.0", "other").await;
+    assert_eq!(index().await, announced);
 }

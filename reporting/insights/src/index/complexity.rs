@@ -1,10 +1,12 @@
 //! Samples of complexity along the first parents of the default branch.
 //!
-//! A sample is derived from the nearest one that exists, by parsing only the files that differ.
+//! A sample is derived from the nearest one that exists, by parsing only the files that differ. A fork also uses its
+//! parent's samples of the commits that it has.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
+use domain::{DbError, RepositoryKey};
 use frontend_markup::text::decode_lossy;
 use git_id::ObjectId;
 use git_pack::{History, ReadError};
@@ -43,13 +45,11 @@ struct Sample {
 type Samples = BTreeMap<u64, Sample>;
 
 impl Index<'_> {
-    /// Adds missing samples, the latest first, and removes those that the history no longer has.
-    pub(super) async fn update_complexity(&self) -> Result<Outcome, JobError> {
-        let (key, today) = (self.repository, self.today);
+    async fn samples_of(&self, key: RepositoryKey) -> Result<Samples, DbError> {
         let query = "SELECT day, commit_id, functions, complex_functions, total FROM insight_complexity \
                      WHERE repository_id = $1";
         let rows: Vec<(u64, String, i64, i64, i64)> = self.db.fetch_all(sql!(query, key)).await?;
-        let stored = Samples::from_iter(rows.into_iter().filter_map(
+        Ok(Samples::from_iter(rows.into_iter().filter_map(
             |(day, commit, functions, complex_functions, total)| {
                 let commit = commit.parse().ok()?;
                 Some((
@@ -62,12 +62,22 @@ impl Index<'_> {
                     },
                 ))
             },
-        ));
+        )))
+    }
+
+    /// Adds missing samples, the latest first, and removes those that the history no longer has.
+    pub(super) async fn update_complexity(&self) -> Result<Outcome, JobError> {
+        let (key, today) = (self.repository, self.today);
+        let stored = self.samples_of(key).await?;
         let (mut samples, mut outcome) = (Samples::new(), Outcome::Complete);
         if let Some(tip) = self.view.refs().head_id() {
-            let stored = stored.clone();
+            let mut known = match self.parent {
+                Some(parent) => self.samples_of(parent).await?,
+                None => Samples::new(),
+            };
+            known.extend(&stored);
             let work = self.view.run_with_timeout(READ_TIMEOUT, move |services| {
-                complete(services, &choose_commits(services, tip, today)?, stored)
+                complete(services, &choose_commits(services, tip, today)?, known)
             });
             (samples, outcome) = work.await?;
         }

@@ -112,6 +112,7 @@ pub(crate) async fn update(state: Arc<AppState>, job: UpdateIndex) -> Result<Pro
     let index = Index {
         db,
         repository: key,
+        parent: repository.fork_of,
         view: &view,
         today: today(db),
     };
@@ -156,6 +157,7 @@ async fn indexed_tip(db: &Db, repository: RepositoryKey) -> Result<Option<String
 struct Index<'a> {
     db: &'a Db,
     repository: RepositoryKey,
+    parent: Option<RepositoryKey>,
     view: &'a View,
     today: u64,
 }

@@ -162,3 +162,26 @@ async fn a_large_history_is_measured_in_several_rounds() {
     );
     assert_eq!(report["code"]["partial"], false);
 }
+
+#[tokio::test]
+async fn a_fork_uses_the_complexity_samples_of_its_parent() {
+    let site = Site::start().await;
+    push_history(&site).await;
+    site.report("days=5").await;
+    site.send("alice", "POST /orgs", json!({ "username": "acme" }))
+        .await;
+    // Parsing the files again would undo this.
+    let mark = platform_db::sql!("UPDATE insight_complexity SET total = total + 100");
+    site.forge.forge.db.execute(mark).await.unwrap();
+    site.send(
+        "alice",
+        "POST ~/forks",
+        json!({ "organization": "acme", "name": "fork" }),
+    )
+    .await;
+    let line = "GET /repos/acme/fork/insights?days=5";
+    site.send("alice", line, json!({})).await;
+    site.forge.run_jobs().await;
+    let report = site.send("alice", line, json!({})).await;
+    assert_eq!(column(&report, "total"), json!([104, 116, 116, 108, 104]));
+}

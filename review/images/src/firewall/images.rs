@@ -9,15 +9,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use frontend_core::AppState;
+use frontend_core::admission::{Admission, Slots};
 use platform_blobs::Blob;
 use platform_db::scope;
 use platform_jobs::JobError;
+use platform_resources::Work;
 use quick_cache::sync::Cache;
 use registry_core::RegistryError;
 use registry_oci::{ImageFirewall, SigningKey, StoredImage, UpstreamImage};
 use registry_upstream::{Fetch, RegistryId, Remote, UpstreamError};
 use runtime::run_blocking;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 
 use super::licenses::LicenseFault;
 use super::policy::FirewallPolicy;
@@ -30,11 +33,11 @@ use crate::signatures::stored_keys;
 /// How long a pull waits for its check. containerd gives up after 30 s.
 const WAIT: Duration = Duration::from_secs(20);
 
-/// The most images that one frontend downloads for a scan at a time.
-const MAX_DOWNLOADS: usize = 64;
+/// The most images that one frontend downloads for a tenant's scans at a time.
+const MAX_DOWNLOADS: u32 = 64;
 
-/// The most images that it unpacks at a time.
-const MAX_READS: usize = 2;
+/// The most images that it unpacks for them at a time.
+const MAX_READS: u32 = 2;
 
 /// The remote and its policy, the revision of the advisories, and the image with its digest.
 type Key = (RegistryId, Arc<FirewallPolicy>, String, String);
@@ -53,16 +56,18 @@ enum Check {
 #[derive(Debug)]
 pub(super) struct Scans {
     checks: Cache<Key, watch::Receiver<Check>>,
-    downloads: Semaphore,
-    reads: Semaphore,
+    downloads: Slots,
+    reads: Admission,
 }
 
 impl Scans {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(state: &AppState) -> Self {
         Self {
             checks: Cache::new(REMEMBERED),
-            downloads: Semaphore::new(MAX_DOWNLOADS),
-            reads: Semaphore::new(MAX_READS),
+            downloads: state.slots("firewall_download", MAX_DOWNLOADS),
+            reads: state
+                .workers("firewall_scan", MAX_READS)
+                .with_timeout(READ_TIME * MAX_DOWNLOADS),
         }
     }
 }
@@ -225,8 +230,8 @@ impl Firewall {
             return Ok(run_blocking(&*self.db.runtime().tasks, "decode scan", decode).await??);
         }
         state.send_replace(Check::Scanning);
-        let _download = (self.scans.downloads.try_acquire())
-            .map_err(|_| io::Error::other("too many images are being scanned"))?;
+        let _download = (self.scans.downloads.try_take(Work::current_tenant()))
+            .ok_or_else(|| io::Error::other("too many images are being scanned"))?;
         let config = self.download(&image.remote, image.config.as_ref()).await?;
         let mut stored = StoredImage {
             config: config.ok_or("the manifest has no configuration")?,
@@ -235,7 +240,7 @@ impl Firewall {
         for layer in &image.layers {
             (stored.layers).push(self.download(&image.remote, layer.as_ref()).await?);
         }
-        let _read = self.scans.reads.acquire().await?;
+        let _read = self.scans.reads.enter_step().await?;
         let read = tokio::select! {
             read = Box::pin(self.scanner.read(&stored)) => read,
             () = self.db.runtime().clock.sleep(READ_TIME) => return Err(io::Error::other("it takes too long to read").into()),

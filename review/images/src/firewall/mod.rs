@@ -70,7 +70,7 @@ impl Firewall {
             db: scanner.db.clone(),
             policies: Arc::new(Cache::new(REMEMBERED)),
             recorded: Arc::new(Cache::new(REMEMBERED)),
-            scans: Arc::new(images::Scans::new()),
+            scans: Arc::new(images::Scans::new(&packages.registry.state)),
         };
         packages.set_security(Arc::new(firewall.clone()));
         firewall

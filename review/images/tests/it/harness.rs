@@ -3,11 +3,13 @@
 use std::sync::{Arc, OnceLock};
 
 use frontend_core::Module;
+use frontend_orgs::OrgsModule;
 use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::{Request, Response, api};
 use registry_core::{Registry, RegistryModule};
-use registry_management::RegistriesModule;
+use registry_lifecycle::LifecycleModule;
+use registry_management::{ManagementModule, RegistriesModule};
 use registry_oci::OciModule;
 use registry_protocol::{PackageServer, ProtocolModule};
 use registry_upstream::{UpstreamModule, Upstreams};
@@ -71,7 +73,7 @@ impl Test {
             let http = HttpClient::new(&outbound).unwrap();
             let registry = Registry::new(&findings.state, Default::default());
             let upstreams = Upstreams::new(&registry, http.clone());
-            let advisories = Advisories::new(findings, Default::default(), http);
+            let advisories = Advisories::new(findings, Default::default(), http.clone());
             let scanner = ImageScanner::new(&registry, findings, &advisories);
             let formats = [
                 registry_languages::ALL,
@@ -94,6 +96,9 @@ impl Test {
                 Box::new(scanner),
                 Box::new(ProtocolModule::new(&packages)),
                 Box::new(RegistriesModule::new(&packages)),
+                Box::new(ManagementModule::new(&packages)),
+                Box::new(LifecycleModule::new(&packages, http)),
+                Box::new(OrgsModule::new(&findings.state)),
                 Box::new(firewall),
             ];
             first.get_or_init(|| (upstreams, advisories));

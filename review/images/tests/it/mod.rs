@@ -2,6 +2,7 @@
 
 mod audits;
 mod clients;
+mod copies;
 mod firewall;
 mod gate;
 mod harness;

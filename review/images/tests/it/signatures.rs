@@ -43,7 +43,7 @@ impl Key {
     }
 
     /// Puts a signature of `signed` at the tag of `image`.
-    async fn sign_by_tag(&self, t: &Test, image: &Value, signed: &Value) {
+    pub(crate) async fn sign_by_tag(&self, t: &Test, image: &Value, signed: &Value) {
         let payload =
             json!({"critical": {"image": {"docker-manifest-digest": digest(signed)}}}).to_string();
         let mut layer = t

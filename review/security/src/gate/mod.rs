@@ -81,7 +81,7 @@ impl GateModule {
     /// Creates the module as the engine's gate. It scans for secrets and weaknesses, then runs `others`.
     pub fn new(engine: &Engine, findings: &Findings, others: Vec<Arc<dyn Scanner>>) -> Self {
         let mut scanners: Vec<Arc<dyn Scanner>> =
-            vec![Arc::new(TreeSecrets), Arc::new(SastScanner)];
+            vec![Arc::new(TreeSecrets), Arc::new(SastScanner(None))];
         scanners.extend(others);
         let gate = Self {
             findings: findings.clone(),

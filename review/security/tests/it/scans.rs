@@ -139,7 +139,7 @@ async fn a_fork_searches_only_the_old_commits_that_its_parent_has_findings_in() 
     );
     push(&harness, "project +long:main", true).await;
     wait_for(&harness, Scope::DefaultBranch, &["0.txt:1", "1.txt:1"]).await;
-    let (findings, parent) = (&harness.findings, harness.repository().await.key);
+    let findings = &harness.findings;
     harness.forge.run_jobs().await;
     // A second search of the history would find this one again.
     findings
@@ -149,22 +149,7 @@ async fn a_fork_searches_only_the_old_commits_that_its_parent_has_findings_in() 
         ))
         .await
         .unwrap();
-    api::send(
-        &harness.forge,
-        "bob",
-        "POST /repos/alice/project/forks",
-        json!({}),
-        202,
-    )
-    .await;
-    let fork = findings
-        .db
-        .fetch_one(sql!(
-            "SELECT id FROM repositories WHERE fork_of = $1",
-            parent
-        ))
-        .await
-        .unwrap();
+    let fork = fork(&harness).await;
     let mut batch = Batch::new();
     findings
         .request_scan(&mut batch, fork, Scope::DefaultBranch)
@@ -321,4 +306,47 @@ async fn a_dismissal_covers_no_new_request_data_and_no_further_action() {
         &[".github/workflows/a.yml:6", "added.py:5", "edited.py:5"],
     )
     .await;
+}
+
+async fn fork(harness: &Harness) -> domain::RepositoryKey {
+    let line = "POST /repos/alice/project/forks";
+    api::send(&harness.forge, "bob", line, json!({}), 202).await;
+    let parent = harness.repository().await.key;
+    let query = sql!("SELECT id FROM repositories WHERE fork_of = $1", parent);
+    harness.findings.db.fetch_one(query).await.unwrap()
+}
+
+#[tokio::test]
+async fn a_fork_analyses_only_the_files_that_are_not_clean_in_its_parent() {
+    let (harness, main) = (start().await, Scope::DefaultBranch);
+    harness
+        .commit(
+            "main",
+            &[
+                ("found.py", UNSAFE),
+                ("same.py", UNSAFE),
+                ("other.py", UNSAFE),
+            ],
+        )
+        .await;
+    wait_for(&harness, main, &["found.py:2", "other.py:2", "same.py:2"]).await;
+    let (fork, findings) = (fork(&harness).await, &harness.findings);
+    harness.commit("main", &[("other.py", "pass\n")]).await;
+    wait_for(&harness, main, &["found.py:2", "same.py:2"]).await;
+    harness.forge.run_jobs().await;
+    // Another analysis of `same.py` would bring its finding back.
+    let mut batch = Batch::from(vec![
+        sql!(
+            "DELETE FROM security_findings WHERE file_path <> 'found.py' OR repository_id = $1",
+            fork
+        ),
+        sql!("DELETE FROM security_scans WHERE repository_id = $1", fork),
+    ]);
+    findings.request_scan(&mut batch, fork, main).unwrap();
+    findings.db.execute(batch).await.unwrap();
+    harness.forge.run_jobs().await;
+    let paths =
+        "SELECT file_path FROM security_findings WHERE repository_id = $1 ORDER BY file_path";
+    let paths: Vec<String> = findings.db.fetch_all(sql!(paths, fork)).await.unwrap();
+    assert_eq!(paths, ["found.py", "other.py"]);
 }

@@ -225,6 +225,10 @@ impl Queue {
         waiting.filter_map(of).next()
     }
 
+    pub(super) fn holds_less_than_is_free(&self, tenant: Tenant) -> bool {
+        self.share_of(tenant) + self.working < self.limits.working
+    }
+
     fn tenant_queues(&self, rank: Rank) -> impl Iterator<Item = (&Tenant, &TenantQueue)> {
         let of_rank = move |(tenant, _): &(&Tenant, &TenantQueue)| tenant.rank == rank;
         self.tenants.iter().filter(of_rank)

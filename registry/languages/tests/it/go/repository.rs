@@ -147,3 +147,19 @@ async fn versions_follow_the_permissions_and_tags_of_the_repository() {
         "uploads replace the tags"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_archive_is_served_without_room_to_cache_it() {
+    let Some((h, _)) = start_with_repositories().await else {
+        return;
+    };
+    h.forge.frontend().state().space.update(0, false);
+    let base = format!("{BASE}/forge.example/alice");
+    assert_responses(
+        &h,
+        &base,
+        &[("lib/@v/v1.9.0.zip", 200, "lib@v1.9.0/go.mod")],
+    )
+    .await;
+    assert_eq!(h.count("registry_cache").await, 0);
+}
