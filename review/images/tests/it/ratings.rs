@@ -17,6 +17,9 @@ async fn each_policy_decides_about_an_unrated_advisory_until_its_cve_is_rated() 
     upstream.npm("pad", &["MIT"]);
     t.remote("npm", &upstream.url).await;
     t.mirror().await;
+    // The upstream is this forge, so the firewall has to fetch the layers before the owner's policy refuses them.
+    t.firewall("container", json!({"severity": "critical"}), 200)
+        .await;
     assert_eq!(t.refusal("container/app:v1").await, "");
     let found = t.get("v1/vulnerabilities").await;
     assert!(found[0]["unrated"] == true && found[0]["severity"] == "medium");
