@@ -78,15 +78,15 @@ impl World {
         self.wait_until_swept(generation).await;
     }
 
-    /// Runs cycles until every node has `count` chunks. One is enough unless a late copy between nodes touches
+    /// Runs cycles until every running node has `count` chunks. One is enough unless a late copy between nodes touches
     /// chunks during it, which keeps them until the next.
     pub(super) async fn collect_down_to(&self, count: u64) {
         let mut found = Vec::new();
         for _ in 0..3 {
             self.collect().await;
             found.clear();
-            for id in self.nodes() {
-                found.push(self.chunks_of(id).await);
+            for node in self.links.running() {
+                found.push(self.chunks_of(node.id()).await);
             }
             if found.iter().all(|found| *found == count) {
                 return;

@@ -314,10 +314,7 @@ async fn a_node_that_is_down_for_whole_cycles_drops_what_went_meanwhile() {
     world.crash(NodeId(3), Survives::Everything).await;
     client.remove(gone, owner(1)).await;
     world.collect().await;
-    world.collect().await;
-    for id in [NodeId(1), NodeId(2)] {
-        assert_eq!(world.chunks_of(id).await, of_live, "node {id}");
-    }
+    world.collect_down_to(of_live).await;
     world.launch(NodeId(3)).await;
     // It knows that it has started in this generation, and sits it out.
     world.runtime.clock.sleep(Duration::from_millis(300)).await;
