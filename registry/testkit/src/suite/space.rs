@@ -44,7 +44,7 @@ pub async fn other_checksums_are_computed_on_first_request<F: Fixture>(formats: 
     for hash in [&sums.sha256, &sums.sha512, &sums.sha1, &sums.md5] {
         assert!(files.contains(hash), "{hash} is missing from {files}");
     }
-    // This renders the index again, now with all hashes at hand.
+    // Publishing renders the index again, after all hashes have been computed.
     publish::<F>(&h, WORD, "0.9.0", "other").await;
     assert_eq!(index().await, announced);
 }
