@@ -310,13 +310,14 @@ async fn one_batch_rewrites_a_team_of_fifty_thousand_grants() {
     }
     let rows = format!("access WHERE source_id = {} AND repository_id > 0", team.id);
     assert_eq!(count(&forge, &rows).await, 50_000);
+    // Only the replicated database counts the work of a batch. PostgreSQL's limit is a time, so the outcome there
+    // would depend on the machine's speed.
+    if platform_postgres::testing::is_selected() {
+        return;
+    }
     fill("team_members", 201..1001).await;
     fill("team_repositories", 251..1001).await;
-    // Only the replicated database limits the work of a batch.
-    let expected = match platform_postgres::testing::is_selected() {
-        true => (Ok(()), 1_000_000),
-        false => (Err(OrganizationError::TooLarge), 50_000),
-    };
     let result = set(AccessLevel::Read).await;
-    assert_eq!((result, count(&forge, &rows).await), expected);
+    assert_eq!(result, Err(OrganizationError::TooLarge));
+    assert_eq!(count(&forge, &rows).await, 50_000);
 }
