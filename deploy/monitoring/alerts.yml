@@ -203,6 +203,22 @@ groups:
           summary: "A replica of {{ $labels.instance }} has not caught up for {{ $value | humanizeDuration }}."
           runbook: docs/runbook.md#devflowreplicalagging
 
+      - alert: DevFlowBackupFailed
+        expr: max(devflow_backup_failed) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last scheduled backup had an error."
+          runbook: docs/runbook.md#devflowbackupfailed
+
+      - alert: DevFlowBackupOverdue
+        expr: max(devflow_backup_overdue) == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Two scheduled times have passed without a backup."
+          runbook: docs/runbook.md#devflowbackupoverdue
+
       - alert: DevFlowNodeSlow
         expr: devflow_health_slow == 1
         for: 15m

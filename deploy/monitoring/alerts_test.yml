@@ -305,6 +305,30 @@ tests:
         exp_samples:
           - {labels: '{instance="n1", severity="warning"}', value: 1}
 
+  - name: DevFlowBackupFailed
+    interval: 1m
+    input_series:
+      - {series: 'devflow_backup_failed{instance="f1"}', values: 1x9 0x4 1x20}
+    alert_rule_test:
+      - {alertname: DevFlowBackupFailed, eval_time: 20m, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="DevFlowBackupFailed", alertstate="firing"})
+        eval_time: 33m
+        exp_samples:
+          - {labels: '{severity="warning"}', value: 1}
+
+  - name: DevFlowBackupOverdue
+    interval: 1m
+    input_series:
+      - {series: 'devflow_backup_overdue{instance="f1"}', values: 1x9 0x4 1x20}
+    alert_rule_test:
+      - {alertname: DevFlowBackupOverdue, eval_time: 20m, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="DevFlowBackupOverdue", alertstate="firing"})
+        eval_time: 33m
+        exp_samples:
+          - {labels: '{severity="critical"}', value: 1}
+
   - name: DevFlowNodeSlow
     interval: 1m
     input_series:

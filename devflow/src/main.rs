@@ -17,6 +17,7 @@ mod lifecycle_tests;
 mod memory;
 mod modules;
 mod required_checks;
+mod site_settings;
 mod telemetry;
 
 use std::os::unix::process::CommandExt;

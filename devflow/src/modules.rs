@@ -28,9 +28,11 @@ use frontend_releases::ReleasesModule;
 use frontend_rendered_diff::RenderedDiffModule;
 use frontend_repositories::LicenseModule;
 use frontend_scim::ScimModule;
+use frontend_site::SiteModule;
 use frontend_sso::SsoModule;
 use frontend_wiki::WikiModule;
 use github_core::GithubModule;
+use integrations_backups::BackupsModule;
 use integrations_devflow::{Platform, RolloutsModule};
 use integrations_gitea::GiteaModule;
 use integrations_import::ImportModule;
@@ -72,6 +74,7 @@ use tracker_time::TimeModule;
 
 use crate::config::Config;
 use crate::required_checks::ProtectedChecks;
+use crate::site_settings::Site;
 
 /// All package types but container images, ordered by name.
 static PACKAGE_TYPES: LazyLock<Vec<&dyn Format>> = LazyLock::new(|| {
@@ -134,14 +137,14 @@ pub(crate) fn features(
         Box::new(LicenseModule::new(state)),
         Box::new(releases),
         Box::new(WikiModule::new(state).with_links(&links)),
-        Box::new(admin(&findings, config, &http).with_cluster(Arc::clone(&cluster))),
         Box::new(RegistryModule::new(&registry)),
         Box::new(UpstreamModule::new(&upstreams)),
         Box::new(ProtocolModule::new(&packages)),
-        Box::new(ManagementModule::new(&packages).with_cluster(cluster)),
+        Box::new(ManagementModule::new(&packages).with_cluster(cluster.clone())),
         Box::new(RegistriesModule::new(&packages)),
         Box::new(LifecycleModule::new(&packages, http.clone())),
     ];
+    modules.extend(admin(&findings, (config, &http), cluster, sso, &analyzer)?);
     modules.extend(guarded_pulls(state, &packages, images));
     modules.extend(issue_tracking(&tracker, &engine));
     modules.extend(pull_requests(&merger, &analyzer, &engine));
@@ -172,14 +175,6 @@ impl SiteCheck for AdvisoryCheck {
     async fn warning(&self) -> Result<Option<String>, domain::DbError> {
         self.0.warning().await
     }
-}
-
-/// Returns the module of the site's administration.
-fn admin(findings: &Findings, config: &Config, http: &HttpClient) -> AdminModule {
-    let advisories = Advisories::new(findings, config.advisories.clone(), http.clone());
-    AdminModule::new(&findings.state)
-        .with_warnings(&config.warnings)
-        .with_check(Arc::new(AdvisoryCheck(advisories)))
 }
 
 /// Returns the service that runs `devflow render-document` for diagrams, AsciiDoc and PDF.
@@ -325,7 +320,8 @@ fn scanning(
     let model =
         Model::new(&config.read_review()?, http.clone(), runtime).map_err(anyhow::Error::msg)?;
     let (suggestions, security) = (Suggestions::new(pulls), SecurityModule::new(findings));
-    let analyzer = Analyzer::new(findings, reviews, &suggestions, model);
+    let mut analyzer = Analyzer::new(findings, reviews, &suggestions, model);
+    analyzer.model_concurrency = config.read_review()?.concurrency.max(1);
     let advisories = Advisories::new(findings, config.advisories.clone(), http.clone())
         .with_poms(RegistryPoms::new(packages));
     let updates = Updates::new(&advisories, pulls);
@@ -352,4 +348,40 @@ fn scanning(
         modules.push(Box::new(neo4j));
     }
     Ok((analyzer, images, modules))
+}
+
+/// Returns the administration, the stored settings and the backups.
+fn admin(
+    findings: &Findings,
+    (config, http): (&Config, &HttpClient),
+    cluster: Arc<dyn ClusterSource>,
+    sso: SsoModule,
+    analyzer: &Analyzer,
+) -> anyhow::Result<Modules> {
+    let state = &findings.state;
+    let advisories = Advisories::new(findings, config.advisories.clone(), http.clone());
+    let backups = BackupsModule::new(
+        state,
+        config.read_backup()?,
+        objects::options_from_environment(crate::config::environment()),
+    )
+    .map_err(anyhow::Error::msg)?;
+    let site = Site {
+        given: config.given.clone(),
+        state: Arc::clone(state),
+        http: http.clone(),
+        sso,
+        model: analyzer.model.clone(),
+        backups: backups.clone(),
+    };
+    let admin = AdminModule::new(state)
+        .with_warnings(&config.warnings)
+        .with_check(Arc::new(AdvisoryCheck(advisories)))
+        .with_checklist(Arc::new(site.clone()))
+        .with_cluster(cluster);
+    Ok(vec![
+        Box::new(admin),
+        Box::new(SiteModule::new(state, Box::new(site))),
+        Box::new(backups),
+    ])
 }

@@ -9,7 +9,6 @@ use imagesize::ImageType;
 use platform_blobs::{BlobError, Blobs, Expected, Reference, WriteOptions};
 use platform_db::{Batch, DbError, Guard, Statement, sql};
 use platform_jobs::{JobError, Progress};
-use storage_node_api::DedupDomain;
 
 use crate::accounts::Owner;
 use crate::audit::Event;
@@ -139,10 +138,9 @@ impl Forge {
         if !self.blobs.is_ready().await? {
             return Err(AvatarError::UpgradePending);
         }
-        let owner = holder.owner().name.to_ascii_lowercase();
-        let domain = self.repositories.domains.get(&owner).copied();
+
         let (options, expected) = (
-            WriteOptions::new(domain.unwrap_or(DedupDomain(0))),
+            WriteOptions::new(self.repositories.domain_of(&holder.owner().name)),
             Expected::default(),
         );
         let staged = self.blobs.put_bytes(&options, &expected, image).await?;

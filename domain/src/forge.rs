@@ -12,6 +12,7 @@ use crate::automations::Automations;
 use crate::avatars::PurgeAvatar;
 use crate::gpg_keys::GpgKeys;
 use crate::lfs::PurgeLfs;
+use crate::policy::Policies;
 use crate::protection::ProtectedBranches;
 use crate::quotas::{QuotaDefaults, Quotas};
 use crate::secrets::{Keyring, Secrets};
@@ -61,6 +62,8 @@ pub struct Forge {
     pub push_certificates: PushCertificates,
     /// Work that one process at a time should do.
     pub leases: Leases,
+    /// The policies of the site and its organisations.
+    pub policies: Policies,
     storage: Arc<dyn Storage>,
 }
 
@@ -84,7 +87,8 @@ impl Forge {
             two_factor: TwoFactor::new(db.clone(), secrets.clone()),
             secrets,
             accounts,
-            tokens: Tokens::new(db.clone()),
+            tokens: Tokens::new(db.clone(), repositories.policies.clone()),
+            policies: repositories.policies.clone(),
             keys: Keys::new(db.clone(), repositories.automations.clone()),
             automations: repositories.automations.clone(),
             lfs: Lfs::new(db.clone(), blobs.clone()),
@@ -126,7 +130,7 @@ impl Forge {
     /// Sets the quotas of accounts that have no override.
     #[must_use]
     pub fn with_quota_defaults(mut self, defaults: QuotaDefaults) -> Self {
-        self.quotas.defaults = defaults;
+        self.quotas.defaults = crate::Live::new(defaults);
         self
     }
 

@@ -26,6 +26,7 @@ pub(crate) async fn run(state: &AppState, modules: &[Box<dyn Module>], migrator:
     tokio::join!(
         periodic,
         balance_disk(state),
+        crate::residency::caches::watch(state),
         join_all(modules.iter().map(|module| module.run_background())),
         state.forge.audit.run(),
         state.git.run_maintenance(),

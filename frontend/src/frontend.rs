@@ -164,7 +164,11 @@ impl Frontend {
     /// Brings the database schema up to date. Call it before serving.
     #[boxed::future]
     pub async fn migrate(&self) -> Result<(), SchemaError> {
-        self.migrator.migrate().await
+        self.migrator.migrate().await?;
+        for module in self.modules.iter() {
+            module.prepare().await.map_err(SchemaError::Settings)?;
+        }
+        Ok(())
     }
 
     /// Writes what the modules have gathered in memory, such as download counts.

@@ -10,6 +10,7 @@ pub mod limits;
 mod metrics;
 mod openapi;
 mod reads;
+mod residency;
 mod router;
 mod schema;
 mod server;

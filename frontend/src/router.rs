@@ -85,10 +85,21 @@ pub(crate) fn build(
 }
 
 /// Runs each request as a [`Work`], which admission control charges to a tenant.
-pub(crate) fn measured(state: &AppState, site: Router) -> Router {
-    let scheduler = state.scheduler.clone();
-    let serve =
-        move |request: Request| Work::new(&scheduler).run(Box::pin(site.clone().oneshot(request)));
+pub(crate) fn measured(state: &Arc<AppState>, site: Router) -> Router {
+    let state = Arc::clone(state);
+    let serve = move |request: Request| {
+        let (is_closed, response) = (
+            state.site().requires_sign_in,
+            crate::residency::serve(Arc::clone(&state), site.clone(), request),
+        );
+        Work::new(&state.scheduler).run(Box::pin(async move {
+            let mut response = response.await;
+            if is_closed {
+                forbid_shared_caching(response.headers_mut());
+            }
+            Ok::<_, std::convert::Infallible>(response)
+        }))
+    };
     Router::new().fallback_service(tower::service_fn(serve))
 }
 
@@ -108,4 +119,14 @@ async fn serve_overlays(
         }
     }
     next.run(request).await
+}
+
+/// Keeps a CDN or proxy from passing public repositories' files on to anonymous clients.
+fn forbid_shared_caching(headers: &mut http::HeaderMap) {
+    if let Some(value) = headers.get_mut(http::header::CACHE_CONTROL)
+        && let Ok(text) = value.to_str()
+        && let Ok(private) = text.replace("public", "private").parse()
+    {
+        *value = private;
+    }
 }

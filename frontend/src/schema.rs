@@ -39,6 +39,9 @@ pub enum SchemaError {
     /// The encryption key of a new installation could not be recorded.
     #[error("record the encryption key")]
     EncryptionKey(#[from] DbError),
+    /// The stored settings could not be read.
+    #[error("read the stored settings")]
+    Settings(#[source] DbError),
 }
 
 /// Applies migrations and tracks whether all are applied.

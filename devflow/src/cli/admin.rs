@@ -131,6 +131,7 @@ pub(crate) struct StoreArguments {
 }
 
 #[derive(Debug, Args)]
+#[command(mut_arg("destination", |it| it.required(false).required_unless_present("repository")))]
 pub(crate) struct RestoreArguments {
     #[command(flatten)]
     pub(crate) common: ForgeArguments,
@@ -142,6 +143,15 @@ pub(crate) struct RestoreArguments {
     /// Also restore the replication policies; their regions must exist in this cluster
     #[arg(long)]
     pub(crate) policies: bool,
+    /// Restore only this repository, into a site that may be running.
+    #[arg(long, value_name = "OWNER/NAME", conflicts_with = "policies")]
+    pub(crate) repository: Option<String>,
+    /// The restored repository's NAME or OWNER/NAME.
+    #[arg(long = "as", value_name = "NAME", requires = "repository")]
+    pub(crate) new_name: Option<String>,
+    /// Accept that a confined repository reaches other regions under its new owner.
+    #[arg(long, requires = "repository")]
+    pub(crate) change_regions: bool,
 }
 
 #[derive(Debug, Args)]

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
+use super::{AuthorityCommand, CertificateCommand, OnCluster, ResidencyCommand};
 use super::{Common, OrderCommand, SlotsCommand};
 use crate::config::{Address, parse_host};
 
@@ -52,6 +53,12 @@ pub(crate) enum ClusterCommand {
     Scrub(ScrubArguments),
     /// Run garbage collection now
     Collect(CollectArguments),
+    /// List and revoke certificates.
+    Certificate(OnCluster<CertificateCommand>),
+    /// Change the join secret, or the key that issues certificates.
+    Authority(OnCluster<AuthorityCommand>),
+    /// Confine owners' content to regions.
+    Residency(OnCluster<ResidencyCommand>),
 }
 
 #[derive(Debug, Args)]
@@ -107,6 +114,9 @@ pub(crate) struct InitArguments {
     pub(crate) common: Common,
     #[command(flatten)]
     pub(crate) addresses: NodeAddresses,
+    /// Make the stopped `devflow serve` of this directory the first node, with all its data.
+    #[arg(long)]
+    pub(crate) from_serve: bool,
 }
 
 #[derive(Debug, Args)]
@@ -123,6 +133,12 @@ pub(crate) struct InviteArguments {
     /// Write the invitation to this file, readable only by its owner [default: standard output]
     #[arg(long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
+    /// The certificate's name, by which it can be revoked. The default is random.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) name: Option<String>,
+    /// The process's region. Repeat it for a machine that backs up the confined content of several regions.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) region: Vec<String>,
 }
 
 /// The role of a process in a cluster.

@@ -1,5 +1,6 @@
 //! The command line. Doc comments on commands and fields are the `--help` texts.
 
+mod access;
 mod admin;
 mod cluster;
 mod database;
@@ -14,6 +15,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
 
+pub(crate) use access::{AuthorityCommand, CertificateCommand, OnCluster, ResidencyCommand};
 pub(crate) use admin::{
     AdminCommand, BackupCommand, ColdArguments, DestinationArguments, LostArguments,
     PruneArguments, RecoverArguments, RestoreArguments, StoreArguments, TakeArguments,

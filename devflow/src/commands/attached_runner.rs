@@ -48,8 +48,9 @@ pub(super) async fn configure(
         && let Err(error) = try_sandbox().await
     {
         config.warnings.push(format!(
-            "CI jobs will fail: {error:#}. Install bubblewrap, allow user namespaces and restart. \
-             Or use --runner=host, which gives jobs the encryption key and all data."
+            "CI jobs will fail: {error:#}. {} \
+             Or use --runner=host, which gives jobs the encryption key and all data.",
+            super::sandbox::remedy()
         ));
     }
     for warning in &config.warnings {

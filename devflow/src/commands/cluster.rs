@@ -13,10 +13,12 @@ use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::ClusterId;
 use storage_node_client::bulk::{self, Choice, Falling, QuicTransport, Route, TcpTransport};
+use storage_node_client::identity::Trust;
 use storage_node_client::identity::{Authority, Identity, Role as Party};
 use storage_node_client::remote::RemoteLinks;
 use storage_node_client::tier::{Links, NoPeers};
 
+use super::access;
 use super::admin::secrets::generate_key;
 use super::identity::{
     INVITATION, Invitation, Place, check_certificate, directory, load, renew, save,
@@ -51,6 +53,11 @@ pub(crate) fn run(command: &ClusterCommand) -> anyhow::Result<()> {
             let data = Config::load(&arguments.common, None)?.data;
             block_on(verify::all(data))
         }
+        ClusterCommand::Certificate(it) => {
+            block_on(access::certificate::run(&it.common, &it.command))
+        }
+        ClusterCommand::Authority(it) => block_on(access::authority::run(&it.common, &it.command)),
+        ClusterCommand::Residency(it) => block_on(access::residency::run(&it.common, &it.command)),
         ClusterCommand::Policy(command) => policy::run(command),
         ClusterCommand::Node(command) => block_on(node::run(command)),
         ClusterCommand::Order(command) => block_on(node::order(command)),
@@ -125,12 +132,20 @@ pub(super) fn warn_if_unresolved(seeds: &[Address]) {
 
 fn init(arguments: &InitArguments) -> anyhow::Result<()> {
     let place = node_place(&arguments.addresses, true, Vec::new())?;
-    let data = Config::load(&arguments.common, None)?.data;
+    let config = Config::load(&arguments.common, None)?;
+    if arguments.from_serve {
+        return super::grow::from_serve(&config, &place);
+    }
+    let (regions, data) = (access::node_regions(&config), config.data);
     let runtime = Runtime::real();
     let now = runtime.clock.now();
     let authority = Authority::create(ClusterId::random(&*runtime.random), now)?;
     let name = party_name(&runtime);
-    save(&data, &authority.issue(Party::Node, &name, now)?, &place)?;
+    save(
+        &data,
+        &authority.issue_in(Party::Node, &name, &regions, now)?,
+        &place,
+    )?;
     let keys = directory(&data).join("authority");
     fs::create_dir_all(&keys)?;
     authority.save(&keys)?;
@@ -178,9 +193,14 @@ fn invite(arguments: &InviteArguments) -> anyhow::Result<()> {
         Role::Node => (Party::Node, "node"),
         Role::Frontend => (Party::Frontend, "frontend"),
     };
-    let identity = authority.issue(party, &party_name(&runtime), runtime.clock.now())?;
+    let name = arguments
+        .name
+        .clone()
+        .unwrap_or_else(|| party_name(&runtime));
+    let identity = authority.issue_in(party, &name, &arguments.region, runtime.clock.now())?;
     let mut seeds: Vec<String> = arguments.seed.iter().map(ToString::to_string).collect();
     seeds.extend(block_on(running_nodes(&data, &runtime))?);
+    access::certificate::record_issued(&data, &identity)?;
     seeds.extend(place.known_nodes());
     let mut known = std::collections::BTreeSet::new();
     seeds.retain(|seed| known.insert(seed.clone()));
@@ -196,6 +216,7 @@ fn invite(arguments: &InviteArguments) -> anyhow::Result<()> {
         certificate: identity.certificate_pem().to_owned(),
         key: identity.key_pem().to_owned(),
         encryption_keys: encryption_keys.iter().map(Key::reveal).collect(),
+        trust: Trust::stored_list(&directory(&data))?,
     };
     let text = serde_json::to_string_pretty(&invitation)?;
     match &arguments.out {
@@ -225,6 +246,7 @@ fn join(arguments: &JoinArguments) -> anyhow::Result<()> {
         certificate,
         key,
         encryption_keys,
+        trust,
         ..
     } = invitation;
     let encryption_keys =
@@ -234,6 +256,7 @@ fn join(arguments: &JoinArguments) -> anyhow::Result<()> {
     if arguments.renew {
         renew(&data, &identity, &role)?;
         append_keys(&default_key_file(&data), &encryption_keys)?;
+        load(&data)?.0.trust().adopt(&trust);
         println!(
             "{} has a new certificate: restart its process",
             data.display()
@@ -254,6 +277,7 @@ fn join(arguments: &JoinArguments) -> anyhow::Result<()> {
     };
     save(&data, &identity, &place)?;
     append_keys(&default_key_file(&data), &encryption_keys)?;
+    load(&data)?.0.trust().adopt(&trust);
     let program = if is_node { "storage-node" } else { "frontend" };
     println!("start it:  devflow {program} --data {}", data.display());
     Ok(())

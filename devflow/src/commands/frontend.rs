@@ -43,7 +43,7 @@ pub(crate) fn run(arguments: &FrontendArguments) -> anyhow::Result<()> {
 async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::Result<()> {
     let seeds = &arguments.seed;
     warn_if_unresolved(seeds);
-    let client_config = config.storage.clone().validate()?;
+    config.storage.clone().validate()?;
     let runtime = Runtime::real();
     let shutdown = runner::shutdown_token(arguments.attached)?;
     if config.cluster.is_set() {
@@ -53,6 +53,15 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
             return Ok(());
         };
     }
+    let certified = super::identity::load(&config.data)?
+        .0
+        .peer()
+        .regions
+        .first()
+        .cloned();
+    config.storage.region = config.storage.region.take().or(certified);
+    config.frontend.relay_client = Some(config.operator_http_client()?);
+    let client_config = config.storage.clone().validate()?;
     let mut registry = Registry::default();
     let route = (config.storage.bulk, config.storage.region.clone());
     let links = routed(&config.data, &runtime, route, seeds, &mut registry)?;

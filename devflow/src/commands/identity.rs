@@ -80,6 +80,9 @@ pub(super) struct Invitation {
     /// For a frontend, the keys that encrypt secrets at rest. Earlier releases neither write nor read it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) encryption_keys: Vec<String>,
+    /// The accepted authorities, of which the nodes may still use another.
+    #[serde(default)]
+    pub(super) trust: storage_node_api::map::TrustList,
 }
 
 /// The version of [`Invitation`] that this program writes and reads.
@@ -113,7 +116,7 @@ pub(super) fn save(data: &Path, identity: &Identity, place: &Place) -> anyhow::R
     );
     ensure!(
         !data.join("node").exists(),
-        "{} holds a standalone forge: use an empty directory; to move the forge, `devflow admin backup` it and `restore` it into the cluster",
+        "{} holds a standalone forge: use an empty directory; to keep the forge, run `devflow cluster init --from-serve`, or `devflow admin backup` it and `restore` it into the cluster",
         data.display()
     );
     fs::create_dir_all(&directory)?;

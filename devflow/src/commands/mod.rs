@@ -1,5 +1,6 @@
 //! One file per subcommand.
 
+mod access;
 pub(crate) mod admin;
 mod alone;
 mod attached_runner;
@@ -16,6 +17,7 @@ mod formation;
 pub(crate) mod frontend;
 mod gauges;
 pub(crate) mod git;
+mod grow;
 mod health;
 mod holds;
 mod identity;
@@ -28,6 +30,7 @@ mod progress;
 mod rebuild;
 pub(crate) mod review;
 pub(crate) mod runner;
+mod sandbox;
 pub(crate) mod scan;
 mod scrub;
 pub(crate) mod serve;

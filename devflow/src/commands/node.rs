@@ -95,6 +95,25 @@ async fn make(
     {
         bail!("node {node} is responding, so it is not dead: drain it, then remove it");
     }
+    if let MembersChange::Set {
+        node,
+        region: Some(region),
+        ..
+    } = &change
+        && let Some(known) = map.node(*node)
+        && let Some(own) = links
+            .node(known)
+            .certificates()
+            .await
+            .unwrap_or_default()
+            .first()
+        && !own.regions.is_empty()
+        && !own.regions.contains(region)
+    {
+        eprintln!(
+            "warning: the certificate of node {node} names another region: renew it, or the node cannot fetch content that is confined to {region}"
+        );
+    }
     let command = |seen| Command::ChangeMembers {
         seen,
         change: change.clone(),

@@ -42,6 +42,9 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
         if arguments.kubernetes.kubernetes_api.is_some() {
             return Ok(kubernetes::run(autoscaler(arguments, config.runner)?, shutdown).await?);
         }
+        if let Some(remedy) = super::sandbox::kernel_remedy() {
+            tracing::warn!("jobs in a sandbox will fail. {remedy}");
+        }
         let secrets = [
             config_file(&arguments.common),
             Some(config.secrets.file(&config.data)),

@@ -40,6 +40,7 @@ async fn serve(mut config: Config, is_attached: bool) -> anyhow::Result<()> {
     watch_node(&alone.node, &config, &runtime, &mut registry);
     let orders = socket::listen(directory.path())?;
     let tier = socket::Tier {
+        domains: config.frontend.domains.clone(),
         storage: alone.storage.clone(),
         links: alone.links.clone(),
         runtime: runtime.clone(),

@@ -20,6 +20,7 @@ use storage_node_api::metadata::{
     WatchCursor,
 };
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
+use storage_node_api::residency::Residency;
 use storage_node_api::scope::{Options, Readers, Scope};
 use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot, Storage};
 use storage_node_client::tier::ScopedReads;
@@ -189,6 +190,10 @@ impl Order for WaitingStorage {
 
 #[async_trait]
 impl Content for WaitingStorage {
+    fn residency(&self) -> Residency {
+        self.storage.residency()
+    }
+
     async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {
         self.storage.begin(domain).await
     }

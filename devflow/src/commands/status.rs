@@ -232,7 +232,7 @@ pub(super) async fn newest_map(links: &dyn Links) -> anyhow::Result<ClusterMap> 
         .into_iter()
         .flatten()
         .max_by_key(|map| (map.epoch, map.generation));
-    newest.context("no node of the cluster answered: check that the nodes are running and that their names resolve")
+    newest.context("no node of the cluster answered: check that the nodes are running and that their names resolve, and that this directory's certificate is not revoked")
 }
 
 fn print(report: &NodeReport<'_>, status: &NodeStatus, is_whole: bool) {

@@ -43,6 +43,14 @@ enum NodeList {
 }
 
 impl ClusterConfig {
+    /// Returns settings that have only a join secret.
+    pub(crate) fn with_secret_file(file: PathBuf) -> Self {
+        Self {
+            join_secret_file: Some(file),
+            ..Self::default()
+        }
+    }
+
     /// Reports whether any setting of the section is given.
     pub(crate) fn is_set(&self) -> bool {
         self.nodes.is_some()

@@ -18,6 +18,8 @@ const UNRELATED: [&str; 3] = ["BINARY", "CONFIG", "TOKEN"];
 const VERBATIM: &[&str] = &[
     "admin.name",
     "admin.password",
+    "backup.passphrase",
+    "frontend.announcement",
     "mail.from",
     "mail.password",
     "mail.user",
@@ -97,7 +99,7 @@ impl Layer {
         Ok((layers, ignored))
     }
 
-    fn new(metadata: Metadata, mut settings: Dict) -> anyhow::Result<Self> {
+    pub(super) fn new(metadata: Metadata, mut settings: Dict) -> anyhow::Result<Self> {
         let mut path = Vec::new();
         normalize(&mut settings, &mut path).map_err(|error| {
             let key = metadata.interpolate(&Profile::Default, &path);
@@ -132,7 +134,7 @@ fn is_injected(key: &str, value: &str) -> bool {
 /// Converts sizes to numbers and object store options to text. A size is any setting with the word
 /// `bytes` in its name. After an error, `path` is the setting's key.
 fn normalize(table: &mut Dict, path: &mut Vec<String>) -> Result<(), String> {
-    let is_options = *path == ["node", "cold", "options"];
+    let is_options = *path == ["node", "cold", "options"] || *path == ["backup", "options"];
     for (key, value) in table {
         path.push(key.clone());
         match value {

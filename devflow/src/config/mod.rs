@@ -2,6 +2,7 @@
 //! variables, then flags.
 
 mod address;
+mod backup;
 mod choice;
 mod cluster;
 mod database;
@@ -14,6 +15,7 @@ mod review;
 mod secrets;
 mod size;
 mod sso;
+mod stored;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -34,6 +36,7 @@ use layer::Layer;
 use secrets::SecretsConfig;
 pub(crate) use secrets::default_key_file;
 pub(crate) use size::{parse_rate, parse_size};
+pub(crate) use stored::GivenValues;
 pub(crate) use text::{read_text, read_text_or_stdin};
 
 use crate::cli::{Common, ListenArguments};
@@ -111,6 +114,10 @@ pub(crate) struct Config {
     /// Variables that are not settings, but seem to be meant as such.
     #[serde(skip)]
     pub(crate) ignored_variables: Vec<String>,
+    backup: integrations_backups::Config,
+    /// The values of the file and the variables, without defaults.
+    #[serde(skip)]
+    pub(crate) given: GivenValues,
 }
 
 /// Where HTTP is served.
@@ -200,6 +207,8 @@ impl Default for Config {
             warnings: Vec::new(),
             secret_files: Vec::new(),
             ignored_variables: Vec::new(),
+            backup: Default::default(),
+            given: GivenValues::default(),
         }
     }
 }
@@ -305,6 +314,7 @@ impl Config {
         let figment = layers.into_iter().fold(figment, Figment::merge);
         Ok(Self {
             ignored_variables,
+            given: GivenValues(figment.extract()?),
             secret_files: layer::secret_files("", &figment.extract()?),
             ..choice::extract(figment)?
         })

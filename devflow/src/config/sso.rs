@@ -26,10 +26,12 @@ fn read_files(provider: &mut ProviderConfig) -> anyhow::Result<()> {
     provider.client_secret = read_password("client_secret", secret, file.as_deref())?;
     let (password, file) = (provider.bind_password.take(), &provider.bind_password_file);
     provider.bind_password = read_password("bind_password", password, file.as_deref())?;
-    provider.metadata = read(&provider.metadata_file)?;
-    provider.key = read(&provider.key_file)?.map(Password);
-    provider.certificate = read(&provider.certificate_file)?;
-    provider.ca = read(&provider.ca_file)?;
+    provider.metadata = read(&provider.metadata_file)?.or(provider.metadata.take());
+    provider.key = read(&provider.key_file)?
+        .map(Password)
+        .or(provider.key.take());
+    provider.certificate = read(&provider.certificate_file)?.or(provider.certificate.take());
+    provider.ca = read(&provider.ca_file)?.or(provider.ca.take());
     Ok(())
 }
 

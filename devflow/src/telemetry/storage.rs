@@ -15,6 +15,7 @@ use storage_node_api::metadata::{
     WatchCursor,
 };
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
+use storage_node_api::residency::Residency;
 use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot, Storage};
 use tracing::{Instrument, Span};
 
@@ -109,6 +110,10 @@ impl Order for TracedStorage {
 
 #[async_trait]
 impl Content for TracedStorage {
+    fn residency(&self) -> Residency {
+        self.0.residency()
+    }
+
     async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {
         self.0.begin(domain).await
     }

@@ -22,6 +22,7 @@ mod scan;
 mod secrets;
 mod security;
 mod serve;
+mod site_settings;
 mod startup;
 mod support;
 mod templates;

@@ -67,7 +67,7 @@ pub enum CreateUserError {
     Renamed(String),
     /// The new name would take the account out of its storage policy.
     #[error(
-        "this account has a storage policy: an operator must first add \"{0}\" to `frontend.domains`"
+        "this account has a storage policy: an operator must first add \"{0}\" to `frontend.domains`, or assign it with `devflow cluster residency assign`"
     )]
     LeavesDomain(String),
     /// The invitation is unknown, used, revoked or expired.

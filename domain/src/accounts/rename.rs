@@ -8,6 +8,7 @@ use crate::accounts::{Accounts, CreateUserError, Owner};
 use crate::audit::Event;
 use crate::name_history;
 use crate::organizations::Change;
+use crate::repositories::residency::domain_of_owner;
 
 impl Accounts {
     /// Renames a user or an organisation, unless it was renamed or deleted since it was read.
@@ -16,7 +17,7 @@ impl Accounts {
         if name == account.name {
             return Ok(());
         }
-        let domain = |name: &str| self.domains.get(&name.to_ascii_lowercase());
+        let domain = |name: &str| domain_of_owner(&self.db, &self.domains, name);
         if domain(&account.name).is_some_and(|old| domain(name) != Some(old)) {
             return Err(CreateUserError::LeavesDomain(name.to_owned()));
         }

@@ -133,7 +133,7 @@ impl Forge {
         let db = &self.accounts.db;
         // The time is no parameter, so that the result can be cached.
         let sql = format!(
-            "SELECT {USER_COLUMNS}, t.scopes, t.expires \
+            "SELECT {USER_COLUMNS}, t.scopes, t.expires, t.created, t.kind \
              FROM tokens t JOIN users u ON u.id = t.user_id \
              WHERE t.id = $1 AND (u.is_active = 1 OR t.kind = 'job')"
         );
@@ -142,7 +142,11 @@ impl Forge {
             return Ok(None);
         };
         let (user, scopes) = (read_user(&mut row)?, row.parsed(Scopes::from_text)?);
-        if row.optional_time()?.is_some_and(|at| at <= db.now()) {
+        let (mut expires, created) = (row.optional_time()?, row.time()?);
+        if row.text()? == "access" {
+            expires = self.policies.site.get().token_expiry(created, expires);
+        }
+        if expires.is_some_and(|at| at <= db.now()) {
             return Ok(None);
         }
         Ok(Some((scopes.holder(user), scopes)))

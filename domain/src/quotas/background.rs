@@ -67,7 +67,7 @@ impl Quotas {
             bytes,
             measured
         ));
-        let is_limited = setting.resolve(self.defaults.of(kind)).is_some();
+        let is_limited = setting.resolve(self.defaults.get().of(kind)).is_some();
         batch.extend(match (is_limited, before) {
             // Writes are not counted while there is no limit.
             (false, None) => None,

@@ -181,7 +181,7 @@ impl Quotas {
         if bytes == 0 {
             return Ok(None);
         }
-        let default = self.defaults.of(kind);
+        let default = self.defaults.get().of(kind);
         let nearby = Limit::read(&self.db.at(ReadPoint::Stale), owner.id, kind).await;
         if nearby.is_ok_and(|limit| limit.resolve(default).is_none()) {
             return Ok(None);

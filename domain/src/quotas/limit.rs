@@ -107,7 +107,7 @@ impl Quotas {
             // Writes are not counted while there is no limit, so the estimate may be too low.
             let forget = "DELETE FROM quota_usage WHERE owner_id = $1 AND kind = $2";
             batch.push(sql!(forget, owner.id, kind));
-            needs_measurement |= limit.resolve(self.defaults.of(kind)).is_some()
+            needs_measurement |= limit.resolve(self.defaults.get().of(kind)).is_some()
                 && self.is_large(owner.id, kind).await?;
         }
         if needs_measurement {

@@ -63,7 +63,8 @@ pub const QUOTA_ROWS: OwnedData = OwnedData {
 #[derive(Clone, Debug)]
 pub struct Quotas {
     db: Db,
-    pub(crate) defaults: QuotaDefaults,
+    /// The limits of accounts without their own.
+    pub defaults: crate::Live<QuotaDefaults>,
     sources: Arc<RwLock<Vec<UsageSource>>>,
 }
 
@@ -71,7 +72,7 @@ impl Quotas {
     pub(crate) fn new(db: Db) -> Self {
         Self {
             db,
-            defaults: QuotaDefaults::default(),
+            defaults: crate::Live::default(),
             sources: Arc::new(RwLock::new(usage::BUILT_IN.to_vec())),
         }
     }

@@ -85,7 +85,7 @@ impl Quotas {
             kind,
             used,
             measured,
-            limit: setting.resolve(self.defaults.of(kind)),
+            limit: setting.resolve(self.defaults.get().of(kind)),
             setting,
         })
     }

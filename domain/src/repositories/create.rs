@@ -1,13 +1,14 @@
 use git_id::{HashKind, RefName, RefNameError};
+use platform_db::residency::Confined;
 use platform_db::{DbError, sql};
+use storage_node_api::RepositoryId;
 use storage_node_api::metadata::{ExecuteError, Guard};
 use storage_node_api::order::{Command, ReadError};
-use storage_node_api::{DedupDomain, RepositoryId};
 
-use crate::accounts::Owner;
 use crate::guarded::try_execute;
 use crate::limits::DESCRIPTION;
 use crate::permissions::{Unit, Units, table};
+use crate::policy::PolicyError;
 use crate::repositories::initialize::hide;
 use crate::repositories::repository::{Row, State};
 use crate::repositories::service::{IS_BELOW_LIMIT, MAY_CREATE, NAME_IS_FREE, creator_in, insert};
@@ -76,6 +77,12 @@ pub enum CreateRepositoryError {
     /// The database could not be written.
     #[error(transparent)]
     Db(#[from] DbError),
+    /// A policy forbids it.
+    #[error(transparent)]
+    Policy(#[from] PolicyError),
+    /// The owner's content is confined to other regions.
+    #[error(transparent)]
+    Confined(#[from] Confined),
 }
 
 impl CreateRepositoryError {
@@ -87,6 +94,8 @@ impl CreateRepositoryError {
             Self::NotPermitted | Self::LimitReached => Failure::Forbidden,
             Self::Commit(error) => error.failure(),
             Self::Map(_) => Failure::Unavailable,
+            Self::Confined(_) => Failure::Forbidden,
+            Self::Policy(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
     }
@@ -110,6 +119,13 @@ impl Repositories {
     ) -> Result<Row, CreateRepositoryError> {
         let name = RepositoryName::new(new.name)?;
         check_description(new.description)?;
+        self.policies
+            .check_visibility(&namespace.owner, new.visibility)
+            .await?;
+        self.storage
+            .residency()
+            .require(self.domain_of(&namespace.owner.name))
+            .await?;
         let branch = new.default_branch.unwrap_or(DEFAULT_BRANCH);
         let initial_head =
             RefName::branch(branch).map_err(|source| CreateRepositoryError::Branch {
@@ -118,7 +134,7 @@ impl Repositories {
             })?;
         let slot = self
             .commits
-            .slot_for(self.domain_of(&namespace.owner))
+            .slot_for(self.domain_of(&namespace.owner.name))
             .await?;
         let random = &*self.db.runtime().random;
         let (key, storage) = (
@@ -294,18 +310,13 @@ impl Repositories {
         }
     }
 
-    fn domain_of(&self, owner: &Owner) -> DedupDomain {
-        let name = owner.name.to_ascii_lowercase();
-        self.domains.get(&name).copied().unwrap_or_default()
-    }
-
     /// Makes the record in the group. No effect if it is there.
     pub(crate) async fn finish_create(&self, row: &Row) -> Result<(), CommitError> {
         let command = Command::CreateRepository {
             id: row.repository.storage,
             hash: row.repository.hash,
             head: row.initial_head.clone(),
-            domain: self.domain_of(&row.repository.owner),
+            domain: self.domain_of(&row.repository.owner.name),
         };
         self.commits.commit(row.repository.slot(), command).await?;
         Ok(())

@@ -6,6 +6,7 @@ use crate::CommitError;
 use crate::audit::Event;
 use crate::limits::{DESCRIPTION, WEBSITE};
 use crate::permissions::{Unit, Units};
+use crate::policy::PolicyError;
 use crate::protection::LostRule;
 use crate::repositories::content::ContentError;
 use crate::repositories::create::check_description;
@@ -53,6 +54,8 @@ pub struct Edit<'a> {
     pub mirror_interval: Option<MirrorInterval>,
     /// Whether a pull mirror deletes the refs that its remote no longer has.
     pub mirror_prunes: Option<bool>,
+    /// Whether it may not be forked while it is not public.
+    pub forbids_forks: Option<bool>,
 }
 
 impl Edit<'_> {
@@ -98,6 +101,12 @@ impl Edit<'_> {
             let changed = event("repository.change_visibility");
             let changed = changed.detail("from", repository.visibility.as_str());
             events.push(changed.detail("to", to.as_str()));
+        }
+        if let Some(forbids) = self
+            .forbids_forks
+            .filter(|it| *it != repository.forbids_forks)
+        {
+            events.push(event("repository.update_policy").detail("forbid_private_forks", forbids));
         }
         match (repository.archived, self.is_archived) {
             (None, Some(true)) => events.push(event("repository.archive")),
@@ -177,6 +186,9 @@ pub enum EditRepositoryError {
     /// The database could not be written.
     #[error(transparent)]
     Db(#[from] DbError),
+    /// A policy forbids it.
+    #[error(transparent)]
+    Policy(#[from] PolicyError),
 }
 
 impl EditRepositoryError {
@@ -192,6 +204,7 @@ impl EditRepositoryError {
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
+            Self::Policy(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
     }
@@ -209,12 +222,21 @@ impl Repositories {
     ) -> Result<Repository, EditRepositoryError> {
         let name = edit.name.map(RepositoryName::new).transpose()?;
         edit.validate(repository.merge_settings)?;
+        if let Some(visibility) = edit.visibility.filter(|it| *it != repository.visibility) {
+            self.policies
+                .check_visibility(&repository.owner, visibility)
+                .await?;
+        }
         let overridden = self.check_rules(repository, &edit).await?;
         if let Some(branch) = edit.default_branch {
             self.new_head(repository, branch).await?;
         }
         let has_text = edit.name.or(edit.description).or(edit.website).is_some();
-        let has_flags = edit.is_archived.or(edit.is_template).is_some()
+        let has_flags = edit
+            .is_archived
+            .or(edit.is_template)
+            .or(edit.forbids_forks)
+            .is_some()
             || edit.has_merge_settings()
             || edit.has_mirror_settings();
         let has_units = edit.enable.0 | edit.disable.0 != 0;
@@ -345,7 +367,7 @@ impl Repositories {
              is_internal = COALESCE($9, is_internal), is_template = COALESCE($10, is_template), \
              disabled_units = (disabled_units & $11) | $12, \
              merge_options = (merge_options & $13) | $14, merge_method = COALESCE($15, merge_method), \
-             updated = $7 WHERE id = $8 AND state = 'active'",
+             forbids_forks = COALESCE($16, forbids_forks), updated = $7 WHERE id = $8 AND state = 'active'",
             name,
             name.as_ref().map(|name| name.to_ascii_lowercase()),
             edit.description,
@@ -361,17 +383,11 @@ impl Repositories {
             !named,
             repository.merge_settings.with(&edit.merge_options).changed & named,
             edit.merge_method,
+            edit.forbids_forks,
         );
         batch.push(update.guarded(Guard::Rows(1)));
         if edit.has_mirror_settings() {
-            batch.push(sql!(
-                "UPDATE repositories SET mirror_interval = COALESCE($1, mirror_interval), \
-                 mirror_prunes = COALESCE($2, mirror_prunes) \
-                 WHERE id = $3 AND mirror_interval IS NOT NULL",
-                edit.mirror_interval,
-                edit.mirror_prunes,
-                repository.key,
-            ));
+            batch.push(update_mirror(repository, edit));
         }
         let events = edit.events(repository).into_iter().chain(overridden);
         batch.extend(events.map(|event| event.statement(&self.db)));
@@ -396,4 +412,15 @@ pub fn is_website(text: &str) -> bool {
     });
     let is_clean = !text.chars().any(|c| c.is_control() || c.is_whitespace());
     text.is_empty() || (is_address && is_clean && text.len() <= WEBSITE)
+}
+
+fn update_mirror(repository: &Repository, edit: &Edit<'_>) -> platform_db::Statement {
+    sql!(
+        "UPDATE repositories SET mirror_interval = COALESCE($1, mirror_interval), \
+                 mirror_prunes = COALESCE($2, mirror_prunes) \
+                 WHERE id = $3 AND mirror_interval IS NOT NULL",
+        edit.mirror_interval,
+        edit.mirror_prunes,
+        repository.key,
+    )
 }

@@ -5,6 +5,7 @@ use storage_node_api::order::{Command, Refusal};
 
 use crate::CommitError;
 use crate::accounts::Visibility;
+use crate::policy::PolicyError;
 use crate::repositories::content::ContentError;
 use crate::repositories::repository::{Row, State};
 use crate::repositories::service::{IS_BELOW_LIMIT, MAY_CREATE, NAME_IS_FREE, creator_in, insert};
@@ -44,6 +45,9 @@ pub enum ForkRepositoryError {
     /// The database could not be written.
     #[error(transparent)]
     Db(#[from] DbError),
+    /// A policy forbids it.
+    #[error(transparent)]
+    Policy(#[from] PolicyError),
 }
 
 impl ForkRepositoryError {
@@ -56,12 +60,25 @@ impl ForkRepositoryError {
             Self::NotFound => Failure::NotFound,
             Self::Content(error) => error.failure(),
             Self::Commit(error) => error.failure(),
+            Self::Policy(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
     }
 }
 
 impl Repositories {
+    async fn check_fork_policies(
+        &self,
+        from: &Repository,
+        to: &crate::accounts::Owner,
+    ) -> Result<(), ForkRepositoryError> {
+        self.policies.check_fork(from).await?;
+        if self.crosses_confinement(from, to).await? {
+            return Err(PolicyError::Residency.into());
+        }
+        Ok(())
+    }
+
     /// Makes a repository of another's refs and packs, in constant time: all
     /// bytes are shared. The fork has its origin's visibility, or is private if the origin's owner
     /// is not public.
@@ -76,13 +93,18 @@ impl Repositories {
         if social::blocks_caller(&self.db, from.owner.id).await? {
             return Err(ForkRepositoryError::Blocked);
         }
+        self.check_fork_policies(from, &namespace.owner).await?;
         let random = &*self.db.runtime().random;
         let key = RepositoryKey::random(random);
         // A whole network of forks lives in one slot.
         let storage = RepositoryId::in_slot(from.slot(), random);
         let (creator, grant) = creator_in(&namespace);
         let visibility = match from.owner.visibility {
-            Visibility::Public => from.visibility,
+            Visibility::Public => {
+                self.policies
+                    .narrow(&namespace.owner, from.visibility)
+                    .await?
+            }
             _ => RepositoryVisibility::Private,
         };
         let fork = Repository {

@@ -48,6 +48,7 @@ mod redirect;
 mod remove;
 mod removed;
 mod repository;
+pub(crate) mod residency;
 mod restore;
 mod service;
 #[cfg(test)]

@@ -60,6 +60,8 @@ pub struct Repository {
     pub mirror: Option<MirrorSettings>,
     /// The grant of the viewer for whom it was loaded.
     pub grant: Grant,
+    /// Whether its own policy forbids forks while it is not public.
+    pub forbids_forks: bool,
 }
 
 impl Repository {
@@ -95,6 +97,7 @@ impl Repository {
             merge_settings: MergeSettings::default(),
             pushed: None,
             original_url: String::new(),
+            forbids_forks: false,
             mirror: None,
             grant: Grant::default(),
         }
@@ -181,7 +184,7 @@ pub(crate) struct Row {
 pub(super) const MOVED_COLUMNS: &str = "id, owner_id, storage, object_format, initial_head, \
      is_private, description, fork_of, created, website, archived, is_internal, is_template, \
      disabled_units, avatar, star_count, watcher_count, release_count, pushed, \
-     open_issue_count, open_pull_count, merge_options, merge_method, original_url, \
+     open_issue_count, open_pull_count, merge_options, merge_method, original_url, forbids_forks, \
      mirror_interval, mirror_prunes, mirror_updated";
 
 /// Returns the start of a query for [`read_row`], from a repository `r` and its owner `u`.
@@ -191,7 +194,7 @@ pub(super) fn select_columns(state: &str, subject: Subject<'_>) -> SqlBuilder {
          r.is_internal, r.description, r.website, r.archived, r.fork_of, r.created, r.updated, \
          r.is_template, r.disabled_units, r.avatar, r.star_count, r.watcher_count, \
          r.release_count, r.open_issue_count, r.open_pull_count, r.merge_options, \
-         r.merge_method, r.pushed, r.original_url, r.mirror_interval, r.mirror_prunes, \
+         r.merge_method, r.pushed, r.original_url, r.forbids_forks, r.mirror_interval, r.mirror_prunes, \
          r.mirror_updated"
     )));
     query
@@ -238,6 +241,7 @@ pub(crate) fn read_row(row: &mut Columns) -> Result<Row, DbError> {
         },
         pushed: row.optional_time()?,
         original_url: row.text()?,
+        forbids_forks: row.integer()? != 0,
         mirror: MirrorSettings::read(row)?,
         grant: Grant::read(row)?,
     };

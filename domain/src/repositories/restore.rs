@@ -91,6 +91,16 @@ impl Repositories {
             Event::for_repository("repository.restore", &restored).statement(&self.db),
         ];
         let mut batch = Batch::from(statements);
+        restored.visibility = self
+            .policies
+            .narrow(&restored.owner, restored.visibility)
+            .await?;
+        if restored.visibility != removed.repository.visibility {
+            batch.push(platform_db::sql!(
+                "UPDATE repositories SET is_private = 1, is_internal = 0 WHERE id = $1",
+                restored.key
+            ));
+        }
         batch.append(self.prepare_adoption(&restored).await?);
         match self.db.execute_raw(batch).await {
             Ok(_) => Ok(restored),

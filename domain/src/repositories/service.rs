@@ -9,6 +9,7 @@ use crate::audit::Event;
 use crate::automations::Automations;
 use crate::lfs::copy_to_fork;
 use crate::permissions::{AccessLevel, Grant, Rights, granted_owners, table};
+use crate::policy::Policies;
 use crate::protection::ProtectionSource;
 use crate::repositories::redirect::forget_name;
 use crate::repositories::repository::Row;
@@ -32,12 +33,14 @@ pub struct Repositories {
     pub(super) adoption_steps: Arc<RwLock<Vec<Arc<dyn AdoptionStep>>>>,
     pub(super) deletion_policy: Arc<OnceLock<Box<dyn DeletionPolicy>>>,
     pub(crate) protection: Arc<OnceLock<Box<dyn ProtectionSource>>>,
+    pub(crate) policies: Policies,
 }
 
 impl Repositories {
     pub(crate) fn new(db: Db, commits: Commits, storage: Arc<dyn Storage>) -> Self {
         Self {
             automations: Automations::new(db.clone()),
+            policies: Policies::new(db.clone()),
             db,
             commits,
             storage,

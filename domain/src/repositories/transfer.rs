@@ -13,6 +13,7 @@ use crate::limits::TRANSFER_TEAMS;
 use crate::organizations::{Change, grant_repository, is_team};
 use crate::permissions::table::{self, COLLABORATION};
 use crate::permissions::{AccessLevel, Rights, granted_owners};
+use crate::policy::PolicyError;
 use crate::repositories::redirect::{forget_name, remember_name};
 use crate::repositories::service::{
     creator_in, is_below_limit, is_unmoved, may_create, name_is_free,
@@ -67,6 +68,12 @@ pub enum TransferError {
     /// The database failed.
     #[error(transparent)]
     Db(#[from] DbError),
+    /// A policy forbids it.
+    #[error(transparent)]
+    Policy(#[from] PolicyError),
+    /// The repository could not be read.
+    #[error(transparent)]
+    Content(#[from] super::ContentError),
 }
 
 impl TransferError {
@@ -77,6 +84,8 @@ impl TransferError {
             Self::SameOwner | Self::NameTaken(_) | Self::Teams => Failure::Invalid,
             Self::Pending | Self::Lapsed => Failure::Conflict,
             Self::NotFound(_) => Failure::NotFound,
+            Self::Content(error) => error.failure(),
+            Self::Policy(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
     }
@@ -88,6 +97,20 @@ const SELECT_PENDING: &str = "SELECT t.repository_id, u.name || '/' || r.name AS
      JOIN users n ON n.id = t.recipient_id WHERE r.state || '' = 'active' AND";
 
 impl Repositories {
+    async fn check_transfer(
+        &self,
+        repository: &Repository,
+        to: &Owner,
+    ) -> Result<(), TransferError> {
+        if self.crosses_confinement(repository, to).await? {
+            return Err(PolicyError::Residency.into());
+        }
+        Ok(self
+            .policies
+            .check_visibility(to, repository.visibility)
+            .await?)
+    }
+
     /// Moves a repository to a namespace in which the caller may create repositories, and gives it to
     /// some teams there.
     ///
@@ -131,6 +154,7 @@ impl Repositories {
         sender: AccountId,
         to: &Owner,
     ) -> Result<(), TransferError> {
+        self.check_transfer(repository, to).await?;
         let mut change = begin(repository, to)?;
         change.guard(
             may_create(to.id, None),
@@ -212,6 +236,7 @@ impl Repositories {
         repository: &Repository,
         to: &Namespace,
     ) -> Result<Repository, TransferError> {
+        self.check_transfer(repository, &to.owner).await?;
         self.automations.record_all_of(repository.key).await?;
         let sent =
             Event::for_repository("repository.transfer", repository).detail("to", &to.owner.name);

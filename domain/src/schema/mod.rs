@@ -49,6 +49,7 @@ const STEPS: &[(&str, &str)] = &[
         "ALTER TABLE users ADD COLUMN has_email_in_commits BIGINT NOT NULL DEFAULT 0",
     ),
     ("usage_measurements", include_str!("usage_measurements.sql")),
+    ("policies", include_str!("policies.sql")),
 ];
 
 /// All migrations, in order.

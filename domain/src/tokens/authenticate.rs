@@ -71,7 +71,7 @@ impl Tokens {
         kind: &str,
     ) -> Result<Authenticated, AuthenticateError> {
         let sql = format!(
-            "SELECT {USER_COLUMNS}, {TOKEN_COLUMNS} \
+            "SELECT {USER_COLUMNS}, {TOKEN_COLUMNS}, t.kind \
              FROM tokens t JOIN users u ON u.id = t.user_id \
              WHERE t.hash = $1 AND ((t.kind IN ($2, $3) AND u.is_active = 1) OR t.kind = $4)"
         );
@@ -88,7 +88,14 @@ impl Tokens {
         ];
         let rows = self.db.query(&sql, params).await?;
         let mut row = rows.into_iter().next().ok_or(AuthenticateError::Unknown)?;
-        let (user, token) = (read_user(&mut row)?, read_token(&mut row)?);
+        let (user, mut token) = (read_user(&mut row)?, read_token(&mut row)?);
+        if row.text()? == ACCESS {
+            token.expires = self
+                .policies
+                .site
+                .get()
+                .token_expiry(token.created, token.expires);
+        }
         let user = token.scopes.holder(user);
         let found = Authenticated { user, token };
         match found.token.expires {
@@ -172,6 +179,33 @@ mod tests {
             matches!(expired, AuthenticateError::Expired { .. }),
             "{expired}"
         );
+    }
+
+    #[tokio::test]
+    async fn the_sites_limit_ends_older_tokens_until_it_is_lifted() {
+        let (forge, clock) = forge_and_clock().await;
+        let alice = user(&forge, "alice").await;
+        let (_, secret) = forge.tokens.create(alice.id, new("old")).await.unwrap();
+        let viewer = crate::Viewer::with_token(forge.tokens.authenticate(&secret).await.unwrap());
+        clock.advance(Duration::from_secs(3 * 86_400));
+        for (max_token_days, works) in [(4, true), (2, false), (0, true)] {
+            forge.policies.site.set(crate::policy::Policy {
+                max_token_days,
+                ..Default::default()
+            });
+            assert_eq!(forge.tokens.authenticate(&secret).await.is_ok(), works);
+            let current = forge
+                .present(&viewer, platform_db::ReadPoint::Linearizable)
+                .await
+                .unwrap();
+            assert_eq!(current.user().is_some(), works);
+            forge
+                .tokens
+                .enqueue_expiry_warnings()
+                .await
+                .map(drop)
+                .unwrap();
+        }
     }
 
     #[tokio::test]

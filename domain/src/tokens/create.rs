@@ -4,6 +4,7 @@ use storage_node_api::Timestamp;
 use crate::audit::Event;
 use crate::limits::{SERVICE_TOKEN_LIFE, TOKEN_NAME, TOKENS_PER_ACCOUNT};
 use crate::organizations::{Change, is_no_service_account};
+use crate::policy::Policy;
 use crate::tokens::service::insert;
 use crate::tokens::token::ACCESS;
 use crate::tokens::{Scopes, Token, TokenSecret, Tokens};
@@ -52,6 +53,9 @@ pub enum CreateTokenError {
     /// The database could not be written.
     #[error(transparent)]
     Db(#[from] DbError),
+    /// The token would live longer than a policy allows.
+    #[error("a policy limits access tokens to {0} days: choose an earlier expiry")]
+    Lifetime(u16),
 }
 
 impl CreateTokenError {
@@ -64,6 +68,7 @@ impl CreateTokenError {
             | Self::TooMany
             | Self::ServiceAccount
             | Self::Expiry
+            | Self::Lifetime(_)
             | Self::PersonalScope => Failure::Invalid,
             Self::ExceedsIssuer => Failure::Forbidden,
             Self::NotFound(_) => Failure::NotFound,
@@ -73,6 +78,19 @@ impl CreateTokenError {
 }
 
 impl Tokens {
+    /// Gives a token without an expiry the longest that a policy allows, and refuses a longer one.
+    pub(super) fn limit_life<'a>(
+        &self,
+        new: NewToken<'a>,
+        policy: Policy,
+    ) -> Result<NewToken<'a>, CreateTokenError> {
+        let expires = policy.token_expiry(self.db.now(), new.expires);
+        match new.expires.is_none() || new.expires == expires {
+            true => Ok(NewToken { expires, ..new }),
+            false => Err(CreateTokenError::Lifetime(policy.max_token_days)),
+        }
+    }
+
     /// Makes an access token. The secret is nowhere else: show it once.
     #[boxed::future]
     pub async fn create(
@@ -85,7 +103,11 @@ impl Tokens {
             is_no_service_account(account),
             CreateTokenError::ServiceAccount,
         );
-        let (token, secret) = self.plan_token(account, new, &mut change)?;
+        let (token, secret) = self.plan_token(
+            account,
+            self.limit_life(new, *self.policies.site.get())?,
+            &mut change,
+        )?;
         let event = Event::new("token.create", &token.name)
             .owner(account)
             .detail("credential", format!("token {}", token.id))

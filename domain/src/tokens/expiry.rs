@@ -43,15 +43,27 @@ pub struct ExpiringToken {
 }
 
 impl Tokens {
+    /// Returns the expression for when the token `t` expires under the site's policy.
+    fn expiry_sql(&self) -> String {
+        match u64::from(self.policies.site.get().max_token_days) * 86_400_000 {
+            0 => "t.expires".to_owned(),
+            life => format!(
+                "(CASE WHEN t.expires < t.created + {life} THEN t.expires ELSE t.created + {life} END)"
+            ),
+        }
+    }
+
     /// Enqueues the warnings that are due, once per token. A short-lived token is due after half its life.
     #[boxed::future]
     pub async fn enqueue_expiry_warnings(&self) -> Result<Progress, DbError> {
-        let now = self.db.now();
+        let (now, expires) = (self.db.now(), self.expiry_sql());
         let due = sql!(
-            "SELECT t.id FROM tokens t JOIN users s ON s.id = t.user_id \
-             WHERE t.kind = 'access' AND t.expires > $1 AND t.expires <= $2 \
-             AND (t.created + t.expires) / 2 <= $1 AND t.is_expiry_announced = 0 \
-             AND s.service_of IS NOT NULL AND s.is_active = 1 ORDER BY t.expires LIMIT $3",
+            format!(
+                "SELECT t.id FROM tokens t JOIN users s ON s.id = t.user_id \
+             WHERE t.kind = 'access' AND {expires} > $1 AND {expires} <= $2 \
+             AND (t.created + {expires}) / 2 <= $1 AND t.is_expiry_announced = 0 \
+             AND s.service_of IS NOT NULL AND s.is_active = 1 ORDER BY {expires} LIMIT $3"
+            ),
             now,
             now.plus(SERVICE_TOKEN_WARNING),
             SERVICE_ACCOUNT_BATCH
@@ -79,8 +91,9 @@ impl Tokens {
     /// Reads the content of a warning, unless the token is gone or the recipient is no owner any more.
     #[boxed::future]
     pub async fn expiring(&self, warning: ExpiryWarning) -> Result<Option<ExpiringToken>, DbError> {
+        let expires = self.expiry_sql();
         let query = format!(
-            "SELECT u.email, o.name AS organization, s.name AS account, t.name, t.expires \
+            "SELECT u.email, o.name AS organization, s.name AS account, t.name, {expires} AS expires \
              {RECIPIENTS} AND u.id = $2"
         );
         self.db

@@ -14,10 +14,17 @@ impl Tokens {
         );
         let [limit, offset] = slice.params();
         let rows = self.db.query(&sql, [account.into(), limit, offset]).await?;
-        let items = rows
+        let mut items: Vec<Token> = rows
             .into_iter()
             .map(|mut row| read_token(&mut row))
             .collect::<Result<_, _>>()?;
+        for token in &mut items {
+            token.expires = self
+                .policies
+                .site
+                .get()
+                .token_expiry(token.created, token.expires);
+        }
         Ok(Page {
             items,
             total: self.count(account).await?,

@@ -7,6 +7,7 @@ use storage_node_api::metadata::{Statement, Value};
 use crate::TokenId;
 use crate::last_used::LastUsed;
 use crate::limits::DELETE_BATCH;
+use crate::policy::Policies;
 use crate::tokens::{Token, TokenSecret};
 
 /// The tokens. Cheap to clone.
@@ -14,12 +15,14 @@ use crate::tokens::{Token, TokenSecret};
 pub struct Tokens {
     pub(crate) db: Db,
     pub(crate) last_used: Arc<LastUsed<TokenId>>,
+    pub(super) policies: Policies,
 }
 
 impl Tokens {
-    pub(crate) fn new(db: Db) -> Self {
+    pub(crate) fn new(db: Db, policies: Policies) -> Self {
         Self {
             db,
+            policies,
             last_used: Arc::new(LastUsed::for_tokens()),
         }
     }

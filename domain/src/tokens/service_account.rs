@@ -53,6 +53,10 @@ impl Tokens {
         new: NewToken<'_>,
     ) -> Result<(Token, TokenSecret), CreateTokenError> {
         let mut change = Change::new();
+        let new = self.limit_life(
+            new,
+            self.policies.of_service_account(account.user.id).await?,
+        )?;
         let (token, secret) = self.plan_service_token(issuer, account, new, &mut change)?;
         let event = event("service_account.create_token", account, &token);
         change.execute(&self.db, [event]).await?;
@@ -71,8 +75,11 @@ impl Tokens {
     ) -> Result<(Token, TokenSecret), CreateTokenError> {
         let old = self.service_token(account, id).await?;
         let old = old.ok_or(CreateTokenError::NotFound("token"))?;
-        let life = old
-            .expires
+        let life = self
+            .policies
+            .site
+            .get()
+            .token_expiry(old.created, old.expires)
             .map(|end| end.millis().saturating_sub(old.created.millis()));
         let new = NewToken {
             name: &old.name,
@@ -82,6 +89,10 @@ impl Tokens {
         let mut change = Change::new();
         change.require(sql!(DELETE, id), CreateTokenError::NotFound("token"));
         change.batch.push(Automations::forget(id.0));
+        let new = self.limit_life(
+            new,
+            self.policies.of_service_account(account.user.id).await?,
+        )?;
         let (token, secret) = self.plan_service_token(issuer, account, new, &mut change)?;
         let event = event("service_account.rotate_token", account, &token);
         change.execute(&self.db, [event]).await?;

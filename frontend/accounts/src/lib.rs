@@ -55,7 +55,7 @@ impl Module for AccountsModule {
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
-        pages::navigation(&self.state)
+        pages::navigation()
     }
 
     fn assets(&self) -> Vec<Asset> {

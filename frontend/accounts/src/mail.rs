@@ -29,7 +29,7 @@ use crate::rate_limit::RateLimits;
 
 /// Returns whether mail can be enqueued: it is configured, and the job tables exist.
 pub(crate) async fn is_available(state: &AppState) -> Result<bool, ApiError> {
-    if state.config.mailer.is_none() {
+    if state.site().mailer.is_none() {
         return Ok(false);
     }
     // The blob tables are created after the job tables.
@@ -48,27 +48,29 @@ impl Job for ScanExpiry {
     const NAME: &'static str = "service_account.scan_expiry";
 }
 
-/// Registers the job's handler, if this frontend can send mail.
-pub(crate) fn register(state: &AppState, registry: &mut Registry) {
-    if let (Some(mailer), Some(url)) = (&state.config.mailer, &state.config.public_url) {
-        let sender = Sender {
-            accounts: state.forge.accounts.clone(),
-            tokens: state.forge.tokens.clone(),
-            organizations: state.forge.organizations.clone(),
-            limits: Arc::new(RateLimits::new()),
-            mailer: mailer.clone(),
-            runtime: state.runtime.clone(),
-            url: url.clone(),
-        };
-        registry.schedule(
-            Schedule::every(EXPIRY_SCAN_INTERVAL),
-            sender.tokens.clone(),
-            |tokens, ScanExpiry| async move { Ok(tokens.enqueue_expiry_warnings().await?) },
-        );
-        registry.register(sender.clone(), Sender::warn_of_expiry);
-        registry.register(sender.clone(), Sender::invite_member);
-        registry.register(sender, Sender::run);
-    }
+/// Registers the jobs. They read the mail settings when they run, because those can change.
+pub(crate) fn register(state: &Arc<AppState>, registry: &mut Registry) {
+    registry.schedule(
+        Schedule::every(EXPIRY_SCAN_INTERVAL),
+        Arc::clone(state),
+        |state, ScanExpiry| async move {
+            match state.site().mailer.is_some() {
+                true => Ok(state.forge.tokens.enqueue_expiry_warnings().await?),
+                false => Ok(Progress::Done),
+            }
+        },
+    );
+    let context = (Arc::clone(state), Arc::new(RateLimits::new()));
+    registry.register(context.clone(), |it, job| async move {
+        Sender::new(it)?.warn_of_expiry(job).await
+    });
+    registry.register(context.clone(), |it, job| async move {
+        Sender::new(it)?.invite_member(job).await
+    });
+    registry.register(
+        context,
+        |it, job| async move { Sender::new(it)?.run(job).await },
+    );
 }
 
 #[derive(Clone)]
@@ -83,6 +85,24 @@ struct Sender {
 }
 
 impl Sender {
+    fn new((state, limits): (Arc<AppState>, Arc<RateLimits>)) -> Result<Self, &'static str> {
+        let site = state.site();
+        let (mailer, url) = site
+            .mailer
+            .clone()
+            .zip(site.link_url.clone())
+            .ok_or("mail is not set up on this frontend")?;
+        Ok(Self {
+            accounts: state.forge.accounts.clone(),
+            tokens: state.forge.tokens.clone(),
+            organizations: state.forge.organizations.clone(),
+            limits,
+            mailer,
+            runtime: state.runtime.clone(),
+            url,
+        })
+    }
+
     async fn run(self, job: AccountMail) -> Result<Progress, JobError> {
         let mail = match job {
             AccountMail::PasswordReset { email } => self.password_reset(email).await?,

@@ -62,6 +62,12 @@ impl AdminModule {
         self
     }
 
+    /// Shows on the overview what is still to set up.
+    pub fn with_checklist(mut self, checklist: Arc<dyn frontend_core::site::Checklist>) -> Self {
+        self.warnings.checklist = Some(checklist);
+        self
+    }
+
     /// Sets the source of the cluster's state.
     #[must_use]
     pub fn with_cluster(mut self, source: Arc<dyn ClusterSource>) -> Self {

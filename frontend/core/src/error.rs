@@ -30,6 +30,7 @@ macro_rules! failing {
 }
 
 failing! {
+    domain::policy::PolicyError,
     domain::CommitError,
     domain::DbError,
     domain::accounts::CreateUserError,

@@ -26,6 +26,7 @@ pub mod request;
 pub mod routing;
 pub mod setup;
 pub mod signed_token;
+pub mod site;
 pub mod space;
 mod state;
 pub mod time;

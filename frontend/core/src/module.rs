@@ -122,6 +122,11 @@ pub trait Module: Debug + Send + Sync {
     /// start, once a minute and at shutdown.
     async fn flush(&self) {}
 
+    /// Loads what the module needs before the first request. It runs after the migrations, and a failure stops the start.
+    async fn prepare(&self) -> Result<(), platform_db::DbError> {
+        Ok(())
+    }
+
     /// Does the background work that every frontend needs for itself, such as updating a local
     /// index. It is dropped at shutdown. Work that is done once for the site belongs in a job.
     async fn run_background(&self) {}

@@ -86,6 +86,8 @@ pub struct NavigationEntry {
     unit: Option<Unit>,
     audience: Option<Audience>,
     condition: fn(&NavigationContext<'_>) -> bool,
+    /// Whether the site's current settings offer it.
+    pub is_offered: fn(&crate::AppState) -> bool,
 }
 
 impl NavigationEntry {
@@ -98,6 +100,7 @@ impl NavigationEntry {
             icon: None,
             order: 50,
             count: |_| None,
+            is_offered: |_| true,
             unit: None,
             audience: (area == NavigationArea::OrganizationSettings).then_some(Audience::Owners),
             condition: |_| true,
@@ -136,6 +139,12 @@ impl NavigationEntry {
     #[must_use]
     pub fn visible_if(mut self, condition: fn(&NavigationContext<'_>) -> bool) -> Self {
         self.condition = condition;
+        self
+    }
+
+    /// Shows the entry only while the site's settings offer its feature.
+    pub fn offered_if(mut self, condition: fn(&crate::AppState) -> bool) -> Self {
+        self.is_offered = condition;
         self
     }
 

@@ -2,21 +2,25 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use domain::Forge;
+use domain::Live;
 use git_store::{CacheError, GitStore};
+use platform_blobs::BlobError;
 use platform_blobs::Blobs;
 use platform_jobs::Backlog;
 use platform_resources::Scheduler;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
+use storage_node_api::content::BeginError;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
 use crate::Endpoints;
 use crate::admission::{Admission, Limits, RateLimits, Slots};
-use crate::auth::{FailureBudget, PasswordDirectory, Throttle};
+use crate::auth::{FailureBudget, Throttle};
 use crate::config::CheckedConfig;
 use crate::metrics::Metrics;
 use crate::reads::Reads;
 use crate::signed_token::SigningSecret;
+use crate::site::{SignInMethods, SiteSettings};
 use crate::space::Space;
 
 /// The services that all modules of a frontend share.
@@ -58,8 +62,9 @@ pub struct AppState {
     pub backlog: Backlog,
     /// The addresses that the frontend listens on, once it serves.
     pub endpoints: OnceLock<Endpoints>,
-    /// Checks the passwords that no account has stored, if a module provides it.
-    pub directory: OnceLock<Arc<dyn PasswordDirectory>>,
+    /// The ways to sign in besides a stored password.
+    pub sign_in_methods: Live<SignInMethods>,
+    pub(crate) site: Live<SiteSettings>,
     pub(crate) secret: SigningSecret,
     pub(crate) failure_budget: FailureBudget,
 }
@@ -94,6 +99,7 @@ impl AppState {
         let blob_metrics = platform_blobs::Metrics::register(registry);
         let blobs = Blobs::new(forge.db.clone(), config.blob_service(), blob_metrics);
         let forge = forge.with_blobs(blobs).with_quota_defaults(config.quotas);
+        forge.policies.site.set(config.policy);
         let git = GitStore::open(
             config.git_store(),
             forge.clone(),
@@ -122,6 +128,7 @@ impl AppState {
             ),
             scheduler,
             space: Space::default(),
+            site: Live::new(SiteSettings::of(&config)),
             backlog: Backlog::new(config.job_backlog_limit),
             reads: Reads::new(
                 Duration::from_secs(config.local_reads_seconds),
@@ -137,7 +144,7 @@ impl AppState {
             git: Arc::new(git),
             throttle: Throttle::default(),
             endpoints: OnceLock::new(),
-            directory: OnceLock::new(),
+            sign_in_methods: Live::default(),
             secret: SigningSecret::default(),
             failure_budget: FailureBudget::default(),
         }))
@@ -159,8 +166,18 @@ impl AppState {
 
     /// Returns the deduplication domain in which an owner's new content is stored.
     pub fn dedup_domain(&self, owner: &str) -> DedupDomain {
-        let mut domains = self.config.domains.iter();
-        let assigned = domains.find(|(name, _)| name.eq_ignore_ascii_case(owner));
-        DedupDomain(assigned.map_or(0, |(_, domain)| *domain))
+        self.forge.repositories.domain_of(owner)
+    }
+
+    /// Refuses an owner whose content is confined to other regions, before any of it is received.
+    #[boxed::future]
+    pub async fn require_resident(&self, owner: &str) -> Result<(), BlobError> {
+        let domain = self.dedup_domain(owner);
+        Ok(self
+            .storage
+            .residency()
+            .require(domain)
+            .await
+            .map_err(BeginError::from)?)
     }
 }

@@ -30,6 +30,8 @@ const ADMINISTRATION: &[Rule] = &[
     ("reserved-names", &[("Reserved names", "accounts#reserved-names")]),
     ("scim", &[("Provisioning with SCIM", "scim")]),
     ("sso", &[("Single sign-on", "sso")]),
+    ("backups", &[("Backups", "backups")]),
+    ("settings", &[("Site settings", "settings"), ("Policies", "policies")]),
     ("storage", &[("Quotas", "administration#quotas"), ("Cold storage", "cold-storage"), ("Backups", "backups")]),
     ("users", &[("Managing users", "accounts#manage-users")]),
 ];
@@ -78,6 +80,7 @@ const SETTINGS: &[Rule] = &[
     ("tags", &[("Tag rules", "protection#tag-rules")]),
     ("transfer|transfers", &[("Transferring a repository", "organizations#transfer")]),
     ("two_factor", &[("Requiring two-factor authentication", "security#require-two-factor-authentication")]),
+    ("policy", &[("Policies", "policies")]),
     ("usage", &[("Quotas", "administration#quotas")]),
 ];
 

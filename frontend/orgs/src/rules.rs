@@ -94,7 +94,7 @@ pub(crate) async fn admission<'a>(
 ) -> Admission<'a> {
     // While a cluster upgrade delays the blob tables, the job tables are missing too.
     let send_mail =
-        state.config.mailer.is_some() && !matches!(state.forge.blobs.is_ready().await, Ok(false));
+        state.site().mailer.is_some() && !matches!(state.forge.blobs.is_ready().await, Ok(false));
     Admission {
         organization,
         user,

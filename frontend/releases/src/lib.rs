@@ -46,6 +46,7 @@ pub use crate::event::{ReleaseAction, ReleaseChanged};
 pub use crate::latest::Latest;
 pub use crate::notes::append_notes;
 pub use crate::release::{Order, Release as ReleaseRow, ReleaseId, Scope, Selector};
+pub use crate::schema::SCHEMA;
 pub use crate::store::ReleaseStore;
 pub use crate::upload::NewAsset;
 
@@ -84,7 +85,7 @@ impl ReleasesModule {
 #[async_trait]
 impl Module for ReleasesModule {
     fn schema(&self) -> Option<Schema> {
-        Some(schema::SCHEMA)
+        Some(SCHEMA)
     }
 
     fn api_routes(&self) -> ApiRouter {

@@ -2,7 +2,8 @@
 
 use platform_db::Schema;
 
-pub(crate) const SCHEMA: Schema = Schema {
+/// The module's tables.
+pub const SCHEMA: Schema = Schema {
     module: "releases",
     migrations: &[
         ("releases and assets", TABLES),

@@ -111,17 +111,14 @@ pub struct ProviderConfig {
     pub authorization_parameters: Option<BTreeMap<String, String>>,
 
     /// The SAML provider's metadata.
-    #[serde(skip)]
     pub metadata: Option<String>,
     /// A file with that metadata, instead of `url`.
     pub metadata_file: Option<PathBuf>,
     /// The RSA key that signs SAML requests and decrypts assertions, in PEM.
-    #[serde(skip)]
     pub key: Option<Password>,
     /// A file with that key.
     pub key_file: Option<PathBuf>,
     /// The key's certificate, in PEM.
-    #[serde(skip)]
     pub certificate: Option<String>,
     /// A file with that certificate.
     pub certificate_file: Option<PathBuf>,
@@ -133,7 +130,6 @@ pub struct ProviderConfig {
     /// Whether an `ldap://` connection is upgraded to TLS. Default: true.
     pub start_tls: Option<bool>,
     /// The authorities that replace the system's for the directory, in PEM.
-    #[serde(skip)]
     pub ca: Option<String>,
     /// A file with those authorities.
     pub ca_file: Option<PathBuf>,

@@ -105,11 +105,14 @@ impl Job for SyncDirectories {
 }
 
 pub(crate) async fn sync(module: SsoModule, job: SyncDirectories) -> Result<Progress, JobError> {
+    if module.state.sign_in_methods.get().directory.is_none() {
+        return Ok(Progress::Done);
+    }
     let (state, db) = (&*module.state, &module.state.forge.db);
     let query = "SELECT DISTINCT account_id FROM sso_identities WHERE account_id > $1 \
          ORDER BY account_id LIMIT $2";
     let batch: Vec<AccountId> = db.fetch_all(sql!(query, job.after, SYNC_BATCH)).await?;
-    for provider in module.providers.iter() {
+    for provider in module.providers.get().iter() {
         let Some(ldap) = provider.directory() else {
             continue;
         };

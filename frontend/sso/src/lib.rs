@@ -21,10 +21,13 @@ mod schema;
 mod trace;
 
 use std::sync::Arc;
+use std::sync::OnceLock;
 
 use axum::Router;
+use domain::Live;
 use domain::accounts::OwnedData;
 use frontend_core::routing::{ApiRouter, extension};
+use frontend_core::site::SignInMethods;
 use frontend_core::{AppState, Module, NavigationEntry};
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
@@ -42,28 +45,85 @@ pub use crate::provisioning::Provisioning;
 #[derive(Clone, Debug)]
 pub struct SsoModule {
     state: Arc<AppState>,
-    providers: Arc<[Arc<Provider>]>,
+    providers: Live<Vec<Arc<Provider>>>,
+    provisioning: Arc<OnceLock<Arc<dyn Provisioning>>>,
+}
+
+/// Identity providers whose settings are valid.
+#[derive(Debug)]
+pub struct Providers(Vec<Arc<Provider>>);
+
+impl Providers {
+    /// Checks that the named provider responds.
+    #[boxed::future]
+    pub async fn test(&self, name: &str, state: &AppState) -> Result<(), String> {
+        let provider = self
+            .0
+            .iter()
+            .find(|it| it.name == name)
+            .ok_or("the provider has no settings")?;
+        match provider.config.kind {
+            ProviderType::Github => Err("GitHub can only be tested by signing in".to_owned()),
+            _ => provider
+                .check(state)
+                .await
+                .map_err(|error| error.to_string()),
+        }
+    }
 }
 
 impl SsoModule {
     /// Validates the providers' settings, and lets the directories among them check passwords.
     pub fn new(state: &Arc<AppState>, config: Config, http: &HttpClient) -> Result<Self, String> {
+        let module = Self {
+            state: Arc::clone(state),
+            providers: Live::default(),
+            provisioning: Arc::default(),
+        };
+        module.apply(module.validate(config, state.config.link_url.as_deref(), http)?);
+        Ok(module)
+    }
+
+    /// Checks the settings of providers without using them. `base` is the site's address.
+    pub fn validate(
+        &self,
+        config: Config,
+        base: Option<&str>,
+        http: &HttpClient,
+    ) -> Result<Providers, String> {
         let providers = config.into_iter().map(|(name, config)| {
-            let provider = Provider::new(&name, config, state, http);
+            let provider = Provider::new(&name, config, (&self.state, base), http);
             provider
                 .map(Arc::new)
                 .map_err(|error| format!("sso.{name}: {error}"))
         });
-        let providers = providers.collect::<Result<Arc<[_]>, _>>()?;
-        if let Some(directories) = Directories::new(&providers, state) {
-            state.directory.get_or_init(|| Arc::new(directories));
-        }
-        let state = Arc::clone(state);
-        Ok(Self { state, providers })
+        providers.collect::<Result<_, _>>().map(Providers)
     }
 
-    fn provider(&self, name: &str) -> Option<&Arc<Provider>> {
-        self.providers.iter().find(|provider| provider.name == name)
+    /// Replaces all providers.
+    pub fn apply(&self, Providers(providers): Providers) {
+        self.attach_provisioning(&providers);
+        let buttons = providers.iter().filter(|it| it.directory().is_none());
+        self.state.sign_in_methods.set(SignInMethods {
+            directory: Directories::new(&providers, &self.state).map(|it| Arc::new(it) as _),
+            providers: buttons
+                .map(|it| {
+                    (
+                        format!("Sign in with {}", it.label),
+                        format!("/user/sso/{}", it.name),
+                    )
+                })
+                .collect(),
+        });
+        self.providers.set(providers);
+    }
+
+    fn provider(&self, name: &str) -> Option<Arc<Provider>> {
+        self.providers
+            .get()
+            .iter()
+            .find(|provider| provider.name == name)
+            .cloned()
     }
 }
 
@@ -81,10 +141,11 @@ impl Module for SsoModule {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        if self.state.directory.get().is_some() {
-            let ticks = Schedule::every(SYNC_INTERVAL);
-            registry.schedule(ticks, self.clone(), directory::sync);
-        }
+        registry.schedule(
+            Schedule::every(SYNC_INTERVAL),
+            self.clone(),
+            directory::sync,
+        );
     }
 
     fn owned_data(&self) -> Vec<OwnedData> {
@@ -92,6 +153,6 @@ impl Module for SsoModule {
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
-        pages::navigation(&self.providers)
+        pages::navigation()
     }
 }

@@ -35,7 +35,7 @@ impl Provider {
     pub(crate) fn new(
         name: &str,
         config: ProviderConfig,
-        state: &AppState,
+        (state, base): (&AppState, Option<&str>),
         http: &HttpClient,
     ) -> Result<Self, String> {
         let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_".contains(c);
@@ -47,8 +47,9 @@ impl Provider {
         let (protocol, label) = match config.kind {
             ProviderType::Ldap => (Protocol::Ldap(Box::new(Ldap::new(&config)?)), name),
             ProviderType::Saml => {
-                let base = state.config.public_url.as_deref();
-                let base = base.ok_or("SAML needs frontend.public_url")?;
+                let base = base.ok_or(
+                    "SAML needs frontend.public_url, or the site's address in the general settings",
+                )?;
                 let saml = Saml::new(&config, &format!("{base}/user/saml/{name}"), http)?;
                 (Protocol::Saml(Box::new(saml)), name)
             }
@@ -76,6 +77,15 @@ impl Provider {
         match &self.protocol {
             Protocol::Ldap(ldap) => Some(ldap),
             _ => None,
+        }
+    }
+
+    /// Checks that the provider responds.
+    pub(crate) async fn check(&self, state: &AppState) -> Result<(), crate::error::SsoError> {
+        match &self.protocol {
+            Protocol::OAuth(oauth) => oauth.check().await,
+            Protocol::Saml(saml) => saml.provider().await.map(drop),
+            Protocol::Ldap(ldap) => Box::pin(ldap.check(&state.runtime)).await,
         }
     }
 }

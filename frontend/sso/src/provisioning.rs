@@ -36,18 +36,27 @@ pub trait Provisioning: Debug + Send + Sync {
 impl SsoModule {
     /// Makes sign-ins use provisioned accounts and groups.
     pub fn set_provisioning(&self, provisioning: Arc<dyn Provisioning>) {
-        for provider in self.providers.iter().filter(|it| it.directory().is_none()) {
+        self.provisioning.get_or_init(|| provisioning);
+        self.attach_provisioning(&self.providers.get());
+    }
+
+    pub(crate) fn attach_provisioning(&self, providers: &[Arc<Provider>]) {
+        let Some(provisioning) = self.provisioning.get() else {
+            return;
+        };
+        for provider in providers.iter().filter(|it| it.directory().is_none()) {
             provider
                 .provisioning
-                .get_or_init(|| Arc::clone(&provisioning));
+                .get_or_init(|| Arc::clone(provisioning));
         }
     }
 
     /// Returns the name and label of each provider that can provision. LDAP has its own synchronisation.
-    pub fn provisioning_providers(&self) -> Vec<(&str, &str)> {
-        let providers = self.providers.iter().filter(|it| it.directory().is_none());
+    pub fn provisioning_providers(&self) -> Vec<(String, String)> {
+        let providers = self.providers.get();
+        let providers = providers.iter().filter(|it| it.directory().is_none());
         providers
-            .map(|it| (it.name.as_str(), it.label.as_str()))
+            .map(|it| (it.name.clone(), it.label.clone()))
             .collect()
     }
 
@@ -71,7 +80,7 @@ impl SsoModule {
         };
         match self.provider(provider) {
             Some(provider) if identity.has_required_group(&provider.config) => {
-                grants::apply(&self.state, provider, &identity, user).await
+                grants::apply(&self.state, &provider, &identity, user).await
             }
             _ => grants::revoke_all(&self.state, provider, user).await,
         }

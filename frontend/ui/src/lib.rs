@@ -69,6 +69,7 @@ mod navigation;
 mod policy;
 mod preference;
 pub mod redirect;
+mod required_sign_in;
 mod sub_path;
 mod theme;
 pub mod visitor;

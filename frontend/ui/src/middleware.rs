@@ -169,6 +169,13 @@ async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Respons
         limited.set_headers(response.headers_mut());
         return response;
     }
+    if visitor.state().must_sign_in(&visitor.viewer) {
+        let (parts, body) = request.into_parts();
+        if let Some(refusal) = Box::pin(crate::required_sign_in::refusal(visitor, &parts)).await {
+            return refusal;
+        }
+        request = Request::from_parts(parts, body);
+    }
     let permit = match admit(visitor, tenant, &mut request).await {
         Ok(permit) => permit,
         Err(refused) => return refused.page(visitor),

@@ -46,7 +46,9 @@ impl Visitor {
             _ => String::new(),
         };
         let entries = self.context.site.navigation.iter();
-        let entries = entries.filter(|entry| entry.area == area && entry.is_visible(context));
+        let entries = entries.filter(|entry| {
+            entry.area == area && (entry.is_offered)(self.state()) && entry.is_visible(context)
+        });
         let links = entries.map(|entry| Link {
             label: entry.label.to_owned(),
             href: match entry.path.contains("{owner}") {

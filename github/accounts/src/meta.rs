@@ -76,7 +76,7 @@ async fn root(cx: Context) -> Response {
 async fn meta(cx: Context) -> Response {
     ok(&json!({
         "installed_version": ENTERPRISE_VERSION,
-        "verifiable_password_authentication": cx.state.config.sign_in.passwords == PasswordPolicy::On,
+        "verifiable_password_authentication": cx.state.site().passwords == PasswordPolicy::On,
     }))
 }
 

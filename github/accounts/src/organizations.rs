@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use crate::shared::{Since, count_public_repositories, find_by_id};
 
 /// GitHub's settings that an organisation does not have here.
-const UNSUPPORTED_SETTINGS: [&str; 21] = [
+const UNSUPPORTED_SETTINGS: [&str; 19] = [
     "advanced_security_enabled_for_new_repositories",
     "billing_email",
     "company",
@@ -35,8 +35,6 @@ const UNSUPPORTED_SETTINGS: [&str; 21] = [
     "members_can_create_internal_repositories",
     "members_can_create_pages",
     "members_can_create_private_repositories",
-    "members_can_create_public_repositories",
-    "members_can_fork_private_repositories",
     "secret_scanning_enabled_for_new_repositories",
     "secret_scanning_push_protection_custom_link",
     "secret_scanning_push_protection_custom_link_enabled",
@@ -75,6 +73,8 @@ pub(crate) struct Organization {
     following: u64,
     default_repository_permission: &'static str,
     members_can_create_repositories: bool,
+    members_can_create_public_repositories: bool,
+    members_can_fork_private_repositories: bool,
     created_at: Time,
     updated_at: Time,
     archived_at: Option<Time>,
@@ -95,6 +95,7 @@ impl Organization {
             .await?;
         let account = find_by_id(cx, &cx.viewer, id).await?;
         let public_repos = count_public_repositories(cx, id).await?;
+        let policy = forge.policies.effective(&owner).await?;
         let mut profile = BTreeMap::from([
             ("name", owner.full_name.clone()),
             ("blog", owner.website.clone()),
@@ -115,6 +116,8 @@ impl Organization {
             following: owner.social.following,
             default_repository_permission: found.base_level.as_str(),
             members_can_create_repositories: found.members_create_repositories,
+            members_can_create_public_repositories: !policy.forbid_public_repositories,
+            members_can_fork_private_repositories: !policy.forbid_private_forks,
             created_at: owner.created.into(),
             updated_at: account
                 .map_or(owner.created, |account| account.updated)
@@ -138,6 +141,8 @@ struct OrganizationBody {
     location: Option<String>,
     default_repository_permission: Option<AccessLevel>,
     members_can_create_repositories: Option<bool>,
+    members_can_create_public_repositories: Option<bool>,
+    members_can_fork_private_repositories: Option<bool>,
 }
 
 /// Returns whether an unsupported setting asks for what this server does anyway.
@@ -172,7 +177,19 @@ async fn update(cx: Context, org: Org<Owners>, request: Request) -> Result {
         members_create_repositories: body.members_can_create_repositories,
         ..OrganizationEdit::default()
     };
-    cx.state.forge.organizations.edit(&org.owner, edit).await?;
+    let forge = &cx.state.forge;
+    forge.organizations.edit(&org.owner, edit).await?;
+    let old = forge.policies.of_owner(&org.owner).await?;
+    let new = domain::policy::Policy {
+        forbid_public_repositories: body
+            .members_can_create_public_repositories
+            .map_or(old.forbid_public_repositories, |it| !it),
+        forbid_private_forks: body
+            .members_can_fork_private_repositories
+            .map_or(old.forbid_private_forks, |it| !it),
+        ..old
+    };
+    forge.policies.update(&org.owner, old, new).await?;
     Ok(ok(&Organization::load(&cx, org.owner.id).await?))
 }
 

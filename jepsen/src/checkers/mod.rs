@@ -10,15 +10,13 @@ mod linearizability;
 mod liveness;
 mod porcupine;
 mod progress;
-pub mod register;
-mod registers;
 
 pub use atomicity::{check_atomicity, join_values};
+pub use jepsen_history::{Registers, register, registers};
 pub use linearizability::check_linearizability;
 pub use liveness::{FINAL, check_liveness};
 pub use porcupine::Porcupine;
 pub use progress::{check_progress, check_survivors, longest_gap_us};
-pub use registers::{Registers, registers};
 
 /// What a checker says in the end.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -19,8 +19,7 @@
 //! Who is not sure says `unknown`: a checker may only be misled by a wrong `ok`
 //! or `fail`.
 
-mod event;
 mod recorder;
 
-pub use event::{Action, Event, Outcome};
+pub use jepsen_history::{Action, Event, Outcome};
 pub use recorder::Recorder;

@@ -67,6 +67,7 @@ impl BlobReader {
         if start >= end {
             return Ok(None);
         }
+        self.blobs.require_resident(self.blob.domain).await?;
         let is_direct = self.blobs.0.config.reads_directly
             || self.source.as_ref().is_some_and(|it| it.is_spooled());
         if is_direct && self.blob.size > BLOCK_BYTES {

@@ -80,6 +80,7 @@ impl Blobs {
         method: &Method,
         request: &HeaderMap,
     ) -> Result<Response<Body>, BlobError> {
+        self.require_resident(blob.domain).await?;
         let mut response = Response::new(Body::default());
         let etag: Option<ETag> = format!("\"{tag}\"").parse().ok();
         if let Some(etag) = &etag {

@@ -6,7 +6,9 @@ use std::sync::{Arc, Mutex, Weak};
 
 use platform_db::{Commits, Db, sql};
 use runtime::Runtime;
+use storage_node_api::DedupDomain;
 use storage_node_api::Storage;
+use storage_node_api::content::GetError;
 
 use crate::cache::{Cache, WeightedLru};
 use crate::limits::JOINED_CHUNKS;
@@ -39,6 +41,17 @@ pub(crate) struct Inner {
 }
 
 impl Blobs {
+    /// Refuses a domain that is confined to other regions, before any of its bytes are received or cached.
+    pub(crate) async fn require_resident(&self, domain: DedupDomain) -> Result<(), BlobError> {
+        Ok(self
+            .0
+            .storage
+            .residency()
+            .require(domain)
+            .await
+            .map_err(GetError::from)?)
+    }
+
     /// Creates the service. Writing needs the tables of [`crate::SCHEMA`].
     pub fn new(db: Db, config: Config, metrics: Metrics) -> Self {
         let (storage, runtime) = (Arc::clone(db.storage()), db.runtime().clone());

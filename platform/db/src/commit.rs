@@ -78,6 +78,7 @@ impl Commits {
         slot: Slot,
         command: Command,
     ) -> Result<Committed, CommitError> {
+        crate::residency::note_write();
         let request = Request {
             id,
             time: self.runtime.clock.now(),

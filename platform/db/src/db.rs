@@ -205,6 +205,7 @@ impl Db {
         &self,
         batch: Batch,
     ) -> Result<Vec<Rows>, ExecuteError> {
+        crate::residency::note_write();
         let id = RequestId::random(&*self.runtime.random);
         let Batch { statements, topics } = batch;
         let batch = metadata::Batch::new(id, statements).with_topics(topics);

@@ -36,7 +36,7 @@ pub use page::{Page, Slice};
 pub use read_set::ReadSet;
 pub use schema::{SCHEMA, Schema};
 pub use storage_node_api::metadata::{Constraint, Guard, MigrateError, Statement, Value};
-pub use storage_node_api::{ReadPoint, scope};
+pub use storage_node_api::{ReadPoint, residency, scope};
 pub use value::{ToValue, random_id, time};
 pub use watch::Watch;
 

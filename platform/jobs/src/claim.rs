@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use platform_db::residency::Confined;
 use platform_db::{Batch, Db, DbError, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -42,6 +43,7 @@ impl Claim {
         if followers > 0 {
             let next = format!(
                 "{CLAIM} WHERE id IN (SELECT id FROM jobs WHERE name = $3 AND tenant = $6 AND run_at <= $1 \
+                 AND confined_domain = 0 \
                  ORDER BY run_at, id LIMIT $4) AND attempts = 0 AND length(payload) <= $5 {COLUMNS}"
             );
             batch.push(sql!(
@@ -131,6 +133,23 @@ impl Claim {
         let delay = MIN_BACKOFF.saturating_mul(factor);
         let jitter = delay / 1024 * u32::from(db.runtime().random.u64() as u8);
         delay.saturating_add(jitter).min(MAX_BACKOFF)
+    }
+
+    /// Returns the job to the queue for a worker that may hold a confined domain. Only the first diversion is free, so
+    /// a job that no single region can run ends as dead.
+    pub(crate) fn divert(&self, now: Timestamp, confined: &Confined) -> Batch {
+        let update = "UPDATE jobs SET state = 'queued', run_at = $3, last_error = $5, confined_domain = $4, \
+             attempts = CASE confined_domain WHEN 0 THEN attempts - 1 ELSE attempts END WHERE id = $1 AND fence = $2";
+        let mut batch = Batch::from(sql!(
+            update,
+            self.id,
+            self.fence,
+            now,
+            confined.domain.0.cast_signed(),
+            confined.to_string()
+        ));
+        batch.notify(TOPIC);
+        batch
     }
 
     fn requeue(&self, at: Timestamp, attempts: u32) -> Statement {

@@ -8,6 +8,7 @@ pub const SCHEMA: Schema = Schema {
         ("start times", "ALTER TABLE jobs ADD COLUMN started BIGINT"),
         ("workers at home", HOME_WORKERS),
         ("tenants", TENANTS),
+        ("confined domains", CONFINED_DOMAINS),
     ],
 };
 
@@ -63,3 +64,7 @@ ALTER TABLE jobs ADD COLUMN tenant BIGINT NOT NULL DEFAULT 0;
 ALTER TABLE jobs ADD COLUMN requester BIGINT NOT NULL DEFAULT 0;
 CREATE INDEX jobs_tenants ON jobs (name, tenant, run_at)
 ";
+
+/// The confined domain that a job turned out to need, or 0. Only workers that may hold it take the job.
+const CONFINED_DOMAINS: &str =
+    "ALTER TABLE jobs ADD COLUMN confined_domain BIGINT NOT NULL DEFAULT 0";

@@ -124,6 +124,9 @@ impl Context {
             return Ok(caller.clone());
         }
         let caller = Caller::authenticate(&self.state, &self.parts.headers, self.peer()).await?;
+        if self.state.must_sign_in(&caller.viewer) {
+            return Err(authentication_required());
+        }
         Ok(self.caller.get_or_init(|| caller).clone())
     }
 

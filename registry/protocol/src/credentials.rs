@@ -54,6 +54,11 @@ pub(crate) async fn hide_path_token(
 }
 
 impl Context {
+    /// Returns whether the site refuses anonymous clients even its public packages.
+    pub fn requires_sign_in(&self) -> bool {
+        self.registry().state.site().requires_sign_in
+    }
+
     /// Returns the URL of a path below the registry's address, for a client that sends no
     /// credentials to it. For ten minutes it allows `GET` and `HEAD` of that path as the viewer,
     /// whose permission is checked again. An anonymous viewer gets a URL without a query. Never put

@@ -259,12 +259,37 @@ impl Context {
         Ok(match &self.source.owners {
             Owners::Named(owner) => Some(owner.clone()),
             Owners::Ids(owners) => match owners.first() {
-                Some(first) if owners.len() == 1 || registry.state.config.domains.is_empty() => {
+                Some(first)
+                    if owners.len() == 1
+                        || (registry.state.config.domains.is_empty()
+                            && !registry.state.storage.residency().has_owners()) =>
+                {
                     registry.owner_name(*first).await?
                 }
                 _ => None,
             },
         })
+    }
+
+    /// Refuses an upload that may be for a confined owner, because its owner is known only after it is spooled.
+    async fn require_resident_owners(&self) -> Result<()> {
+        let registry = self.registry();
+        if let Owners::Ids(owners) = &self.source.owners
+            && !registry
+                .state
+                .storage
+                .residency()
+                .refused_domains()
+                .is_empty()
+        {
+            for owner in owners {
+                registry
+                    .state
+                    .require_resident(&registry.owner_name(*owner).await?.unwrap_or_default())
+                    .await?;
+            }
+        }
+        Ok(())
     }
 
     /// Copies a stored file for a parser, without hashing it.
@@ -283,6 +308,7 @@ impl Context {
         kinds: DigestSet,
         memory_bytes: usize,
     ) -> Result<Upload> {
+        self.require_resident_owners().await?;
         let mut block = read_beyond(&mut body, memory_bytes).await?;
         if block.len() <= memory_bytes {
             return self

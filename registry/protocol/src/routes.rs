@@ -307,6 +307,11 @@ async fn open(context: &mut Context, address: Address) -> Result<()> {
         Err(_) if address.format.is_open(&context.path()) => Viewer::Anonymous,
         found => found?,
     };
+    let state = &server.registry.state;
+    if state.must_sign_in(&context.viewer) && !address.format.is_open(&context.path()) {
+        return Err(Error::sign_in());
+    }
+    state.require_resident(&context.site.owner).await?;
     if address.is_personal() {
         return Box::pin(open_personal(context)).await;
     }
@@ -348,6 +353,7 @@ async fn open_personal(context: &mut Context) -> Result<()> {
     };
     let owner = context.registry().owner_name(id).await?;
     let owner = owner.ok_or_else(no_registry)?.to_ascii_lowercase();
+    context.registry().state.require_resident(&owner).await?;
     Arc::make_mut(&mut context.site).owner.clone_from(&owner);
     context.source.owners = Owners::Named(owner);
     Ok(())

@@ -124,6 +124,7 @@ impl Upstreams {
     /// Returns a virtual registry's remotes in order, or a remote itself.
     #[boxed::future]
     pub async fn remotes(&self, named: &NamedRegistry) -> Result<Vec<Remote>, UpstreamError> {
+        self.registry.state.require_resident(&named.owner).await?;
         let members = match &named.settings {
             Settings::Remote(_) => vec![named.clone()],
             Settings::Virtual(settings) if settings.remotes.is_empty() => Vec::new(),

@@ -19,6 +19,7 @@ use storage_node_api::metadata::{
     WatchCursor,
 };
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
+use storage_node_api::residency::Residency;
 use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot, Storage};
 
 type Series<M> = Family<[(&'static str, &'static str); 1], M>;
@@ -173,6 +174,10 @@ impl Order for MeasuredStorage {
 
 #[async_trait]
 impl Content for MeasuredStorage {
+    fn residency(&self) -> Residency {
+        self.inner.residency()
+    }
+
     async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {
         self.inner.begin(domain).await
     }

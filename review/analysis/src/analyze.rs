@@ -334,7 +334,7 @@ impl Analyzer {
         );
         let mut batch = Batch::from(self.set(&pull, columns));
         Publish(key, number).enqueue(db, &mut batch)?;
-        if self.model.is_some() && row.model_reviewed != revision {
+        if self.model.get().is_some() && row.model_reviewed != revision {
             RunModel(key, number).enqueue(db, &mut batch)?;
         }
         db.execute(batch).await?;

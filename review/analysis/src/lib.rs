@@ -48,10 +48,13 @@ pub use unchecked::UncheckedFile;
 pub struct Analyzer {
     /// The source of suggested reviewers and related items.
     pub suggestions: Suggestions,
+    /// How many reviews may wait for the model at once.
+    pub model_concurrency: usize,
     db: Db,
     findings: Findings,
     reviews: Reviews,
-    model: Option<Model>,
+    /// The model, which the site's settings can replace.
+    pub model: domain::Live<Option<Model>>,
 }
 
 impl Analyzer {
@@ -64,10 +67,11 @@ impl Analyzer {
     ) -> Self {
         Self {
             suggestions: suggestions.clone(),
+            model_concurrency: model.as_ref().map_or(1, Model::concurrency),
             db: findings.db.clone(),
             findings: findings.clone(),
             reviews: reviews.clone(),
-            model,
+            model: domain::Live::new(model),
         }
     }
 
@@ -90,7 +94,7 @@ impl Module for Analyzer {
         registry.register(self.clone(), Self::run_model);
         registry.register(self.clone(), Self::publish);
         registry.register(self.clone(), Self::respond);
-        let model_lane = Lane::Own(self.model.as_ref().map_or(1, Model::concurrency));
+        let model_lane = Lane::Own(self.model_concurrency);
         registry.set_lane::<analyze::Analyze>(Lane::Own(limits::CONCURRENT_ANALYSES));
         registry.set_lane::<analyze::RunModel>(model_lane);
         registry.set_lane::<model::Respond>(model_lane);

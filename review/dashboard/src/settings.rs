@@ -97,13 +97,32 @@ impl Administration {
         inherited.denied_licenses.get_or_insert_default();
         inherited.secret_patterns.get_or_insert_default();
         inherited.secret_allowed_paths.get_or_insert_default();
-        Ok((findings.settings(self.holder()).await?, inherited))
+        Ok((
+            self.within_locks(findings.settings(self.holder()).await?)
+                .await?,
+            inherited,
+        ))
+    }
+
+    /// Drops the values that a lock above this level overrules.
+    async fn within_locks(&self, settings: Settings) -> Result<Settings> {
+        Ok(
+            match self
+                .0
+                .findings
+                .locked_settings(&self.0.namespace.owner, self.holder())
+                .await?
+            {
+                Some(locked) => settings.tightening(&locked),
+                None => settings,
+            },
+        )
     }
 
     /// Changes the named settings. `null` inherits.
     pub(crate) async fn update(&self, changes: Map<String, Value>) -> Result<()> {
         let (findings, holder) = (&self.0.findings, self.holder());
-        let old = findings.settings(holder).await?;
+        let old = self.within_locks(findings.settings(holder).await?).await?;
         let mut fields = serde_json::json!(old);
         for (name, value) in changes {
             let unknown = || ApiError::invalid(format!("`{name}` is not a setting"));
@@ -121,6 +140,21 @@ impl Administration {
             return Err(ApiError::invalid(message));
         } else if new == old {
             return Ok(());
+        }
+        let (wanted, allowed) = (
+            serde_json::json!(new),
+            serde_json::json!(self.within_locks(new.clone()).await?),
+        );
+        if let Some((name, _)) = wanted
+            .as_object()
+            .into_iter()
+            .flatten()
+            .find(|(name, value)| allowed[name] != **value)
+        {
+            let message = format!(
+                "`{name}` is locked by the policy of the site or the organisation: it can only be made stricter"
+            );
+            return Err(ApiError::new(http::StatusCode::FORBIDDEN, message));
         }
         let (action, owner) = ("security_settings.update", &self.0.namespace.owner);
         let audit = match &self.0.repository {

@@ -18,6 +18,7 @@ mod identity;
 mod jobs;
 pub mod limits;
 mod list;
+mod locks;
 mod model;
 mod record;
 mod runner;

@@ -1,8 +1,10 @@
 //! The security settings of owners and repositories.
 
+use domain::Forge;
+use domain::accounts::Owner;
 use domain::audit::Event;
 use domain::{AccountId, DbError, Repository, RepositoryKey};
-use platform_db::{Batch, Db, sql};
+use platform_db::{Batch, sql};
 use scan_core::{SecretPattern, Severity};
 use serde::{Deserialize, Serialize};
 
@@ -77,16 +79,16 @@ pub struct Policy {
 impl Policy {
     /// Loads a repository's policy in one query. It needs no [`Findings`], which a push check cannot hold.
     #[boxed::future]
-    pub async fn load(db: &Db, config: &Config, repository: &Repository) -> Result<Self, DbError> {
-        let query = "SELECT settings FROM security_settings WHERE (repository_id = $1 AND owner_id = 0) \
-                     OR (repository_id = 0 AND owner_id = $2) ORDER BY owner_id DESC";
-        let rows: Vec<String> = db
-            .fetch_if_migrated(
-                crate::schema::SCHEMA.module,
-                sql!(query, repository.key, repository.owner.id),
-            )
-            .await?;
-        let mut policy = Self {
+    pub async fn load(
+        forge: &Forge,
+        config: &Config,
+        repository: &Repository,
+    ) -> Result<Self, DbError> {
+        Self::load_levels(forge, config, &repository.owner, repository.key).await
+    }
+
+    fn of_site(config: &Config) -> Self {
+        Self {
             push_protection: config.push_protection,
             scanning: config.scanning,
             unchecked_files: None,
@@ -96,9 +98,35 @@ impl Policy {
             denied_licenses: Vec::new(),
             secret_patterns: Vec::new(),
             secret_allowed_paths: Vec::new(),
-        };
-        for row in rows {
-            let settings = parse(&row)?;
+        }
+    }
+
+    /// The key 0 leaves out the repository's level.
+    async fn load_levels(
+        forge: &Forge,
+        config: &Config,
+        owner: &Owner,
+        repository: RepositoryKey,
+    ) -> Result<Self, DbError> {
+        let query = "SELECT owner_id, settings FROM security_settings WHERE (repository_id = $1 AND owner_id = 0) \
+                     OR (repository_id = 0 AND owner_id = $2) ORDER BY owner_id DESC";
+        let rows: Vec<(i64, String)> = forge
+            .db
+            .fetch_if_migrated(
+                crate::schema::SCHEMA.module,
+                sql!(query, repository, owner.id),
+            )
+            .await?;
+        let mut policy = Self::of_site(config);
+        for (owner_id, row) in rows {
+            let above = match owner_id {
+                0 => forge.policies.effective(owner).await?,
+                _ => *forge.policies.site.get(),
+            };
+            let mut settings = parse(&row)?;
+            if above.lock_security_settings {
+                settings = settings.tightening(&policy);
+            }
             policy = Self {
                 push_protection: settings.push_protection.unwrap_or(policy.push_protection),
                 scanning: settings.scanning.unwrap_or(policy.scanning),
@@ -131,7 +159,37 @@ impl Findings {
     /// Returns the settings in force for a repository.
     #[boxed::future]
     pub async fn policy(&self, repository: &Repository) -> Result<Policy, DbError> {
-        Policy::load(&self.db, &self.config, repository).await
+        Policy::load(&self.state.forge, &self.config, repository).await
+    }
+
+    /// Returns the settings that a holder may not weaken, if a policy above it locks them.
+    #[boxed::future]
+    pub async fn locked_settings(
+        &self,
+        owner: &Owner,
+        holder: Holder,
+    ) -> Result<Option<Policy>, DbError> {
+        let forge = &self.state.forge;
+        match holder {
+            Holder::Owner(_) => Ok(forge
+                .policies
+                .site
+                .get()
+                .lock_security_settings
+                .then(|| Policy::of_site(&self.config))),
+            Holder::Repository(_)
+                if forge
+                    .policies
+                    .effective(owner)
+                    .await?
+                    .lock_security_settings =>
+            {
+                Policy::load_levels(forge, &self.config, owner, RepositoryKey(0))
+                    .await
+                    .map(Some)
+            }
+            Holder::Repository(_) => Ok(None),
+        }
     }
 
     /// Returns a repository's setting if it has one, or else its default: `allow` if a release without this
@@ -161,7 +219,13 @@ impl Findings {
             .db
             .fetch_optional(sql!(query, repository, owner))
             .await?;
-        row.map_or(Ok(Settings::default()), |row| parse(&row))
+        let settings = row.map_or(Ok(Settings::default()), |row| parse(&row))?;
+        Ok(match holder {
+            Holder::Owner(_) if self.state.forge.policies.site.get().lock_security_settings => {
+                settings.tightening(&Policy::of_site(&self.config))
+            }
+            _ => settings,
+        })
     }
 
     /// Replaces a holder's settings, records the audit event, and requests the scans that they affect.

@@ -28,6 +28,21 @@ pub struct Model {
 }
 
 impl Model {
+    /// Sends one short prompt, to check the endpoint, the key and the model's name.
+    #[boxed::future]
+    pub async fn test(&self) -> Result<(), String> {
+        let body = json!({ "model": self.config.model, "messages": [{ "role": "user", "content": "Reply with OK." }] });
+        let response = self
+            .chat
+            .post(&self.runtime, &body)
+            .await
+            .map_err(|error| error.to_string())?;
+        response["choices"]
+            .get(0)
+            .map(drop)
+            .ok_or_else(|| RequestError::Malformed.to_string())
+    }
+
     /// Returns the setting `review.concurrency`.
     pub fn concurrency(&self) -> usize {
         self.config.concurrency

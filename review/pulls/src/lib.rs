@@ -63,6 +63,7 @@ pub use jobs::MergeBaseMoved;
 pub use model::{PullRequest, ReviewerTeam};
 pub use pull::{By, MergeResult, Pull, PullsUnit, Refusal, Revision};
 pub use reassign::reassign;
+pub use schema::SCHEMA;
 
 /// The start of the names of branches that update dependencies. CI does not trust their code.
 pub const UPDATE_BRANCH_PREFIX: &str = "devflow/updates/";
@@ -92,7 +93,7 @@ impl Pulls {
 
 impl Module for Pulls {
     fn schema(&self) -> Option<Schema> {
-        Some(schema::SCHEMA)
+        Some(SCHEMA)
     }
 
     fn api_routes(&self) -> ApiRouter {

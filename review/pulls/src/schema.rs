@@ -8,7 +8,8 @@ use platform_blobs::Blobs;
 use platform_db::{Db, Schema, sql};
 use platform_jobs::{JobError, Progress};
 
-pub(crate) const SCHEMA: Schema = Schema {
+/// The module's tables.
+pub const SCHEMA: Schema = Schema {
     module: "pulls",
     migrations: &[
         ("pull requests and their revisions", TABLES),

@@ -54,6 +54,7 @@ pub use error::ReviewError;
 pub use located::{CommentFilter, LocatedComment};
 pub use reassign::reassign;
 pub use reviews::Permissions;
+pub use schema::SCHEMA;
 pub use span::{Replayed, replay, tree_of};
 pub use suggestion::Suggestion;
 pub use types::{
@@ -101,7 +102,7 @@ impl Reviews {
 
 impl Module for Reviews {
     fn schema(&self) -> Option<Schema> {
-        Some(schema::SCHEMA)
+        Some(SCHEMA)
     }
 
     fn api_routes(&self) -> ApiRouter {

@@ -9,7 +9,8 @@ use platform_jobs::{JobError, Progress};
 
 use crate::Reviews;
 
-pub(crate) const SCHEMA: Schema = Schema {
+/// The module's tables.
+pub const SCHEMA: Schema = Schema {
     module: "reviews",
     migrations: &[
         ("reviews, threads and viewed files", TABLES),

@@ -87,7 +87,7 @@ impl SecretCheck {
         }
         let state = self.state.upgrade().ok_or("shutting down")?;
         let db = &state.forge.db;
-        let policy = Policy::load(db, &self.config, push.repository).await?;
+        let policy = Policy::load(&state.forge, &self.config, push.repository).await?;
         *mode = policy.push_protection;
         if *mode == PushProtection::Off {
             return Ok(Verdict::Allow);

@@ -44,6 +44,8 @@ pub struct Coverage {
     pub pending_repositories: u64,
     /// Those that do not fit into the index.
     pub omitted_repositories: u64,
+    /// Those of the omitted ones that only another region may index.
+    pub confined_repositories: u64,
     /// The binary files and those over 4 MiB, which are found only by their paths.
     pub unsearched_files: u64,
     /// Whether the search reached its time limit.
@@ -58,7 +60,10 @@ impl Coverage {
 
     /// Returns a sentence for each reason why the results are incomplete.
     pub fn warnings(&self) -> Vec<String> {
-        let (pending, omitted) = (self.pending_repositories, self.omitted_repositories);
+        let (pending, omitted) = (
+            self.pending_repositories,
+            self.omitted_repositories - self.confined_repositories,
+        );
         let subject = |count: u64| match self.repositories {
             1 => "This repository is".to_owned(),
             all if count == 1 => format!("1 of {all} repositories is"),
@@ -75,6 +80,12 @@ impl Coverage {
             let subject = subject(omitted);
             warnings.push(format!(
                 "{subject} not fully searched, because the index has reached a size limit."
+            ));
+        }
+        if self.confined_repositories > 0 {
+            warnings.push(format!(
+                "{} confined to another region, and can only be searched there.",
+                subject(self.confined_repositories)
             ));
         }
         if self.timed_out {

@@ -10,6 +10,7 @@ use chunking::{Chunk, ChunkId, ChunkRef};
 use serde::{Deserialize, Serialize};
 
 use crate::limits::CHUNK_BATCH;
+use crate::residency::{Confined, Residency};
 use crate::{DedupDomain, Effect, Generation, Incarnation, MapEpoch, NodeId, Retry};
 
 /// Where chunks are put and got.
@@ -28,6 +29,11 @@ pub trait Content: Debug + Send + Sync {
     /// The bytes of chunks, in the order asked for, each verified against its
     /// id and length: one of another length than asked for is missing. At most [`limits::CHUNK_BATCH`](crate::limits::CHUNK_BATCH) at a time.
     async fn get(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<Vec<Bytes>, GetError>;
+
+    /// Returns the rules for confined content that apply to this process. A wrapper must forward this call.
+    fn residency(&self) -> Residency {
+        Residency::default()
+    }
 }
 
 /// What an upload carries from its begin to its commit. A commit is refused
@@ -177,6 +183,9 @@ pub enum BeginError {
     /// No node answered with a map.
     #[error("begin an upload: no storage node responded; try again")]
     Unavailable,
+    /// The domain is confined to other regions.
+    #[error(transparent)]
+    Confined(#[from] Confined),
 }
 
 /// Why a put failed. A failed put makes nothing visible.
@@ -245,4 +254,7 @@ pub enum GetError {
         /// Which node.
         node: NodeId,
     },
+    /// The domain is confined to other regions.
+    #[error(transparent)]
+    Confined(#[from] Confined),
 }

@@ -34,6 +34,7 @@ pub mod placement;
 pub mod rebuild;
 pub mod refs;
 pub mod repository;
+pub mod residency;
 pub mod scope;
 pub mod scrub;
 pub mod slots;

@@ -70,3 +70,22 @@ pub enum TransferError {
         to: NodeId,
     },
 }
+
+/// A certificate that a node has met.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SeenCertificate {
+    /// The name that it was issued for.
+    pub name: String,
+    /// `node` or `frontend`.
+    pub role: String,
+    /// The regions that it names.
+    pub regions: Vec<String>,
+    /// The id of its authority.
+    pub authority: String,
+    /// The IP address from which it last connected.
+    pub address: String,
+    /// When it last connected.
+    pub connected: crate::Timestamp,
+    /// Whether it has a connection now.
+    pub is_connected: bool,
+}

@@ -18,6 +18,7 @@ use crate::dump::{DumpOrder, DumpPart};
 use crate::freshness::{Bound, Confirmation, Indexed};
 use crate::health::HealthReport;
 use crate::map::{ClusterMap, MACHINE_VERSION};
+use crate::members::SeenCertificate;
 use crate::members::{MembersReport, TransferError};
 use crate::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement, WatchCursor};
 use crate::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
@@ -52,6 +53,16 @@ pub trait Node: Debug + Send + Sync {
     /// Concurrent requests in a region share one transfer. From machine version 16 on.
     async fn pull(&self, _domain: DedupDomain, _chunks: &[ChunkRef]) -> Result<(), NodeError> {
         Ok(())
+    }
+
+    /// Returns whether the node exchanges a domain's chunks with a peer whose certificate names these regions.
+    fn permits(&self, _domain: DedupDomain, _regions: &[String]) -> bool {
+        true
+    }
+
+    /// Returns the node's own certificate, followed by those that it has met. From machine version 17 on.
+    async fn certificates(&self) -> Result<Vec<SeenCertificate>, NodeError> {
+        Ok(Vec::new())
     }
 
     /// Proposes to a group that this node leads.
@@ -259,6 +270,12 @@ pub enum NodeError {
     #[error("node {node} cannot use its cold store; try again")]
     ColdAway {
         /// Which.
+        node: NodeId,
+    },
+    /// The content is confined, and the node or the caller is in another region.
+    #[error("node {node} refuses content that is confined to another region")]
+    Confined {
+        /// The node that refused.
         node: NodeId,
     },
 }

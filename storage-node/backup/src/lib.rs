@@ -78,15 +78,15 @@ mod verify;
 
 pub use backups::{FindError, Summary, generation, list, policies};
 pub use destination::{Destination, Location, LocationError, ObjectError, UnlockError};
-pub use format::{BackupId, Damage, ParseBackupIdError, Totals};
+pub use format::{BackupId, Damage, ParseBackupIdError, Placement, Totals};
 pub use lost::{Holders, Lost, LostBlob, LostError, lost};
 pub use order::GroupError;
 pub use progress::{Progress, Silent};
-pub use prune::{Keep, PruneError, Pruned, Pruning, prune};
+pub use prune::{Keep, PruneError, Pruned, Pruning, prune, prune_as};
 pub use rate::Rate;
 pub use restore::{
-    RestoreError, Restored, UnfinishedRestore, all_repositories, has_unfinished_restore, restore,
-    restore_content,
+    Extractor, MetadataRecord, RestoreError, Restored, Selection, UnfinishedRestore,
+    all_repositories, has_unfinished_restore, restore, restore_content,
 };
 pub use take::{TakeError, Taken, take};
 pub use verify::{Verified, verify};

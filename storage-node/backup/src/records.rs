@@ -61,6 +61,21 @@ impl Records {
         Self::begin(self.manifest.clone(), packs, self.name.clone())
     }
 
+    /// Opens a backup of which only a small part will be read, so that packs are read by ranges.
+    pub(crate) async fn open_selective(
+        destination: &Destination,
+        rate: Arc<Rate>,
+        manifest: Manifest,
+    ) -> Result<Self, ObjectError> {
+        let (name, catalogue) = (
+            manifest_name(manifest.id),
+            Catalogue::of(destination, &manifest.packs).await?,
+        );
+        let mut packs = PackReader::new(destination.clone(), rate, catalogue, name.clone());
+        packs.is_selective = true;
+        Ok(Self::begin(manifest, Arc::new(packs), name))
+    }
+
     fn begin(manifest: Manifest, packs: Arc<PackReader>, name: String) -> Self {
         Self {
             groups: StreamReader::new(&manifest.groups, name.clone()),
@@ -180,6 +195,7 @@ impl Records {
                 self.found.events += events.len() as u64;
                 self.feed_last = events.last().map_or(0, |event| event.sequence);
             }
+            GroupsRecord::Placement(_) => {}
             GroupsRecord::Feed(feed) => self.check_feed(*feed)?,
         }
         Ok(())

@@ -112,7 +112,7 @@ pub use types::{
 /// `issues.id` is an `INTEGER`, so that SQLite keeps the rows in its order and joins are quick.
 /// `labels.owner_id` is a repository or an organisation. A post's id is that of its comment, or of the
 /// issue for a body. A relation has a row in each direction.
-const SCHEMA: Schema = Schema {
+pub const SCHEMA: Schema = Schema {
     module: "tracker",
     migrations: &[
         ("issues", include_str!("schema.sql")),

@@ -56,6 +56,9 @@ pub(crate) async fn open(
     let cookies = parts.headers.get_all(header::COOKIE).iter();
     let cookies: HeaderMap = cookies.map(|it| (header::COOKIE, it.clone())).collect();
     let viewer = viewer_of(state, &cookies).await?;
+    if state.must_sign_in(&viewer) {
+        ApiError::require(domain::Access::SignIn)?;
+    }
     let cost = Cost::of_request(parts.uri.path(), Some(0));
     let _permit = state
         .requests

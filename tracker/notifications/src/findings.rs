@@ -194,7 +194,7 @@ async fn send_digest(tracker: Tracker, job: SendDigest) -> Result<Progress, JobE
         .accounts
         .by_id(account, ReadPoint::Linearizable)
         .await?;
-    if let Some(url) = &state.config.public_url
+    if let Some(url) = &state.site().link_url
         && let Some(user) = user.filter(|it| it.is_active && it.is_email_verified)
         && MailLevel::of(db, account).await? == MailLevel::All
     {

@@ -49,7 +49,7 @@ impl MailLevel {
 
 /// Returns whether this frontend can send mail.
 pub(crate) fn is_enabled(state: &AppState) -> bool {
-    state.config.mailer.is_some() && state.config.public_url.is_some()
+    state.site().mailer.is_some() && state.site().link_url.is_some()
 }
 
 /// The job that sends one notice to one account.
@@ -70,7 +70,7 @@ impl Job for SendMail {
 }
 
 pub(crate) async fn send(tracker: Tracker, job: SendMail) -> Result<Progress, JobError> {
-    if let Some(url) = &tracker.state.config.public_url
+    if let Some(url) = &tracker.state.site().link_url
         && let Some(mail) = compose(&tracker, &job, url).await?
     {
         submit(&tracker.state, &mail).await?;
@@ -80,7 +80,7 @@ pub(crate) async fn send(tracker: Tracker, job: SendMail) -> Result<Progress, Jo
 
 /// Passes a mail to the mail server. Fails only if a retry may help.
 pub(crate) async fn submit(state: &AppState, mail: &Mail) -> Result<(), JobError> {
-    if let Some(mailer) = &state.config.mailer {
+    if let Some(mailer) = &state.site().mailer {
         match mailer.send(&state.runtime, mail).await {
             Err(error) if error.is_undeliverable() => {
                 tracing::warn!(%error, "dropping a mail that cannot be delivered");

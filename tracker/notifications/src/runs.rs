@@ -193,7 +193,7 @@ async fn on_delete(db: Db, event: RunDeleted) -> Result<Progress, JobError> {
 }
 
 async fn send_mail(engine: Engine, job: SendRunMail) -> Result<Progress, JobError> {
-    if let Some(url) = &engine.state.config.public_url
+    if let Some(url) = &engine.state.site().link_url
         && let Some(failed) = FailedRun::load(&engine, job.run, job.attempt).await?
         && failed.user.is_email_verified
         && MailLevel::of(&engine.db, failed.user.id).await? != MailLevel::None

@@ -23,7 +23,7 @@ use tracker_core::Tracker;
 use tracker_ui::TimeTracking;
 
 /// An account has at most one stopwatch. Its `id` guards against stopping it twice.
-const SCHEMA: Schema = Schema {
+pub const SCHEMA: Schema = Schema {
     module: "time",
     migrations: &[("tracked times and stopwatches", include_str!("schema.sql"))],
 };

@@ -99,6 +99,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     ("frontend-accounts", &[]),
     ("frontend-admin", &[]),
+    ("frontend-site", &[]),
     (
         "frontend-code",
         &[
@@ -151,6 +152,17 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "github-ci-models",
         &["ci-deployments", "ci-engine", "ci-runs", "github-core"],
+    ),
+    (
+        "integrations-backups",
+        &[
+            "backup",
+            "frontend-releases",
+            "review-pulls",
+            "review-reviews",
+            "tracker-core",
+            "tracker-time",
+        ],
     ),
     ("integrations-mcp", &[]),
     (

@@ -63,6 +63,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "platform-blobs",
             "platform-db",
             "platform-jobs",
+            "platform-outbound",
             "platform-resources",
             "runtime",
             "storage-node-api",
@@ -170,6 +171,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("github-testkit", &["*"]),
     ("jepsen", &["*"]),
     ("jepsen-collection-model", &[]),
+    ("jepsen-history", &[]),
     ("jepsen-simulation", &["*"]),
     ("kv", &["runtime"]),
     ("objects", &["runtime"]),
@@ -289,6 +291,7 @@ const WALLS: &[(&str, &[&str])] = &[
     (
         "rusqlite",
         &[
+            "integrations-backups",
             "platform-search",
             "review-images",
             "search-index",

@@ -8,6 +8,7 @@ const PAGE_CRATES: &[&str] = &[
     "frontend-home",
     "frontend-manual",
     "frontend-rendered-diff",
+    "frontend-site",
     "registry-management",
     "review-dashboard",
     "review-pages",

@@ -30,6 +30,11 @@ pub(super) fn install(source: &Path, binary: &Binary, prefix: &Path) -> Result<(
     execute(Command::new("gzip").arg("-9nr").arg(&man))?;
 
     let doc = prefix.join(DOC);
+    copy(
+        &source.join("deploy/apparmor/devflow"),
+        &prefix.join("share/devflow/apparmor/devflow"),
+        0o644,
+    )?;
     for name in ["devflow.service", "devflow.toml"] {
         let sample = doc.join("examples").join(name);
         copy(&source.join("deploy").join(name), &sample, 0o644)?;

@@ -23,6 +23,7 @@ pub(super) const RULES: Rules = Rules {
         // The databases and their backup handle all tables alike.
         "platform/postgres",
         "storage-node/backup",
+        "integrations/backups",
         "storage-node/metadata",
         // The search indexes are separate databases.
         "platform/search",
@@ -34,6 +35,7 @@ pub(super) const RULES: Rules = Rules {
     ],
     reads: &[
         ("ci/web", &["pulls"]),
+        ("frontend/site", &["sso_grants"]),
         ("github/ci-models", &["issues", "pulls"]),
         (
             "reporting/insights",

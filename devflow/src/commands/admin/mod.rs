@@ -9,6 +9,8 @@ mod prune;
 mod recover;
 mod recovery;
 pub(super) mod restore;
+mod restore_placement;
+mod restore_repository;
 pub(super) mod secrets;
 pub(super) mod socket;
 pub(super) mod store;
@@ -30,6 +32,9 @@ pub(crate) fn run(command: &AdminCommand) -> anyhow::Result<()> {
         AdminCommand::Recover(arguments) => block_on(recover::recover(arguments)),
         AdminCommand::Lost(arguments) => block_on(lost::show(arguments)),
         AdminCommand::MigrateDatabase(arguments) => block_on(migrate_database::run(arguments)),
+        AdminCommand::Restore(arguments) if arguments.repository.is_some() => {
+            block_on(restore_repository::run(arguments))
+        }
         AdminCommand::Restore(arguments) => block_on(restore::restore(arguments)),
         AdminCommand::Secrets(command) => block_on(secrets::run(command)),
         AdminCommand::User(command) => block_on(user::run(command)),

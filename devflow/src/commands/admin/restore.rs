@@ -15,6 +15,7 @@ use storage_node_api::{Generation, RepositoryId, RequestId, Storage};
 use storage_node_client::tier::{Client, Links};
 use storage_node_server::directory::DataDirectory;
 
+use super::restore_placement;
 use super::store::{Printed, open, rate, totals};
 use crate::cli::RestoreArguments;
 use crate::commands::alone::Alone;
@@ -90,6 +91,12 @@ async fn bring_back(
     let generation = backup::generation(source, arguments.backup).await?;
     start_above(&*links, generation, &runtime).await?;
     let policies = backup::policies(source, arguments.backup).await?;
+    let placement = backup::Extractor::open(source, rate.clone(), arguments.backup)
+        .await?
+        .placement()
+        .await?
+        .unwrap_or_default();
+    restore_placement::check(&newest_map(&*links).await?, &policies, arguments.policies)?;
     keep_policies(&*links, policies, arguments.policies, &runtime).await?;
     let unfinished = backup::restore_content(
         storage.clone(),
@@ -101,6 +108,7 @@ async fn bring_back(
         &Printed,
     )
     .await?;
+    restore_placement::apply(&*links, &placement, arguments.policies, &runtime).await?;
     let forge = Forge::new(storage.clone(), runtime.clone(), PasswordCost::default());
     forge.migrate().await?;
     super::secrets::restore_keys(&forge, source, config).await?;

@@ -65,6 +65,8 @@ pub(crate) struct Tier {
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) links: Arc<dyn Links>,
     pub(crate) runtime: Runtime,
+    /// The server's `frontend.domains`.
+    pub(crate) domains: std::collections::BTreeMap<String, u64>,
 }
 
 /// The requests, which differ in their fields. A backup request has had no tag since the first release.
@@ -74,6 +76,7 @@ enum Request {
     Backup(super::backup::Request),
     User(user::Request),
     Collect(collect::Order),
+    Restore(super::restore_repository::Request),
 }
 
 impl Request {
@@ -81,6 +84,11 @@ impl Request {
         let (storage, runtime) = (Arc::clone(&tier.storage), tier.runtime.clone());
         match self {
             Self::Backup(request) => request.execute(storage, runtime, &progress).await,
+            Self::Restore(request) => {
+                request
+                    .execute(storage, runtime, &tier.domains, &progress)
+                    .await
+            }
             Self::User(request) => request.execute(storage, runtime).await,
             Self::Collect(order) => {
                 collect::execute(&*tier.links, order, &runtime, &progress).await?;

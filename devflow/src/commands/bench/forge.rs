@@ -52,7 +52,7 @@ impl Forge {
                 let by_password = site.with_password(&user, &password)?;
                 let name = format!("{PREFIX}{:016x}", runtime.random.u64());
                 let path = format!("/api/v1/users/{user}/tokens");
-                let asked = json!({"name": name, "scopes": [scope, "write:user"]});
+                let asked = json!({"name": name, "scopes": Vec::from_iter(scope.split(' ').chain(["write:user"]))});
                 let made = call(
                     &mut by_password.connection(),
                     Method::POST,
@@ -113,6 +113,12 @@ impl Forge {
     /// Has [`leave`](Self::leave) delete and purge a package, if it exists.
     pub(super) fn adopt_package(&mut self, package_type: &'static str, name: String) {
         self.packages.push((package_type, name));
+    }
+
+    /// Leaves the repositories and packages on the site for an investigation.
+    pub(super) fn keep_data(&mut self) {
+        self.repositories.clear();
+        self.packages.clear();
     }
 
     async fn purge_package(&self, package_type: &str, name: &str) -> anyhow::Result<()> {

@@ -1,3 +1,4 @@
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -9,7 +10,11 @@ use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
+use rustls::ClientConfig;
+use rustls::pki_types::ServerName;
+use rustls_platform_verifier::BuilderVerifierExt;
 use tokio::net::TcpStream;
+use tokio_util::either::Either;
 
 use crate::config::Address;
 
@@ -24,6 +29,8 @@ pub(super) struct Site {
     /// Host and port, as in the URL.
     pub(super) authority: String,
     authorization: Option<HeaderValue>,
+    /// The settings and the server's name for HTTPS.
+    tls: Option<(Arc<ClientConfig>, ServerName<'static>)>,
 }
 
 /// One connection, made when it is needed and again after it broke.
@@ -51,22 +58,42 @@ impl Site {
         let uri: Uri = url
             .parse()
             .with_context(|| format!("{url:?} is not a URL"))?;
-        match uri.scheme_str() {
-            Some("http") => {}
-            Some("https") => {
-                bail!("{url}: https is not supported; give the plain HTTP address of a frontend")
-            }
+        let is_secure = match uri.scheme_str() {
+            Some("http") => false,
+            Some("https") => true,
             _ => bail!("{url}: a URL such as http://127.0.0.1:3000 is needed"),
-        }
+        };
         let host = uri.host().with_context(|| format!("{url} names no host"))?;
         ensure!(
             uri.path() == "/" && uri.query().is_none(),
             "{url}: give the address of the server alone, without a path"
         );
-        let port = uri.port_u16().unwrap_or(80);
+        let port = uri.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
+        let tls = is_secure.then(|| {
+            let builder = ClientConfig::builder_with_provider(Arc::new(
+                rustls::crypto::ring::default_provider(),
+            ));
+            let config = builder
+                .with_safe_default_protocol_versions()?
+                .with_platform_verifier()?
+                .with_no_client_auth();
+            anyhow::Ok((
+                Arc::new(config),
+                host.trim_matches(['[', ']']).to_owned().try_into()?,
+            ))
+        });
         Ok(Self {
             authority: format!("{host}:{port}"),
             authorization: None,
+            tls: tls.transpose()?,
+        })
+    }
+
+    /// Returns another frontend with the same credentials.
+    pub(super) fn at(&self, url: &str) -> anyhow::Result<Self> {
+        Ok(Self {
+            authorization: self.authorization.clone(),
+            ..Self::of(url)?
         })
     }
 
@@ -87,8 +114,8 @@ impl Site {
             .context("the token or password holds characters that no header may")?;
         value.set_sensitive(true);
         Ok(Self {
-            authority: self.authority.clone(),
             authorization: Some(value),
+            ..self.clone()
         })
     }
 
@@ -173,6 +200,14 @@ impl Connection {
             .with_context(|| format!("{authority} did not accept the connection in time"))?
             .with_context(|| format!("connect to {authority}"))?;
         stream.set_nodelay(true)?;
+        let stream = match self.site.tls.clone() {
+            Some((config, name)) => Either::Left(
+                Box::pin(tokio_rustls::TlsConnector::from(config).connect(name, stream))
+                    .await
+                    .with_context(|| format!("TLS handshake with {authority}"))?,
+            ),
+            None => Either::Right(stream),
+        };
         let (sender, connection) = handshake(TokioIo::new(stream))
             .await
             .with_context(|| format!("HTTP handshake with {authority}"))?;
@@ -199,7 +234,6 @@ mod tests {
         let bare = Site::of("localhost:3000").unwrap();
         assert_eq!(bare.authority, "localhost:3000");
         for (url, part) in [
-            ("https://forge.example", "https is not supported"),
             ("http://forge.example/somebody", "without a path"),
             ("ftp://forge.example", "http://127.0.0.1:3000"),
             ("localhost", "http://127.0.0.1:3000"),

@@ -16,6 +16,7 @@ mod refs;
 mod registry;
 mod runs;
 mod tier;
+mod verify;
 
 use self::registry::PackageType;
 use super::block_on;
@@ -32,6 +33,7 @@ pub(crate) fn run(command: &BenchCommand) -> anyhow::Result<()> {
         BenchCommand::Images(arguments) => {
             block_on(registry::run(PackageType::Container, arguments))
         }
+        BenchCommand::Verify(arguments) => block_on(verify::run(arguments)),
         BenchCommand::Ci(arguments) => block_on(ci::run(arguments)),
     }
 }

@@ -24,6 +24,8 @@ pub(crate) enum BenchCommand {
     Images(RegistryArguments),
     /// Run CI jobs on the forge's runners: the time to a job's start, and jobs per second
     Ci(CiArguments),
+    /// Write through several frontends while you inject faults, and report lost writes, stale reads and outages.
+    Verify(super::verify::VerifyArguments),
 }
 
 /// The server under test and its credentials.

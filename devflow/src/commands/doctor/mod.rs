@@ -33,6 +33,9 @@ pub(crate) struct DoctorArguments {
     /// Print the results as JSON
     #[arg(long)]
     json: bool,
+    /// Only print the AppArmor profile that lets this program start sandboxed jobs.
+    #[arg(long, conflicts_with = "json")]
+    apparmor_profile: bool,
 }
 
 /// The command that a data directory is for.
@@ -105,6 +108,10 @@ fn is_locked(data: &Path) -> bool {
 
 /// Runs all checks and prints their results. Fails if one of them does.
 pub(crate) fn run(arguments: &DoctorArguments) -> anyhow::Result<()> {
+    if arguments.apparmor_profile {
+        println!("{}", super::sandbox::apparmor_profile().trim_end());
+        return Ok(());
+    }
     let mut report = Report::default();
     block_on(async {
         Box::pin(examine(arguments, &mut report)).await;
@@ -141,4 +148,29 @@ async fn examine(arguments: &DoctorArguments, report: &mut Report) {
         }
     }
     database::check(&subject, links, report).await;
+    if subject.role == Role::Serve {
+        check_sandbox(report).await;
+    }
+}
+
+/// Only `serve --runner` needs the sandbox, so a machine without bubblewrap has no fault.
+async fn check_sandbox(report: &mut Report) {
+    match (
+        super::attached_runner::try_sandbox().await,
+        super::sandbox::kernel_remedy(),
+    ) {
+        (Ok(()), _) => report.pass(Check::Sandbox, "sandboxed CI jobs can start"),
+        (Err(error), Some(remedy)) => report.warn(
+            Check::Sandbox,
+            format!("sandboxed CI jobs cannot start: {error:#}"),
+            &remedy,
+        ),
+        (Err(_), None) => report.skip(
+            Check::Sandbox,
+            format!(
+                "there is no sandbox, which `serve --runner` needs. {}",
+                super::sandbox::remedy()
+            ),
+        ),
+    }
 }

@@ -20,6 +20,7 @@ pub(super) enum Check {
     Database,
     Key,
     Advisories,
+    Sandbox,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

@@ -6,6 +6,7 @@
 
 mod decision;
 mod probe;
+mod rotation;
 mod secret;
 
 use std::path::Path;
@@ -13,7 +14,6 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use futures_util::future::join_all;
-use platform_secrets::append_keys;
 use runtime::{RealFiles, Runtime};
 use storage_node_api::ClusterId;
 use storage_node_client::identity::{Authority, Role};
@@ -22,9 +22,10 @@ use storage_node_server::member::Part;
 
 use super::cluster::party_name;
 use super::identity::{self, Formation, Place};
-use crate::config::{Address, Config, bulk_address, default_key_file};
+use crate::config::{Address, Config, bulk_address};
 use decision::{Decision, count_members, decide};
 use probe::NodeState;
+pub(super) use rotation::next_authority;
 use secret::JoinSecret;
 
 /// The pause between rounds of probes.
@@ -41,6 +42,8 @@ struct Joiner<'a> {
     /// `None` for a frontend.
     node: Option<OwnNode>,
     runtime: &'a Runtime,
+    /// The region for its certificate, if one is configured.
+    regions: Vec<String>,
 }
 
 struct OwnNode {
@@ -53,6 +56,7 @@ pub(super) async fn prepare_node(config: &Config, runtime: &Runtime) -> anyhow::
     let mut joiner = Joiner::new(config, runtime)?;
     let entry = config.cluster.own_address(&joiner.nodes)?;
     let listen = config.cluster.listen_address(&entry)?;
+    joiner.regions = super::access::node_regions(config);
     joiner.node = Some(OwnNode { entry, listen });
     let creates = joiner.prepare().await?;
     let mut part = identity::node_part(&config.data)?;
@@ -89,7 +93,7 @@ fn check_secret(
     let cluster = cluster.context("identity/place.json has an invalid cluster id")?;
     ensure!(
         secret.fingerprint(cluster) == formation.secret_fingerprint,
-        "the join secret is not the one with which {} joined cluster {cluster}",
+        "the join secret is not the one with which {} joined cluster {cluster}; to change it, see `devflow cluster authority`",
         data.display()
     );
     Ok(cluster)
@@ -102,6 +106,7 @@ impl<'a> Joiner<'a> {
             nodes: config.cluster.nodes()?,
             secret: JoinSecret::read(&config.cluster)?,
             node: None,
+            regions: config.storage.region.iter().cloned().collect(),
             runtime,
         })
     }
@@ -109,7 +114,7 @@ impl<'a> Joiner<'a> {
     /// Writes the identity, and reports whether this node is about to create the cluster.
     async fn prepare(&self) -> anyhow::Result<bool> {
         let data = self.data.display();
-        let stored = self.stored_cluster()?;
+        let stored = self.stored_cluster().await?;
         let has_started = had_log(&RealFiles::open(self.data)?)?;
         let (cluster, founder, creates) = match stored {
             // An interrupted founder checks the others again: its data may have been lost instead.
@@ -127,6 +132,7 @@ impl<'a> Joiner<'a> {
             },
         };
         self.save(cluster, founder)?;
+        self.save_keys(founder).await?;
         if creates {
             tracing::info!(%cluster, "creating the cluster");
         } else if stored.is_none() {
@@ -136,7 +142,7 @@ impl<'a> Joiner<'a> {
     }
 
     /// Returns the directory's cluster and whether it is the founder's, or `None` if it is new.
-    fn stored_cluster(&self) -> anyhow::Result<Option<(ClusterId, bool)>> {
+    async fn stored_cluster(&self) -> anyhow::Result<Option<(ClusterId, bool)>> {
         let data = self.data.display();
         let Some(place) = identity::load_place(self.data)? else {
             ensure!(
@@ -155,7 +161,13 @@ impl<'a> Joiner<'a> {
             "{data} belongs to a {}: use an empty directory",
             place.role
         );
-        let cluster = check_secret(&self.secret, formation, self.data)?;
+        let cluster = match (
+            check_secret(&self.secret, formation, self.data),
+            formation.cluster.parse(),
+        ) {
+            (Err(_), Ok(cluster)) if self.has_next_secret(cluster).await? => cluster,
+            (checked, _) => checked?,
+        };
         Ok(Some((cluster, place.founder)))
     }
 
@@ -228,10 +240,12 @@ impl<'a> Joiner<'a> {
     fn save(&self, cluster: ClusterId, founder: bool) -> anyhow::Result<()> {
         let (now, (role, role_name)) = (self.runtime.clock.now(), self.role());
         let authority = self.secret.authority(cluster, now)?;
-        let identity = authority.issue(role, &party_name(self.runtime), now)?;
+        // The name stays, so that a revocation outlasts a restart.
+        let name = identity::load(self.data)
+            .map_or_else(|_| party_name(self.runtime), |it| it.0.peer().name.clone());
+        let identity = authority.issue_in(role, &name, &self.regions, now)?;
         identity.save(&identity::directory(self.data))?;
-        let keys = [self.secret.encryption_key()];
-        append_keys(&default_key_file(self.data), &keys)?;
+
         let node = self.node.as_ref();
         let others = self.nodes.iter();
         let others = others.filter(|entry| node.is_none_or(|own| own.entry != **entry));

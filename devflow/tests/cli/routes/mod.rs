@@ -12,6 +12,7 @@ mod github;
 mod operation;
 mod permissions;
 mod reads;
+mod site_policy;
 mod token_limits;
 
 use platform_testkit::Request;

@@ -184,7 +184,7 @@ pub(super) fn section(
     entered: &str,
     errors: &Errors,
 ) -> Markup {
-    let has_mail = visitor.state().config.mailer.is_some();
+    let has_mail = visitor.state().site().mailer.is_some();
     let hint = match has_mail {
         true => "You will get a link that verifies it.",
         false => "Mail is not configured on this server, so an administrator has to verify it.",

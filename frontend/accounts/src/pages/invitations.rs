@@ -159,14 +159,14 @@ async fn page(
         .await?;
     let effect = match (
         &inviter.organization,
-        inviter.user.is_admin || state.config.sign_up.enabled,
+        inviter.user.is_admin || state.site().sign_up.enabled,
     ) {
         (None, _) => "creates an account",
         (Some(_), true) => "makes someone a member",
         (Some(_), false) => "makes someone who already has an account a member",
     };
     let days = INVITATION_LIFE.as_secs() / (24 * 3600);
-    let hint = match state.config.mailer {
+    let hint = match state.site().mailer {
         Some(_) => "The link is sent to this address.",
         None => "Mail is not configured on this server, so you get a link to pass on.",
     };

@@ -100,7 +100,7 @@ fn avatar_routes() -> Router<Arc<AppState>> {
         )
 }
 
-pub(crate) fn navigation(state: &AppState) -> Vec<NavigationEntry> {
+pub(crate) fn navigation() -> Vec<NavigationEntry> {
     use NavigationArea::{Administration, OrganizationSettings, UserSettings};
     let entries = [
         (UserSettings, "Profile", paths::PROFILE, icons::LuUser, 10),
@@ -153,12 +153,9 @@ pub(crate) fn navigation(state: &AppState) -> Vec<NavigationEntry> {
             .order(order)
     }));
     entries.push(service_accounts::navigation());
-    if state.config.sign_up.enabled {
-        entries.push(NavigationEntry::new(
-            NavigationArea::SignedOut,
-            "Sign up",
-            paths::SIGN_UP,
-        ));
-    }
+    entries.push(
+        NavigationEntry::new(NavigationArea::SignedOut, "Sign up", paths::SIGN_UP)
+            .offered_if(|it| it.site().sign_up.enabled),
+    );
     entries
 }

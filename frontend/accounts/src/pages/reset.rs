@@ -46,7 +46,7 @@ pub(super) async fn request(
     let (state, email) = (visitor.state(), form.email.trim());
     let enqueued = async {
         check_email(email)?;
-        if state.config.sign_in.passwords == PasswordPolicy::Off {
+        if state.site().passwords == PasswordPolicy::Off {
             return Err(ApiError::invalid("passwords are turned off on this server"));
         }
         if !mail::is_available(state).await? {
@@ -71,9 +71,9 @@ pub(super) async fn request(
 
 fn request_page(visitor: &Visitor, email: &str, errors: &Errors) -> Response {
     let body = html! {
-        @if visitor.state().config.sign_in.passwords == PasswordPolicy::Off {
+        @if visitor.state().site().passwords == PasswordPolicy::Off {
             (Alert::info("Passwords are turned off on this server. Use single sign-on."))
-        } @else if visitor.state().config.mailer.is_some() {
+        } @else if visitor.state().site().mailer.is_some() {
             p { "Enter a verified address of your account to get a link." }
             (Form::post(visitor, FORGOT_PASSWORD)
                 .errors(errors)

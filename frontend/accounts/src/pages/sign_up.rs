@@ -60,7 +60,7 @@ impl SignUpForm {
 fn require_enabled(visitor: &Visitor) -> Result<(), PageError> {
     let message =
         "Signing up is turned off on this server. Ask an administrator for an invitation.";
-    match visitor.state().config.sign_up.enabled {
+    match visitor.state().site().sign_up.enabled {
         true => Ok(()),
         false => Err(PageError::new(StatusCode::FORBIDDEN, message)),
     }
@@ -104,7 +104,7 @@ async fn sign_up(
     form: &SignUpForm,
 ) -> Result<Option<User>, Errors> {
     let (state, email) = (visitor.state(), form.email.trim());
-    let (accounts, config) = (&state.forge.accounts, &state.config.sign_up);
+    let (accounts, config) = (&state.forge.accounts, &state.site().sign_up);
     check_email(email).map_err(create_error)?;
     if !config.admits(email) {
         let domains = config.allowed_domains.join(", ");
@@ -140,7 +140,7 @@ async fn sign_up(
 fn page(visitor: &Visitor, values: &SignUpForm, errors: &Errors) -> Response {
     let email = email_field(&values.email).autocomplete("email").autofocus();
     let form = Form::post(visitor, SIGN_UP).errors(errors);
-    let form = match visitor.state().config.sign_up.confirm_email {
+    let form = match visitor.state().site().sign_up.confirm_email {
         true => form
             .field(email.hint("You will get a link to choose your name and password."))
             .submit("Send link"),
@@ -249,8 +249,8 @@ async fn find(visitor: &Visitor, code: &str) -> Result<Invitation, PageError> {
 
 /// Anyone can create an organisation, so its owners' invitations must not bypass the sign-up rules.
 fn admits_new_user(visitor: &Visitor, invitation: &Invitation) -> bool {
-    let config = &visitor.state().config;
-    config.sign_in.passwords == PasswordPolicy::On
+    let config = visitor.state().site();
+    config.passwords == PasswordPolicy::On
         && (invitation.is_by_administrator || config.sign_up.admits(&invitation.email))
 }
 

@@ -17,7 +17,7 @@ use crate::security::sessions::current_session;
 #[boxed::future]
 pub async fn uses_password(visitor: &Visitor, user: &User) -> Result<bool, PageError> {
     let state = visitor.state();
-    let is_admitted = state.config.sign_in.passwords.admits(user);
+    let is_admitted = state.site().passwords.admits(user);
     Ok(is_admitted && state.forge.accounts.has_password(user.id).await?)
 }
 

@@ -11,6 +11,7 @@ use frontend_core::auth::{
 use frontend_core::config::PasswordPolicy;
 use frontend_core::request::Peer;
 use frontend_ui::components::Button;
+use frontend_ui::components::Link;
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
 use frontend_ui::format::encode_query;
@@ -192,7 +193,7 @@ fn password_page(visitor: &Visitor, input: &PasswordForm, errors: &Errors) -> Re
         .autocomplete("current-password")
         .required();
     let state = visitor.state();
-    let policy = state.config.sign_in.passwords;
+    let policy = state.site().passwords;
     let password = match policy {
         PasswordPolicy::On => {
             password.hint(html! { a href=(paths::FORGOT_PASSWORD) { "Forgot your password?" } })
@@ -210,8 +211,13 @@ fn password_page(visitor: &Visitor, input: &PasswordForm, errors: &Errors) -> Re
         .field(password)
         .submit("Sign in");
     let title = "Sign in";
-    let methods = visitor.site_links(NavigationArea::SignIn);
-    let is_for_everyone = policy == PasswordPolicy::On || state.directory.get().is_some();
+    let single_sign_on = state.sign_in_methods.get();
+    let providers = single_sign_on
+        .providers
+        .iter()
+        .map(|(label, path)| Link::new(label, path).icon(frontend_ui::icons::LuLogIn));
+    let methods = Vec::from_iter(providers.chain(visitor.site_links(NavigationArea::SignIn)));
+    let is_for_everyone = policy == PasswordPolicy::On || single_sign_on.directory.is_some();
     let content = html! {
         h1 { (title) }
         @if is_for_everyone { (form) }
@@ -233,7 +239,7 @@ fn password_page(visitor: &Visitor, input: &PasswordForm, errors: &Errors) -> Re
                 (form)
             }
         }
-        @if state.config.sign_up.enabled {
+        @if state.site().sign_up.enabled {
             p.security-center { "New here? " a href=(paths::SIGN_UP) { "Create an account" } }
         }
     };

@@ -80,7 +80,7 @@ pub(super) async fn node_info(State(state): State<Arc<AppState>>) -> Json<Value>
         "software": { "name": "devflow-code", "version": env!("CARGO_PKG_VERSION") },
         "protocols": [],
         "services": { "inbound": [], "outbound": [] },
-        "openRegistrations": state.config.sign_up.enabled,
+        "openRegistrations": state.site().sign_up.enabled,
         "usage": { "users": {} },
         "metadata": {},
     }))

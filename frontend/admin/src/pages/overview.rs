@@ -5,9 +5,10 @@ use async_trait::async_trait;
 use axum::Extension;
 use axum::response::Response;
 use domain::DbError;
-use domain::audit::{AuditLog, Filter, Scope};
 use domain::quotas::QuotaKind;
-use frontend_ui::components::{Alert, Button, Heading, Stat, Tone};
+use frontend_core::site::{Checklist, SetupStep};
+use frontend_ui::components::badge;
+use frontend_ui::components::{Alert, Heading, Stat, Tone};
 use frontend_ui::error::PageError;
 use frontend_ui::format::{byte_size, number, plural};
 use frontend_ui::icons;
@@ -18,17 +19,15 @@ use platform_db::sql;
 use platform_jobs::Queue;
 
 use super::cluster::describe;
-use crate::audit::page::event_list;
 use crate::cluster::Cluster;
 use crate::storage::history::History;
-
-const RECENT_EVENTS: usize = 6;
 
 /// Warnings about the server's configuration.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Warnings {
     pub(crate) fixed: Arc<[String]>,
     pub(crate) checks: Vec<Arc<dyn SiteCheck>>,
+    pub(crate) checklist: Option<Arc<dyn Checklist>>,
 }
 
 /// A check by another module, whose warning the overview shows.
@@ -75,9 +74,10 @@ pub(super) async fn show(
     let depths = Queue(db).depths().await?;
     let dead: u64 = depths.iter().map(|depth| depth.dead).sum();
     let waiting: u64 = depths.iter().map(|depth| depth.queued).sum();
-    let events = AuditLog(db)
-        .search(Scope::Site, &Filter::default(), None, RECENT_EVENTS)
-        .await?;
+    let steps = match &warnings.checklist {
+        Some(checklist) => checklist.steps().await?,
+        None => Vec::new(),
+    };
     let report = cluster.report().await.ok();
     let latest = History::read(&visitor, report.as_ref()).await?.latest();
     let (health, tone) = report.as_ref().map_or(("Unknown", Tone::Warning), describe);
@@ -108,10 +108,7 @@ pub(super) async fn show(
             (Stat::new("Dead jobs", number(dead)).icon(icons::LuListChecks).href("/-/admin/jobs").tone(jobs_tone)
                 .note(html! { (plural(waiting, "job", "jobs")) " waiting" }))
         }
-        @if !events.entries.is_empty() {
-            (Heading::section("Recent events").action(Button::link("Audit log", "/-/admin/audit").small()))
-            (event_list(&visitor, &events.entries, "/-/admin/audit"))
-        }
+        @if !steps.is_empty() { (checklist(steps)) }
         (Heading::section("This frontend"))
         (configuration(&visitor))
     };
@@ -125,8 +122,12 @@ pub(super) async fn show(
 fn configuration(visitor: &Visitor) -> Markup {
     let config = &visitor.state().config;
     let quota = |kind| {
-        config
+        visitor
+            .state()
+            .forge
             .quotas
+            .defaults
+            .get()
             .of(kind)
             .map_or("unlimited".to_owned(), byte_size)
     };
@@ -140,5 +141,21 @@ fn configuration(visitor: &Visitor) -> Markup {
             dt { "Largest LFS file" } dd { (byte_size(config.lfs_max_object_bytes)) }
             dt { "Deleted repositories" } dd { "Kept for " (plural(config.undelete_hours.into(), "hour", "hours")) }
         } } }
+    }
+}
+
+fn checklist(mut steps: Vec<SetupStep>) -> Markup {
+    steps.sort_by_key(|step| step.is_done);
+    let done = steps.iter().filter(|step| step.is_done).count();
+    html! {
+        (Heading::section("Set-up").description(format!("{done} of {} steps are done.", steps.len())))
+        div #checklist .card { ul.list {
+            @for step in steps {
+                li.row {
+                    div.grow { a href=(step.path) { strong { (step.title) } } div.meta { (step.purpose) } }
+                    @if step.is_done { (badge(Tone::Success, "Done")) } @else { (badge(Tone::Warning, "To do")) }
+                }
+            }
+        } }
     }
 }

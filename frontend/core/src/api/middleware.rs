@@ -96,7 +96,9 @@ async fn admit(
     request: &mut Request,
 ) -> Result<Permit, ApiError> {
     // Every change needs an account, so its body is not parsed for an anonymous client.
-    if *viewer == Viewer::Anonymous && is_change(request) {
+    // Clients ask for the version before they send credentials.
+    let is_closed = state.must_sign_in(viewer) && request.uri().path() != "/version";
+    if is_closed || (*viewer == Viewer::Anonymous && is_change(request)) {
         ApiError::require(Access::SignIn)?;
     }
     let is_deletion = state.space.note_deletion(request);

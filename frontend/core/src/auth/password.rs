@@ -60,7 +60,10 @@ async fn find_match(
     password: &str,
     peer: Peer,
 ) -> Result<PasswordMatch, AuthError> {
-    let (policy, directory) = (state.config.sign_in.passwords, state.directory.get());
+    let (policy, directory) = (
+        state.site().passwords,
+        state.sign_in_methods.get().directory.clone(),
+    );
     if policy == PasswordPolicy::Off && directory.is_none() {
         return Err(AuthError::PasswordsOff);
     }

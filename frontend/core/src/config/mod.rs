@@ -146,6 +146,15 @@ pub struct Config {
     /// The keys that encrypt secrets at rest. They come from the `[secrets]` settings.
     #[serde(skip)]
     pub keyring: Keyring,
+    /// The address for links in mail and for SAML, where `public_url` is not set.
+    pub link_url: Option<String>,
+    /// The text at the top of every page.
+    pub announcement: String,
+    /// The restrictions on all owners.
+    pub policy: domain::policy::Policy,
+    /// The client that relays requests for confined content to its region.
+    #[serde(skip)]
+    pub relay_client: Option<platform_outbound::HttpClient>,
 }
 
 impl Default for Config {
@@ -200,6 +209,10 @@ impl Default for Config {
             ssh: SshConfig::default(),
             password_cost: PasswordCost::Production,
             keyring: Keyring::default(),
+            link_url: None,
+            announcement: String::new(),
+            policy: Default::default(),
+            relay_client: None,
         }
     }
 }
@@ -215,7 +228,9 @@ pub struct CheckedConfig {
     /// The trusted SSH certificate authorities.
     pub authorities: Authorities,
     /// The SMTP client, if mail is configured. Then there is also a public URL.
-    pub mailer: Option<Mailer>,
+    pub(crate) mailer: Option<Mailer>,
+    /// `public_url`, or else `link_url`.
+    pub link_url: Option<String>,
     /// The trusted proxies.
     pub proxies: Proxies,
     /// The disk budget.
@@ -244,7 +259,9 @@ pub enum ConfigError {
     #[error(transparent)]
     Mail(#[from] MailConfigError),
     /// Links in mail must not depend on a request's `Host`.
-    #[error("mail needs frontend.public_url, with which the links in it begin")]
+    #[error(
+        "mail needs frontend.public_url, with which the links in it begin, or the site's address in the general settings"
+    )]
     MailWithoutUrl,
     /// Sign-ups cannot be confirmed.
     #[error("frontend.sign_up.confirm_email needs mail: set mail.host and mail.from")]
@@ -283,7 +300,9 @@ impl Config {
 
     fn mailer(&self) -> Result<Option<Mailer>, ConfigError> {
         match Mailer::new(&self.mail)? {
-            Some(_) if self.public_url.is_none() => Err(ConfigError::MailWithoutUrl),
+            Some(_) if self.public_url.is_none() && self.link_url.is_none() => {
+                Err(ConfigError::MailWithoutUrl)
+            }
             None if self.sign_up.confirm_email => Err(ConfigError::ConfirmationWithoutMail),
             mailer => Ok(mailer),
         }
@@ -339,6 +358,11 @@ impl Config {
         Ok(CheckedConfig {
             fsck_policy: self.fsck.policy()?,
             mailer: self.mailer()?,
+            link_url: public_url
+                .as_deref()
+                .or(self.link_url.as_deref())
+                .map(parse_public_url)
+                .transpose()?,
             disk: Disk::new(DiskConfig {
                 directory: self.cache_directory.clone(),
                 max_bytes: self.disk_bytes,

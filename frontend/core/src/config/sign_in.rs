@@ -7,6 +7,8 @@ use serde::Deserialize;
 pub struct SignInConfig {
     /// The accounts whose stored passwords are accepted. Passwords in a directory are not affected.
     pub passwords: PasswordPolicy,
+    /// Whether anonymous clients are refused everything, public repositories and packages too.
+    pub required: bool,
 }
 
 /// The accounts that may sign in with a stored password.

@@ -68,7 +68,8 @@ impl Ingress {
     /// Adds the sub-path to a response's redirect and cookies.
     pub fn respond(base: &BaseUrl, headers: &mut HeaderMap) {
         let sub_path = base.sub_path();
-        if sub_path.is_empty() {
+        // The other frontend has added it to a relayed response.
+        if sub_path.is_empty() || headers.contains_key(super::RELAYED_HEADER) {
             return;
         }
         rewrite(headers.entry(header::LOCATION), |target| {

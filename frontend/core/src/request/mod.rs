@@ -26,3 +26,6 @@ pub use peer::Peer;
 pub use pieces::streaming_body;
 pub use pipe::{NEVER, Pipe};
 pub use scheme::Scheme;
+
+/// The header of a request or response that a frontend relays between regions.
+pub const RELAYED_HEADER: &str = "x-devflow-relayed";

@@ -113,6 +113,33 @@ pub(crate) async fn resolve(
     (owner, name): (&str, &str),
     repository: Option<Repository>,
 ) -> Result<Target, GitError> {
+    if state.must_sign_in(viewer) {
+        return Err(GitError::sign_in());
+    }
+    let target = Box::pin(authorize_target(
+        state,
+        viewer,
+        service,
+        (owner, name),
+        repository,
+    ))
+    .await?;
+    match &target {
+        Target::Existing(repository) | Target::Delegated(repository) => {
+            state.git.cache.require_resident(repository).await?
+        }
+        Target::New { owner, .. } => state.require_resident(&owner.owner.name).await?,
+    }
+    Ok(target)
+}
+
+async fn authorize_target(
+    state: &GitState,
+    viewer: &Viewer,
+    service: Service,
+    (owner, name): (&str, &str),
+    repository: Option<Repository>,
+) -> Result<Target, GitError> {
     let name = name.strip_suffix(".git").unwrap_or(name);
     match (
         authorize(viewer, action(service), repository.as_ref()),

@@ -111,7 +111,7 @@ async fn dispatch(
     command: &Command,
 ) -> Result<Result<(), ServeError>, GitError> {
     match command.verb {
-        Verb::UploadPack => fetch(invocation).await,
+        Verb::UploadPack => Box::pin(fetch(invocation)).await,
         Verb::ReceivePack => push(invocation).await,
         Verb::LfsAuthenticate => lfs::authenticate(invocation, operation(command)).await,
         Verb::LfsTransfer => lfs::transfer(invocation, operation(command)).await,

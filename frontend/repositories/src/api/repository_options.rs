@@ -292,6 +292,7 @@ impl EditRepoOption {
         }
         let (mirror_interval, mirror_prunes) = self.mirror_settings(repository)?;
         Ok(Edit {
+            forbids_forks: None,
             viewer: None,
             mirror_interval,
             mirror_prunes,

@@ -78,6 +78,7 @@ pub async fn generate(
     authorize_owner(committer, &namespace)?;
     authorize_visibility(&committer.viewer, new.visibility)?;
     if items.content {
+        check_residency(state, template, &namespace).await?;
         let planned = Repository {
             key: RepositoryKey(0),
             owner: namespace.owner.clone(),
@@ -242,4 +243,24 @@ async fn write_content(
         })
     });
     Ok(write.await.map(drop)?)
+}
+
+async fn check_residency(
+    state: &AppState,
+    template: &Repository,
+    to: &Namespace,
+) -> Result<(), FieldError> {
+    match state
+        .forge
+        .repositories
+        .leaves_confinement(template, &to.owner)
+        .await
+    {
+        Ok(false) => Ok(()),
+        Ok(true) => Err(FieldError::of(
+            Some("owner"),
+            domain::policy::PolicyError::Residency,
+        )),
+        Err(error) => Err(FieldError::of(None, error)),
+    }
 }

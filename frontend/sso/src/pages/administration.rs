@@ -32,7 +32,7 @@ pub(super) async fn show(
     Extension(module): Extension<SsoModule>,
 ) -> Result<Response, PageError> {
     let mut rows = Vec::new();
-    for provider in module.providers.iter() {
+    for provider in module.providers.get().iter() {
         let count = "SELECT COUNT(*) FROM sso_identities WHERE provider = $1";
         let count = module.state.forge.db.fetch_one(sql!(count, provider.name));
         rows.push(row(&visitor, provider, count.await?));
@@ -40,7 +40,7 @@ pub(super) async fn show(
     let requests = link_requests::section(&visitor).await?;
     let title = "Single sign-on";
     let content = html! {
-        (Heading::page(title).description("Each provider is a section [sso.NAME] of the configuration file."))
+        (Heading::page(title).action(Button::link("Add provider", "/-/admin/settings#providers")))
         @if rows.is_empty() {
             (EmptyState::new(icons::LuLogIn, "No identity providers",
                 "OpenID Connect, GitHub, GitLab, Google, SAML and LDAP can be configured."))
@@ -78,6 +78,7 @@ fn row(visitor: &Visitor, provider: &Provider, accounts: u64) -> Markup {
                     (copy_field(&format!("{label} of {}", provider.label), &address))
                 }
             }
+            (Button::link("Settings", format!("/-/admin/settings/sso.{}", provider.name)))
             (Button::link("Sign-ins", &path))
             @if provider.config.kind != ProviderType::Github {
                 (Form::post(visitor, format!("{path}/check")).inline(Button::submit("Test connection")))
@@ -94,13 +95,10 @@ pub(super) async fn check(
     NamedProvider(provider): NamedProvider,
     _: CsrfForm,
 ) -> Result<Redirect, PageError> {
-    let result = match &provider.protocol {
-        // GitHub has no document to read.
-        _ if provider.config.kind == ProviderType::Github => return Err(PageError::not_found()),
-        Protocol::OAuth(oauth) => oauth.check().await,
-        Protocol::Saml(saml) => saml.provider().await.map(drop),
-        Protocol::Ldap(ldap) => Box::pin(ldap.check(&visitor.state().runtime)).await,
-    };
+    if provider.config.kind == ProviderType::Github {
+        return Err(PageError::not_found());
+    }
+    let result = provider.check(visitor.state()).await;
     let (back, label) = (redirect(ADMINISTRATION_PATH), &provider.label);
     Ok(match result {
         Ok(()) => back.success(format!("{label} responds.")),

@@ -57,32 +57,6 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         )
 }
 
-pub(crate) fn navigation(providers: &[Arc<Provider>]) -> Vec<NavigationEntry> {
-    let entry = |area, label, path| NavigationEntry::new(area, label, path).icon(icons::LuLogIn);
-    let mut entries = vec![entry(
-        NavigationArea::Administration,
-        "Single sign-on",
-        ADMINISTRATION_PATH,
-    )];
-    if !providers.is_empty() {
-        entries.push(
-            entry(
-                NavigationArea::UserSettings,
-                "Linked identities",
-                SETTINGS_PATH,
-            )
-            .order(27),
-        );
-    }
-    for provider in providers.iter().filter(|it| it.directory().is_none()) {
-        // The links are built once per process.
-        let label = format!("Sign in with {}", provider.label).leak();
-        let path = format!("/user/sso/{}", provider.name).leak();
-        entries.push(entry(NavigationArea::SignIn, label, path).order(10));
-    }
-    entries
-}
-
 /// Extracts the provider that the path names.
 struct NamedProvider(Arc<Provider>);
 
@@ -95,6 +69,24 @@ impl<S: Send + Sync> FromRequestParts<S> for NamedProvider {
         let provider = module
             .zip(name)
             .and_then(|(module, name)| module.provider(&name));
-        provider.cloned().map(Self).ok_or_else(PageError::not_found)
+        provider.map(Self).ok_or_else(PageError::not_found)
     }
+}
+
+pub(crate) fn navigation() -> Vec<NavigationEntry> {
+    let entry = |area, label, path| NavigationEntry::new(area, label, path).icon(icons::LuLogIn);
+    let identities = entry(
+        NavigationArea::UserSettings,
+        "Linked identities",
+        SETTINGS_PATH,
+    )
+    .order(27);
+    vec![
+        entry(
+            NavigationArea::Administration,
+            "Single sign-on",
+            ADMINISTRATION_PATH,
+        ),
+        identities.offered_if(|state| !state.sign_in_methods.get().is_empty()),
+    ]
 }

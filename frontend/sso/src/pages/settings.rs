@@ -61,7 +61,7 @@ pub(super) async fn show(
             "You can sign in with each linked identity. Its groups may add you to teams.",
         ))
         div.card { ul.list {
-            @for provider in module.providers.iter() {
+            @for provider in module.providers.get().iter() {
                 @let link = links.iter().find(|link| link.provider == provider.name);
                 (row(&visitor, provider, link, password.clone()))
             }

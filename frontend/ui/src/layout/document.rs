@@ -32,6 +32,10 @@ pub(super) fn render(
                 a.skip href="#content" { "Skip to the content" }
                 header.site-header { (top_bar::render(visitor, scope)) (banner) }
                 main #content .container {
+                    @let site = visitor.state().site();
+                    @if !site.announcement.is_empty() && !visitor.state().must_sign_in(&visitor.viewer) {
+                        div #announcement { (Alert::info(&site.announcement)) }
+                    }
                     @if let Some(notice) = offline_notice() { div #read-only { (Alert::warning(notice)) } }
                     @if let Some(flash) = &context.flash { div #flash { (Alert::new(flash.tone, &flash.message)) } }
                     (content)

@@ -58,6 +58,9 @@ pub enum CacheError {
     /// The process is shutting down.
     #[error("the server is shutting down; try again")]
     ShuttingDown,
+    /// The repository is confined to other regions.
+    #[error(transparent)]
+    Confined(#[from] storage_node_api::residency::Confined),
 }
 
 impl CacheError {
@@ -69,6 +72,7 @@ impl CacheError {
             | Self::Download(_)
             | Self::DownloadInterrupted(_)
             | Self::ShuttingDown => Failure::Unavailable,
+            Self::Confined(_) => Failure::Forbidden,
             Self::Full(_) => Failure::Full,
             Self::Io { source, .. } if source.kind() == io::ErrorKind::StorageFull => Failure::Full,
             Self::UnexpectedResponse

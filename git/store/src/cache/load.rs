@@ -50,6 +50,7 @@ impl PackCache {
         entry: &Arc<Entry>,
         at_least: u64,
     ) -> Result<OpenPacks, CacheError> {
+        self.require_resident_entry(entry).await?;
         let mut open = entry.open.lock().await;
         // Retry failed downloads.
         drop(open.take_if(|current| current.has_failed_download()));

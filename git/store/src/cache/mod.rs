@@ -19,6 +19,7 @@ mod load;
 mod pack_cache;
 mod partial;
 mod replace;
+mod residency;
 mod verify;
 
 pub(crate) use artefacts::{

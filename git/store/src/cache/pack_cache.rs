@@ -169,6 +169,7 @@ impl PackCache {
 
     /// Reads all refs linearizably. For an unchanged repository this is one small query.
     pub(crate) async fn refs(&self, entry: &Entry) -> Result<Arc<VersionedRefs>, CacheError> {
+        self.require_resident_entry(entry).await?;
         self.refs_at(entry, ReadPoint::Linearizable).await
     }
 

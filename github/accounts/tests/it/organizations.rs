@@ -18,7 +18,7 @@ async fn an_owner_changes_and_deletes_an_organization() {
     alice
         .send(
             "PATCH ~",
-            json!({ "members_can_fork_private_repositories": false }),
+            json!({ "members_can_create_private_repositories": false }),
             422,
         )
         .await;

@@ -201,7 +201,7 @@ impl Settings {
             has_downloads: true,
             has_pages: false,
             has_discussions: false,
-            allow_forking: true,
+            allow_forking: !row.forbids_forks,
             allow_auto_merge: true,
             allow_merge_commit: merging.allows(MergeMethod::Merge),
             allow_squash_merge: merging.allows(MergeMethod::Squash),

@@ -95,6 +95,7 @@ impl Settings {
             default_branch: self.default_branch.as_deref(),
             is_archived: self.archived,
             is_template: self.is_template,
+            forbids_forks: self.allow_forking.map(|it| !it),
             enable: self.units(true),
             disable: self.units(false),
             merge_options: options
@@ -126,7 +127,6 @@ impl Settings {
             // On GitHub, turning this off leaves releases on.
             ("has_downloads", self.has_downloads == Some(false)),
             ("allow_auto_merge", self.allow_auto_merge == Some(false)),
-            ("allow_forking", self.allow_forking == Some(false)),
             (
                 "allow_update_branch",
                 self.allow_update_branch == Some(false),

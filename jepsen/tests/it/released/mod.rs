@@ -60,6 +60,29 @@ fn a_released_backup_restores_whole_and_takes_writes() {
     check_repositories(&forge);
     check_credentials(&forge);
     check_writes(&mut forge);
+
+    // The writes have purged the first one.
+    for (old, new) in [
+        ("owner/sha1-public", "owner/sha1-public"),
+        ("owner/sha256-private", "forker/sha256-private"),
+    ] {
+        run(
+            None,
+            &[
+                "admin",
+                "restore",
+                backup,
+                "--data",
+                data,
+                "--repository",
+                old,
+                "--as",
+                new,
+            ],
+        )
+        .unwrap();
+        check_repository(&forge, new);
+    }
 }
 
 fn unpack(archive: &str) -> TempDir {

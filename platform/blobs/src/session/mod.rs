@@ -107,6 +107,7 @@ impl Blobs {
         owner: &SessionOwner,
         domain: DedupDomain,
     ) -> Result<UploadSession, BlobError> {
+        self.require_resident(domain).await?;
         let mut id = [0; 16];
         self.0.runtime.random.fill(&mut id);
         let session = UploadSession::empty(SessionId(id), domain);
@@ -144,6 +145,7 @@ impl Blobs {
         let row: Option<Row> = self.0.db.fetch_optional(query).await?;
         let row = row.ok_or(BlobError::UnknownSession)?;
         let domain = DedupDomain(row.domain.cast_unsigned());
+        self.require_resident(domain).await?;
         Ok(UploadSession {
             size: row.received,
             parts: row.parts,

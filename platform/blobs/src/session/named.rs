@@ -30,6 +30,7 @@ impl Blobs {
         owner: &SessionOwner,
         domain: DedupDomain,
     ) -> Result<UploadSession, BlobError> {
+        self.require_resident(domain).await?;
         let id = named_id(owner);
         match self.session(id, owner).await {
             Err(BlobError::UnknownSession) => Ok(UploadSession {

@@ -5,6 +5,7 @@ use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 
 use futures_util::FutureExt;
+use platform_db::residency::{Confined, divertible};
 use platform_db::{Batch, DbError};
 use platform_resources::{Class, TenantId, Work};
 use runtime::Timestamp;
@@ -23,6 +24,8 @@ enum Outcome {
     LeaseLost,
     /// The worker is stopping.
     Interrupted,
+    /// The job needs content that this region must not hold.
+    Confined(Confined),
 }
 
 impl Worker {
@@ -99,7 +102,7 @@ impl Worker {
         } else {
             tokio::select! {
                 biased;
-                result = work.clone().run(Box::pin(self.call(handler, &claim.payload))) => Outcome::Returned(result),
+                outcome = work.clone().run(Box::pin(self.call_divertible(handler, claim))) => outcome,
                 () = shutdown.cancelled() => Outcome::Interrupted,
                 () = self.keep_lease(claim) => Outcome::LeaseLost,
             }
@@ -112,6 +115,17 @@ impl Worker {
         let (label, batch) = self.conclude(job, claim, next_tick, outcome);
         self.metrics.record_run(&job.name, label, duration);
         batch
+    }
+
+    /// A cron job visits many owners, so it gets a refusal as an error and stays in its region.
+    async fn call_divertible(&self, handler: &Handler, claim: &Claim) -> Outcome {
+        let call = Box::pin(self.call(handler, &claim.payload));
+        match claim.is_cron {
+            true => Outcome::Returned(call.await),
+            false => divertible(true, call)
+                .await
+                .map_or_else(Outcome::Confined, Outcome::Returned),
+        }
     }
 
     /// Returns a cron job's first tick after the run that starts now. A tick that passes during the
@@ -165,6 +179,7 @@ impl Worker {
             }
             Outcome::Returned(Ok(Progress::More)) => return ("more", claim.run_again(now)),
             Outcome::Interrupted => return ("interrupted", claim.release(now)),
+            Outcome::Confined(confined) => return ("interrupted", claim.divert(now, &confined)),
             Outcome::LeaseLost => return ("interrupted", Batch::new()),
             Outcome::Returned(Err(error)) => error_chain(&*error),
         };

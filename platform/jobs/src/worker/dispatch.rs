@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use platform_db::{DbError, SqlBuilder, Watch, sql};
+use platform_db::{DbError, Watch, sql};
 use platform_resources::TenantId;
 use runtime::Timestamp;
 use tokio_util::sync::CancellationToken;
@@ -82,7 +82,11 @@ impl Dispatcher<'_> {
                     .await;
             }
             let mut names = self.names.clone();
-            names.retain(|name| !worker.is_left_to_home(worker.registry.handlers[*name].is_scan));
+            if !worker.holds_confined_content() {
+                names.retain(|name| {
+                    !worker.is_left_to_home(worker.registry.handlers[*name].is_scan)
+                });
+            }
             if names.is_empty() {
                 worker.sleep(standby::CHECK_INTERVAL).await;
                 continue;
@@ -153,8 +157,9 @@ impl Dispatcher<'_> {
         for _ in 0..TENANT_PAGES {
             // `+ 0` keeps the planner on the index by tenant.
             let filter = "AND tenant > $1 AND run_at + 0 <= $2 ORDER BY tenant, run_at LIMIT $3";
-            let select = SqlBuilder::new(sql!("SELECT id, name, tenant, run_at FROM jobs"))
-                .push_in("WHERE name", names)
+            let select = self
+                .worker
+                .select_jobs(names)
                 .push(sql!(filter, cursor, db.now(), limit))
                 .build();
             let page: Vec<Candidate> = db.fetch_all(select).await?;

@@ -2,6 +2,7 @@
 
 mod attempt;
 mod dispatch;
+mod residency;
 mod standby;
 mod writer;
 
@@ -229,8 +230,8 @@ impl Worker {
         names: Vec<&String>,
         limit: usize,
     ) -> Result<Vec<Candidate>, DbError> {
-        let select = SqlBuilder::new(sql!("SELECT id, name, tenant, run_at FROM jobs"))
-            .push_in("WHERE name", names)
+        let select = self
+            .select_jobs(&names)
             .push(sql!("AND run_at >= 0 ORDER BY run_at LIMIT $1", limit))
             .build();
         self.db.fetch_all(select).await

@@ -17,6 +17,7 @@ use storage_node_api::metadata::{
     Statement, WatchCursor,
 };
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
+use storage_node_api::residency::Residency;
 use storage_node_api::scope::Readers;
 use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot, Storage, scope};
 
@@ -233,6 +234,10 @@ impl Order for ForgeStorage {
 
 #[async_trait]
 impl Content for ForgeStorage {
+    fn residency(&self) -> Residency {
+        self.tier.residency()
+    }
+
     async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {
         self.tier.begin(domain).await
     }

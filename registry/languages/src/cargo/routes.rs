@@ -68,6 +68,7 @@ async fn api(context: &Context, path: &[&str]) -> Result<Response> {
 }
 
 async fn config(context: &Context, needs_token: bool) -> Result<Response> {
+    let needs_token = needs_token || context.requires_sign_in();
     let (url, base_url) = (&context.site().url, &context.site().base_url);
     if needs_token && context.is_anonymous() {
         let message = format!(

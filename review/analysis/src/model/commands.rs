@@ -79,7 +79,7 @@ struct Message {
 impl Analyzer {
     /// Starts a job for each new comment that may be for the model, and reconsiders a skipped pull request.
     pub(crate) async fn conversation_changed(&self, event: &IssueChanged) -> Result<(), JobError> {
-        if self.model.is_none() || !event.is_pull || event.actor == BOT_ACCOUNT {
+        if self.model.get().is_none() || !event.is_pull || event.actor == BOT_ACCOUNT {
             return Ok(());
         }
         let (db, pulls, mut batch) = (&self.db, &self.reviews.pulls, Batch::new());
@@ -363,7 +363,7 @@ impl Analyzer {
             .map(|it| signed(it.0, &it.1))
             .collect();
         question.text = signed(message.author, &message.body);
-        let answer = match (&self.model, input.report.extent) {
+        let answer = match (&*self.model.get(), input.report.extent) {
             (Some(model), Extent::All) => model.answer(request, question).await,
             _ => Err(input.report.warnings.join(" ")),
         };

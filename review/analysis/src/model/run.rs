@@ -147,11 +147,9 @@ fn hash(file: &ChangedFile) -> String {
 
 impl Analyzer {
     /// Returns the model, or a sentence that says why it does not review a pull request.
-    pub(crate) fn model_for(&self, row: &Row, pull: &Pull) -> Result<&Model, &'static str> {
-        let model = self
-            .model
-            .as_ref()
-            .ok_or("No model is configured on this server.")?;
+    pub(crate) fn model_for(&self, row: &Row, pull: &Pull) -> Result<Model, &'static str> {
+        let model =
+            Option::clone(&self.model.get()).ok_or("No model is configured on this server.")?;
         if types(&row.settings).is_empty() || !row.settings.enabled {
             Err("All of its review types are off.")
         } else if pull.issue.is_draft && !row.is_requested(pull) {
@@ -196,7 +194,7 @@ impl Analyzer {
                 .read_input(&target, &pull, &settings, error.is_none())
                 .await?;
             let report =
-                Box::pin(self.review_changes(model, &target, &pull, &mut row, input)).await?;
+                Box::pin(self.review_changes(&model, &target, &pull, &mut row, input)).await?;
             self.findings.record(&target, SOURCE, report).await?;
         }
         let names = "model_reviewed, model_state, ai_summary";

@@ -219,6 +219,14 @@ impl Indexer {
             // Further pushes must not extend the wait.
             self.within(INDEXING_WAIT, wait).await;
         }
+        let (confined, residency) = (
+            lock(&self.schedule).confined_domain(keys),
+            self.state.storage.residency(),
+        );
+        if let Some(domain) = confined.filter(|it| residency.route(*it).is_some()) {
+            // This relays the search. Where that is not possible, the coverage reports what is left out.
+            let _not_relayed = residency.require(domain).await;
+        }
         let (index, mut coverage) = (self.current_index(), lock(&self.schedule).coverage(keys));
         let is_informed = matches!(refreshed, Some(Ok(())))
             || self.now().saturating_sub(self.feed.last_success()) <= FEED_MAX_AGE;

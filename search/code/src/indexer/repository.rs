@@ -54,10 +54,15 @@ impl Indexer {
         if let Some(stored) = stored.as_ref().filter(|_| !ticket.has_changed)
             && let Some(record) = self.record(repository.storage, ReadPoint::Stale).await?
             && stamp(&record) == stored.0.stamp
+            && !self.state.storage.residency().is_foreign(record.domain)
         {
             return Ok(indexed(stored.clone()));
         }
         let record = self.state.forge.repositories.record(&repository).await?;
+        if self.state.storage.residency().is_foreign(record.domain) {
+            self.remove(&index, id).await?;
+            return Ok(Outcome::Confined(record.domain));
+        }
         let state = RepositoryState {
             id,
             stamp: stamp(&record),

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use domain::RepositoryKey;
+use storage_node_api::DedupDomain;
 use storage_node_api::Slot;
 
 use crate::Coverage;
@@ -36,6 +37,8 @@ pub(super) enum Outcome {
     Failed,
     /// It does not exist any more.
     Gone,
+    /// Its domain is confined to other regions.
+    Confined(DedupDomain),
 }
 
 #[derive(Debug, Default)]
@@ -88,6 +91,15 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
+    /// Returns the domain of one of these repositories that only another region may index.
+    pub(super) fn confined_domain(&self, keys: &[RepositoryKey]) -> Option<DedupDomain> {
+        keys.iter()
+            .find_map(|key| match self.entries.get(key)?.outcome {
+                Outcome::Confined(domain) => Some(domain),
+                _ => None,
+            })
+    }
+
     /// Queues a repository, or raises its priority.
     fn enqueue(&mut self, key: RepositoryKey, priority: Priority) {
         let entry = self.entries.entry(key).or_default();
@@ -199,6 +211,13 @@ impl Schedule {
         };
         for entry in keys.iter().map(|key| self.entries.get(key)) {
             match entry {
+                Some(Entry {
+                    outcome: Outcome::Confined(_),
+                    ..
+                }) => {
+                    coverage.omitted_repositories += 1;
+                    coverage.confined_repositories += 1;
+                }
                 Some(entry) if entry.is_omitted() => coverage.omitted_repositories += 1,
                 Some(entry) if !entry.is_pending() => {}
                 _ => coverage.pending_repositories += 1,

@@ -11,6 +11,7 @@ use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::ser::{Error as _, SerializeStruct};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::ACCESS_VERSION;
 use super::{
     ClusterMap, Copies, DOMAIN_ORDERS_VERSION, FailureDomain, MEMBERS_VERSION, Members, Moves,
     Node, POLICIES_VERSION, Policies, Policy, SLOTS_VERSION, SlotRange,
@@ -25,6 +26,7 @@ const FIELDS: &[&str] = &[
     "machine_version",
     "rest",
     "domains",
+    "access",
 ];
 
 /// What follows the machine version, since [`POLICIES_VERSION`].
@@ -187,6 +189,14 @@ impl Serialize for ClusterMap {
             let unknown = "a map before machine version 13 gives no domain groups of its own";
             return Err(S::Error::custom(unknown));
         }
+        let access = (&self.members.trust, &self.members.residency);
+        if self.machine_version >= ACCESS_VERSION {
+            map.serialize_field("access", &access)?;
+        } else if access != (&Default::default(), &Default::default()) {
+            return Err(S::Error::custom(
+                "a map before machine version 17 has no trust list or residency rules",
+            ));
+        }
         map.end()
     }
 }
@@ -236,6 +246,9 @@ impl<'de> Visitor<'de> for Fields {
         };
         if machine_version >= DOMAIN_ORDERS_VERSION {
             members.domains = fields.next_element()?.ok_or_else(short(5))?;
+        }
+        if machine_version >= ACCESS_VERSION {
+            (members.trust, members.residency) = fields.next_element()?.ok_or_else(short(6))?;
         }
         Ok(ClusterMap {
             cluster,

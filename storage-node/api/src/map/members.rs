@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::{ACCESS_VERSION, ResidencyRules, TrustList};
 use super::{
     ClusterMap, DOMAIN_ORDERS_VERSION, DomainOrder, MEMBERS_VERSION, Node, Policy, PolicyError,
 };
@@ -39,6 +40,12 @@ pub struct Members {
     /// Domains with an order of their own. Written at the end of a map, since [`DOMAIN_ORDERS_VERSION`].
     #[serde(skip)]
     pub domains: BTreeMap<DedupDomain, DomainOrder>,
+    /// The accepted certificates. The map writes it from [`ACCESS_VERSION`] on.
+    #[serde(skip)]
+    pub trust: TrustList,
+    /// The rules for confined content. The map writes them from [`ACCESS_VERSION`] on.
+    #[serde(skip)]
+    pub residency: ResidencyRules,
 }
 
 /// Where a node stands.
@@ -95,6 +102,10 @@ pub enum MembersChange {
     Recovered(NodeId),
     /// A domain has groups of its own, or shares the others' again.
     DomainOrder(DedupDomain, Option<DomainOrder>),
+    /// Replaces the accepted certificates. The list gets the next revision.
+    Trust(TrustList),
+    /// Replaces the rules for confined content.
+    Residency(ResidencyRules),
 }
 
 impl MembersChange {
@@ -102,6 +113,7 @@ impl MembersChange {
     pub fn machine_version(&self) -> u32 {
         match self {
             Self::DomainOrder(..) => DOMAIN_ORDERS_VERSION,
+            Self::Trust(_) | Self::Residency(_) => ACCESS_VERSION,
             _ => MEMBERS_VERSION,
         }
     }
@@ -211,6 +223,11 @@ impl ClusterMap {
             MembersChange::DomainOrder(domain, order) => {
                 map.set_domain_order(*domain, order.as_ref())?
             }
+            MembersChange::Trust(list) => {
+                map.members.trust = list.clone();
+                map.members.trust.revision = map.epoch.0;
+            }
+            MembersChange::Residency(rules) => map.members.residency = rules.clone(),
             MembersChange::Recovered(survivor) => {
                 if map.node(*survivor).is_none() {
                     return Err(MembersError::NoNode(*survivor));
@@ -278,6 +295,8 @@ impl ClusterMap {
         *self.members = Members {
             next_node: self.members.next_node.saturating_add(RECOVERY_STEP),
             recoveries: self.members.recoveries.saturating_add(1),
+            trust: self.members.trust.clone(),
+            residency: self.members.residency.clone(),
             ..Members::default()
         };
     }

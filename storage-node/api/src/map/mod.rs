@@ -8,6 +8,7 @@
 //! Not here: who changes a map (`storage-node/machine`), and what moves content
 //! after a change (`storage-node/server`).
 
+mod access;
 mod check;
 mod durability;
 mod layout;
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{ClusterId, Generation, GroupId, Incarnation, MapEpoch, NodeId, Slot};
 
+pub use access::{Enforcement, ResidencyRules, TrustList, TrustedAuthority};
 pub use check::PolicyError;
 pub use durability::{Durability, FailureUnit};
 pub use members::{Members, MembersChange, MembersError, Standing};
@@ -31,7 +33,7 @@ pub use seats::{Replicas, Seats, Step};
 
 /// The version of the replicated machine that this code knows. An entry kind is
 /// proposed only when the map's version says that every replica knows it.
-pub const MACHINE_VERSION: u32 = 16;
+pub const MACHINE_VERSION: u32 = 17;
 
 /// The machine version from which a map has policies by region and nodes that
 /// are drained. A map of an earlier version is written as it was then.
@@ -101,6 +103,9 @@ pub const COMPRESSION_VERSION: u32 = 15;
 /// The machine version from which reads report their index, commands that move refs are stamped, guards can
 /// compare digests, and nodes pull chunks on request.
 pub const SCOPED_READS_VERSION: u32 = 16;
+
+/// The machine version from which a map has a [`TrustList`] and [`ResidencyRules`].
+pub const ACCESS_VERSION: u32 = 17;
 
 /// The group that holds the cluster map.
 pub const CLUSTER_GROUP: GroupId = GroupId(1);

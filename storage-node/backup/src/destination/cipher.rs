@@ -81,6 +81,27 @@ impl Cipher {
     }
 }
 
+impl Cipher {
+    /// Decrypts part of an object without authenticating it, so the caller must check it against a trusted hash.
+    pub(super) fn decrypt_range(
+        &self,
+        nonce: &[u8],
+        offset: usize,
+        ciphertext: &[u8],
+    ) -> Option<Vec<u8>> {
+        // GCM encrypts in counter mode: applying the same key stream again yields the plaintext. The tag and the
+        // stream before the range never leave this function.
+        let mut bytes = vec![0; offset + ciphertext.len()];
+        bytes[offset..].copy_from_slice(ciphertext);
+        let nonce = Nonce::try_assume_unique_for_key(nonce).ok()?;
+        let _tag = self
+            .0
+            .seal_in_place_separate_tag(nonce, Aad::empty(), &mut bytes)
+            .ok()?;
+        Some(bytes[offset..].to_vec())
+    }
+}
+
 impl WrappedKey {
     /// Generates a key and wraps it.
     pub(super) fn generate(passphrase: &str) -> Self {

@@ -58,7 +58,10 @@ impl Destination {
     /// Checks that the destination is encrypted exactly if there is a passphrase, and returns it
     /// ready for use. With `create`, an empty destination becomes an encrypted one.
     pub async fn unlock(self, passphrase: Option<&str>, create: bool) -> Result<Self, UnlockError> {
-        let mut encrypted = Self::new(Arc::clone(&self.store), self.path(DIRECTORY));
+        let mut encrypted = Self {
+            prefix: self.path(DIRECTORY),
+            ..self.clone()
+        };
         let (passphrase, key) = match (passphrase, encrypted.read_key().await?) {
             (None, None) => return Ok(self),
             (None, Some(_)) => return Err(UnlockError::PassphraseNeeded),
@@ -113,7 +116,7 @@ impl Destination {
         }
         let bytes = Bytes::from(seal(&WrappedKey::generate(passphrase)));
         let (path, options) = (self.path(KEY), PutOptions::from(PutMode::Create));
-        match self.store.put_opts(&path, bytes.into(), options).await {
+        match self.put_raw(&path, bytes, options).await {
             Ok(_) | Err(object_store::Error::AlreadyExists { .. }) => {}
             Err(error) => return Err(ObjectError::store("write", KEY)(error).into()),
         }

@@ -7,7 +7,9 @@ mod cipher;
 mod encryption;
 
 use std::fmt;
+use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use futures_util::TryStreamExt;
@@ -28,6 +30,13 @@ pub struct Destination {
     prefix: Path,
     /// The key of an encrypted destination.
     cipher: Option<Arc<Cipher>>,
+    checksummed: Option<Arc<Checksummed>>,
+}
+
+/// The same S3 bucket, written with checksums. Object Lock demands them, and some compatible stores refuse them.
+struct Checksummed {
+    store: Arc<dyn ObjectStore>,
+    is_needed: AtomicBool,
 }
 
 /// Why an object could not be read or written.
@@ -78,6 +87,7 @@ impl Destination {
             store,
             prefix,
             cipher: None,
+            checksummed: None,
         }
     }
 
@@ -88,7 +98,83 @@ impl Destination {
         make: bool,
     ) -> Result<Self, LocationError> {
         let Opened { store, prefix } = location.open(options, make, Patience::Long)?;
-        Ok(Self::new(store, prefix))
+        let mut destination = Self::new(store, prefix);
+        if let Location::Bucket {
+            provider: objects::Provider::S3,
+            ..
+        } = location
+        {
+            let options = [
+                &[("aws_checksum_algorithm".into(), "sha256".into())],
+                options,
+            ]
+            .concat();
+            let store = location.open(&options, make, Patience::Long)?.store;
+            destination.checksummed = Some(Arc::new(Checksummed {
+                store,
+                is_needed: AtomicBool::new(false),
+            }));
+        }
+        Ok(destination)
+    }
+
+    /// Writes an object as it is, and switches to checksums if the bucket asks for them.
+    async fn put_raw(
+        &self,
+        path: &Path,
+        bytes: Bytes,
+        options: PutOptions,
+    ) -> object_store::Result<object_store::PutResult> {
+        let Some(checksummed) = &self.checksummed else {
+            return self.store.put_opts(path, bytes.into(), options).await;
+        };
+        if !checksummed.is_needed.load(Ordering::Relaxed) {
+            match self
+                .store
+                .put_opts(path, bytes.clone().into(), options.clone())
+                .await
+            {
+                Err(error)
+                    if ["content-md5", "checksum", "object lock"]
+                        .iter()
+                        .any(|it| error.to_string().to_lowercase().contains(it)) =>
+                {
+                    checksummed.is_needed.store(true, Ordering::Relaxed)
+                }
+                result => return result,
+            }
+        }
+        checksummed
+            .store
+            .put_opts(path, bytes.into(), options)
+            .await
+    }
+
+    /// Reads part of an object. The caller must verify it.
+    pub(crate) async fn get_unverified_range(
+        &self,
+        object: &str,
+        range: Range<u64>,
+    ) -> Result<Bytes, ObjectError> {
+        const NONCE: u64 = ring::aead::NONCE_LEN as u64;
+        let (path, failed) = (self.path(object), || ObjectError::store("read", object));
+        let Some(cipher) = &self.cipher else {
+            return self.store.get_range(&path, range).await.map_err(failed());
+        };
+        let nonce = self
+            .store
+            .get_range(&path, 0..NONCE)
+            .await
+            .map_err(failed())?;
+        let bytes = self
+            .store
+            .get_range(&path, NONCE + range.start..NONCE + range.end)
+            .await
+            .map_err(failed())?;
+        let plain = cipher.decrypt_range(&nonce, range.start as usize, &bytes);
+        plain
+            .map(Bytes::from)
+            .ok_or_else(|| ObjectError::damaged(object, Damage::Hash))
     }
 
     /// Returns the bytes by which a stored object is longer than its content.
@@ -112,7 +198,7 @@ impl Destination {
         };
         let options = PutOptions::from(PutMode::Overwrite);
         let path = self.path(object);
-        let put = self.store.put_opts(&path, bytes.into(), options).await;
+        let put = self.put_raw(&path, bytes, options).await;
         put.map_err(ObjectError::store("write", object))?;
         Ok(())
     }

@@ -1,6 +1,7 @@
 use chunking::ChunkRef;
 use serde::{Deserialize, Serialize};
 use storage_node_api::dump::AppliedMigration;
+use storage_node_api::map::ACCESS_VERSION;
 use storage_node_api::map::{MODULES_VERSION, Policies};
 use storage_node_api::{ClusterId, Generation, MapEpoch, Timestamp};
 
@@ -72,10 +73,10 @@ impl Sealed for Manifest {
     const MAGIC: [u8; 4] = *b"DFbm";
 
     fn version(&self) -> u8 {
-        if self.machine_version < MODULES_VERSION {
-            1
-        } else {
-            2
+        match self.machine_version {
+            ..MODULES_VERSION => 1,
+            MODULES_VERSION..ACCESS_VERSION => 2,
+            ACCESS_VERSION.. => 3,
         }
     }
 }

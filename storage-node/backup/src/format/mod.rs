@@ -14,6 +14,7 @@
 mod id;
 mod index;
 mod manifest;
+mod placement;
 mod record;
 
 use serde::Serialize;
@@ -23,12 +24,13 @@ pub use id::{BackupId, ParseBackupIdError};
 pub(crate) use index::{Entry, Index, PackId};
 pub use manifest::Totals;
 pub(crate) use manifest::{Manifest, Stream};
+pub use placement::Placement;
 pub(crate) use record::{FactsRecord, GroupsRecord};
 
 const HASH: usize = 32;
 /// The newest version. It has the layout of version 1 and marks a backup whose records may hold
 /// module migrations and large rows, which older releases cannot restore.
-const VERSION: u8 = 2;
+const VERSION: u8 = 3;
 
 /// What is wrong with an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

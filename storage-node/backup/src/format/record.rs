@@ -43,4 +43,6 @@ pub(crate) enum GroupsRecord {
     Events(Vec<Event>),
     /// The bounds of a slot's feed.
     Feed(FeedBounds),
+    /// The first record, from format 3 on.
+    Placement(Box<super::Placement>),
 }

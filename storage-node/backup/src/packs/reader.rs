@@ -1,5 +1,6 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use chunking::{ChunkId, ChunkRef};
@@ -15,6 +16,10 @@ use crate::rate::Rate;
 /// while: neighbours in a blob are neighbours in a pack.
 #[derive(Debug)]
 pub(crate) struct PackReader {
+    /// Whether it reads ranges instead of whole packs.
+    pub(crate) is_selective: bool,
+    /// The bytes that it has read by ranges.
+    pub(crate) range_bytes: AtomicU64,
     destination: Destination,
     rate: Arc<Rate>,
     catalogue: Catalogue,
@@ -36,6 +41,8 @@ impl PackReader {
             catalogue,
             named_by,
             kept: Mutex::default(),
+            is_selective: false,
+            range_bytes: AtomicU64::new(0),
         }
     }
 
@@ -49,6 +56,9 @@ impl PackReader {
 
     /// A chunk's bytes, verified.
     pub(crate) async fn get(&self, chunk: &ChunkRef) -> Result<Bytes, ObjectError> {
+        if self.is_selective {
+            return Ok(self.get_ranges(&[*chunk]).await?.remove(0));
+        }
         let place = self.find(chunk)?;
         let pack = self.load(place.pack).await?;
         let from = place.offset as usize;
@@ -66,6 +76,53 @@ impl PackReader {
             true => Ok(bytes),
             false => Err(ObjectError::damaged(&name(), Damage::Chunk(chunk.id))),
         }
+    }
+
+    /// Reads and verifies several chunks.
+    pub(crate) async fn get_all(&self, chunks: &[ChunkRef]) -> Result<Vec<Bytes>, ObjectError> {
+        if self.is_selective {
+            return self.get_ranges(chunks).await;
+        }
+        let mut all = Vec::new();
+        for chunk in chunks {
+            all.push(self.get(chunk).await?);
+        }
+        Ok(all)
+    }
+
+    /// Reads chunks with one request for each run of neighbours.
+    async fn get_ranges(&self, chunks: &[ChunkRef]) -> Result<Vec<Bytes>, ObjectError> {
+        let places = chunks
+            .iter()
+            .map(|it| self.find(it))
+            .collect::<Result<Vec<_>, _>>()?;
+        let mut all = Vec::new();
+        for run in places
+            .chunk_by(|one, next| one.pack == next.pack && one.offset + one.length == next.offset)
+        {
+            let (name, start) = (
+                pack_name(self.catalogue.pack(run[0].pack)),
+                u64::from(run[0].offset),
+            );
+            let length: u64 = run.iter().map(|it| u64::from(it.length)).sum();
+            let mut bytes = self
+                .destination
+                .get_unverified_range(&name, start..start + length)
+                .await?;
+            self.range_bytes.fetch_add(length, Ordering::Relaxed);
+            self.rate.pass(bytes.len()).await;
+            for place in run {
+                let (id, piece) = (
+                    chunks[all.len()].id,
+                    bytes.split_to(bytes.len().min(place.length as usize)),
+                );
+                if ChunkId::of(&piece) != id {
+                    return Err(ObjectError::damaged(&name, Damage::Chunk(id)));
+                }
+                all.push(piece);
+            }
+        }
+        Ok(all)
     }
 
     /// One at a time: who waits mostly wants the same.

@@ -50,6 +50,11 @@ impl Work {
 }
 
 impl Destination {
+    /// Removes the marker of a prune run that was killed, which would otherwise block every backup.
+    pub async fn abandon_prune(&self, id: BackupId) -> Result<(), ObjectError> {
+        self.unmark(Work::Pruning, id).await
+    }
+
     pub(crate) async fn mark(&self, work: Work, mark: Mark) -> Result<(), ObjectError> {
         let bytes = Bytes::from(seal(&mark));
         self.put(&work.name(mark.id), bytes).await

@@ -81,6 +81,22 @@ pub async fn prune(
     pruning: &Pruning,
     progress: &dyn Progress,
 ) -> Result<Pruned, PruneError> {
+    prune_as(
+        BackupId::new(runtime.clock.now(), &*runtime.random),
+        destination,
+        pruning,
+        progress,
+    )
+    .await
+}
+
+/// Prunes under a given id. A caller that records the id first can [abandon](Destination::abandon_prune) a killed run.
+pub async fn prune_as(
+    id: BackupId,
+    destination: &Destination,
+    pruning: &Pruning,
+    progress: &dyn Progress,
+) -> Result<Pruned, PruneError> {
     if pruning.keep.is_nothing() {
         return Err(PruneError::KeepsNothing);
     }
@@ -91,7 +107,6 @@ pub async fn prune(
         destination.unmark(Work::Taking, *id).await?;
         destination.unmark(Work::Pruning, *id).await?;
     }
-    let id = BackupId::new(runtime.clock.now(), &*runtime.random);
     let mark = Mark { id, cluster: None };
     destination.mark(Work::Pruning, mark).await?;
     let pruned = alone(destination, id, pruning, progress).await;

@@ -1,13 +1,13 @@
 use std::pin::pin;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use chunking::{BlobId, Chunk, Manifest};
 use futures_util::StreamExt;
 use futures_util::future::{Either, select};
 use futures_util::stream::FuturesUnordered;
 use storage_node_api::blob::StoredBlob;
-use storage_node_api::content::{Certificate, PutError};
+use storage_node_api::content::Certificate;
+use storage_node_api::content::batches;
 use storage_node_api::limits::PUT_BATCH_BYTES;
 use storage_node_api::order::{Answer, Command, Query, Refusal};
 use storage_node_api::{BlobOwner, DedupDomain, OwnerId, Retry, Slot, UploadId};
@@ -84,6 +84,16 @@ impl Restoring<'_> {
         if self.is_there(slot, domain, manifest.blob).await? {
             return Ok(());
         }
+        self.put_retrying((slot, domain), manifest, packs).await
+    }
+
+    /// Stores a blob under the restore's own owner, and repeats that after a failure that may pass.
+    pub(super) async fn put_retrying(
+        &self,
+        (slot, domain): (Slot, DedupDomain),
+        manifest: &Manifest,
+        packs: &PackReader,
+    ) -> Result<(), RestoreError> {
         let mut attempt = 1;
         loop {
             let error = match self.put((slot, domain), manifest, packs).await {
@@ -186,32 +196,22 @@ impl Restoring<'_> {
     ) -> Result<Certificate, RestoreError> {
         let session = self.tier.storage.begin(domain).await?;
         let mut certificate = Certificate::default();
-        let (mut batch, mut bytes) = (Vec::new(), 0);
-        let put = async |batch: Vec<Chunk>, certificate: &mut Certificate| {
-            let failed = |source: PutError| RestoreError::Put {
+        for batch in batches(&manifest.chunks, PUT_BATCH_BYTES) {
+            let chunks = batch
+                .iter()
+                .zip(packs.get_all(batch).await?)
+                .map(|(chunk, bytes)| Chunk {
+                    id: chunk.id,
+                    bytes,
+                })
+                .collect();
+            let held = self.tier.storage.put(&session, chunks).await;
+            for held in held.map_err(|source| RestoreError::Put {
                 blob: manifest.blob,
                 source,
-            };
-            let held = self.tier.storage.put(&session, batch).await;
-            for held in held.map_err(failed)? {
+            })? {
                 certificate.push(&held);
             }
-            Ok::<(), RestoreError>(())
-        };
-        for chunk in &manifest.chunks {
-            let read: Bytes = packs.get(chunk).await?;
-            if bytes + read.len() > PUT_BATCH_BYTES {
-                put(std::mem::take(&mut batch), &mut certificate).await?;
-                bytes = 0;
-            }
-            bytes += read.len();
-            batch.push(Chunk {
-                id: chunk.id,
-                bytes: read,
-            });
-        }
-        if !batch.is_empty() {
-            put(batch, &mut certificate).await?;
         }
         Ok(certificate)
     }

@@ -14,7 +14,7 @@ use crate::order::GroupError;
 use crate::records::Records;
 
 /// The repository whose parts come.
-struct Open {
+pub(super) struct Open {
     id: RepositoryId,
     state: State,
     refs: u64,
@@ -79,12 +79,15 @@ impl Restoring<'_> {
                 }
             }
             // All blobs are there.
-            GroupsRecord::Blob { .. } | GroupsRecord::Refs(_) | GroupsRecord::Packs(_) => {}
+            GroupsRecord::Placement(_)
+            | GroupsRecord::Blob { .. }
+            | GroupsRecord::Refs(_)
+            | GroupsRecord::Packs(_) => {}
         }
         Ok(None)
     }
 
-    async fn begin(
+    pub(super) async fn begin(
         &self,
         repository: Repository,
         hidden: HiddenRecord,
@@ -109,7 +112,11 @@ impl Restoring<'_> {
         })
     }
 
-    async fn refs(&self, open: Option<&Open>, refs: Vec<Ref>) -> Result<(), RestoreError> {
+    pub(super) async fn refs(
+        &self,
+        open: Option<&Open>,
+        refs: Vec<Ref>,
+    ) -> Result<(), RestoreError> {
         let Some(open) = open.filter(|open| !open.is_there) else {
             return Ok(());
         };
@@ -124,7 +131,7 @@ impl Restoring<'_> {
         Ok(())
     }
 
-    async fn packs(
+    pub(super) async fn packs(
         &self,
         open: Option<&Open>,
         packs: Vec<NumberedPack>,
@@ -142,7 +149,7 @@ impl Restoring<'_> {
         Ok(())
     }
 
-    async fn finish(&self, open: Option<Open>) -> Result<(), RestoreError> {
+    pub(super) async fn finish(&self, open: Option<Open>) -> Result<(), RestoreError> {
         let Some(open) = open.filter(|open| !open.is_there) else {
             return Ok(());
         };

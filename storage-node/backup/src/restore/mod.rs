@@ -2,6 +2,7 @@
 
 mod blobs;
 mod empty;
+mod extract;
 mod facts;
 mod groups;
 mod owners;
@@ -25,6 +26,7 @@ use crate::rate::Rate;
 use crate::records::Records;
 
 pub use empty::has_unfinished_restore;
+pub use extract::{Extractor, MetadataRecord, Selection};
 
 /// A backup that was brought back.
 #[derive(Clone, Debug, PartialEq, Eq)]

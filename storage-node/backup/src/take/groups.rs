@@ -2,11 +2,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chunking::BlobId;
 use storage_node_api::backup::{OwnedBlob, RepositoryCopy, SlotSpan};
+use storage_node_api::map::ACCESS_VERSION;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::order::{Answer, Query};
 use storage_node_api::{DedupDomain, RepositoryId, Slot};
 
 use super::{TakeError, Taking};
+use crate::format::Placement;
 use crate::format::{GroupsRecord, Stream};
 use crate::limits::PART_ENTRIES;
 use crate::listing::is_full;
@@ -35,6 +37,14 @@ impl Taking<'_> {
     /// What all groups have.
     pub(super) async fn groups(&mut self, map: &ClusterMap) -> Result<Stream, TakeError> {
         let mut stream = StreamWriter::new();
+        if map.machine_version >= ACCESS_VERSION {
+            stream
+                .add(
+                    &GroupsRecord::Placement(Box::new(Placement::of(map))),
+                    &mut self.packs,
+                )
+                .await?;
+        }
         for (range, number) in map.groups.iter().zip(1..) {
             let count = map.groups.len();
             self.progress.say(&format!(

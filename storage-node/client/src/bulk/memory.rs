@@ -67,6 +67,7 @@ impl Transport for MemoryTransport {
         let peer = Peer {
             role: crate::identity::Role::Node,
             name: address.to_owned(),
+            regions: Vec::new(),
         };
         Ok(split(here, peer))
     }

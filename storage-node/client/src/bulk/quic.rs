@@ -29,7 +29,8 @@ use super::congestion::TolerantConfig;
 use super::deadline::within;
 use super::transport::{Listener, Stream, Transport};
 use super::{CONNECT_DEADLINE, MAX_CONNECTIONS, MAX_SERVED};
-use crate::identity::{Identity, IdentityError, Peer, Protocol, QuicTls};
+use crate::identity::Revocable;
+use crate::identity::{Admission, Identity, IdentityError, Protocol, QuicTls};
 
 /// What one stream may have under way: a round trip of 80 ms at 1 Gbit/s is
 /// 10 MB, and a sender that waits for a window has lost a round trip.
@@ -293,27 +294,31 @@ async fn hello(reader: &mut RecvStream) -> io::Result<()> {
 }
 
 /// Who is at the other end. Its certificate was checked in the handshake.
-fn peer_of(tls: &QuicTls, connection: &Connection) -> io::Result<Peer> {
+fn peer_of(tls: &QuicTls, connection: &Connection) -> io::Result<Admission> {
     let shown = connection.peer_identity();
     let shown = shown.and_then(|any| any.downcast::<Vec<CertificateDer<'static>>>().ok());
-    tls.peer(shown.as_deref().map(Vec::as_slice))
+    tls.admit(
+        shown.as_deref().map(Vec::as_slice),
+        connection.remote_address().ip(),
+    )
 }
 
 fn stream(
-    peer: Peer,
+    peer: Admission,
     reader: RecvStream,
     writer: SendStream,
     connection: &Connection,
     runtime: &Runtime,
 ) -> Stream {
+    let writer = Writer {
+        stream: Some(writer),
+        connection: connection.clone(),
+        runtime: runtime.clone(),
+    };
     Stream {
-        peer,
-        reader: Box::new(reader),
-        writer: Box::new(Writer {
-            stream: Some(writer),
-            connection: connection.clone(),
-            runtime: runtime.clone(),
-        }),
+        peer: peer.peer.clone(),
+        reader: Box::new(Revocable::new(reader, peer.clone())),
+        writer: Box::new(Revocable::new(writer, peer)),
     }
 }
 

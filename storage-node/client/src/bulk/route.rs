@@ -229,7 +229,11 @@ mod tests {
         let transport = || {
             let name = "web".to_owned();
             let role = Role::Frontend;
-            Arc::new(MemoryNetwork::new().transport(Peer { role, name })) as Arc<dyn Transport>
+            Arc::new(MemoryNetwork::new().transport(Peer {
+                role,
+                name,
+                regions: Vec::new(),
+            })) as Arc<dyn Transport>
         };
         let (tcp, quic) = (transport(), transport());
         for (choice, own, other, expected) in [

@@ -52,6 +52,7 @@ pub async fn serve(
                 };
                 let connection = Connection {
                     id,
+                    regions: stream.peer.regions.as_slice().into(),
                     node: Arc::clone(&node),
                     runtime: runtime.clone(),
                     metrics: metrics.clone(),
@@ -76,6 +77,8 @@ pub async fn serve(
 
 #[derive(Clone)]
 struct Connection {
+    /// The regions that the peer's certificate names.
+    regions: Arc<[String]>,
     id: NodeId,
     node: Arc<dyn Node>,
     runtime: Runtime,
@@ -168,7 +171,17 @@ impl Connection {
     async fn handle(&self, request: Ask, payload: Vec<Bytes>) -> (Answer, Vec<Bytes>) {
         let node = self.id;
         let malformed = NodeError::Malformed { node };
+        let (refuses, confined) = (
+            |domain| !self.node.permits(domain, &self.regions),
+            NodeError::Confined { node },
+        );
         match request {
+            Ask::Store { session, .. } if refuses(session.domain) => {
+                (Answer::Store(Err(confined)), Vec::new())
+            }
+            Ask::Fetch { domain, .. } if refuses(domain) => {
+                (Answer::Fetch(Err(confined)), Vec::new())
+            }
             Ask::Presence { session, chunks } => {
                 let presence = if chunks.len() <= CHUNK_BATCH {
                     self.node.presence(&session, &chunks).await

@@ -47,6 +47,7 @@ fn memory(_: &Runtime) -> Ends {
     let peer = |role, name: &str| Peer {
         role,
         name: name.to_owned(),
+        regions: Vec::new(),
     };
     Ends {
         client: Arc::new(network.transport(peer(Role::Frontend, "web"))),
@@ -174,7 +175,11 @@ async fn nodes_are_answered_in_the_background_and_frontends_are_not() {
             ..Runtime::real()
         });
         let name = "one".to_owned();
-        let transport = Arc::new(MemoryNetwork::new().transport(Peer { role, name }));
+        let transport = Arc::new(MemoryNetwork::new().transport(Peer {
+            role,
+            name,
+            regions: Vec::new(),
+        }));
         let listener = transport.listen("here").await.unwrap();
         let (id, metrics, stop) = (NodeId(1), Metrics::default(), CancellationToken::new());
         let node = Arc::new(FakeNode::new(id));

@@ -93,6 +93,7 @@ impl NodeService {
                 let rows = node.query_indexed(point, statement).await;
                 Outcome::QueryIndexed(rows.map_err(Into::into))
             }
+            Call::Certificates => Outcome::Certificates(node.certificates().await),
             Call::Lags => Outcome::Lags(node.lags().await),
             Call::Retired(never) => match never {},
             Call::StatusWithSqlHash => Outcome::Status(node.status_with_sql_hash().await),

@@ -12,6 +12,7 @@ use storage_node_api::dump::{DumpOrder, DumpPart};
 use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
+use storage_node_api::members::SeenCertificate;
 use storage_node_api::members::{MembersReport, TransferError};
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, Migration, QueryError, Rows, Statement, WatchCursor,
@@ -92,6 +93,7 @@ pub(crate) enum Call {
         statement: Statement,
     },
     Lags,
+    Certificates,
 }
 
 /// The content of a call that is never sent and never decodes.
@@ -158,6 +160,7 @@ pub(crate) enum Outcome {
     ReadIndexed(Result<Indexed<Answer>, Failure<ReadError>>),
     QueryIndexed(Result<Indexed<Rows>, Failure<QueryError>>),
     Lags(Result<Vec<(GroupId, Duration)>, NodeError>),
+    Certificates(Result<Vec<SeenCertificate>, NodeError>),
 }
 
 /// A [`NodeFailure`] as it travels.

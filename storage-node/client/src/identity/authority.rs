@@ -8,10 +8,12 @@ use rcgen::{
 };
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
+use storage_node_api::limits::MAX_NAME_BYTES;
 use storage_node_api::{ClusterId, Timestamp};
 
 use super::error::IdentityError;
 use super::files::{self, Readers};
+use super::names::region_name;
 use super::names::{Peer, Role, authority_name, cluster_of};
 use super::party::{AUTHORITY_FILE, Identity};
 
@@ -74,9 +76,29 @@ impl Authority {
 
     /// Issues a party its certificate, with a new key. The name is one DNS label.
     pub fn issue(&self, role: Role, name: &str, now: Timestamp) -> Result<Identity, IdentityError> {
+        self.issue_in(role, name, &[], now)
+    }
+
+    /// Issues a certificate that names the regions whose confined content its holder may have.
+    pub fn issue_in(
+        &self,
+        role: Role,
+        name: &str,
+        regions: &[String],
+        now: Timestamp,
+    ) -> Result<Identity, IdentityError> {
+        if let Some(region) = regions
+            .iter()
+            .find(|it| !(1..=MAX_NAME_BYTES).contains(&it.len()))
+        {
+            return Err(IdentityError::Region {
+                region: region.clone(),
+            });
+        }
         let peer = Peer::new(role, name)?;
         let key = KeyPair::generate()?;
-        let names = vec![role.dns_name(self.cluster), peer.dns_name(self.cluster)];
+        let mut names = vec![role.dns_name(self.cluster), peer.dns_name(self.cluster)];
+        names.extend(regions.iter().map(|it| region_name(it, self.cluster)));
         let mut params = CertificateParams::new(names)?;
         params.distinguished_name = named(format!("DevFlow {peer}"));
         params.is_ca = IsCa::ExplicitNoCa;
@@ -93,6 +115,11 @@ impl Authority {
         let issuer = Issuer::from_ca_cert_pem(&self.certificate, &self.key)?;
         let certificate = params.signed_by(&key, &issuer)?.pem();
         Identity::from_pem(certificate, key.serialize_pem(), self.certificate.clone())
+    }
+
+    /// Returns the authority's certificate, in PEM.
+    pub fn certificate_pem(&self) -> &str {
+        &self.certificate
     }
 
     /// Of which cluster.

@@ -50,4 +50,10 @@ pub enum IdentityError {
     /// Key and certificates do not fit together.
     #[error("use the certificate for TLS")]
     Tls(#[source] rustls::Error),
+    /// A region's name is empty or too long.
+    #[error("{region:?} is not a region: use 1 to 64 bytes")]
+    Region {
+        /// The refused name.
+        region: String,
+    },
 }

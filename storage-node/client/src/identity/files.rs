@@ -41,7 +41,8 @@ pub(super) fn read(path: &Path, readers: Readers) -> Result<String, IdentityErro
 fn replace(path: &Path, content: &str, readers: Readers) -> io::Result<()> {
     let directory = path.parent().ok_or(io::ErrorKind::InvalidInput)?;
     fs::create_dir_all(directory)?;
-    let new = path.with_extension("new");
+    // A server and a command may write the same file at once.
+    let new = path.with_extension(format!("{}.new", std::process::id()));
     match fs::remove_file(&new) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}

@@ -9,8 +9,7 @@
 //! - TLS 1.3 only, no resumption: every connection checks both certificates.
 //! - Private keys are readable by their owner only, and never printed.
 //!
-//! Not here: what a party may do once it is let in, how a key comes to another
-//! machine, and revoking: an authority is replaced as a whole.
+//! Not here: what a party may do once it is let in, and how a key comes to another machine.
 
 mod authority;
 mod error;
@@ -18,9 +17,11 @@ mod files;
 mod names;
 mod party;
 mod quic;
+mod revocable;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod trust;
 mod verify;
 
 pub use authority::Authority;
@@ -28,4 +29,6 @@ pub use error::IdentityError;
 pub use names::{Peer, Role, claimed_cluster, peer_of};
 pub use party::Identity;
 pub use quic::QuicTls;
+pub use revocable::Revocable;
 pub use tls::{Acceptor, Connector, Protocol, TlsStream};
+pub use trust::{Admission, Trust, authority_id};

@@ -7,6 +7,8 @@ use std::fmt;
 use rustls::pki_types::CertificateDer;
 use serde::{Deserialize, Serialize};
 use storage_node_api::ClusterId;
+use storage_node_api::Timestamp;
+use storage_node_api::members::SeenCertificate;
 use webpki::EndEntityCert;
 
 use super::error::IdentityError;
@@ -31,6 +33,8 @@ pub struct Peer {
     pub role: Role,
     /// The name that it was issued for.
     pub name: String,
+    /// The regions whose confined content it may hold.
+    pub regions: Vec<String>,
 }
 
 impl Role {
@@ -56,10 +60,27 @@ impl Peer {
         let inner = !name.starts_with('-') && !name.ends_with('-');
         if inner && (1..=MAX_NAME_BYTES).contains(&name.len()) && name.bytes().all(plain) {
             let name = name.to_owned();
-            Ok(Self { role, name })
+            Ok(Self {
+                role,
+                name,
+                regions: Vec::new(),
+            })
         } else {
             let name = name.to_owned();
             Err(IdentityError::Name { name })
+        }
+    }
+
+    /// Describes the peer's certificate for a list.
+    pub fn seen(&self, authority: &str, address: String, connected: Timestamp) -> SeenCertificate {
+        SeenCertificate {
+            name: self.name.clone(),
+            role: self.role.label().to_owned(),
+            regions: self.regions.clone(),
+            authority: authority.to_owned(),
+            address,
+            connected,
+            is_connected: true,
         }
     }
 
@@ -72,6 +93,24 @@ impl fmt::Display for Peer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.role.label(), self.name)
     }
+}
+
+/// Encodes a region as `HEX.region.CLUSTER.devflow`, because its name need not be a DNS label.
+pub(super) fn region_name(region: &str, cluster: ClusterId) -> String {
+    let labels = Vec::from_iter(
+        region
+            .as_bytes()
+            .chunks(MAX_NAME_BYTES / 2)
+            .map(hex::encode),
+    );
+    format!("{}.region.{}", labels.join("."), authority_name(cluster))
+}
+
+fn parse_region(name: &str, cluster: ClusterId) -> Option<String> {
+    let labels = name
+        .strip_suffix(&authority_name(cluster))?
+        .strip_suffix(".region.")?;
+    String::from_utf8(hex::decode(labels.replace('.', "")).ok()?).ok()
 }
 
 pub(super) fn authority_name(cluster: ClusterId) -> String {
@@ -93,7 +132,14 @@ pub fn peer_of(
             let common = role.dns_name(cluster);
             let own = |name: &String| {
                 let label = name.strip_suffix(&common)?.strip_suffix('.')?;
-                Peer::new(role, label).ok()
+                let regions = names
+                    .iter()
+                    .filter_map(|it| parse_region(it, cluster))
+                    .collect();
+                Some(Peer {
+                    regions,
+                    ..Peer::new(role, label).ok()?
+                })
             };
             names.contains(&common).then(|| names.iter().find_map(own))
         })

@@ -13,7 +13,8 @@ use super::error::IdentityError;
 use super::files::{self, Readers};
 use super::names::{Peer, cluster_of, peer_of};
 use super::quic::QuicTls;
-use super::tls::{self, Acceptor, Connector, Protocol};
+use super::tls::{Acceptor, Connector, Protocol};
+use super::trust::{Root, Trust};
 
 /// The authority's certificate, in the directory of every party.
 pub(super) const AUTHORITY_FILE: &str = "cluster.crt";
@@ -25,6 +26,7 @@ const KEY_FILE: &str = "identity.key";
 pub struct Identity {
     cluster: ClusterId,
     peer: Peer,
+    trust: Arc<Trust>,
     certificate: String,
     key: String,
     authority: String,
@@ -42,6 +44,7 @@ impl Identity {
         let cluster = cluster_of(&certificate_in(&authority)?)?;
         let peer = peer_of(&certificate_in(&certificate)?, cluster)?;
         Ok(Self {
+            trust: Trust::new(cluster, &peer, &authority, None)?,
             cluster,
             peer,
             certificate,
@@ -96,13 +99,29 @@ impl Identity {
     pub fn load(directory: &Path) -> Result<Self, IdentityError> {
         let public = |file| files::read(&directory.join(file), Readers::Everyone);
         let key = files::read(&directory.join(KEY_FILE), Readers::Owner)?;
-        Self::from_pem(public(CERTIFICATE_FILE)?, key, public(AUTHORITY_FILE)?)
+        let mut identity = Self::from_pem(public(CERTIFICATE_FILE)?, key, public(AUTHORITY_FILE)?)?;
+        identity.trust = Trust::new(
+            identity.cluster,
+            &identity.peer,
+            &identity.authority,
+            Some(directory),
+        )?;
+        Ok(identity)
+    }
+
+    /// Returns the trust that all connections of this identity share.
+    pub fn trust(&self) -> Arc<Trust> {
+        Arc::clone(&self.trust)
     }
 
     /// Whether others take the party for what it says at that time: no certificate is good for ever.
     pub fn is_good_at(&self, at: Timestamp) -> Result<bool, IdentityError> {
         let at = UnixTime::since_unix_epoch(Duration::from_millis(at.millis()));
-        let checked = tls::chain(self)?.verify_client_cert(&self.certificate()?, &[], at);
+        let checked = Root::new(&self.authority)?.of_clients.verify_client_cert(
+            &self.certificate()?,
+            &[],
+            at,
+        );
         Ok(checked.is_ok())
     }
 
@@ -134,10 +153,6 @@ impl Identity {
         QuicTls::new(self, protocol, clock)
     }
 
-    pub(super) fn authority(&self) -> Result<CertificateDer<'static>, IdentityError> {
-        certificate_in(&self.authority)
-    }
-
     pub(super) fn certificate(&self) -> Result<CertificateDer<'static>, IdentityError> {
         certificate_in(&self.certificate)
     }
@@ -147,7 +162,7 @@ impl Identity {
     }
 }
 
-fn certificate_in(pem: &str) -> Result<CertificateDer<'static>, IdentityError> {
+pub(super) fn certificate_in(pem: &str) -> Result<CertificateDer<'static>, IdentityError> {
     CertificateDer::from_pem_slice(pem.as_bytes()).map_err(|_| IdentityError::Certificate)
 }
 

@@ -8,9 +8,9 @@ use rustls::{ClientConfig, ServerConfig};
 use storage_node_api::ClusterId;
 
 use super::error::IdentityError;
-use super::names::{Peer, peer_of};
 use super::party::Identity;
 use super::tls::{Protocol, client_config, node_name, server_config};
+use super::trust::{Admission, Trust};
 
 /// The TLS inside of QUIC, as it is on TCP: mutual, and with no early data. That
 /// both ends speak the same protocol is seen to by the handshake (RFC 9001, 8.1).
@@ -23,6 +23,8 @@ pub struct QuicTls {
     /// The name that every node has.
     pub server_name: String,
     cluster: ClusterId,
+    trust: Arc<Trust>,
+    clock: Arc<dyn Clock>,
 }
 
 impl QuicTls {
@@ -34,18 +36,22 @@ impl QuicTls {
         let server = server_config(identity, protocol, Arc::clone(&clock))?;
         Ok(Self {
             server: Arc::new(server),
-            client: Arc::new(client_config(identity, protocol, clock)?),
+            client: Arc::new(client_config(identity, protocol, Arc::clone(&clock))?),
             server_name: node_name(identity),
             cluster: identity.cluster(),
+            trust: identity.trust(),
+            clock,
         })
     }
 
-    /// Who has shown these certificates, which the handshake has checked.
-    pub fn peer(&self, shown: Option<&[CertificateDer<'_>]>) -> io::Result<Peer> {
-        let certificate = shown.and_then(<[_]>::first);
-        let certificate =
-            certificate.ok_or_else(|| io::Error::other("no certificate was presented"))?;
-        peer_of(certificate, self.cluster).map_err(io::Error::other)
+    /// Records the peer of a finished handshake.
+    pub fn admit(
+        &self,
+        chain: Option<&[CertificateDer<'_>]>,
+        address: std::net::IpAddr,
+    ) -> io::Result<Admission> {
+        self.trust
+            .admit(chain, address.to_string(), self.clock.now())
     }
 }
 

@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use runtime::{Clock, ManualClock, Runtime, Timestamp};
 use storage_node_api::ClusterId;
+use storage_node_api::map::{TrustList, TrustedAuthority};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::{Authority, Identity, IdentityError, Peer, Protocol, Role};
+use crate::bulk::{QuicTransport, TcpTransport, Transport};
 
 const CLUSTER: ClusterId = ClusterId([0xc1; 16]);
 
@@ -129,7 +131,9 @@ async fn without_a_certificate_there_is_no_connection() {
     };
     // Trusts the cluster, and shows nothing.
     let mut roots = rustls::RootCertStore::empty();
-    roots.add(node.authority().unwrap()).unwrap();
+    roots
+        .add(super::party::certificate_in(node.authority_pem()).unwrap())
+        .unwrap();
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
@@ -212,4 +216,99 @@ fn an_identity_of_another_cluster_than_its_authority_is_refused() {
     let refused = Identity::load(a.path()).unwrap_err();
     assert!(matches!(refused, IdentityError::Foreign { .. }));
     assert!(ours.issue(Role::Node, "a.b", now).is_err());
+}
+
+fn list(revision: u64, authorities: &[&Authority], revoked: &[&str]) -> TrustList {
+    let trusted = |it: &&Authority| TrustedAuthority {
+        certificate: it.certificate_pem().into(),
+        wrapped_keys: None,
+    };
+    TrustList {
+        revision,
+        authorities: authorities.iter().map(trusted).collect(),
+        revoked: revoked.iter().map(|it| (*it).into()).collect(),
+    }
+}
+
+#[tokio::test]
+async fn an_authority_is_replaced_with_an_overlap_that_a_restart_remembers() {
+    let ((clock, _), directory) = (clock(), tempfile::tempdir().unwrap());
+    let [old, new] =
+        [1, 2].map(|seed| Authority::from_seed(CLUSTER, &[seed; 32], clock.now()).unwrap());
+    new.issue(Role::Node, "n", clock.now())
+        .unwrap()
+        .save(directory.path())
+        .unwrap();
+    let restarted = || Identity::load(directory.path()).unwrap();
+    let regions = ["eu".to_owned(), "Zürich West ".repeat(4)];
+    let frontend = old
+        .issue_in(Role::Frontend, "f", &regions, clock.now())
+        .unwrap();
+    let both = list(1, &[&old, &new], &[]);
+    frontend.trust().adopt(&both);
+    assert!(
+        meet(&restarted(), &frontend, CONTROL, &clock)
+            .await
+            .is_none()
+    );
+    restarted().trust().adopt(&both);
+    assert_eq!(
+        meet(&restarted(), &frontend, CONTROL, &clock)
+            .await
+            .unwrap()
+            .1
+            .regions,
+        regions
+    );
+    restarted().trust().adopt(&list(2, &[&new], &[]));
+    restarted().trust().adopt(&both);
+    assert!(
+        meet(&restarted(), &frontend, CONTROL, &clock)
+            .await
+            .is_none()
+    );
+}
+
+#[tokio::test]
+async fn a_revocation_ends_open_connections_of_each_transport_at_both_ends() {
+    let runtime = Runtime::real();
+    let authority = Authority::create(CLUSTER, runtime.clock.now()).unwrap();
+    for is_quic in [false, true] {
+        let parties = ["a", "b"].map(|name| {
+            authority
+                .issue(Role::Node, name, runtime.clock.now())
+                .unwrap()
+        });
+        let [server, client] = parties.each_ref().map(|it| -> Box<dyn Transport> {
+            match is_quic {
+                true => Box::new(QuicTransport::new(it, runtime.clone()).unwrap()),
+                false => Box::new(TcpTransport::new(it, runtime.clone()).unwrap()),
+            }
+        });
+        let mut listener = server.listen("127.0.0.1:0").await.unwrap();
+        let address = listener.address().unwrap();
+        let mut sending = client.connect(&address).await.unwrap();
+        let mut receiving = listener.accept().await.unwrap();
+        sending.writer.write_all(&[1, 2]).await.unwrap();
+        sending.writer.flush().await.unwrap();
+        assert_eq!(receiving.reader.read_u8().await.unwrap(), 1);
+        assert!(
+            parties[0]
+                .trust()
+                .certificates()
+                .iter()
+                .any(|it| it.name == "b" && it.is_connected)
+        );
+
+        parties[0].trust().adopt(&list(1, &[], &["b"]));
+        assert!(receiving.reader.read_u8().await.is_err());
+        assert!(
+            meet(&parties[0], &parties[1], CONTROL, &runtime.clock)
+                .await
+                .is_none()
+        );
+        parties[1].trust().adopt(&list(1, &[], &["a"]));
+        assert!(sending.writer.write_u8(3).await.is_err());
+        assert!(client.connect(&address).await.is_err());
+    }
 }

@@ -7,23 +7,23 @@ use std::time::Duration;
 use runtime::Clock;
 use rustls::client::Resumption;
 use rustls::crypto::{CryptoProvider, ring};
-use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::server::WebPkiClientVerifier;
-use rustls::server::danger::ClientCertVerifier;
+use rustls::pki_types::ServerName;
 use rustls::version::TLS13;
-use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use rustls::{ClientConfig, ServerConfig};
 use storage_node_api::ClusterId;
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::error::IdentityError;
-use super::names::{Peer, Role, peer_of};
+use super::names::{Peer, Role};
 use super::party::Identity;
-use super::verify::{OfCluster, Time};
+use super::revocable::Revocable;
+use super::trust::Trust;
+use super::verify::Time;
 
 /// An encrypted connection between two parties of a cluster.
-pub type TlsStream = tokio_rustls::TlsStream<BufReader<TcpStream>>;
+pub type TlsStream = Revocable<tokio_rustls::TlsStream<BufReader<TcpStream>>>;
 
 /// What is taken from a socket at a time: rustls asks for 4 KiB, a quarter of a record.
 const READ_BYTES: usize = 64 << 10;
@@ -57,6 +57,8 @@ impl Protocol {
 pub struct Acceptor {
     tls: TlsAcceptor,
     cluster: ClusterId,
+    trust: Arc<Trust>,
+    clock: Arc<dyn Clock>,
     protocol: Protocol,
 }
 
@@ -65,6 +67,8 @@ pub struct Acceptor {
 pub struct Connector {
     tls: TlsConnector,
     cluster: ClusterId,
+    trust: Arc<Trust>,
+    clock: Arc<dyn Clock>,
     protocol: Protocol,
     server: ServerName<'static>,
     relays: Arc<BTreeMap<String, String>>,
@@ -76,10 +80,12 @@ impl Acceptor {
         protocol: Protocol,
         clock: Arc<dyn Clock>,
     ) -> Result<Self, IdentityError> {
-        let config = server_config(identity, protocol, clock)?;
+        let config = server_config(identity, protocol, Arc::clone(&clock))?;
         Ok(Self {
             tls: TlsAcceptor::from(Arc::new(config)),
             cluster: identity.cluster(),
+            trust: identity.trust(),
+            clock,
             protocol,
         })
     }
@@ -91,15 +97,7 @@ impl Acceptor {
         notice_silence(&stream)?;
         let stream = BufReader::with_capacity(READ_BYTES, stream);
         let stream = self.tls.accept(stream).await?;
-        let (_, connection) = stream.get_ref();
-        let agreed = connection.alpn_protocol();
-        let peer = peer(
-            agreed,
-            connection.peer_certificates(),
-            self.protocol,
-            self.cluster,
-        )?;
-        Ok((stream.into(), peer))
+        admit(stream.into(), self.protocol, &self.trust, &*self.clock)
     }
 }
 
@@ -109,12 +107,14 @@ impl Connector {
         protocol: Protocol,
         clock: Arc<dyn Clock>,
     ) -> Result<Self, IdentityError> {
-        let config = client_config(identity, protocol, clock)?;
+        let config = client_config(identity, protocol, Arc::clone(&clock))?;
         let server =
             ServerName::try_from(node_name(identity)).map_err(|_| IdentityError::Certificate)?;
         Ok(Self {
             tls: TlsConnector::from(Arc::new(config)),
             cluster: identity.cluster(),
+            trust: identity.trust(),
+            clock,
             protocol,
             server,
             relays: Arc::clone(&identity.relays),
@@ -130,15 +130,7 @@ impl Connector {
         notice_silence(&stream)?;
         let stream = BufReader::with_capacity(READ_BYTES, stream);
         let stream = self.tls.connect(self.server.clone(), stream).await?;
-        let (_, connection) = stream.get_ref();
-        let agreed = connection.alpn_protocol();
-        let peer = peer(
-            agreed,
-            connection.peer_certificates(),
-            self.protocol,
-            self.cluster,
-        )?;
-        Ok((stream.into(), peer))
+        admit(stream.into(), self.protocol, &self.trust, &*self.clock)
     }
 }
 
@@ -162,24 +154,15 @@ pub(super) fn server_config(
     protocol: Protocol,
     clock: Arc<dyn Clock>,
 ) -> Result<ServerConfig, IdentityError> {
-    let cluster = identity.cluster();
-    let chain = chain(identity)?;
     let mut config = ServerConfig::builder_with_details(provider(), Arc::new(Time(clock)))
         .with_protocol_versions(&[&TLS13])
         .map_err(IdentityError::Tls)?
-        .with_client_cert_verifier(Arc::new(OfCluster { cluster, chain }))
+        .with_client_cert_verifier(identity.trust())
         .with_single_cert(vec![identity.certificate()?], identity.key()?)
         .map_err(IdentityError::Tls)?;
     config.alpn_protocols = vec![protocol.alpn().to_vec()];
     config.send_tls13_tickets = 0;
     Ok(config)
-}
-
-/// What checks signature, validity and purpose of a certificate.
-pub(super) fn chain(identity: &Identity) -> Result<Arc<dyn ClientCertVerifier>, IdentityError> {
-    WebPkiClientVerifier::builder_with_provider(Arc::new(roots(identity)?), provider())
-        .build()
-        .map_err(|error| IdentityError::Tls(rustls::Error::General(error.to_string())))
 }
 
 /// Who connects, likewise.
@@ -191,7 +174,8 @@ pub(super) fn client_config(
     let mut config = ClientConfig::builder_with_details(provider(), Arc::new(Time(clock)))
         .with_protocol_versions(&[&TLS13])
         .map_err(IdentityError::Tls)?
-        .with_root_certificates(roots(identity)?)
+        .dangerous()
+        .with_custom_certificate_verifier(identity.trust())
         .with_client_auth_cert(vec![identity.certificate()?], identity.key()?)
         .map_err(IdentityError::Tls)?;
     config.alpn_protocols = vec![protocol.alpn().to_vec()];
@@ -204,31 +188,28 @@ pub(super) fn node_name(identity: &Identity) -> String {
     Role::Node.dns_name(identity.cluster())
 }
 
-fn peer(
-    agreed: Option<&[u8]>,
-    certificates: Option<&[CertificateDer<'_>]>,
+pub(super) fn provider() -> Arc<CryptoProvider> {
+    Arc::new(ring::default_provider())
+}
+
+fn admit(
+    stream: tokio_rustls::TlsStream<BufReader<TcpStream>>,
     protocol: Protocol,
-    cluster: ClusterId,
-) -> io::Result<Peer> {
-    if agreed != Some(protocol.alpn()) {
+    trust: &Arc<Trust>,
+    clock: &dyn Clock,
+) -> io::Result<(TlsStream, Peer)> {
+    let (socket, connection) = stream.get_ref();
+    if connection.alpn_protocol() != Some(protocol.alpn()) {
         return Err(io::Error::other("the other end speaks another protocol"));
     }
-    let certificate = certificates.and_then(<[_]>::first);
-    let certificate =
-        certificate.ok_or_else(|| io::Error::other("no certificate was presented"))?;
-    peer_of(certificate, cluster).map_err(io::Error::other)
-}
-
-fn roots(identity: &Identity) -> Result<RootCertStore, IdentityError> {
-    let mut roots = RootCertStore::empty();
-    roots
-        .add(identity.authority()?)
-        .map_err(IdentityError::Tls)?;
-    Ok(roots)
-}
-
-fn provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
+    let address = socket
+        .get_ref()
+        .peer_addr()
+        .map(|it| it.ip().to_string())
+        .unwrap_or_default();
+    let admission = trust.admit(connection.peer_certificates(), address, clock.now())?;
+    let peer = admission.peer.clone();
+    Ok((Revocable::new(stream, admission), peer))
 }
 
 impl fmt::Debug for Acceptor {

@@ -10,6 +10,7 @@ use storage_node_api::node::Node;
 use super::node::RemoteNode;
 use crate::bulk::{Metrics, Pool, Route};
 use crate::control::{Caller, channel};
+use crate::identity::Trust;
 use crate::identity::{Connector, Identity, IdentityError, Protocol};
 use crate::tier::Links;
 
@@ -22,6 +23,8 @@ const UNKNOWN: NodeId = NodeId(0);
 /// that are in this process, in place.
 pub struct RemoteLinks {
     control: Connector,
+    trust: Arc<Trust>,
+    regions: Vec<String>,
     bulk: Route,
     local: Arc<dyn Links>,
     seeds: Vec<Arc<dyn Node>>,
@@ -53,6 +56,8 @@ impl RemoteLinks {
         let control = identity.connector(Protocol::Control, Arc::clone(&runtime.clock))?;
         let mut links = Self {
             control,
+            trust: identity.trust(),
+            regions: identity.peer().regions.clone(),
             bulk,
             local,
             seeds: Vec::new(),
@@ -63,7 +68,8 @@ impl RemoteLinks {
         };
         let seed = |address: &String| {
             let caller = links.caller(UNKNOWN, address);
-            Arc::new(RemoteNode::new(UNKNOWN, caller, None)) as Arc<dyn Node>
+            Arc::new(RemoteNode::new(UNKNOWN, caller, None).with_trust(&links.trust))
+                as Arc<dyn Node>
         };
         links.seeds = seeds.iter().map(seed).collect();
         Ok(links)
@@ -98,7 +104,7 @@ impl RemoteLinks {
         Known {
             control: node.control.clone(),
             bulk: node.bulk.clone(),
-            node: Arc::new(RemoteNode::new(node.id, caller, Some(pool))),
+            node: Arc::new(RemoteNode::new(node.id, caller, Some(pool)).with_trust(&self.trust)),
         }
     }
 }
@@ -128,6 +134,10 @@ impl Links for RemoteLinks {
         let mut seeds = self.local.seeds();
         seeds.extend(self.seeds.iter().cloned());
         seeds
+    }
+
+    fn regions(&self) -> Option<&[String]> {
+        Some(&self.regions)
     }
 
     fn is_local(&self, node: NodeId) -> bool {

@@ -1,3 +1,4 @@
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -9,6 +10,7 @@ use storage_node_api::dump::{DumpOrder, DumpPart};
 use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
+use storage_node_api::members::SeenCertificate;
 use storage_node_api::members::{MembersReport, TransferError};
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, QueryError, Rows, Statement, WatchCursor,
@@ -23,6 +25,7 @@ use storage_node_api::{DedupDomain, GroupId, NodeId, ReadPoint, Timestamp};
 
 use crate::bulk::Pool;
 use crate::control::{Call, Caller, Outcome};
+use crate::identity::Trust;
 
 /// A node in another process.
 ///
@@ -35,6 +38,7 @@ pub struct RemoteNode {
     bulk: Option<Pool>,
     /// Pulls wait for fetches from other nodes, so they must not fill the connections that fetches use.
     pulls: Option<Pool>,
+    trust: Option<Arc<Trust>>,
 }
 
 impl RemoteNode {
@@ -46,6 +50,15 @@ impl RemoteNode {
             control,
             pulls: bulk.as_ref().map(Pool::separate),
             bulk,
+            trust: None,
+        }
+    }
+
+    /// Keeps a process's trust current with the maps that this node returns.
+    pub(super) fn with_trust(self, trust: &Arc<Trust>) -> Self {
+        Self {
+            trust: Some(Arc::clone(trust)),
+            ..self
         }
     }
 
@@ -196,6 +209,13 @@ impl Node for RemoteNode {
         }
     }
 
+    async fn certificates(&self) -> Result<Vec<SeenCertificate>, NodeError> {
+        match self.call(Call::Certificates).await? {
+            Outcome::Certificates(certificates) => certificates,
+            _ => Err(self.silent()),
+        }
+    }
+
     async fn lags(&self) -> Result<Vec<(GroupId, Duration)>, NodeError> {
         match self.call(Call::Lags).await? {
             Outcome::Lags(lags) => lags,
@@ -213,7 +233,7 @@ impl Node for RemoteNode {
 
     async fn map(&self) -> Result<ClusterMap, NodeError> {
         match self.call(Call::Map).await? {
-            Outcome::Map(map) => map,
+            Outcome::Map(map) => map.inspect(|map| self.trust.iter().for_each(|it| it.follow(map))),
             _ => Err(self.silent()),
         }
     }

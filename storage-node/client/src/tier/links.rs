@@ -27,6 +27,11 @@ pub trait Links: Send + Sync + Debug {
     /// [`Node::map`] is called on them.
     fn seeds(&self) -> Vec<Arc<dyn Node>>;
 
+    /// Returns the regions that this process's certificate names, or `None` if it needs no certificate.
+    fn regions(&self) -> Option<&[String]> {
+        None
+    }
+
     /// Whether the node is in this process, so that what it returns has crossed
     /// no network and was verified by its volumes.
     fn is_local(&self, _node: NodeId) -> bool {

@@ -36,6 +36,15 @@ impl Service {
         background: Runtime,
     ) -> Result<Self, IdentityError> {
         let stop = CancellationToken::new();
+        let follow = stop
+            .clone()
+            .run_until_cancelled_owned(node.follow_trust(identity.trust()));
+        runtime.tasks.spawn(
+            "follow the trust list",
+            Box::pin(async {
+                follow.await;
+            }),
+        );
         let acceptor = identity.acceptor(Protocol::Control, Arc::clone(&runtime.clock))?;
         let incoming = Incoming::new(control, acceptor, runtime);
         let offered = Arc::clone(node) as Arc<dyn Node>;

@@ -32,6 +32,7 @@ pub(crate) mod scrub;
 mod slots;
 mod space;
 mod states;
+mod trust;
 mod upgrade;
 
 use std::collections::BTreeMap;
@@ -99,6 +100,8 @@ pub(crate) struct Parts {
 /// One storage node of a cluster, or the only one.
 pub struct StorageNode {
     parts: Parts,
+    /// Set on a node that serves the network.
+    trust: std::sync::OnceLock<Arc<storage_node_client::identity::Trust>>,
     lack: Mutex<Lack>,
     transfers: fill::pull::Transfers,
     /// The chunks of new manifests that are being copied.
@@ -124,6 +127,7 @@ impl StorageNode {
         Arc::new(Self {
             freshness: Arc::new(Freshness::load(&*parts.files)),
             parts,
+            trust: Default::default(),
             lack: Mutex::default(),
             transfers: fill::pull::Transfers::default(),
             incoming_chunks: AtomicU64::new(0),

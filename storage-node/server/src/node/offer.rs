@@ -15,6 +15,7 @@ use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::limits::{CHUNK_BATCH, MAX_WATCH_WAIT, PUT_BATCH_BYTES};
 use storage_node_api::map::{ClusterMap, METADATA_GROUP};
+use storage_node_api::members::SeenCertificate;
 use storage_node_api::members::{MembersReport, TransferError};
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, QueryError, Rows, Statement, WatchCursor,
@@ -176,6 +177,18 @@ impl Node for StorageNode {
     ) -> Result<Confirmation, NodeFailure<ReadError>> {
         let confirmed = self.confirm_for_client(group, bound).await;
         confirmed.ok_or(NodeFailure::Failed(ReadError::Unavailable { group }))
+    }
+
+    fn permits(&self, domain: DedupDomain, regions: &[String]) -> bool {
+        self.current_map()
+            .is_some_and(|map| map.permits(domain, regions))
+    }
+
+    async fn certificates(&self) -> Result<Vec<SeenCertificate>, NodeError> {
+        Ok(self
+            .trust
+            .get()
+            .map_or_else(Vec::new, |it| it.certificates()))
     }
 
     async fn lags(&self) -> Result<Vec<(GroupId, Duration)>, NodeError> {
@@ -345,6 +358,12 @@ impl StorageNode {
         let bytes: usize = chunks.iter().map(|chunk| chunk.bytes.len()).sum();
         if bytes > PUT_BATCH_BYTES && chunks.len() > 1 {
             return Err(NodeError::Malformed { node: self.id() });
+        }
+        if let Some(map) = self.current_map()
+            && let Some(own) = map.node(self.id())
+            && !map.permits(session.domain, std::slice::from_ref(&own.region))
+        {
+            return Err(NodeError::Confined { node: self.id() });
         }
         if self.parts.space.is_full() {
             return Err(NodeError::Full { node: self.id() });

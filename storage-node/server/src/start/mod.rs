@@ -18,6 +18,7 @@ use raft::{Peers, Raft};
 use runtime::{Files, Runtime};
 use storage_node_api::limits::{MAX_DUMPS, MAX_REPLICA_COPIES};
 use storage_node_api::map::{ClusterMap, MACHINE_VERSION, METADATA_GROUP, Members, Node, Policies};
+use storage_node_api::map::{Enforcement, ResidencyRules};
 use storage_node_api::scrub::ReplicaFault;
 use storage_node_api::{ClusterId, Generation, GroupId, Incarnation, MapEpoch, NodeId, RequestId};
 use storage_node_client::tier::Links;
@@ -421,6 +422,10 @@ fn first_map(
         groups: ClusterMap::divide_slots(config.groups),
         members: Box::new(Members {
             next_node: id.0 + 1,
+            residency: ResidencyRules {
+                enforcement: Enforcement::NamedRegions,
+                ..ResidencyRules::default()
+            },
             ..Members::default()
         }),
         moves: Box::default(),

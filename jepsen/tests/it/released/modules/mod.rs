@@ -5,6 +5,7 @@ mod client;
 mod collaboration;
 mod forge;
 mod integrations;
+mod one_repository;
 mod packages;
 mod probes;
 mod proxy;
@@ -41,7 +42,9 @@ fn the_data_directory_of_19b227c2_keeps_its_content_and_meaning() {
 #[test]
 fn the_restored_backup_of_19b227c2_keeps_its_content() {
     let directory = unpack("19b227c2.tar.xz");
-    recorded::check(&restore(directory.path()));
+    let forge = restore(directory.path());
+    recorded::check(&forge);
+    one_repository::check(&forge);
 }
 
 fn check_data_directory(archive: &str) {
@@ -57,6 +60,8 @@ fn check_data_directory(archive: &str) {
 fn check_backup(archive: &str) {
     let directory = unpack(archive);
     check_modules(&restore(directory.path()));
+    let directory = unpack(archive);
+    one_repository::check(&restore(directory.path()));
 }
 
 /// Verifies, restores and serves the backup of an unpacked archive.

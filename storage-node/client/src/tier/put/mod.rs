@@ -195,6 +195,7 @@ impl Client {
             | NodeError::Silent { .. }
             | NodeError::Failing { .. }
             | NodeError::ColdAway { .. }
+            | NodeError::Confined { .. }
             | NodeError::Malformed { .. } => Ok(Refusal::Failed),
         }
     }

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
 use super::register::{ABSENT, Call, Effect};
-use crate::history::{Action, Event, Outcome};
+use crate::{Action, Event, Outcome};
 
 /// The calls on each register of a history, with values as numbers.
 pub type Registers = BTreeMap<String, Vec<Call>>;

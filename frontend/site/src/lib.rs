@@ -1,0 +1,16 @@
+//! The settings that administrators store in the database, and the policies of organisations and repositories.
+//!
+//! Stored settings are one more layer of the configuration, below its file and variables. This crate stores them and
+//! offers their pages and routes. The binary knows the configuration, and implements [`Configuration`].
+
+mod api;
+mod catalog;
+mod module;
+mod pages;
+mod policy;
+mod settings;
+mod store;
+mod value;
+
+pub use module::SiteModule;
+pub use settings::{Configuration, Validated};

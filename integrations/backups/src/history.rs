@@ -1,0 +1,93 @@
+//! The record of scheduled runs.
+
+use platform_db::{Db, DbError, Schema, Statement, sql};
+use runtime::Timestamp;
+use serde::Deserialize;
+
+/// The runs that are kept, besides the last successful and the last verified one.
+const KEPT_RUNS: u32 = 50;
+
+pub(crate) const SCHEMA: Schema = Schema {
+    module: "backups",
+    migrations: &[(
+        "runs",
+        "CREATE TABLE backup_runs (started BIGINT NOT NULL PRIMARY KEY, finished BIGINT, backup TEXT, \
+         written_bytes BIGINT NOT NULL, is_verified BIGINT NOT NULL, is_removed BIGINT NOT NULL, pruning TEXT, error TEXT)",
+    )],
+};
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Run {
+    pub(crate) started: Timestamp,
+    pub(crate) finished: Option<Timestamp>,
+    /// The id of its backup, once that is complete and has passed any verification that was due.
+    pub(crate) backup: Option<String>,
+    pub(crate) written_bytes: u64,
+    pub(crate) is_verified: bool,
+    pub(crate) is_removed: bool,
+    /// The id of its prune, whose marker may have been left at the destination.
+    pub(crate) pruning: Option<String>,
+    pub(crate) error: Option<String>,
+}
+
+/// Returns the runs, the newest first.
+pub(crate) async fn runs(db: &Db) -> Result<Vec<Run>, DbError> {
+    let select = "SELECT started, finished, backup, written_bytes, is_verified, is_removed, pruning, error \
+         FROM backup_runs ORDER BY started DESC";
+    db.fetch_if_migrated(SCHEMA.module, sql!(select)).await
+}
+
+/// Returns when the newest usable backup began.
+pub(crate) fn last_success(runs: &[Run]) -> Option<Timestamp> {
+    runs.iter()
+        .find(|it| it.backup.is_some())
+        .map(|it| it.started)
+}
+
+pub(crate) fn mark_removed(backup: &str) -> Statement {
+    sql!(
+        "UPDATE backup_runs SET is_removed = 1 WHERE backup = $1",
+        backup
+    )
+}
+
+impl Run {
+    /// Records a new run. The job runs on one worker at a time, so any unfinished run was interrupted.
+    pub(crate) async fn begin(db: &Db) -> Result<Self, DbError> {
+        let run = Self {
+            started: db.now(),
+            finished: None,
+            backup: None,
+            written_bytes: 0,
+            is_verified: false,
+            is_removed: false,
+            pruning: None,
+            error: None,
+        };
+        let trim = "DELETE FROM backup_runs WHERE started NOT IN (SELECT started FROM backup_runs ORDER BY started DESC LIMIT $1) \
+             AND started NOT IN (SELECT max(started) FROM backup_runs WHERE backup IS NOT NULL GROUP BY is_verified)";
+        db.execute(vec![
+            sql!("UPDATE backup_runs SET finished = $1, error = 'the run was interrupted' WHERE finished IS NULL", run.started),
+            sql!("INSERT INTO backup_runs (started, written_bytes, is_verified, is_removed) VALUES ($1, 0, 0, 0)", run.started),
+            sql!(trim, KEPT_RUNS),
+        ]).await?;
+        Ok(run)
+    }
+
+    pub(crate) async fn save(&self, db: &Db) -> Result<(), DbError> {
+        let update = "UPDATE backup_runs SET finished = $2, backup = $3, written_bytes = $4, is_verified = $5, pruning = $6, \
+             error = $7 WHERE started = $1";
+        db.execute(sql!(
+            update,
+            self.started,
+            self.finished,
+            self.backup,
+            self.written_bytes,
+            self.is_verified,
+            self.pruning,
+            self.error
+        ))
+        .await
+        .map(drop)
+    }
+}
