@@ -36,8 +36,8 @@ test('the drill', async (t) => {
   const cluster = (line) => run(`cluster ${line} --data n1`);
   await cluster(`init --config eu.toml ${await addresses()}`);
   await daemon('storage-node --data n1 --config eu.toml');
-  for (const [name, region] of [['n2', 'eu'], ['n3', 'eu'], ['n4', 'ap']]) await add('node', name, region);
-  await healthy('n1', 4);
+  for (const [name, region] of [['n2', 'eu'], ['n3', 'eu'], ['n4', 'ap'], ['n5', 'ap']]) await add('node', name, region);
+  await healthy('n1', 5);
   await cluster('order set --region eu=3 --home eu');
   await cluster('policy set --survive node --region eu=3 --region ap=1 --home eu');
   for (const [name, region] of [['home', 'eu'], ['remote', 'ap'], ['lost', 'ap']]) await add('frontend', name, region);
@@ -73,7 +73,12 @@ test('the drill', async (t) => {
     for (const line of ['commit --allow-empty -m change', 'push']) await run(`git -C local ${line}`);
     await fails(`git clone ${remote.remote('acme/app')} refused`, /confined to the region eu/);
     assert.equal((await remote.send('PUT', '/api/packages/acme/generic/tool/1/a.bin', marked())).status, 421);
-    await fails('admin backup stolen --data remote', /confined to the region eu/);
+    const refusal = await until('a pause between the scheduled backups', async () => {
+      const backup = start('admin backup stolen --data remote');
+      await backup.ended;
+      return !backup.output.includes('another backup') && backup.output;
+    });
+    assert.match(refusal, /confined to the region eu/);
   });
 
   const downloads = ['~/repos/acme/app/raw/second.bin', '/acme/app/archive/main.zip', '/api/packages/acme/generic/tool/1/a.bin'];
@@ -123,7 +128,7 @@ test('the drill', async (t) => {
   });
 
   await t.test('a job for content of the remote region runs there, although jobs run at home', async () => {
-    await cluster('policy set ap-only --survive node --region ap=1');
+    await cluster('policy set ap-only --survive node --region ap=2');
     await cluster('policy assign 8 ap-only');
     await cluster('residency assign pacific 8');
     await remote.call('POST', '~/orgs', { username: 'pacific' });
@@ -150,7 +155,7 @@ test('the drill', async (t) => {
     await cluster('certificate revoke lost');
     await daemon('storage-node --data n3 --config eu.toml');
     assert.equal((await lost.send('GET', '~/user')).status, 503);
-    await healthy('n1', 4);
+    await healthy('n1', 5);
     await fails('cluster status --data lost', /revoked/);
     assert.equal(await state(), 'revoked');
     await processes.lost.stop('SIGKILL');
@@ -178,8 +183,8 @@ test('the drill', async (t) => {
     assert.equal(await verification.stop('SIGINT'), 0, verification.output);
     t.diagnostic(verification.stdout);
     if (process.env.E2E_SCREENSHOTS) fs.cpSync(file('verify.html'), path.join(process.env.E2E_SCREENSHOTS, 'verify.html'));
-    assert.equal(await filesWith(MARK, 'n4 remote lost stolen'), '');
+    assert.equal(await filesWith(MARK, 'n4 n5 remote lost stolen'), '');
     for (const place of ['n1', 'home']) assert.notEqual(await filesWith(MARK, place), '');
-    assert.notEqual(await filesWith(MARK.toUpperCase(), 'n4'), '');
+    assert.notEqual(await filesWith(MARK.toUpperCase(), 'n4 n5'), '');
   });
 });

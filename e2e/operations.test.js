@@ -32,7 +32,7 @@ test('a single server grows into a cluster, which then replaces its lost authori
     await processes[name]?.stop();
     processes[name] = await start(name);
   }
-  for (const name of ['f1', 'n2', 'n3']) await invite(name, 'n1', await addresses());
+  for (const name of ['n2', 'n3', 'f1']) await invite(name, 'n1', await addresses());
   await healthy('n1', 3);
   await run('cluster order set --voters 3 --data n1');
   await run('cluster residency assign acme 7 --data n1');
@@ -49,6 +49,8 @@ test('a single server grows into a cluster, which then replaces its lost authori
   await run('admin backup backups --data f1');
   await run(`cluster init --data new ${await addresses()}`);
   await start('new');
+  for (const name of ['new2', 'new3']) await invite(name, 'new', await addresses());
+  await healthy('new', 3);
   await run('admin restore backups --policies --data new');
   assert.match(await run('cluster policy show --data new'), /order: 3 voters/);
   assert.match(await run('cluster residency show --data new'), /owner acme: domain 7/);

@@ -43,7 +43,7 @@ test('a site is set up in the browser', NEEDS_BROWSER, async (t) => {
   const { url, password, api } = await serve(t, variables);
   const { people: [admin, visitor] } = await launch(t, url, 2);
   const { page } = admin;
-  const shows = async (pattern) => assert.match(await page.locator('main').innerText(), pattern);
+  const shows = (pattern) => page.locator('body').filter({ hasText: pattern }).waitFor();
   const check = async (name) => assert.deepEqual(await inspect(page, `settings-${name}`), []);
   async function save(fields) {
     await admin.submit('Save', fields);

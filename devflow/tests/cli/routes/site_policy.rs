@@ -13,8 +13,8 @@ use crate::support::{Sandbox, http_address};
 
 /// `~` is the repository, and `@` its owner.
 const PROTOCOL_READS: &str = "~.git/info/refs?service=git-upload-pack ~/raw/branch/main/README.md ~/archive/main.zip \
-    /v2/@/@-image/manifests/v1 /v2/@/@-image/tags/list /v2/_catalog /api/packages/@/generic/tool/1/a.txt \
-    /api/packages/@/cargo/config.json /@.atom /reader.keys";
+    /v2/@/@-image/manifests/v1 /v2/@/@-image/tags/list /api/packages/@/generic/tool/1/a.txt \
+    /api/packages/@/cargo/config.json ~/releases.atom /reader.keys";
 
 /// What a sign-in needs, and what describes only the product.
 const OPEN: [&str; 7] = [
@@ -88,6 +88,7 @@ async fn requests(fixture: &Fixture) -> Vec<Request> {
             "Authorization",
             &format!("Bearer {}", token.as_str().unwrap()),
         ),
+        Request::get("/v2/_catalog"),
         Request::get("/-/live?topics=issue.1&once=true"),
     ]);
     let formats = [

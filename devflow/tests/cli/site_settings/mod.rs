@@ -28,7 +28,7 @@ impl Site {
             2,
         );
         let request =
-            Request::new("POST", "/api/v1/users/admin/tokens").basic(ADMINISTRATOR, PASSWORD);
+            Request::new("POST", "/api/v1/users/root-admin/tokens").basic(ADMINISTRATOR, PASSWORD);
         let token = request
             .json(&json!({ "name": "all", "scopes": ["all"] }))
             .send(http_address(&server))
@@ -163,6 +163,6 @@ async fn a_scheduled_backup_brings_one_repository_back_without_its_grants() {
         );
     }
     site.sandbox
-        .run(&format!("{restore} acme/app --as admin/copy"));
+        .run(&format!("{restore} acme/app --as root-admin/copy"));
     site.run("after_restore").await;
 }
