@@ -33,7 +33,6 @@ pub(super) const TESTED_BY: &[(&str, &[&str])] = &[
     ("frontend-core", &["frontend-oauth"]),
     ("frontend-git-data", &["github-repositories"]),
     ("frontend-site", &["devflow"]),
-    ("integrations-backups", &["devflow"]),
     ("frontend-ui", &["frontend-home"]),
     ("github-ci-models", &["github-actions"]),
     (TRANSLATOR, &["platform-db", "tracker-core"]),

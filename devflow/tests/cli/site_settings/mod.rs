@@ -3,6 +3,7 @@
 //! A line of a script is `METHOD PATH [JSON] => STATUS [TEXT]`. The response must contain the text, or lack it after `!`.
 
 use jepsen::harness::{ADMINISTRATOR, PASSWORD, Process};
+use platform_postgres::testing::TestServer;
 use platform_testkit::{Request, Response};
 use serde_json::json;
 
@@ -12,14 +13,21 @@ struct Site {
     server: Process,
     token: String,
     sandbox: Sandbox,
+    /// The line of the configuration that names the database, with `--postgres`.
+    database: String,
 }
 
 impl Site {
     async fn start(config: &str) -> Self {
         let sandbox = Sandbox::new();
+        let on_postgres = std::env::var("TEST_DATABASE").is_ok_and(|it| it == "postgres");
+        let postgres = on_postgres.then(|| TestServer::shared().unwrap());
+        let database = postgres.map_or_else(String::new, |it| {
+            format!("database.url = '{}'\n", it.url(&it.create_database("")))
+        });
         std::fs::write(
             sandbox.root().join("site.toml"),
-            config.replace("ROOT", sandbox.root().to_str().unwrap()),
+            database.clone() + &config.replace("ROOT", sandbox.root().to_str().unwrap()),
         )
         .unwrap();
         let server = sandbox.start(
@@ -38,6 +46,7 @@ impl Site {
             token: token["sha1"].as_str().unwrap().to_owned(),
             server,
             sandbox,
+            database,
         }
     }
 
@@ -96,7 +105,11 @@ async fn stored_settings_apply_at_once_keep_their_secrets_and_yield_to_a_file() 
         Some(1)
     );
     let pins = "frontend.announcement = 'From the file'\nfrontend.sign_in.passwords = 'off'\nreview.api_key = 'of the file'";
-    std::fs::write(site.sandbox.root().join("site.toml"), pins).unwrap();
+    std::fs::write(
+        site.sandbox.root().join("site.toml"),
+        site.database.clone() + pins,
+    )
+    .unwrap();
     site.server.restart().unwrap();
     site.run("pinned").await;
 }
