@@ -205,11 +205,15 @@ impl StorageNode {
         let is_whole = self.current_map().is_none_or(|map| {
             map.nodes.len() > 1 || groups.len() == members::group_ids(&map).count()
         });
+        // The groups drop a drained node, so it cannot catch up.
+        let is_draining = self
+            .current_map()
+            .is_some_and(|map| map.node(self.id()).is_some_and(|it| it.draining));
         is_whole
             && !groups.is_empty()
             && groups
                 .iter()
-                .all(|(id, group)| group.has_quorum() && self.has_caught_up(*id))
+                .all(|(id, group)| group.has_quorum() && (is_draining || self.has_caught_up(*id)))
     }
 
     /// The consensus of this node, for what serves its peers.

@@ -220,6 +220,14 @@ async fn a_drain_goes_on_through_the_loss_of_every_leader_and_can_be_undone() {
     }
     world.stands(going, Standing::Drained).await;
     world.voting(&ids(1..=3)).await;
+    traffic.wait_for_pushes(&world, 5).await;
+    world.crash(going, Survives::Random(6)).await;
+    world.launch(going).await;
+    world
+        .wait_until("the drained node is ready", |world| {
+            world.links.running().iter().all(|node| node.is_ready())
+        })
+        .await;
     assert_eq!(
         world.change(MembersChange::Undrain(going)).await,
         Reply::Done

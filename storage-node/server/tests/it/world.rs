@@ -547,8 +547,27 @@ impl World {
         let began = self.runtime.clock.monotonic();
         while !holds(self) {
             let waited = self.runtime.clock.monotonic() - began;
-            assert!(waited < PATIENCE, "{what}: not within {PATIENCE:?}");
+            assert!(
+                waited < PATIENCE,
+                "{what}: not within {PATIENCE:?}\n{}",
+                self.describe_replicas()
+            );
             self.runtime.clock.sleep(Duration::from_millis(20)).await;
         }
+    }
+
+    fn describe_replicas(&self) -> String {
+        let mut lines = Vec::new();
+        for node in self.links.running() {
+            lines.push(format!("node {}, ready: {}", node.id(), node.is_ready()));
+            for id in node.raft().groups_open() {
+                let state = node
+                    .raft()
+                    .group(id)
+                    .map(|it| (it.has_quorum(), it.status(), it.progress()));
+                lines.push(format!("  {id:?}: {state:?}"));
+            }
+        }
+        lines.join("\n")
     }
 }
