@@ -20,6 +20,7 @@ struct Site {
 impl Site {
     async fn start(config: &str) -> Self {
         let sandbox = Sandbox::new();
+        #[expect(clippy::disallowed_methods, reason = "`./dev test --postgres` sets it")]
         let on_postgres = std::env::var("TEST_DATABASE").is_ok_and(|it| it == "postgres");
         let postgres = on_postgres.then(|| TestServer::shared().unwrap());
         let database = postgres.map_or_else(String::new, |it| {
