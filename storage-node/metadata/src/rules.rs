@@ -134,6 +134,7 @@ mod tests {
             (14, "3.50.2", functions, (1_048_576, 1_032_192, false)),
             (15, "3.50.2", functions, (1_048_576, 1_032_192, false)),
             (16, "3.50.2", functions, (1_048_576, 1_032_192, false)),
+            (17, "3.50.2", functions, (1_048_576, 1_032_192, false)),
         ];
         for (version, sqlite, functions, limits) in released {
             let rules = Rules::of(version).unwrap();
