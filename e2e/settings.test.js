@@ -66,11 +66,11 @@ test('a site is set up in the browser', NEEDS_BROWSER, async (t) => {
     await admin.submit('Test', { Recipient: 'operator@example.org' });
     await shows(/accepted a mail/);
     await check('mail');
-    await api('POST', '/admin/users', { username: 'user', email: 'user@example.org', password: 'a long test password' });
+    await api('POST', '/admin/users', { username: 'member', email: 'member@example.org', password: 'a long test password' });
     await visitor.page.goto('/user/forgot_password');
-    await visitor.page.locator('input[name=email]').fill('user@example.org');
+    await visitor.page.locator('input[name=email]').fill('member@example.org');
     await visitor.page.keyboard.press('Enter');
-    await until('the mail', () => seen.includes('RCPT TO:<user@example.org>'));
+    await until('the mail', () => seen.includes('RCPT TO:<member@example.org>'));
   });
 
   await t.test('the model keeps its key through a later save', async () => {
