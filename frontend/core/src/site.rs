@@ -17,9 +17,9 @@ pub struct SiteSettings {
     pub mailer: Option<Mailer>,
     /// The address with which links in mail begin.
     pub link_url: Option<String>,
-    /// Who may create an account.
+    /// The sign-up policy.
     pub sign_up: SignUpConfig,
-    /// Who may sign in with a password.
+    /// The policy for password sign-in.
     pub passwords: PasswordPolicy,
     /// Whether anonymous clients are refused everything.
     pub requires_sign_in: bool,
@@ -27,7 +27,7 @@ pub struct SiteSettings {
     pub announcement: String,
 }
 
-/// What single sign-on adds to the sign-in page.
+/// The single sign-on options of the sign-in page.
 #[derive(Debug, Default)]
 pub struct SignInMethods {
     /// Checks passwords that are not stored here.
@@ -39,9 +39,9 @@ pub struct SignInMethods {
 /// An item of the checklist on the administrators' overview.
 #[derive(Clone, Debug)]
 pub struct SetupStep {
-    /// What is to be set up.
+    /// The name of the step.
     pub title: &'static str,
-    /// What the site lacks without it.
+    /// The reason for the step.
     pub purpose: &'static str,
     /// The page on which it is set up.
     pub path: &'static str,

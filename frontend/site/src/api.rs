@@ -53,7 +53,7 @@ pub(crate) struct SettingsTest {
 struct SettingsTestResult {
     /// Whether the other server accepted the request.
     ok: bool,
-    /// What happened.
+    /// A description of the result.
     message: String,
 }
 

@@ -72,7 +72,7 @@ struct Cluster {
     map: ClusterMap,
 }
 
-/// What the nodes report about certificates.
+/// The certificate reports of the nodes.
 #[derive(Default)]
 struct Survey {
     /// The own certificate of each node that responded.

@@ -16,7 +16,7 @@ const PROTOCOL_READS: &str = "~.git/info/refs?service=git-upload-pack ~/raw/bran
     /v2/@/@-image/manifests/v1 /v2/@/@-image/tags/list /api/packages/@/generic/tool/1/a.txt \
     /api/packages/@/cargo/config.json ~/releases.atom /reader.keys";
 
-/// What a sign-in needs, and what describes only the product.
+/// The routes that a sign-in needs, and those that describe only the product.
 const OPEN: [&str; 7] = [
     "/-/assets/",
     "/-/theme",

@@ -46,7 +46,7 @@ const SETTINGS: [&str; 11] = [
     "forbids_forks",
 ];
 
-/// What to restore.
+/// The options of a restore.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RestoreRequest {
     /// `OWNER/NAME` in the backup.
