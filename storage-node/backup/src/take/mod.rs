@@ -56,7 +56,7 @@ pub enum TakeError {
     )]
     TooEarly(u32),
     /// Another backup is being taken.
-    #[error("another backup is being taken: try again when it is done, at the latest at {until}")]
+    #[error("another backup is being taken: try again when it is done")]
     Held {
         /// When its hold ends unless it is asked for again.
         until: Timestamp,

@@ -68,6 +68,9 @@ async fn polled<T>(times: usize, future: impl Future<Output = T>) -> Option<T> {
             return Poll::Ready(None);
         }
         left -= 1;
+        // The only thread for files waits during the poll, so that each file operation ends a step.
+        let (_release, released) = std::sync::mpsc::sync_channel::<()>(0);
+        tokio::task::spawn_blocking(move || released.recv());
         match future.as_mut().poll(context) {
             Poll::Ready(value) => Poll::Ready(Some(value)),
             Poll::Pending if left == 0 => Poll::Ready(None),
