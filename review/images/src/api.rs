@@ -155,8 +155,8 @@ async fn policy(
 async fn replace_policy(
     Extension(scanner): Service,
     access: OwnerAccess<Administer>,
-    Body(policy): Body<ImagePolicy>,
+    Body(mut policy): Body<ImagePolicy>,
 ) -> Result<Json<ImagePolicy>, ApiError> {
-    scanner.save_policy(&access, &policy).await?;
+    scanner.save_policy(&access, &mut policy).await?;
     Ok(Json(policy))
 }

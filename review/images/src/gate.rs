@@ -14,7 +14,7 @@ use registry_oci::{ImageSecurity, SigningKey, StoredImage};
 use scan_core::Severity;
 use serde::{Deserialize, Serialize};
 
-use crate::firewall::is_exempt;
+use crate::firewall::{check_patterns, is_exempt};
 use crate::inventory::{ImageVulnerability, UNREAD_LAYERS};
 use crate::jobs::{ScanPackage, Sweep};
 use crate::limits::{ACCEPTED, UNGATED_TIME};
@@ -43,9 +43,21 @@ pub(crate) struct ImagePolicy {
     pub(crate) accepted: Vec<String>,
     /// Whether images without a finished scan are refused.
     pub(crate) require_scan: bool,
+    /// With `require_scan`: the images whose scan may be incomplete, as `NAME`, `NAME@DIGEST` or a prefix and `*`.
+    /// If it is left out, the stored list stays. A policy of 1.0.0 has none, which allows all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) allow_incomplete: Option<Vec<String>>,
 }
 
 impl ImagePolicy {
+    /// Returns the patterns of the images that pass `require_scan` with an incomplete scan.
+    pub(crate) fn incomplete_patterns(&self) -> Vec<String> {
+        let of_older_policy = || Vec::from_iter(self.require_scan.then(|| "*".to_owned()));
+        self.allow_incomplete
+            .clone()
+            .unwrap_or_else(of_older_policy)
+    }
+
     pub(crate) fn refuses(&self, it: &ImageVulnerability) -> bool {
         let it = it.to_vulnerability();
         self.severity
@@ -68,7 +80,7 @@ impl ImageScanner {
     pub(crate) async fn save_policy(
         &self,
         access: &OwnerAccess<Administer>,
-        policy: &ImagePolicy,
+        policy: &mut ImagePolicy,
     ) -> Result<(), RegistryError> {
         let is_id = |id: &String| {
             (1..=100).contains(&id.len())
@@ -84,12 +96,20 @@ impl ImageScanner {
             });
         }
         let owner = access.owner();
-        let earlier = self.policy(&owner.name).await?.accepted;
+        let earlier = self.policy(&owner.name).await?;
+        if policy.allow_incomplete.is_none() {
+            let is_new = policy.require_scan && !earlier.require_scan;
+            policy.allow_incomplete = earlier.allow_incomplete.or(is_new.then(Vec::new));
+        }
+        check_patterns(&policy.incomplete_patterns()).map_err(|_| RegistryError::Invalid {
+            field: "allow_incomplete",
+            rule: "use at most 500 image names or NAME@DIGEST, each of which may end in *",
+        })?;
         let added = Vec::from_iter(
             policy
                 .accepted
                 .iter()
-                .filter(|it| !earlier.contains(it))
+                .filter(|it| !earlier.accepted.contains(it))
                 .cloned(),
         );
         let event = Event::new("package.set_image_policy", &owner.name)
@@ -101,6 +121,7 @@ impl ImageScanner {
             )
             .detail("only_fixed", policy.only_fixed)
             .detail("require_scan", policy.require_scan)
+            .detail("allow_incomplete", policy.incomplete_patterns().join(" "))
             .detail("newly_accepted", added.join(" "));
         let upsert = "INSERT INTO image_policies (owner_id, policy) VALUES ($1, $2) \
                       ON CONFLICT (owner_id) DO UPDATE SET policy = excluded.policy";
@@ -155,7 +176,7 @@ impl ImageSecurity for ImageScanner {
         digest: &str,
         base: &BaseUrl,
     ) -> Result<Option<String>, RegistryError> {
-        let owner = image.owner.clone();
+        let (owner, name) = (image.owner.clone(), image.name.clone());
         let (policy, access) = tokio::join!(self.policy(&owner), self.registry.open_for_job(image));
         let (policy, access) = (policy?, access?);
         let version = self.registry.version(&access, digest).await?;
@@ -183,6 +204,15 @@ impl ImageSecurity for ImageScanner {
             return Ok(Some(format!(
                 "{owner} refuses pulls of images without a finished security scan, and this one has layers that \
                  are stored elsewhere. Push its non-distributable layers too, and scan it again at {page}"
+            )));
+        }
+        if let Some(warning) = result.warnings.first().filter(|_| policy.require_scan)
+            && !is_exempt(&policy.incomplete_patterns(), &name, digest)
+        {
+            return Ok(Some(format!(
+                "{owner} refuses pulls of images whose security scan is incomplete. {} Ask {owner} for an \
+                 exception, or see {page}",
+                warning.replace(char::is_control, " ")
             )));
         }
         let is_reached = |lowest: &Severity| {

@@ -228,6 +228,7 @@ struct PolicyForm {
     only_fixed: bool,
     accepted: String,
     require_scan: bool,
+    allow_incomplete: String,
 }
 
 async fn policy_page(
@@ -263,9 +264,11 @@ async fn policy_page(
         )
         .field(Field::checkbox(
             "require_scan",
-            "Refuse images without a finished scan",
-            policy.require_scan,
-        ))
+            "Refuse images without a complete scan",
+            policy.require_scan, ))
+        .field(Field::textarea("allow_incomplete", "Images whose scan may be incomplete")
+                .value(policy.incomplete_patterns().join("\n")).rows(2).monospace()
+                .hint("One name per line, which may end in *. An image without packages needs this exception."))
         .submit("Save");
     let title = "Pull policy for images";
     let about = "It applies to all images that were pushed to this owner. Each remote registry has its own firewall.";
@@ -298,27 +301,28 @@ async fn save_policy(
     CsrfForm(form): CsrfForm<PolicyForm>,
 ) -> Result<Response, PageError> {
     let access = scanner.registry.open_owner(&visitor.viewer, &name).await?;
-    let policy = ImagePolicy {
+    let list =
+        |text: &str| Vec::from_iter(text.replace(',', " ").split_whitespace().map(str::to_owned));
+    let mut policy = ImagePolicy {
         severity: Severity::parse(&form.severity),
         unrated_severity: Severity::parse(&form.unrated_severity),
         only_fixed: form.only_fixed,
-        accepted: form
-            .accepted
-            .replace(',', " ")
-            .split_whitespace()
-            .map(str::to_owned)
-            .collect(),
+        accepted: list(&form.accepted),
+        allow_incomplete: Some(list(&form.allow_incomplete)),
         require_scan: form.require_scan,
     };
     let errors = match severity_errors(&form.severity, &form.unrated_severity) {
         Some(errors) => errors,
-        None => match scanner.save_policy(&access, &policy).await {
+        None => match scanner.save_policy(&access, &mut policy).await {
             Ok(()) => {
                 return Ok(redirect(policy_path(access.owner()))
                     .success("The policy was saved.")
                     .into_response());
             }
-            Err(error) => Errors::from_failure("accepted", &error),
+            Err(error @ registry_core::RegistryError::Invalid { field, .. }) => {
+                Errors::from_failure(field, &error)
+            }
+            Err(error) => Errors::from_failure("", &error),
         },
     };
     policy_page(&visitor, access.owner(), &policy, &errors).await

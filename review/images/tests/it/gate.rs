@@ -9,6 +9,7 @@ use registry_upstream::{Definition, Settings, VirtualSettings};
 use review_findings::Holder;
 use serde_json::json;
 
+use super::harness::layer;
 use crate::review_images::harness::{POLICY, Test, debian};
 
 impl Test {
@@ -134,8 +135,9 @@ async fn unscanned_images_are_refused_on_request_and_bad_policies_are_not_stored
         .json();
     assert_eq!(
         stored,
-        json!({"severity": null, "only_fixed": false, "accepted": ["A-1", "B-2"], "require_scan": true})
+        json!({"severity": null, "only_fixed": false, "accepted": ["A-1", "B-2"], "require_scan": true, "allow_incomplete": []})
     );
+    t.advise(&["CVE-1-1|Debian:12|other|LOW"]).await;
 
     let owner = Holder::Owner(t.h.repository().await.owner.id);
     let set_scanning = async |is_on| {
@@ -172,4 +174,51 @@ async fn unscanned_images_are_refused_on_request_and_bad_policies_are_not_stored
         .unwrap();
     t.push("damaged", &[vec![1; 600]]).await;
     assert!(t.refusal("app:damaged").await.contains("DENIED"));
+}
+
+#[tokio::test]
+async fn an_incomplete_scan_passes_only_by_an_exception_or_a_released_policy() {
+    let t = Test::start().await;
+    t.push("unadvised", &[debian("1")]).await;
+    t.push(
+        "empty",
+        &[layer(&[("etc/os-release", "ID=debian\nVERSION_ID=12\n")])],
+    )
+    .await;
+    let expect = async |policy, is_refused| {
+        t.send("alice", POLICY, policy, 200).await;
+        for (image, cause) in [
+            ("app:unadvised", "no advisories"),
+            ("app:empty", "No packages"),
+        ] {
+            let refusal = t.refusal(image).await;
+            assert_eq!(
+                (refusal.contains(cause), refusal.is_empty()),
+                (is_refused, !is_refused),
+                "{refusal}"
+            );
+        }
+    };
+    expect(json!({"require_scan": true}), true).await;
+    expect(
+        json!({"require_scan": true, "allow_incomplete": ["other"]}),
+        true,
+    )
+    .await;
+    expect(
+        json!({"require_scan": true, "allow_incomplete": ["ap*"]}),
+        false,
+    )
+    .await;
+    expect(json!({"require_scan": true}), false).await;
+    t.send("alice", POLICY, json!({"allow_incomplete": ["a*b"]}), 422)
+        .await;
+
+    let released = platform_db::sql!(
+        "UPDATE image_policies SET policy = $1",
+        r#"{"require_scan":true}"#
+    );
+    t.upstreams.registry.db.execute(released).await.unwrap();
+    expect(json!({"require_scan": true}), false).await;
+    expect(json!({"require_scan": true, "allow_incomplete": []}), true).await;
 }
