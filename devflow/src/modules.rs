@@ -45,6 +45,7 @@ use registry_lifecycle::LifecycleModule;
 use registry_management::{ManagementModule, RegistriesModule};
 use registry_oci::OciModule;
 use registry_protocol::{Format, PackageServer, ProtocolModule};
+use registry_trust::TrustModule;
 use registry_upstream::{UpstreamModule, Upstreams};
 use reporting_insights::InsightsModule;
 use review_analysis::Analyzer;
@@ -142,6 +143,7 @@ pub(crate) fn features(
         Box::new(ProtocolModule::new(&packages)),
         Box::new(ManagementModule::new(&packages).with_cluster(cluster.clone())),
         Box::new(RegistriesModule::new(&packages)),
+        Box::new(TrustModule::new(&packages, http.clone())),
         Box::new(LifecycleModule::new(&packages, http.clone())),
     ];
     modules.extend(admin(&findings, (config, &http), cluster, sso, &analyzer)?);

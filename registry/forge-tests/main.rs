@@ -20,3 +20,5 @@ mod registry_models;
 mod registry_oci;
 #[path = "../systems/tests/it/mod.rs"]
 mod registry_systems;
+#[path = "../trust/tests/it/mod.rs"]
+mod registry_trust;

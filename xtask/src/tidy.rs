@@ -80,6 +80,7 @@ const OTHER_NAMES: &[(&str, &str)] = &[
     ("base/boxed", "boxed"),
     ("base/kv", "kv"),
     ("base/objects", "objects"),
+    ("base/retry", "retry"),
     ("base/rpc", "rpc"),
     ("base/runtime", "runtime"),
     ("base/trace-context", "trace-context"),

@@ -13,12 +13,3 @@ pub const REQUEST: Duration = Duration::from_secs(30);
 
 /// The same for who has time: 32 MiB take so long on a line of 1 Mbit/s.
 pub const LONG_REQUEST: Duration = Duration::from_secs(5 * 60);
-
-/// How long requests are repeated for who has time: a connection that falls silent costs one of them.
-pub const LONG_RETRY: Duration = Duration::from_secs(20 * 60);
-
-/// How often a request that may be repeated is, at most.
-pub const RETRIES: usize = 3;
-
-/// When no further try of a request is begun.
-pub const RETRY: Duration = Duration::from_secs(10);

@@ -9,6 +9,7 @@ use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{ClientOptions, ObjectStore, RetryConfig};
+use retry::RetryPolicy;
 
 use crate::limits;
 
@@ -189,6 +190,19 @@ impl Location {
     }
 }
 
+/// Translates a policy for the library, which would otherwise stop after ten attempts.
+fn retry_config(policy: RetryPolicy) -> RetryConfig {
+    RetryConfig {
+        backoff: object_store::BackoffConfig {
+            init_backoff: policy.first_delay,
+            max_backoff: policy.max_delay,
+            base: 2.0,
+        },
+        max_retries: (policy.limit.as_millis() / policy.first_delay.as_millis()) as usize,
+        retry_timeout: policy.limit,
+    }
+}
+
 /// The client of a bucket.
 fn client(
     provider: Provider,
@@ -199,20 +213,13 @@ fn client(
     let (client, retry) = match patience {
         Patience::Long => (
             ClientOptions::new().with_timeout(limits::LONG_REQUEST),
-            RetryConfig {
-                retry_timeout: limits::LONG_RETRY,
-                ..RetryConfig::default()
-            },
+            retry_config(RetryPolicy::TRANSFER),
         ),
         Patience::Short => (
             ClientOptions::new()
                 .with_connect_timeout(limits::CONNECT)
                 .with_timeout(limits::REQUEST),
-            RetryConfig {
-                max_retries: limits::RETRIES,
-                retry_timeout: limits::RETRY,
-                ..RetryConfig::default()
-            },
+            retry_config(RetryPolicy::INTERACTIVE),
         ),
     };
     let is_of_another = |option: &str| {

@@ -78,6 +78,10 @@ pub(crate) enum Command {
     /// follow them, or to continue those that failed. With --update, and from a registry, another run
     /// copies what is new.
     Import(Box<crate::commands::import::ImportArguments>),
+    /// Create caching proxies of npm, PyPI, Maven Central, Go, crates.io and Docker Hub on a forge
+    ///
+    /// Prints the configuration of each client. Existing registries are not changed, so it can be repeated.
+    Proxy(crate::commands::proxy::ProxyArguments),
     /// Benchmark a running forge or cluster
     ///
     /// Prints throughput, latency percentiles, errors and a chart. Test data is named

@@ -22,6 +22,7 @@ const ADMINISTRATION: &[Rule] = &[
     ("action-sources", &[("Where an action comes from", "ci/actions#where-an-action-comes-from")]),
     ("actions/$", &[("CI quotas", "ci/settings#policy")]),
     ("advisories", &[("Advisories", "scanning/advisories")]),
+    ("registry-aliases", &[("Keeping the old addresses", "moving/nexus#keep-the-old-addresses")]),
     ("cluster", &[("Cluster operations", "operations"), ("Backups", "backups"), ("Runbook", "runbook")]),
     ("emails", &[("Email addresses", "accounts#email-addresses"), ("Mail", "mail")]),
     ("jobs", &[("Background jobs", "jobs")]),
@@ -97,6 +98,7 @@ const ORGANIZATION: &[Rule] = &[
 #[rustfmt::skip]
 const OWNER: &[Rule] = &[
     ("image-policy", &[("Container image scanning", "scanning/images")]),
+    ("trusted-publishers", &[("Builds without stored secrets", "packages/trusted-publishing")]),
     ("package-imports", &[("Importing a registry", "packages/import")]),
     ("package-rules/keys", &[("Signing keys", "packages/signing-keys")]),
     ("package-rules/promote", &[("Promotion", "packages/promotion")]),

@@ -5,12 +5,13 @@ use std::time::Duration;
 use domain::{AccountId, DbError, Repository};
 use platform_db::{Batch, Db, sql};
 use platform_jobs::{Job, JobError, Lane, Progress};
+use platform_outbound::RetryPolicy;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::ImportModule;
 use crate::import::{Import, ImportId, State, TOPIC, end_update};
-use crate::limits::{ATTEMPTS, FAILED_LIFETIME, FIRST_BACKOFF, JOB_TIMEOUT};
+use crate::limits::{FAILED_LIFETIME, JOB_TIMEOUT};
 use crate::run::{Run, Stop};
 
 /// Advances the oldest import of an owner that is due. One at a time keeps an organisation's move
@@ -176,8 +177,12 @@ async fn record(module: &ImportModule, import: &Import, stop: Stop) -> Result<()
             let message = "the source's rate limit is exhausted".to_owned();
             (State::Running, import.failures, until, message)
         }
-        Stop::Temporary(message) if failures < ATTEMPTS => {
-            let due = now.plus(FIRST_BACKOFF * 2_u32.pow(import.failures));
+        Stop::Temporary(message)
+            if RetryPolicy::RESCHEDULED
+                .next_delay(import.failures)
+                .is_some() =>
+        {
+            let due = now.plus(RetryPolicy::RESCHEDULED.delay(import.failures));
             (State::Running, failures, due, message)
         }
         Stop::Temporary(message) | Stop::Permanent(message) => {

@@ -6,10 +6,6 @@ use std::time::Duration;
 pub(crate) const RUN_TIME: Duration = Duration::from_secs(20);
 /// The time limit of a job, and so of one git or LFS transfer.
 pub(crate) const JOB_TIMEOUT: Duration = Duration::from_secs(12 * 3600);
-/// The wait after a temporary error. It doubles each time.
-pub(crate) const FIRST_BACKOFF: Duration = Duration::from_secs(5);
-/// The temporary errors in a row after which an import fails: about 20 minutes of them.
-pub(crate) const ATTEMPTS: u32 = 9;
 /// The time after which a failed import is deleted, with its repository and its credentials.
 pub(crate) const FAILED_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// The longest time that `POST /repos/migrate` waits for its import.
@@ -96,3 +92,12 @@ pub(crate) const FILE_PLACES: usize = 32;
 pub(crate) const SIGN_IN_TIME: Duration = Duration::from_secs(30 * 60);
 /// The time before its end at which an OAuth token is renewed.
 pub(crate) const TOKEN_MARGIN: Duration = Duration::from_secs(5 * 60);
+
+/// The items of a registry import that are read from the queue and recorded together.
+pub(crate) const BATCH_ITEMS: u32 = 64;
+/// The most requests of one import that run at once.
+pub(crate) const PARALLEL_REQUESTS: usize = 8;
+/// The size from which only one file at a time is held in memory.
+pub(crate) const PARALLEL_BUFFER_BYTES: u64 = 8 << 20;
+/// The pull requests whose details are read at once. GitHub's secondary limit allows 15 requests a second.
+pub(crate) const PARALLEL_DETAILS: usize = 4;

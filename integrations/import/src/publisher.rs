@@ -33,7 +33,7 @@ pub(crate) struct Refusal {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Publisher {
-    server: Arc<PackageServer>,
+    pub(crate) server: Arc<PackageServer>,
     routes: Router,
 }
 
@@ -91,15 +91,16 @@ impl Publisher {
         Ok(found.await?.is_some())
     }
 
-    /// Like [`has_file`](Self::has_file) for any package of a type.
-    pub(crate) async fn has_content(
+    /// Returns the name of a package of a type that has a file with this hash.
+    pub(crate) async fn package_with(
         &self,
         owner: &str,
         kind: &str,
         sha256: &str,
-    ) -> Result<bool, DbError> {
-        let select = "SELECT v.id FROM registry_blobs b JOIN registry_files f ON f.blob_id = b.id \
-            JOIN registry_versions v ON v.id = f.version_id AND v.deletion IS NULL \
+    ) -> Result<Option<String>, DbError> {
+        let select = "SELECT (SELECT name FROM registry_packages WHERE id = v.package_id) AS name \
+                      FROM registry_blobs b JOIN registry_files f ON f.blob_id = b.id \
+                      JOIN registry_versions v ON v.id = f.version_id AND v.deletion IS NULL \
             WHERE b.owner_id = (SELECT id FROM users WHERE name_key = $1) AND b.type = $2 \
             AND b.sha256 = $3 LIMIT 1";
         let select = sql!(
@@ -108,12 +109,7 @@ impl Publisher {
             kind,
             registry_core::search_text(sha256)
         );
-        Ok(self
-            .registry()
-            .db
-            .fetch_optional::<i64>(select)
-            .await?
-            .is_some())
+        self.registry().db.fetch_optional(select).await
     }
 
     /// Returns the version that a dist-tag was set to.

@@ -48,15 +48,18 @@ impl Upload {
         target: String,
         (name, version): (&str, &str),
         tags: &[String],
-        tarball: &[u8],
+        (tarball, provenance): (&[u8], Option<&str>),
     ) -> Self {
         let tags = tags.iter().map(|tag| (tag.clone(), json!(version)));
-        let packument = json!({
+        let mut packument = json!({
             "name": name,
             "dist-tags": serde_json::Map::from_iter(tags),
             "versions": { version: { "name": name, "version": version, "dist": {} } },
             "_attachments": { "package.tgz": { "data": STANDARD.encode(tarball) } },
         });
+        if let Some(bundle) = provenance {
+            packument["_attachments"]["package.sigstore"] = json!({ "data": bundle });
+        }
         Self::json(target, &packument)
     }
 
@@ -71,11 +74,12 @@ impl Upload {
         let boundary = format!("{:032x}", runtime.random.id128());
         let part = format!("--{boundary}\r\nContent-Disposition: form-data; name=");
         let file = file.replace(|it: char| it.is_control() || matches!(it, '"' | '\\'), "_");
-        let texts = String::from_iter(
-            texts
-                .iter()
-                .map(|(name, text)| format!("{part}\"{name}\"\r\n\r\n{text}\r\n")),
-        );
+        let texts = String::from_iter(texts.iter().map(|(name, text)| match *name {
+            "gpg_signature" => {
+                format!("{part}\"{name}\"; filename=\"{file}.asc\"\r\n\r\n{text}\r\n")
+            }
+            _ => format!("{part}\"{name}\"\r\n\r\n{text}\r\n"),
+        }));
         let start = format!("{texts}{part}\"{field}\"; filename=\"{file}\"\r\n\r\n");
         let [start, end] = [start, format!("\r\n--{boundary}--\r\n")]
             .map(|text| stream::iter([Ok(Bytes::from(text))]));

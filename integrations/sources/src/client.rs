@@ -4,7 +4,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use http::{HeaderMap, HeaderValue, Method, header};
-use platform_outbound::{HttpClient, HttpRequest, HttpResponse, Url};
+use platform_outbound::{
+    DEFAULT_PAUSE, HttpClient, HttpRequest, HttpResponse, Transient, TransientKind, Url,
+    quota_reset,
+};
 use runtime::{Runtime, Timestamp};
 use serde_json::Value;
 
@@ -14,13 +17,9 @@ use crate::json::Fields;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(3600);
 /// The largest page of JSON.
-const RESPONSE_BYTES: u64 = 64 << 20;
+pub(crate) const RESPONSE_BYTES: u64 = 64 << 20;
 /// The most characters that are quoted of a source's error message.
 const MESSAGE_CHARS: usize = 300;
-/// The wait in seconds for a rate limit that names no end, as GitHub recommends.
-const DEFAULT_WAIT: u64 = 60;
-/// The longest wait in seconds. No service has a longer window, so a later end is a wrong clock.
-const LONGEST_WAIT: u64 = 3660;
 
 /// An authenticated client for one API.
 #[derive(Debug)]
@@ -127,31 +126,33 @@ impl Client {
     /// Turns a refusal into an error, and notes an exhausted rate limit.
     pub(crate) async fn check(&self, response: HttpResponse, path: &str) -> Result<HttpResponse> {
         let (status, headers) = (response.status(), response.headers());
-        let is_exhausted = limit_header(headers, "remaining") == Some(0);
-        let retry_after = number(headers, "retry-after");
         let now = self.runtime.clock.now();
-        let reset = limit_header(headers, "reset").filter(|_| is_exhausted);
-        let reset = reset.and_then(|reset| reset.checked_sub(now.seconds()));
-        let seconds = retry_after.or(reset).unwrap_or(DEFAULT_WAIT);
-        let until = now.plus(Duration::from_secs(seconds.min(LONGEST_WAIT) + 1));
+        // The extra second covers the rounding of the source's clock.
+        let end_of = |pause: Duration| now.plus(pause + Duration::from_secs(1));
         if status.is_success() {
-            if reset.is_some() {
-                self.blocked_until.store(until.millis(), Ordering::Relaxed);
+            if let Some(pause) = quota_reset(headers, now) {
+                self.blocked_until
+                    .store(end_of(pause).millis(), Ordering::Relaxed);
             }
             return Ok(response);
         }
+        let transient = Transient::of_response(status, headers, now);
+        let until = end_of(transient.and_then(|it| it.pause).unwrap_or(DEFAULT_PAUSE));
         let message = message_of(response).await;
-        // GitHub refuses with 403, and names its secondary limits only in the message.
-        let is_limit =
-            is_exhausted || retry_after.is_some() || message.to_lowercase().contains("rate limit");
+        // GitHub names its secondary limits only in the message.
+        if transient.is_some_and(|it| it.kind == TransientKind::RateLimited)
+            || status == 403 && message.to_lowercase().contains("rate limit")
+        {
+            return Err(SourceError::RateLimited(until));
+        }
         let refusal = format!("the source refused {path} ({status}{message})");
         Err(match status.as_u16() {
-            429 => SourceError::RateLimited(until),
-            403 if is_limit => SourceError::RateLimited(until),
             401 => SourceError::Unauthorized(message),
             404 | 410 => SourceError::NotFound(path.to_owned()),
             405 | 422 => SourceError::Capped(refusal),
-            408 | 500.. => SourceError::Unavailable(format!("{status} for {path}")),
+            _ if transient.is_some() || status.is_server_error() => {
+                SourceError::Unavailable(format!("{status} for {path}"))
+            }
             _ => SourceError::Refused(refusal),
         })
     }
@@ -159,12 +160,6 @@ impl Client {
 
 pub(crate) fn number(headers: &HeaderMap, name: &str) -> Option<u64> {
     headers.get(name)?.to_str().ok()?.trim().parse().ok()
-}
-
-/// Reads a header about the rate limit, in GitHub's spelling or GitLab's.
-fn limit_header(headers: &HeaderMap, name: &str) -> Option<u64> {
-    number(headers, &format!("x-ratelimit-{name}"))
-        .or_else(|| number(headers, &format!("ratelimit-{name}")))
 }
 
 /// Returns `: ` and the message of an error response, or nothing.

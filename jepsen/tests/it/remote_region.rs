@@ -8,6 +8,14 @@ use crate::chaos::judge_with;
 
 const FILE_BYTES: usize = 48 << 20;
 
+/// Lets one of these tests run at a time. A node that lacks CPU time is late, and its copy is then sent again.
+fn alone() -> std::sync::MutexGuard<'static, ()> {
+    static RUNNING: std::sync::Mutex<()> = std::sync::Mutex::new(());
+    RUNNING
+        .lock()
+        .unwrap_or_else(std::sync::PoisonError::into_inner)
+}
+
 #[expect(clippy::print_stdout, reason = "the test runner reads this line")]
 fn has_network() -> bool {
     if !network::is_possible() {
@@ -17,6 +25,7 @@ fn has_network() -> bool {
 }
 
 fn assert_crosses_once(nodes: &'static [&'static str], transfers: &[(usize, usize)]) {
+    let _alone = alone();
     let (directory, topology) = (
         tempfile::tempdir().unwrap(),
         Topology {
@@ -59,6 +68,7 @@ fn an_upload_from_a_region_without_nodes_crosses_once() {
 #[test]
 #[ignore = "long: real processes"]
 fn reads_beyond_their_bounds_are_seen() {
+    let _alone = alone();
     if has_network() {
         let report = judge_with(Options {
             regions: true,

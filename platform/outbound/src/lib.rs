@@ -11,10 +11,11 @@ mod mailer;
 mod oauth;
 
 pub use client::{
-    HttpClient, HttpError, HttpRequest, HttpResponse, Networks, OutboundConfig,
-    OutboundConfigError, Proxies, RefusedAddress,
+    DEFAULT_PAUSE, HttpClient, HttpError, HttpRequest, HttpResponse, Networks, OutboundConfig,
+    OutboundConfigError, Proxies, RefusedAddress, Retries, Transient, TransientKind, quota_reset,
 };
 pub use config::{Encryption, MailConfig, MailConfigError, OauthConfig, Password};
 pub use mailer::{Mail, Mailer, SendError};
 pub use oauth::TokenError;
+pub use retry::RetryPolicy;
 pub use url::Url;

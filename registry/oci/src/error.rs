@@ -50,6 +50,7 @@ pub(crate) struct OciError {
     message: String,
     /// The scopes that the client's registry token lacks.
     pub(crate) missing_scope: Option<String>,
+    backpressure: Option<registry_upstream::Backpressure>,
 }
 
 impl Code {
@@ -78,6 +79,7 @@ impl Code {
             status,
             message: message.into(),
             missing_scope: None,
+            backpressure: None,
         }
     }
 }
@@ -177,20 +179,25 @@ macro_rules! from_failure {
     };
 }
 
-from_failure!(
-    AdmissionError,
-    AuthError,
-    BacklogFull,
-    BodyError,
-    DbError,
-    UpstreamError
-);
+from_failure!(AdmissionError, AuthError, BacklogFull, BodyError, DbError);
+
+impl From<UpstreamError> for OciError {
+    fn from(error: UpstreamError) -> Self {
+        Self {
+            backpressure: error.backpressure(),
+            ..Self::from_failure(&error)
+        }
+    }
+}
 
 impl IntoResponse for OciError {
     fn into_response(self) -> Response {
         let body = json!({"errors": [{"code": self.code, "message": self.message}]});
         let mut response = (self.status, Json(body)).into_response();
         set_retry_after(&mut response);
+        if let Some(backpressure) = self.backpressure {
+            backpressure.apply(&mut response);
+        }
         response
     }
 }

@@ -10,6 +10,7 @@ use async_trait::async_trait;
 use axum::response::Response;
 use bytes::Bytes;
 use domain::AccountId;
+use domain::permissions::{Rights, granted_owners};
 use futures_util::future::{Either, select};
 use http::StatusCode;
 use platform_db::{SqlBuilder, sql};
@@ -125,8 +126,8 @@ pub struct Audit {
 #[derive(Default)]
 struct HostedNames {
     all: HashSet<String>,
-    /// Those that the address serves. Only their existence may show.
-    served: HashSet<String>,
+    /// Those that are reported as not audited. That must not reveal a hidden package.
+    reported: HashSet<String>,
 }
 
 impl Upstream {
@@ -167,12 +168,7 @@ impl Context {
     }
 
     pub(crate) fn upstream_of(&self, remote: &Remote) -> Upstream {
-        Upstream {
-            server: Arc::clone(&self.server),
-            remote: remote.clone(),
-            reads: Mutex::default(),
-            permit: None,
-        }
+        Upstream::new(&self.server, remote, None)
     }
 
     /// Returns the upstream that a version came from.
@@ -340,8 +336,8 @@ impl Context {
                 && self.server.upstreams.is_cached(remote, &index).await?;
             if is_upstreams || !is_hosted {
                 sent.push(name);
-            } else if !hosted.served.contains(&key) {
-                // A hidden package looks like a name that nobody has.
+            } else if !hosted.reported.contains(&key) {
+                // A hidden package of the registry's own owner looks like a name that nobody has.
                 answers.push((name, Vec::new()));
             }
             if !(is_private && is_upstreams) {
@@ -366,32 +362,59 @@ impl Context {
         Ok(answers)
     }
 
-    /// Finds the names of the registry's owners, and the scoped names of any owner: a client sends
-    /// its whole tree to one registry, also the scopes that it gets from another address.
+    /// Finds the names of the registry's owners, and scoped names that the client may get from another address here.
+    ///
+    /// Those are the scopes of accounts with such packages, and the packages of the viewer's own accounts. So an
+    /// unrelated account cannot hide a public package's advisories by publishing its name.
     async fn hosted(&self, names: &[String]) -> Result<HostedNames> {
         let mut hosted = HostedNames::default();
         let Some(named) = self.source.named.as_ref().filter(|_| self.has_remotes()) else {
             return Ok(hosted);
         };
-        let _permit = self.admit().await?;
+        let (_permit, db) = (self.admit().await?, &self.registry().db);
         for names in names.chunks(NAMES_PER_QUERY) {
-            let select = "SELECT name, owner_id FROM registry_packages WHERE type = $1";
-            let keys = names.iter().flat_map(|it| stored_keys(&it.to_lowercase()));
-            let keys = BTreeSet::from_iter(keys);
-            let query = SqlBuilder::new(sql!(select, self.format.name()))
+            let keys =
+                BTreeSet::from_iter(names.iter().flat_map(|it| stored_keys(&it.to_lowercase())));
+            let viewer = self.viewer.account().unwrap_or(AccountId(0));
+            let query = SqlBuilder::new(sql!("SELECT name, owner_id, CASE WHEN"))
+                .push(granted_owners(viewer, "p.owner_id", Rights::READ_PACKAGES))
+                .push(sql!(
+                    "THEN 1 ELSE 0 END AS is_own FROM registry_packages p WHERE type = $1",
+                    self.format.name()
+                ))
                 .push_in("AND similar_key", &keys)
                 .build();
-            let rows: Vec<(String, AccountId)> = self.registry().db.fetch_all(query).await?;
-            for (name, owner) in rows {
-                let (key, is_served) = (similar_key(&name), self.source.rank(owner).is_some());
-                if is_served {
-                    hosted.served.insert(key.clone());
-                }
-                if is_served || owner == named.owner_id || key.contains('/') {
+            for (name, owner, is_own) in db.fetch_all::<(String, AccountId, bool)>(query).await? {
+                let key = similar_key(&name);
+                if self.source.rank(owner).is_some() || is_own && key.contains('/') {
+                    hosted.reported.insert(key);
+                } else if owner == named.owner_id {
                     hosted.all.insert(key);
                 }
             }
+            let scope = |name: &String| {
+                Some(
+                    name.split_once('/')?
+                        .0
+                        .trim_start_matches('@')
+                        .to_lowercase(),
+                )
+            };
+            let select = "SELECT name_key FROM users u WHERE \
+                          EXISTS (SELECT 1 FROM registry_packages p WHERE p.owner_id = u.id AND p.type = $1)";
+            let query = SqlBuilder::new(sql!(select, self.format.name()))
+                .push_in(
+                    "AND name_key",
+                    BTreeSet::from_iter(names.iter().filter_map(scope)),
+                )
+                .build();
+            let accounts: Vec<String> = db.fetch_all(query).await?;
+            let scoped = names
+                .iter()
+                .filter(|it| scope(it).is_some_and(|it| accounts.contains(&it)));
+            hosted.reported.extend(scoped.map(|it| similar_key(it)));
         }
+        hosted.all.extend(hosted.reported.iter().cloned());
         Ok(hosted)
     }
 }

@@ -35,7 +35,11 @@ pub(crate) async fn hide_path_token(
 ) -> Request {
     let uri = request.uri().clone();
     let mut path = Vec::from_iter(uri.path().split('/').filter(|it| !it.is_empty()));
-    let start = if path.starts_with(&["api"]) { 4 } else { 2 };
+    let start = if path.starts_with(&["api"]) {
+        4
+    } else {
+        crate::aliases::split(&path).map_or(2, |it| it.1)
+    };
     let found = server.formats.iter().find_map(|format| {
         let position = start + format.token_segment(path.get(start..)?)?;
         Some((format.name(), position)).filter(|_| position < path.len())

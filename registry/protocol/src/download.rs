@@ -7,7 +7,7 @@ use frontend_core::admission::Cost;
 use frontend_core::request::set_file_policies;
 use http::{HeaderValue, Method, StatusCode, header};
 use platform_blobs::Blob;
-use registry_upstream::{Cached, Content, Remote, Tracking};
+use registry_upstream::{Cached, Content, Remote, VersionRecord};
 
 use crate::limits::SMALL_DOWNLOAD_BYTES;
 use crate::metrics::ByType;
@@ -172,6 +172,7 @@ impl Context {
             freshness,
             key,
             keeps_removed: admitted.remote.keeps_removed(),
+            record: admitted.record(freshness),
             ..Fetch::file(location, file.checksums.clone())
         };
         let found = self.open_checked(admitted.remote, &fetch).await?;
@@ -202,6 +203,7 @@ impl Context {
         let fetch = Fetch {
             freshness,
             keeps_removed: admitted.is_kept(),
+            record: admitted.record(freshness),
             ..Fetch::file(self.upstream_path()?, expected)
         };
         let found = self.open_checked(remote, &fetch).await?;
@@ -312,6 +314,7 @@ impl Context {
         let mut fetch = Fetch {
             freshness,
             keeps_removed: remote.keeps_removed(),
+            record: admitted.record(freshness),
             ..Fetch::index(path)
         };
         if has_sha1 {
@@ -362,9 +365,13 @@ impl Context {
 
     /// Returns the hash in the `.sha1` file beside an upstream's file, or `""` if there is none.
     async fn announced_sha1(&self, remote: &Remote, file: &Fetch) -> Result<String> {
-        let fetch = Fetch::file(format!("{}.sha1", file.location), Checksums::default());
+        let mut fetch = Fetch::file(format!("{}.sha1", file.location), Checksums::default());
+        fetch.record = file
+            .record
+            .as_ref()
+            .map(|it| VersionRecord::new(&it.name, &it.version).into());
         let found = match self.fetch(remote, &fetch).await {
-            // The absence of a checksum is not cached, and a cached file needs none.
+            // Earlier releases did not store the absence of a checksum, and a cached file needs none.
             Err(_) if self.server.upstreams.is_cached(remote, file).await? => None,
             found => found?,
         };
@@ -372,10 +379,10 @@ impl Context {
             return Ok(String::new());
         };
         // The checksum is purged with its version, which the upstream may have replaced.
-        if let Some((name, version)) = self.format.version_at(&self.path()) {
-            let upstreams = &self.server.upstreams;
-            upstreams
-                .record_file((remote, &fetch), (&name, &version), Tracking::Entry)
+        if let Some(record) = &fetch.record {
+            self.server
+                .upstreams
+                .record_file((remote, &fetch), record)
                 .await;
         }
         let blobs = &self.registry().state.forge.blobs;

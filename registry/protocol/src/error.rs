@@ -1,9 +1,11 @@
 //! The error of a request, which each package type renders in its own form.
 
+use std::any::Any;
 use std::fmt;
 
 use frontend_core::error::{ToFailure, public_message};
 use http::StatusCode;
+use registry_upstream::{Backpressure, UpstreamError};
 
 use crate::limits::MAX_MESSAGE_BYTES;
 
@@ -17,6 +19,8 @@ pub struct Error {
     pub status: StatusCode,
     /// The cause, on one line.
     pub message: String,
+    /// The response that replaces 502 if the upstream asks clients to come back later.
+    pub backpressure: Option<Backpressure>,
 }
 
 impl Error {
@@ -25,7 +29,11 @@ impl Error {
         let message = message.to_string();
         let message = message[..message.floor_char_boundary(MAX_MESSAGE_BYTES)]
             .replace(char::is_control, " ");
-        Self { status, message }
+        Self {
+            status,
+            message,
+            backpressure: None,
+        }
     }
 
     /// Creates a 400 error for bad input.
@@ -90,13 +98,18 @@ impl fmt::Display for Error {
     }
 }
 
-impl<E: ToFailure> From<E> for Error {
+impl<E: ToFailure + 'static> From<E> for Error {
     fn from(error: E) -> Self {
         let status = match error.status() {
             StatusCode::UNPROCESSABLE_ENTITY => StatusCode::BAD_REQUEST,
             status => status,
         };
-        Self::new(status, public_message(&error))
+        Self {
+            backpressure: (&error as &dyn Any)
+                .downcast_ref()
+                .and_then(UpstreamError::backpressure),
+            ..Self::new(status, public_message(&error))
+        }
     }
 }
 

@@ -131,6 +131,11 @@ pub trait Format: Debug + Send + Sync {
         &[]
     }
 
+    /// Returns the type's own path for one that Nexus or Artifactory has below a repository, if they differ.
+    fn translate_path(&self, _path: &[&str]) -> Option<Vec<String>> {
+        None
+    }
+
     /// Whether a path is served to clients that may not use the registry, as a login must be. The
     /// context then serves no packages.
     fn is_open(&self, _path: &[&str]) -> bool {

@@ -70,6 +70,7 @@ impl Upstream {
         }
         drop(cached);
         let upstream = Self {
+            documents: None,
             server: Arc::clone(&self.server),
             remote: self.remote.clone(),
             reads: Mutex::default(),
@@ -174,6 +175,7 @@ impl Context {
         let mut indexes = Vec::new();
         for remote in &self.source.remotes {
             let upstream = Upstream {
+                documents: None,
                 server: Arc::clone(&self.server),
                 remote: remote.clone(),
                 reads: Mutex::default(),

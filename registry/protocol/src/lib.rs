@@ -11,6 +11,7 @@
 //! functions, and turns an [`Upload`] into a [`Publication`].
 
 mod account;
+mod aliases;
 mod audit;
 mod bearer;
 mod catalog;
@@ -22,6 +23,7 @@ mod document;
 mod download;
 mod error;
 mod file_signature;
+mod foreign;
 mod format;
 mod grant;
 mod large_index;
@@ -54,6 +56,7 @@ mod upload;
 mod upstream;
 mod upstream_search;
 mod upstream_version;
+mod verdict;
 mod visibility;
 
 pub use account::{Password, TokenInfo, TokenRequest};
@@ -63,6 +66,7 @@ pub use chunking::{BlobId, DigestSet};
 pub use context::{Context, Site, encode_segment};
 pub use document::{Document, IndexFiles};
 pub use error::{Error, OrInvalid, Result};
+pub use foreign::Documents;
 pub use format::{BuildFile, Format, Instruction, Setup};
 pub use large_index::{LargeIndex, ParsedIndex};
 pub use owner_keys::{KeyKind, PublicKey, RotationStep};
@@ -87,3 +91,4 @@ pub use tagged::Tags;
 pub use upload::Upload;
 pub use upstream::Upstream;
 pub use upstream_version::UpstreamVersion;
+pub use verdict::{ListedVersion, Verdict};

@@ -5,7 +5,7 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
-use registry_upstream::{REMOVED_HEADER, Remote, Tracking};
+use registry_upstream::{REMOVED_HEADER, Remote, Tracking, VersionRecord};
 use runtime::Timestamp;
 
 use crate::limits::{MAX_CONSULTED_INDEXES, MAX_FILE_RECORD_BYTES};
@@ -46,6 +46,33 @@ pub(crate) struct Admitted<'a> {
 }
 
 impl Admitted<'_> {
+    /// Returns the record of the file's version, if it belongs to one.
+    pub(crate) fn record(&self, freshness: Freshness) -> Option<Arc<VersionRecord>> {
+        let (name, version) = self.version.clone()?;
+        let mut tracking = match freshness {
+            Freshness::Immutable => Tracking::Probe,
+            Freshness::Revalidate => Tracking::Entry,
+        };
+        if let Some((index, release, file)) = &self.listed {
+            let unlisted = ReleaseFile::default();
+            let file = file.unwrap_or(&unlisted);
+            let document =
+                serde_json::to_string(&FileRecord::of(release, file)).unwrap_or_default();
+            if document.len() <= MAX_FILE_RECORD_BYTES {
+                tracking = Tracking::Index {
+                    listing: index.key.clone(),
+                    file: file.name.clone(),
+                    document,
+                };
+            }
+        }
+        Some(Arc::new(VersionRecord {
+            name,
+            version,
+            tracking,
+        }))
+    }
+
     /// Whether the file belongs to a version that stays served when the upstream removes it.
     pub(crate) fn is_kept(&self) -> bool {
         self.version.is_some() && self.remote.keeps_removed()
@@ -184,30 +211,19 @@ impl Context {
         fetch: &Fetch,
         mut is_removed: bool,
     ) {
-        if let Some((name, version)) = &admitted.version {
-            let (document, unlisted);
-            let mut tracking = match fetch.freshness {
-                Freshness::Immutable => Tracking::Probe,
-                Freshness::Revalidate => Tracking::Entry,
-            };
-            if let Some((index, release, file)) = &admitted.listed {
-                unlisted = ReleaseFile::default();
-                let file = file.unwrap_or(&unlisted);
-                let key = (name.to_lowercase(), version.clone(), file.name.clone());
-                is_removed |= index.listing.removed.contains(&key);
-                let record = FileRecord::of(release, file);
-                document = serde_json::to_string(&record).unwrap_or_default();
-                if document.len() <= MAX_FILE_RECORD_BYTES {
-                    tracking = Tracking::Index {
-                        listing: &index.key,
-                        file: &file.name,
-                        document: &document,
-                    };
-                }
+        if let Some(record) = &fetch.record {
+            if let Some((index, _, file)) = &admitted.listed {
+                let file = file.map(|it| it.name.clone()).unwrap_or_default();
+                is_removed |= index.listing.removed.contains(&(
+                    record.name.to_lowercase(),
+                    record.version.clone(),
+                    file,
+                ));
             }
-            let upstreams = &self.server.upstreams;
-            is_removed |= upstreams
-                .record_file((admitted.remote, fetch), (name, version), tracking)
+            is_removed |= self
+                .server
+                .upstreams
+                .record_file((admitted.remote, fetch), record)
                 .await;
         }
         self.resolution().is_removed |= is_removed;
@@ -236,7 +252,7 @@ impl Context {
     ) -> Result<()> {
         let (upstreams, remote) = (&self.server.upstreams, &upstream.remote);
         upstreams
-            .record_file((remote, fetch), version, Tracking::Entry)
+            .record_file((remote, fetch), &VersionRecord::new(version.0, version.1))
             .await;
         if fetch.freshness == Freshness::Revalidate {
             let entry = upstreams.peek(remote, fetch).await?;

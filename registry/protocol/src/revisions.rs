@@ -158,12 +158,7 @@ impl Context {
     /// Returns the local package of a name, or else the upstreams that the rules allow for it.
     #[boxed::future]
     pub async fn locate(&self, name: &str) -> Result<Location> {
-        let upstream = |remote: &registry_upstream::Remote| Upstream {
-            server: Arc::clone(&self.server),
-            remote: remote.clone(),
-            reads: Mutex::default(),
-            permit: None,
-        };
+        let upstream = |remote: &registry_upstream::Remote| self.upstream_of(remote);
         Ok(match self.look_up(name).await? {
             Lookup::Local(package) => Location::Local(package),
             Lookup::Upstream(_) => {

@@ -22,6 +22,7 @@ use percent_encoding::percent_decode_str;
 use registry_core::Owners;
 use registry_upstream::{NamedRegistry, Policy, Settings};
 
+use crate::aliases;
 use crate::context::Source;
 use crate::credentials::{PathToken, hide_path_token};
 use crate::{Context, Error, Format, PackageServer, Result, Site, encode_segment};
@@ -53,10 +54,19 @@ pub(crate) struct DefaultRegistries(pub(crate) Arc<PackageServer>);
 #[async_trait]
 impl Overlay for DefaultRegistries {
     fn routes(&self) -> Router<Arc<AppState>> {
-        router(&self.0, paths_below("/registry/{type}"))
+        router(
+            &self.0,
+            paths_below("/registry/{type}")
+                .into_iter()
+                .chain(aliases::ROUTES.map(str::to_owned)),
+        )
     }
 
     async fn claims(&self, path: &str) -> bool {
+        if let Some((name, _)) = aliases::split(&Vec::from_iter(path.split('/').skip(1).take(5))) {
+            // After a failed query the route reports the failure, because clients would remember a 404.
+            return !matches!(self.0.upstreams.address_alias(name).await, Ok(None));
+        }
         let name = path
             .strip_prefix("/registry/")
             .and_then(|rest| rest.split('/').next());
@@ -97,12 +107,14 @@ fn router(
 }
 
 /// The registry that a path names.
-struct Address {
-    format: &'static dyn Format,
-    owner: String,
-    named: Option<NamedRegistry>,
+pub(crate) struct Address {
+    pub(crate) format: &'static dyn Format,
+    pub(crate) owner: String,
+    pub(crate) named: Option<NamedRegistry>,
     /// The number of path segments that name it. It is 0 for a host route.
-    segments: usize,
+    pub(crate) segments: usize,
+    /// For an alias, the directory of the registry that it stands for.
+    pub(crate) alias_path: Option<String>,
 }
 
 impl Address {
@@ -123,6 +135,7 @@ impl Address {
             owner: scope.unwrap_or_default().to_owned(),
             named: None,
             segments: 2,
+            alias_path: None,
         })
     }
 
@@ -163,7 +176,8 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
         .filter(|segment| !segment.is_empty());
     let mut path = Vec::from_iter(segments.map(decode));
     // The suffix of `/api/packages/{owner}/rpm.repo` is a path below the registry's address.
-    if let [_, kind, _, name] = &mut path[..]
+    if let [api, kind, _, name] = &mut path[..]
+        && api == "api"
         && kind == "packages"
         && let Some(dot) = name.find('.')
     {
@@ -191,7 +205,7 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
         }
     }
     let site = address.site(&BaseUrl::from_parts(&parts), &path);
-    path.drain(..address.segments);
+    let path = address.path_below(path);
     let mut context = Context {
         server: Arc::clone(&server),
         format,
@@ -233,6 +247,9 @@ fn set_policies(response: &mut Response, is_personal: bool) {
 }
 
 async fn find_address(server: &PackageServer, path: &[String]) -> Result<Address> {
+    if let Some(address) = aliases::resolve(server, path).await? {
+        return Ok(address);
+    }
     let format = |name: &str| {
         let known = || Vec::from_iter(server.formats.iter().map(|format| format.name())).join(", ");
         (server.format(name)).ok_or_else(|| {
@@ -247,6 +264,7 @@ async fn find_address(server: &PackageServer, path: &[String]) -> Result<Address
                 owner,
                 named: None,
                 segments: 4,
+                alias_path: None,
             });
         }
         ["api", "registries", owner, name, ..] => {
@@ -272,6 +290,7 @@ async fn find_address(server: &PackageServer, path: &[String]) -> Result<Address
         owner: named.owner.clone(),
         named: Some(named),
         segments,
+        alias_path: None,
     })
 }
 
@@ -291,11 +310,12 @@ fn find_host_route(server: &PackageServer, path: &[&str]) -> Option<Address> {
             owner: format.host_routes().iter().find_map(owner_in)?.to_owned(),
             named: None,
             segments: 0,
+            alias_path: None,
         })
     })
 }
 
-fn no_registry() -> Error {
+pub(crate) fn no_registry() -> Error {
     Error::not_found("registry not found")
 }
 
@@ -421,6 +441,9 @@ fn error_response(format: Option<&dyn Format>, error: &Error) -> Response {
         None => (error.status, format!("{error}\n")).into_response(),
     };
     set_retry_after(&mut response);
+    if let Some(backpressure) = error.backpressure {
+        backpressure.apply(&mut response);
+    }
     match response.status() {
         StatusCode::UNAUTHORIZED => {
             let challenge = HeaderValue::from_static("Basic realm=\"DevFlow Code\"");

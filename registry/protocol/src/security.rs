@@ -22,6 +22,20 @@ pub trait PackageSecurity: Debug + Send + Sync {
     /// Lists the advisories of the packages with these normalised names, or of all.
     async fn advisories(&self, ecosystem: &str, names: Option<&[String]>) -> Result<Vec<Advisory>>;
 
+    /// Returns a text that changes with the verdicts on a package or a catalog, unless the remote refuses nothing.
+    async fn rules_revision(
+        &self,
+        remote: &Remote,
+        package: Option<&str>,
+    ) -> Result<Option<String>>;
+
+    /// Judges the versions of an index, with the newest of each package first. A refusal has the message for clients.
+    async fn verdicts(
+        &self,
+        remote: &Remote,
+        versions: &[crate::ListedVersion<'_>],
+    ) -> Result<Vec<crate::Verdict>>;
+
     /// Returns the message for a client that must not get a version.
     async fn refusal(&self, version: &RequestedVersion<'_>) -> Result<Option<String>>;
 
@@ -43,6 +57,11 @@ pub trait Inspector: Debug + Send + Sync {
     /// Whether a file only describes its version. Resolvers read such files of versions that they do
     /// not install, so the firewall lets them pass.
     fn is_metadata(&self, _file_name: &str) -> bool {
+        false
+    }
+
+    /// Whether the index states the licences, so that reading them needs no download.
+    fn lists_licenses(&self) -> bool {
         false
     }
 
@@ -82,7 +101,8 @@ impl RequestedVersion<'_> {
         let (remote, metadata) = (self.remote, self.metadata());
         let inputs = (remote.id, remote.updated, self.name, self.version, metadata);
         let read = async { self.inspector.licenses(self).await.map(Licenses) };
-        let key = Fingerprint::of(("licenses", inputs));
+        // An index and a download may inspect different files of the version.
+        let key = Fingerprint::of(("licenses", inputs, self.context.path.last()));
         match self.context.server.cached(key, read).await {
             Err(error) if matches!(error.status.as_u16(), 400 | 413) => Ok(Vec::new()),
             found => Ok(found?.0.clone()),
@@ -136,6 +156,23 @@ impl PackageServer {
 }
 
 impl Context {
+    pub(crate) fn requested_version<'a>(
+        &'a self,
+        remote: &'a Remote,
+        inspector: &'static dyn Inspector,
+        (name, version): (&'a str, &'a str),
+        release: Option<&'a Release>,
+    ) -> RequestedVersion<'a> {
+        RequestedVersion {
+            context: self,
+            remote,
+            inspector,
+            name,
+            version: self.format.release_of(version),
+            release,
+        }
+    }
+
     /// Reads a stored file on another thread.
     pub(crate) async fn inspect_blob<T: Send + 'static>(
         &self,
@@ -163,14 +200,7 @@ impl Context {
         let Some((security, inspector)) = self.server.security.get().zip(inspector) else {
             return Ok(());
         };
-        let version = RequestedVersion {
-            context: self,
-            remote,
-            inspector,
-            name,
-            version: self.format.release_of(version),
-            release,
-        };
+        let version = self.requested_version(remote, inspector, (name, version), release);
         match security.refusal(&version).await? {
             Some(message) => Err(Error::forbidden(message)),
             None => Ok(()),

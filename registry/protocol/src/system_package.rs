@@ -19,6 +19,8 @@ pub struct SystemInspector {
     pub is_package: fn(&str) -> bool,
     /// Reads a package's header.
     pub read: fn(&Upload) -> Result<SystemPackage>,
+    /// Returns the same from the entry of a named package in an index.
+    pub listed: fn(&str, &crate::Release) -> Option<SystemPackage>,
 }
 
 /// The header of a binary package.

@@ -26,9 +26,24 @@ pub struct Upstream {
     pub(crate) reads: Mutex<Vec<(Fetch, Option<Cached>)>>,
     /// Only the reader of a whole catalog has one.
     pub(crate) permit: Option<ParsePermit>,
+    pub(crate) documents: Option<Arc<dyn crate::Documents>>,
 }
 
 impl Upstream {
+    pub(crate) fn new(
+        server: &Arc<PackageServer>,
+        remote: &Remote,
+        permit: Option<ParsePermit>,
+    ) -> Self {
+        Self {
+            server: Arc::clone(server),
+            remote: remote.clone(),
+            reads: Mutex::default(),
+            permit,
+            documents: None,
+        }
+    }
+
     /// Returns the upstream's address without a trailing slash.
     pub fn url(&self) -> &str {
         self.remote.settings.url.trim_end_matches('/')
@@ -58,19 +73,15 @@ impl Upstream {
             )));
         }
         let (upstreams, remote) = (&self.server.upstreams, &self.remote);
-        let is_removed = |entry: Cached| entry.removed.is_some() && remote.keeps_removed();
-        let found = match self.without_permit(upstreams.fetch(remote, &fetch)).await? {
-            // The cached versions of a removed package stay served while the upstream is down.
-            Err(_)
-                if upstreams
-                    .peek(remote, &fetch)
-                    .await?
-                    .is_some_and(is_removed) =>
-            {
-                None
-            }
-            found => found?,
-        };
+        if let Some(documents) = &self.documents {
+            self.reads().push((fetch.clone(), None));
+            return documents
+                .get(remote.url(&fetch.location)?.as_str(), fetch.accept)
+                .await;
+        }
+        let found = self
+            .without_permit(upstreams.fetch(remote, &fetch))
+            .await??;
         self.reads().push((fetch, found.clone()));
         let Some(found) = found else {
             return Ok(None);
@@ -178,16 +189,32 @@ impl Context {
         subject: Subject<'_>,
     ) -> Result<Arc<Listing>> {
         let needs_times = !self.source.policy.minimum_age().is_zero();
-        let key = Fingerprint::of(("listing", remote.id, remote.updated, subject, needs_times));
+        let rules = self.firewall_revision(remote, subject).await?;
+        let key = Fingerprint::of((
+            "listing",
+            remote.id,
+            remote.updated,
+            subject,
+            needs_times,
+            rules,
+        ));
         if let Some(listing) = self.server.peek::<Listing>(key) {
             if self.is_current(remote, &listing).await? {
                 return Ok(listing);
             }
             self.server.forget(key, &listing);
         }
-        self.server
-            .cached(key, self.read_listing(remote, subject, (key, needs_times)))
-            .await
+        let mut is_shared = true;
+        let read = async {
+            is_shared = false;
+            self.read_listing(remote, subject, (key, needs_times)).await
+        };
+        let listing = self.server.cached(key, read).await?;
+        // If another request read it, this one has not noted whether an absence was replayed.
+        if is_shared && listing.packages.is_empty() {
+            self.is_current(remote, &listing).await?;
+        }
+        Ok(listing)
     }
 
     async fn is_current(&self, remote: &Remote, listing: &Listing) -> Result<bool> {
@@ -196,7 +223,7 @@ impl Context {
         }
         for (fetch, digest) in &listing.documents {
             let found = match self.server.upstreams.fetch(remote, fetch).await {
-                // A document that was missing has no cached copy to serve while the upstream is down.
+                // The absence of an optional document may not be stored.
                 Err(_) if digest.is_none() && !listing.packages.is_empty() => None,
                 found => found?,
             };
@@ -236,15 +263,10 @@ impl Context {
             Subject::Package(_) => None,
             Subject::Catalog(_) => Some(ParsePermit::new(self.tenant())),
         };
-        let (server, format) = (Arc::clone(&self.server), self.format);
-        let upstream = Upstream {
-            server,
-            remote: remote.clone(),
-            reads: Mutex::default(),
-            permit,
-        };
+        let (upstream, format) = (Upstream::new(&self.server, remote, permit), self.format);
         let mut packages = self.parse_listing(&upstream, subject).await?;
         let removed = Box::pin(self.restore_removed(remote, subject, &mut packages)).await?;
+        let refused = Box::pin(self.yank_refused(remote, subject, &mut packages)).await?;
         let (denials, created) = (self.server.upstreams.denials(remote).await?, self.now());
         let reads = std::mem::take(&mut *upstream.reads());
         let found = || reads.iter().filter_map(|(_, found)| found.as_ref());
@@ -262,6 +284,7 @@ impl Context {
         let fingerprint = Fingerprint::of((
             key,
             &removed,
+            refused,
             Vec::from_iter(documents.iter().map(|(_, digest)| *digest)),
         ));
         let finish = move || {

@@ -21,13 +21,13 @@ use storage_node_api::DedupDomain;
 use crate::limits::{EXPIRY_ROWS, USE_PRECISION};
 use crate::{Fetch, Remote, UpstreamError, Upstreams};
 
-const REFERENCE_KIND: &str = "registry_cache";
+pub(crate) const REFERENCE_KIND: &str = "registry_cache";
 
 /// The content of an owner's remotes.
 pub(crate) const USAGE: UsageSource = UsageSource {
     kind: QuotaKind::Packages,
     digests: None,
-    rows: "SELECT owner_id, size FROM registry_cache",
+    rows: "SELECT owner_id, size FROM registry_cache GROUP BY owner_id, sha256, size",
 };
 
 /// A group of cache entries, such as those of one remote.
@@ -166,7 +166,15 @@ impl Upstreams {
         scope: &CacheScope,
         key: &str,
     ) -> Result<Option<Cached>, UpstreamError> {
-        let (db, id) = (&self.registry.db, scope.entry_id(key));
+        self.cached_by_id(scope, scope.entry_id(key)).await
+    }
+
+    pub(crate) async fn cached_by_id(
+        &self,
+        scope: &CacheScope,
+        id: String,
+    ) -> Result<Option<Cached>, UpstreamError> {
+        let db = &self.registry.db;
         if let Some(entry) = self.pending().get(&id) {
             return Ok(Some(entry.clone()));
         }
@@ -226,7 +234,7 @@ impl Upstreams {
             content_type: content_type.to_owned(),
             ..Cached::new(staged.blob, &staged.hashes, scope, self.registry.db.now())
         };
-        self.store(scope, key, &staged, &entry, None).await?;
+        self.store(scope, key, &staged, &entry).await?;
         Ok(entry)
     }
 
@@ -239,7 +247,7 @@ impl Upstreams {
         staged: &StagedBlob,
     ) -> Result<(), UpstreamError> {
         let entry = Cached::new(staged.blob, &staged.hashes, scope, self.registry.db.now());
-        Box::pin(self.store(scope, key, staged, &entry, None)).await
+        Box::pin(self.store(scope, key, staged, &entry)).await
     }
 
     /// Takes entries off their owner's quota and sets their expiry, unless that was done before.
@@ -321,7 +329,7 @@ impl Upstreams {
             .put_bytes(&options, &Expected::default(), bytes)
             .await?;
         entry.blob = staged.blob;
-        self.store(&scope, &key, &staged, &entry, None).await?;
+        self.store(&scope, &key, &staged, &entry).await?;
         self.recent.remove(&scope.entry_id(&key));
         Ok(entry)
     }
@@ -332,8 +340,28 @@ impl Upstreams {
         key: &str,
         staged: &StagedBlob,
         entry: &Cached,
-        source_url: Option<&str>,
     ) -> Result<(), UpstreamError> {
+        let (reference, batch) = (
+            Reference::new(REFERENCE_KIND, scope.entry_id(key)),
+            self.entry_batch(scope, key, entry, None),
+        );
+        self.registry
+            .state
+            .forge
+            .blobs
+            .commit(staged, &reference, batch)
+            .await?;
+        Ok(())
+    }
+
+    /// Returns the statements that replace an entry, without the reference to its blob.
+    pub(crate) fn entry_batch(
+        &self,
+        scope: &CacheScope,
+        key: &str,
+        entry: &Cached,
+        source_url: Option<&str>,
+    ) -> Batch {
         let (id, sums) = (scope.entry_id(key), &entry.checksums);
         let mut batch = Batch::from(self.remove_entries(std::slice::from_ref(&id)));
         batch.push(sql!(
@@ -358,11 +386,8 @@ impl Upstreams {
 source_url,
 source_url.map(|_| entry.checked),
         ));
-        let blobs = &self.registry.state.forge.blobs;
-        blobs
-            .commit(staged, &Reference::new(REFERENCE_KIND, id), batch)
-            .await?;
-        Ok(())
+        batch.push(sql!("DELETE FROM registry_absences WHERE id = $1", id));
+        batch
     }
 
     pub(crate) fn remove_entries(&self, ids: &[String]) -> Vec<Statement> {
@@ -384,11 +409,12 @@ source_url.map(|_| entry.checked),
     /// Returns the number of entries and their bytes for each of the scopes that has any.
     #[boxed::future]
     pub async fn cache_sizes(&self, scopes: &[i64]) -> Result<Vec<(i64, u64, u64)>, UpstreamError> {
-        let select = "SELECT scope, count(*) AS entries, CAST(sum(size) AS BIGINT) AS bytes FROM registry_cache";
+        let select = "SELECT scope, CAST(sum(copies) AS BIGINT) AS entries, CAST(sum(size) AS BIGINT) AS bytes \
+                      FROM (SELECT scope, size, count(*) AS copies FROM registry_cache";
         let mut query = SqlBuilder::new(sql!(select));
-        let query = query
+        query
             .push_in("WHERE scope", scopes)
-            .push(sql!("GROUP BY scope"));
+            .push(sql!("GROUP BY scope, sha256, size) c GROUP BY scope"));
         Ok(self.registry.db.fetch_all(query.build()).await?)
     }
 
@@ -423,6 +449,8 @@ impl Expire {
             db.execute(upstreams.remove_entries(&ids)).await?;
             ids.iter().for_each(|id| drop(upstreams.recent.remove(id)));
         }
-        Ok(Progress::more_if(!ids.is_empty()))
+        Ok(Progress::more_if(
+            upstreams.expire_absences(job.scope).await? || !ids.is_empty(),
+        ))
     }
 }

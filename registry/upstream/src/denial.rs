@@ -5,11 +5,28 @@
 
 use http::{StatusCode, header};
 use platform_outbound::HttpResponse;
+use platform_outbound::{Transient, TransientKind};
 
 use crate::fetch::Read;
 use crate::{Fetch, UpstreamError};
 
+pub(crate) fn has_type(response: &HttpResponse, media_type: &str) -> bool {
+    let stated = response.headers().get(header::CONTENT_TYPE);
+    stated.is_some_and(|it| it.as_bytes().starts_with(media_type.as_bytes()))
+}
+
 impl Read {
+    /// Returns the error for a firewall's block page.
+    pub(crate) fn blocked(&self) -> UpstreamError {
+        self.remote.busy(
+            StatusCode::FORBIDDEN,
+            Transient {
+                kind: TransientKind::Busy,
+                pause: None,
+            },
+        )
+    }
+
     /// Fails unless a 401 or 403 response can mean that the upstream lacks the content.
     pub(crate) async fn check_denial(&self, response: &HttpResponse) -> Result<(), UpstreamError> {
         let (settings, status, headers) =
@@ -19,12 +36,9 @@ impl Read {
                 .remote
                 .failed(format!("it responded with {status}{advice}")))
         };
-        let is_blocked = headers.contains_key(header::RETRY_AFTER)
-            || headers.contains_key("cf-mitigated")
-            || headers
-                .get("x-ratelimit-remaining")
-                .is_some_and(|it| it == "0");
-        if is_blocked || response.url().origin() != self.remote.url("")?.origin() {
+        if headers.contains_key(header::RETRY_AFTER)
+            || response.url().origin() != self.remote.url("")?.origin()
+        {
             return failed("");
         }
         let is_challenge = status == StatusCode::UNAUTHORIZED;
@@ -44,6 +58,14 @@ impl Read {
                 "; renew the remote's credentials, or set its access_check_path if they are valid",
             );
         }
+        // Object stores deny a missing name in XML. Text for people, also at the root, is a firewall's block page.
+        if !is_challenge && (has_type(response, "text/html") || has_type(response, "text/plain")) {
+            let root = Self::new(&self.upstreams, &self.remote, &Fetch::index(""))?;
+            // The block may have ended before the root was requested, so the denial must also be repeated.
+            if root.is_forbidden().await? || !self.is_forbidden().await? {
+                return Err(self.blocked());
+            }
+        }
         // An upstream that challenges at its root too is private.
         if is_challenge && !self.can_read("", false).await? {
             return failed(
@@ -51,6 +73,10 @@ impl Read {
             );
         }
         Ok(())
+    }
+
+    async fn is_forbidden(&self) -> Result<bool, UpstreamError> {
+        Ok(self.send(self.request(None).await?).await?.status() == StatusCode::FORBIDDEN)
     }
 
     /// Fails if the remote has an `access_check_path` that does not prove its access.
@@ -84,8 +110,7 @@ impl Read {
         let Some(response) = response else {
             return Ok(false);
         };
-        let content_type = response.headers().get(header::CONTENT_TYPE);
-        let is_page = content_type.is_some_and(|it| it.as_bytes().starts_with(b"text/html"));
+        let is_page = has_type(&response, "text/html");
         match response.status().as_u16() {
             200 => Ok(!is_page || *response.url() == read.url),
             400..=404 | 410 => Ok(false),

@@ -10,6 +10,7 @@ use runtime::Timestamp;
 use serde::Deserialize;
 use url::Url;
 
+use crate::denial::has_type;
 use crate::fetch::Read;
 use crate::limits::{MAX_TOKEN_LIFETIME, MAX_TOKEN_RESPONSE_BYTES, TOKEN_MARGIN};
 use crate::{Cached, UpstreamError};
@@ -110,6 +111,13 @@ impl Read {
             tokens.insert(key, token);
         }
         let is_denied = matches!(reply.response.status().as_u16(), 401 | 403);
+        // A registry explains a denial in JSON, so a web page comes from a firewall in front of it.
+        if reply.response.status() == StatusCode::FORBIDDEN
+            && has_type(&reply.response, "text/html")
+        {
+            self.upstreams.note_refusal(remote);
+            return Err(self.blocked());
+        }
         Ok((!(is_denied && reply.is_from_upstream)).then_some(reply.response))
     }
 
@@ -148,7 +156,28 @@ impl Read {
         Err(self.remote.failed("it refused the remote's credentials"))
     }
 
-    /// Follows redirects here, so that another host gets no token and cannot name a realm.
+    /// Sends a request to the target of a redirect. If that is a registry behind a gateway, its challenge is answered
+    /// without credentials.
+    async fn send_elsewhere(
+        &self,
+        mut request: HttpRequest,
+    ) -> Result<HttpResponse, UpstreamError> {
+        let response = self.send(request.clone()).await?;
+        if response.status() != StatusCode::UNAUTHORIZED {
+            return Ok(response);
+        }
+        let target = Self {
+            url: request.url.clone(),
+            ..self.clone()
+        };
+        let Some(token) = target.answer(&response, None).await? else {
+            return Ok(response);
+        };
+        request.headers.insert(header::AUTHORIZATION, token.header);
+        self.send(request).await
+    }
+
+    /// Follows redirects here, so that another host gets neither the token nor the credentials.
     async fn send_with(
         &self,
         mut request: HttpRequest,
@@ -161,7 +190,10 @@ impl Read {
             if let Some(value) = authorization.clone().filter(|_| is_from_upstream) {
                 hop.headers.insert(header::AUTHORIZATION, value);
             }
-            let response = self.send(hop).await?;
+            let response = match is_from_upstream {
+                true => self.send(hop).await?,
+                false => Box::pin(self.send_elsewhere(hop)).await?,
+            };
             let location = response.headers().get(header::LOCATION);
             let target = location.and_then(|it| request.url.join(it.to_str().ok()?).ok());
             match (target, response.status().as_u16()) {
@@ -223,6 +255,7 @@ impl Read {
         let response = self.send(request).await?;
         let body = match response.status() {
             StatusCode::OK => response.bytes().await.map_err(|it| remote.failed(it))?,
+            StatusCode::FORBIDDEN if has_type(&response, "text/html") => return Err(self.blocked()),
             StatusCode::FORBIDDEN | StatusCode::NOT_FOUND => return Ok(None),
             status => {
                 return Err(remote.failed(format!("its token service responded with {status}")));

@@ -5,6 +5,7 @@ use frontend_core::error::{ToFailure, status};
 use http::StatusCode;
 use platform_blobs::BlobError;
 use platform_db::{DbError, Failure};
+use platform_outbound::{Transient, TransientKind};
 use registry_core::RegistryError;
 
 /// The reason why a registry could not be changed or an upstream could not be read.
@@ -31,13 +32,52 @@ pub enum UpstreamError {
         remote: String,
         /// The cause, without URL or credentials.
         cause: String,
+        /// Set if the upstream asks its clients to come back later.
+        backpressure: Option<Backpressure>,
     },
     /// Another part of the server failed or refused.
     #[error("{1}")]
     Other(Failure, String),
 }
 
+/// The status and `Retry-After` that clients get in place of 502, so that they back off and try again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Backpressure {
+    status: StatusCode,
+    seconds: u64,
+}
+
+impl Backpressure {
+    pub(crate) fn of(failure: Transient) -> Option<Self> {
+        let status = match failure.kind {
+            TransientKind::RateLimited => StatusCode::TOO_MANY_REQUESTS,
+            TransientKind::Busy => StatusCode::SERVICE_UNAVAILABLE,
+            TransientKind::Failed | TransientKind::Closed => return None,
+        };
+        Some(Self {
+            status,
+            seconds: failure.pause.unwrap_or_default().as_secs().max(1),
+        })
+    }
+
+    /// Sets the status and the header of an error response.
+    pub fn apply(self, response: &mut axum::response::Response) {
+        *response.status_mut() = self.status;
+        response
+            .headers_mut()
+            .insert(http::header::RETRY_AFTER, self.seconds.into());
+    }
+}
+
 impl UpstreamError {
+    /// Returns the upstream's request to come back later.
+    pub fn backpressure(&self) -> Option<Backpressure> {
+        match self {
+            Self::Unavailable { backpressure, .. } => *backpressure,
+            _ => None,
+        }
+    }
+
     /// Returns whether the disk is full.
     pub fn is_full(&self) -> bool {
         matches!(self, Self::Other(Failure::Full, _))

@@ -1,10 +1,12 @@
 //! One read through a remote: revalidation, and stale content while the upstream is down.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use http::StatusCode;
 use platform_db::sql;
 use platform_outbound::HttpResponse;
+use platform_outbound::RetryPolicy;
 use runtime::Timestamp;
 use tokio::time::timeout;
 use url::Url;
@@ -18,6 +20,9 @@ use crate::{Cached, Fetch, Freshness, Remote, UpstreamError, Upstreams};
 /// An entry, and the `result` label of the metric.
 type Labelled = Result<(Option<Cached>, &'static str), UpstreamError>;
 
+/// The cause for not sending a request.
+pub(crate) const JUST_FAILED: &str = "a request to it has just failed";
+
 /// One read through a remote.
 #[derive(Clone)]
 pub(crate) struct Read {
@@ -26,6 +31,7 @@ pub(crate) struct Read {
     pub(crate) fetch: Fetch,
     pub(crate) url: Url,
     pub(crate) key: String,
+    pub(crate) retries: RetryPolicy,
 }
 
 /// The meaning of an upstream's response.
@@ -48,7 +54,13 @@ impl Read {
             fetch: fetch.clone(),
             url,
             key,
+            retries: RetryPolicy::INTERACTIVE,
         })
+    }
+
+    /// Returns the id of its entry.
+    pub(crate) fn id(&self) -> String {
+        self.remote.scope.entry_id(&self.key)
     }
 
     pub(crate) fn now(&self) -> Timestamp {
@@ -80,50 +92,76 @@ impl Read {
             }
     }
 
+    /// Returns the upstream's last response, however old: an entry, an absence, or neither.
+    pub(crate) async fn stored(&self) -> Result<Found, UpstreamError> {
+        let entry = self.upstreams.cached(&self.remote.scope, &self.key).await?;
+        let was_absent = entry.is_none() && self.was_absent().await?;
+        Ok(Found {
+            was_absent,
+            ..Found::current(entry.filter(|it| self.fetch.accepts(it)))
+        })
+    }
+
     /// Returns the result and the `result` label of the metric.
     pub(crate) async fn run(&self, waiters: &Waiters) -> (Found, &'static str) {
-        let (upstreams, remote) = (&self.upstreams, &self.remote);
-        let cached = match upstreams.cached(&remote.scope, &self.key).await {
-            Ok(cached) => cached.filter(|entry| self.fetch.accepts(entry)),
-            Err(error) => return (Found::failed(None, error), "failed"),
+        let mut stored = match self.stored().await {
+            Ok(stored) => stored,
+            Err(error) => return (Found::current(None).after(error), "failed"),
         };
-        if let Some(entry) = &cached {
+        let error = match Box::pin(self.refresh(&mut stored, waiters)).await {
+            Ok((entry, result)) => return (Found::current(entry), result),
+            Err(error) => error,
+        };
+        let result = match stored.is_known() {
+            _ if error.is_full() => "relayed",
+            true => "stale",
+            false => "failed",
+        };
+        (stored.after(error), result)
+    }
+
+    async fn refresh(&self, stored: &mut Found, waiters: &Waiters) -> Labelled {
+        let (upstreams, remote, mut patience) = (&self.upstreams, &self.remote, None);
+        if let Some(entry) = &stored.entry {
             self.note_source(entry, waiters.mode).await;
             if self.is_fresh(entry, waiters.mode) {
-                return (Found::current(cached), "hit");
+                return Ok((stored.entry.take(), "hit"));
             }
-            if upstreams
-                .failing
-                .get(&remote.id)
-                .is_some_and(|until| self.now() < until)
-            {
-                let failure = remote.failed("a request to it has just failed");
-                return (Found::failed(cached, failure), "stale");
-            }
+        } else if let Some(entry) = self.find_by_digest().await? {
+            let _pending = self.respond_early(&entry, waiters);
+            self.share(&entry).await;
+            return Ok((Some(entry), "hit"));
         }
-        let layer = match self.url.scheme() {
-            "oci" => match Box::pin(self.artifact_layer()).await {
-                Ok(None) => return (Found::current(cached), "missing"),
-                Ok(layer) => layer,
-                Err(error) => return (Found::failed(cached, error), "failed"),
-            },
-            _ => None,
-        };
-        let (read, mut attempt) = (layer.as_ref().unwrap_or(self), Attempt::default());
-        let mut outcome = Box::pin(read.download(cached.as_ref(), waiters, &mut attempt)).await;
+        let mut read = self.clone();
+        if stored.is_known() {
+            patience = Some(
+                upstreams
+                    .begin_revalidation(remote)
+                    .ok_or_else(|| remote.failed(JUST_FAILED))?,
+            );
+            read.retries = RetryPolicy::BRIEF;
+        }
+        if self.url.scheme() == "oci" {
+            let Some(layer) = Box::pin(self.artifact_layer()).await? else {
+                return Ok((stored.entry.take(), "missing"));
+            };
+            read = layer;
+        }
+        let mut attempt = Attempt::default();
+        let mut outcome = Box::pin(read.download(stored, patience, waiters, &mut attempt)).await;
         if outcome.is_err() && attempt.is_worth_repeating {
-            outcome = Box::pin(read.download(cached.as_ref(), waiters, &mut attempt)).await;
+            outcome = Box::pin(read.download(stored, None, waiters, &mut attempt)).await;
         }
-        match outcome {
-            Ok((entry, result)) => (Found::current(entry), result),
-            Err(error) if error.is_full() => (Found::failed(cached, error), "relayed"),
-            Err(error) if cached.is_some() => {
-                tracing::warn!(%error, "revalidation failed, serving cached content");
-                self.pause_revalidation();
-                (Found::failed(cached, error), "stale")
+        if let Err(error @ UpstreamError::Unavailable { .. }) = &outcome
+            && stored.is_known()
+        {
+            tracing::warn!(%error, "revalidation failed, serving the stored response");
+            match stored.was_absent {
+                true => upstreams.note_failed_check(remote),
+                false => upstreams.note_failure(remote),
             }
-            Err(error) => (Found::failed(None, error), "failed"),
         }
+        outcome
     }
 
     /// On a remote frontend, gives the waiters an entry whose row is about to be written.
@@ -138,20 +176,28 @@ impl Read {
         Some(pending)
     }
 
-    fn pause_revalidation(&self) {
-        let until = self.now().plus(FAILURE_PAUSE);
-        self.upstreams.failing.insert(self.remote.id, until);
-    }
-
     async fn download(
         &self,
-        cached: Option<&Cached>,
+        stored: &mut Found,
+        patience: Option<Duration>,
         waiters: &Waiters,
         attempt: &mut Attempt,
     ) -> Labelled {
-        let response = match (self.ask_or_serve_stale(cached, waiters).await?, cached) {
+        let response = match (
+            self.ask_or_serve_stale(stored, patience, waiters).await?,
+            &stored.entry,
+        ) {
             (Answer::Content(response), _) => response,
-            (_, None) => return Ok((None, "missing")),
+            (_, None) if stored.was_absent => return Ok((None, "missing")),
+            (_, None) => {
+                if self.upstreams.registry.state.reads.is_remote() {
+                    waiters
+                        .state
+                        .send_modify(|it| it.found = Some(Found::current(None)));
+                }
+                self.record_absence().await;
+                return Ok((None, "missing"));
+            }
             (Answer::Unchanged, Some(entry)) => return self.confirm(entry, None, waiters).await,
             (Answer::Missing, Some(entry)) => {
                 return self
@@ -159,28 +205,43 @@ impl Read {
                     .await;
             }
         };
-        let entry = Box::pin(self.receive(*response, cached, waiters, attempt)).await?;
+        // The content exists now, even if its download fails. A maintenance page proves nothing.
+        if !crate::denial::has_type(&response, "text/html")
+            && std::mem::take(&mut stored.was_absent)
+        {
+            waiters.state.send_modify(|it| it.found = None);
+            self.forget_absence().await?;
+        }
+        let entry =
+            Box::pin(self.receive(*response, stored.entry.as_ref(), waiters, attempt)).await?;
         Ok((Some(entry), "fetched"))
     }
 
-    /// Asks the upstream. If it is slow to respond, the waiters get the cached copy meanwhile.
+    /// Asks the upstream. If that takes longer than `patience`, the waiters get the stored response meanwhile.
     async fn ask_or_serve_stale(
         &self,
-        cached: Option<&Cached>,
+        stored: &Found,
+        patience: Option<Duration>,
         waiters: &Waiters,
     ) -> Result<Answer, UpstreamError> {
+        let (cached, start) = (stored.entry.as_ref(), tokio::time::Instant::now());
         let mut asking = Box::pin(self.ask(cached.is_some_and(|it| it.removed.is_none()), cached));
-        if cached.is_some() {
-            let limit = self.upstreams.http.timeout();
-            if let Ok(answer) = timeout(limit, &mut asking).await {
-                return answer;
+        let Some(patience) = patience else {
+            return asking.await;
+        };
+        let answer = match timeout(patience, &mut asking).await {
+            Ok(answer) => answer?,
+            Err(_) => {
+                self.upstreams.note_failure(&self.remote);
+                let stale = stored
+                    .clone()
+                    .after(self.remote.failed("it is slow to respond"));
+                waiters.state.send_modify(|it| it.found = Some(stale));
+                asking.await?
             }
-            self.pause_revalidation();
-            let failure = self.remote.failed(format!("no response within {limit:?}"));
-            let stale = Found::failed(cached.cloned(), failure);
-            waiters.state.send_modify(|it| it.found = Some(stale));
-        }
-        asking.await
+        };
+        self.upstreams.note_response(&self.remote, start.elapsed());
+        Ok(answer)
     }
 
     /// Asks the upstream. A denial of content that it `has_served` is always a failure.

@@ -8,10 +8,11 @@ use domain::Viewer;
 use domain::accounts::Owner;
 use domain::quotas::{QuotaError, QuotaKind};
 use platform_blobs::limits::SPOOL_MEMORY_BYTES;
-use platform_blobs::{ChunkWriter, Expected, Spool};
+use platform_blobs::{ChunkWriter, Expected, Reference, Spool};
 use platform_resources::{DiskFull, Purpose};
 use tokio::sync::watch;
 
+use crate::cache::REFERENCE_KIND;
 use crate::fetch::Read;
 use crate::flight::{Mode, cancelled};
 use crate::limits::{BUFFERED_BYTES, EVICTED_BYTES};
@@ -200,8 +201,14 @@ impl<'a> Fill<'a> {
         }
         let staged = forge.blobs.stage(&content).await?;
         let source_url = (is_file && offset >= EVICTED_BYTES).then(|| read.url.as_str());
-        read.upstreams
-            .store(&read.remote.scope, &read.key, &staged, entry, source_url)
-            .await
+        let mut batch =
+            read.upstreams
+                .entry_batch(&read.remote.scope, &read.key, entry, source_url);
+        batch.extend(read.record_statement());
+        forge
+            .blobs
+            .commit(&staged, &Reference::new(REFERENCE_KIND, read.id()), batch)
+            .await?;
+        Ok(())
     }
 }

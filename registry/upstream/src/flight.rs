@@ -25,11 +25,13 @@ pub(crate) enum Mode {
     Force(Timestamp),
 }
 
-/// The result of a read. With both an entry and a failure, the entry is stale.
+/// The result of a read. With a failure, the entry or the absence is stale.
 #[derive(Clone, Debug)]
 pub(crate) struct Found {
     pub(crate) entry: Option<Cached>,
     pub(crate) failure: Option<UpstreamError>,
+    /// Whether the upstream's last response was "not found".
+    pub(crate) was_absent: bool,
 }
 
 impl Found {
@@ -37,24 +39,40 @@ impl Found {
         Self {
             entry,
             failure: None,
+            was_absent: false,
         }
     }
 
-    pub(crate) fn failed(entry: Option<Cached>, failure: UpstreamError) -> Self {
+    /// Turns a stored response into the result of a failed read.
+    pub(crate) fn after(self, failure: UpstreamError) -> Self {
         Self {
-            entry,
             failure: Some(failure),
+            ..self
         }
     }
 
-    fn outcome(self, fetch: &Fetch) -> Outcome {
-        let entry = self
-            .entry
-            .filter(|it| fetch.keeps_removed || it.removed.is_none());
-        match (entry, self.failure) {
-            (None, Some(failure)) => Err(failure),
-            (entry, _) => Ok(entry),
+    pub(crate) fn is_known(&self) -> bool {
+        self.entry.is_some() || self.was_absent
+    }
+
+    fn content(&self, fetch: &Fetch) -> Option<&Cached> {
+        self.entry
+            .as_ref()
+            .filter(|it| fetch.keeps_removed || it.removed.is_none())
+    }
+
+    fn outcome(self, upstreams: &Upstreams, remote: &Remote, fetch: &Fetch) -> Outcome {
+        if self.content(fetch).is_some() {
+            return Ok(self.entry);
         }
+        match (self.is_known(), self.failure) {
+            (true, Some(failure @ UpstreamError::Unavailable { .. })) => {
+                upstreams.note_replay(remote, failure)
+            }
+            (_, Some(failure)) => return Err(failure),
+            (_, None) => {}
+        }
+        Ok(None)
     }
 }
 
@@ -104,7 +122,10 @@ impl Upstreams {
     #[boxed::future]
     pub async fn fetch(self: &Arc<Self>, remote: &Remote, fetch: &Fetch) -> Outcome {
         let state = self.follow(remote, fetch, Mode::Whole).await?;
-        state.found.ok_or_else(cancelled)?.outcome(fetch)
+        state
+            .found
+            .ok_or_else(cancelled)?
+            .outcome(self, remote, fetch)
     }
 
     /// Like [`fetch`](Self::fetch), but asks the upstream unless that was done after `since`. This is
@@ -117,7 +138,10 @@ impl Upstreams {
         since: Timestamp,
     ) -> Outcome {
         let state = self.follow(remote, fetch, Mode::Force(since)).await?;
-        state.found.ok_or_else(cancelled)?.outcome(fetch)
+        state
+            .found
+            .ok_or_else(cancelled)?
+            .outcome(self, remote, fetch)
     }
 
     /// Like [`fetch`](Self::fetch), but returns as soon as a large or slow file begins to arrive.
@@ -133,7 +157,7 @@ impl Upstreams {
             state.arriving.is_some() && it.failure.as_ref().is_some_and(UpstreamError::is_full)
         };
         Ok(match state.found.filter(|it| !is_relayed(it)) {
-            Some(found) => found.outcome(fetch)?.map(Content::Cached),
+            Some(found) => found.outcome(self, remote, fetch)?.map(Content::Cached),
             None => Some(Content::Arriving(state.arriving.ok_or_else(cancelled)?)),
         })
     }
@@ -149,7 +173,7 @@ impl Upstreams {
     #[boxed::future]
     pub async fn is_cached(&self, remote: &Remote, fetch: &Fetch) -> Result<bool, UpstreamError> {
         let found = Found::current(self.peek(remote, fetch).await?);
-        Ok(found.outcome(fetch)?.is_some())
+        Ok(found.content(fetch).is_some())
     }
 
     /// Waits until a read has something for a caller in this mode.
@@ -163,6 +187,10 @@ impl Upstreams {
             arriving: None,
             found: Some(found),
         };
+        if let Some(failure) = remote.earlier_failure().filter(|_| !fetch.has_checksum()) {
+            let stored = Read::new(self, remote, fetch)?.stored().await?;
+            return Ok(ended(stored.after(failure)));
+        }
         let id = remote.scope.entry_id(&fetch.locate(remote)?.1);
         let recent = self.recent.get(&id);
         let recent = recent.filter(|it| it.entry.as_ref().is_none_or(|entry| fetch.accepts(entry)));
@@ -190,11 +218,12 @@ impl Upstreams {
         let mut flight = match joined {
             Ok(flight) => flight,
             Err(overloaded) => {
-                let cached = self.peek(remote, fetch).await?;
-                return Ok(ended(Found::failed(
-                    cached.filter(|it| fetch.accepts(it)),
-                    overloaded,
-                )));
+                return Ok(ended(
+                    Read::new(self, remote, fetch)?
+                        .stored()
+                        .await?
+                        .after(overloaded),
+                ));
             }
         };
         let is_ready =
@@ -227,10 +256,13 @@ impl Upstreams {
                 }
                 Ok(Some(Found::current(Some(entry))))
             }
-            None if is_offline => Ok(Some(Found::failed(
-                None,
-                read.remote.failed("this server is read-only"),
-            ))),
+            None if is_offline => Ok(Some(match read.find_by_digest().await? {
+                Some(entry) => Found::current(Some(entry)),
+                None => read
+                    .stored()
+                    .await?
+                    .after(read.remote.failed("this server is read-only")),
+            })),
             None => {
                 scope::require_exact().await;
                 Ok(None)

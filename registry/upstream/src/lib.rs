@@ -5,6 +5,9 @@
 //! stores both and fills the cache. It knows no protocol but the authentication and revalidation of
 //! container registries.
 
+mod absence;
+mod access;
+mod addresses;
 mod arriving;
 mod artifact;
 mod cache;
@@ -18,6 +21,7 @@ mod evict;
 mod fetch;
 mod fill;
 mod flight;
+mod health;
 mod limits;
 mod metrics;
 mod model;
@@ -32,6 +36,7 @@ mod relay;
 mod request;
 mod schema;
 mod send;
+mod shared;
 mod store;
 mod transfer;
 mod versions;
@@ -44,11 +49,12 @@ use registry_core::Registry;
 use runtime::Timestamp;
 use tokio::sync::Semaphore;
 
+pub use addresses::AddressAlias;
 pub use arriving::{Arriving, Content};
 pub use cache::{CacheScope, Cached};
 pub use curation::{CachedVersion, Denials, DeniedVersion};
 pub use docker::{bearer_parameters, parse_realm};
-pub use error::UpstreamError;
+pub use error::{Backpressure, UpstreamError};
 pub use model::{
     NamedRegistry, RegistryId, Remote, RemoteSettings, RemovedVersions, Settings, VirtualSettings,
 };
@@ -56,7 +62,7 @@ pub use module::UpstreamModule;
 pub use policy::Policy;
 pub use request::{Fetch, Freshness};
 pub use store::Definition;
-pub use versions::{ListedFile, REMOVED_HEADER, Tracking};
+pub use versions::{ListedFile, REMOVED_HEADER, Tracking, VersionRecord};
 
 /// The remote and virtual registries of one frontend.
 #[derive(Debug, boxed::ThreadSafe)]
@@ -69,13 +75,20 @@ pub struct Upstreams {
     /// The time until which an entry's revalidation cannot be forced again.
     forced: quick_cache::sync::Cache<String, Timestamp>,
     /// The end of each pause that an upstream has demanded, with the status that it sent.
-    paused: quick_cache::sync::Cache<String, (Timestamp, http::StatusCode)>,
+    paused: quick_cache::sync::Cache<
+        String,
+        (
+            Timestamp,
+            http::StatusCode,
+            platform_outbound::TransientKind,
+        ),
+    >,
     /// The time until which a host whose last request failed gets fewer and shorter attempts.
     down: quick_cache::sync::Cache<String, Timestamp>,
     /// Permits for responses that follow a running download.
     followers: Arc<Semaphore>,
-    /// The time until which a remote that failed is not asked about cached content.
-    failing: quick_cache::sync::Cache<RegistryId, Timestamp>,
+    /// The state of each upstream, by its remote and that remote's last change.
+    health: quick_cache::sync::Cache<(RegistryId, Timestamp), health::Health>,
     /// The time until which a remote that was refused access counts as private.
     refusing: quick_cache::sync::Cache<RegistryId, Timestamp>,
     flights: Mutex<HashMap<String, flight::Flight>>,
@@ -99,7 +112,7 @@ impl Upstreams {
             registry: Arc::clone(registry),
             http,
             recent: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
-            failing: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
+            health: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             forced: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
             paused: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             down: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),

@@ -35,7 +35,13 @@ pub(crate) const RECENT_PERIOD: Duration = Duration::from_secs(60);
 /// The number of failing remotes that a frontend remembers.
 pub(crate) const FAILING_REMOTES: usize = 1000;
 
-/// How long cached content is served without revalidation after its upstream failed.
+/// The least time between two revalidations at an upstream that fails.
+pub(crate) const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The most "not found" responses that are kept for one remote.
+pub(crate) const MAX_ABSENCES: u64 = 500_000;
+
+/// How long after a failure no client waits for a revalidation.
 pub(crate) const FAILURE_PAUSE: Duration = Duration::from_secs(30);
 
 /// How often expired cache entries are removed.
@@ -94,16 +100,6 @@ pub(crate) const MAX_TIMEOUT_SECONDS: u32 = 3600;
 
 /// The most redirects of one request.
 pub(crate) const MAX_REDIRECTS: u32 = 10;
-
-/// The longest wait before each retry.
-pub(crate) const RETRY_DELAYS: [Duration; 3] = [
-    Duration::from_millis(50),
-    Duration::from_millis(200),
-    Duration::from_millis(800),
-];
-
-/// The longest time that one request waits for `Retry-After`. pip gives up after 15 seconds.
-pub(crate) const MAX_RETRY_WAIT: Duration = Duration::from_secs(12);
 
 /// The longest pause that an upstream can demand.
 pub(crate) const MAX_RETRY_AFTER: Duration = Duration::from_secs(5 * 60);

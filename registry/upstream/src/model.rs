@@ -7,8 +7,10 @@ use platform_db::{id_type, text_enum};
 use registry_core::Visibility;
 use runtime::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize};
+use storage_node_api::DedupDomain;
 use url::Url;
 
+use crate::absence::Replay;
 use crate::{CacheScope, UpstreamError};
 
 id_type! {
@@ -173,6 +175,9 @@ pub struct Remote {
     pub(crate) needs_all_checksums: bool,
     /// Whether its indexes are gzip files without an extension.
     pub(crate) has_gzip_indexes: bool,
+    /// Its position among the remotes of the request, which share `replay`.
+    pub(crate) position: usize,
+    pub(crate) replay: Replay,
 }
 
 impl Remote {
@@ -188,6 +193,48 @@ impl Remote {
         UpstreamError::Unavailable {
             remote: self.name.clone(),
             cause: cause.to_string(),
+            backpressure: None,
+        }
+    }
+
+    /// Returns the error for a status that the upstream kept sending.
+    pub(crate) fn busy(
+        &self,
+        status: http::StatusCode,
+        failure: platform_outbound::Transient,
+    ) -> UpstreamError {
+        let advice = failure
+            .pause
+            .map(|it| format!("; try again in {} seconds", it.as_secs().max(1)));
+        UpstreamError::Unavailable {
+            remote: self.name.clone(),
+            cause: format!("it responded with {status}{}", advice.unwrap_or_default()),
+            backpressure: crate::Backpressure::of(failure),
+        }
+    }
+
+    /// Describes a registry that is only read, without a cache or credentials.
+    pub fn detached(url: String, domain: DedupDomain) -> Self {
+        Self {
+            id: RegistryId(0),
+            owner: String::new(),
+            name: String::new(),
+            updated: Timestamp(0),
+            settings: RemoteSettings {
+                url,
+                ..RemoteSettings::default()
+            },
+            scope: CacheScope {
+                id: 0,
+                charged_to: None,
+                domain,
+                keep: Duration::ZERO,
+            },
+            is_container: false,
+            needs_all_checksums: false,
+            has_gzip_indexes: false,
+            position: 0,
+            replay: Replay::default(),
         }
     }
 

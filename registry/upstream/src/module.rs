@@ -31,6 +31,7 @@ const REGISTRIES: OwnedData = OwnedData {
     delete: &[
         "DELETE FROM registry_denied_versions \
          WHERE scope IN (SELECT id FROM registry_registries WHERE owner_id = $1)",
+        "DELETE FROM registry_address_aliases WHERE owner_id = $1",
         "DELETE FROM registry_registries WHERE owner_id = $1",
     ],
 };

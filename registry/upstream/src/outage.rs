@@ -49,7 +49,8 @@ impl Upstreams {
     }
 
     /// Whether a remote has served a file of a package, or of one of its versions.
-    pub(crate) async fn has_served(
+    #[boxed::future]
+    pub async fn has_served(
         &self,
         remote: &Remote,
         name: &str,

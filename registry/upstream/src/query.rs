@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderValue, Method, header};
+use platform_outbound::RetryPolicy;
 
 use crate::fetch::Read;
 use crate::{Fetch, Remote, UpstreamError, Upstreams};
@@ -26,6 +27,9 @@ impl Upstreams {
         location: &str,
         content: Option<(&'static str, Bytes)>,
     ) -> Result<Option<Bytes>, UpstreamError> {
+        if self.is_failing(remote) {
+            return Err(remote.failed(crate::fetch::JUST_FAILED));
+        }
         let fetch = Fetch::index(location).accept("application/json");
         let read = Read::new(self, remote, &fetch)?;
         let mut request = read.request(None).await?;
@@ -35,7 +39,10 @@ impl Upstreams {
             let content_type = HeaderValue::from_static(content_type);
             request.headers.insert(header::CONTENT_TYPE, content_type);
         }
-        let response = self.http.send(request).await;
+        let response = self
+            .http
+            .send_with_retries(request, RetryPolicy::BRIEF, &self.registry.state.runtime)
+            .await;
         let response = response.map_err(|error| remote.failed(error))?;
         match response.status().as_u16() {
             200 => {

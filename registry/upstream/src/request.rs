@@ -33,6 +33,8 @@ pub struct Fetch {
     pub hides_missing: bool,
     /// Whether cached content is returned although the upstream has removed it.
     pub keeps_removed: bool,
+    /// The version that the content belongs to, which is stored together with it.
+    pub record: Option<std::sync::Arc<crate::VersionRecord>>,
 }
 
 impl Fetch {
@@ -47,6 +49,7 @@ impl Fetch {
             key: String::new(),
             hides_missing: false,
             keeps_removed: false,
+            record: None,
         }
     }
 

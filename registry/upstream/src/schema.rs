@@ -9,6 +9,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("versions", VERSIONS),
         ("removed", REMOVED),
         ("eviction", EVICTION),
+        ("absences, digests and address aliases", ABSENCES),
     ],
 };
 
@@ -96,4 +97,27 @@ const EVICTION: &str = "
 ALTER TABLE registry_cache ADD COLUMN source_url TEXT;
 ALTER TABLE registry_cache ADD COLUMN last_used BIGINT;
 CREATE INDEX registry_cache_used ON registry_cache (last_used, id)
+";
+
+/// An absence has the id that the content's entry would have. An alias without a `registry_name` stands for its owner's
+/// own packages, below `path`.
+const ABSENCES: &str = "
+CREATE TABLE registry_absences (
+    id TEXT NOT NULL PRIMARY KEY,
+    scope BIGINT NOT NULL,
+    created BIGINT NOT NULL,
+    expires BIGINT NOT NULL
+);
+CREATE INDEX registry_absences_scope ON registry_absences (scope, created);
+CREATE INDEX registry_absences_expires ON registry_absences (expires);
+CREATE INDEX registry_cache_sha256 ON registry_cache (owner_id, sha256, size);
+CREATE INDEX registry_cache_sha512 ON registry_cache (owner_id, sha512);
+CREATE TABLE registry_address_aliases (
+    name TEXT NOT NULL PRIMARY KEY,
+    owner_id BIGINT NOT NULL,
+    type TEXT NOT NULL,
+    registry_name TEXT NOT NULL,
+    path TEXT NOT NULL
+);
+CREATE INDEX registry_address_aliases_owner ON registry_address_aliases (owner_id)
 ";

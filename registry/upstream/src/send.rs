@@ -9,14 +9,14 @@ use base64::engine::general_purpose::STANDARD;
 use headers::{Date, Header, HeaderMapExt, IfModifiedSince};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use platform_db::sql;
-use platform_outbound::{HttpError, HttpRequest, HttpResponse};
+use platform_outbound::{HttpRequest, HttpResponse, Retries, RetryPolicy, Transient};
 use runtime::Timestamp;
 use tokio::time::{sleep, timeout};
 
 use crate::fetch::Read;
 use crate::limits::{
     DEFAULT_IDLE_TIMEOUT, DEFAULT_RESPONSE_TIMEOUT, DOWNLOAD_TIMEOUT, FAILURE_PAUSE, MAX_REDIRECTS,
-    MAX_RETRY_AFTER, MAX_RETRY_WAIT, RETRY_DELAYS,
+    MAX_RETRY_AFTER,
 };
 use crate::store::SECRET_KIND;
 use crate::{Cached, Remote, UpstreamError, Upstreams, ecr};
@@ -141,38 +141,45 @@ impl Read {
     pub(crate) async fn send(&self, request: HttpRequest) -> Result<HttpResponse, UpstreamError> {
         let (upstreams, remote) = (&self.upstreams, &self.remote);
         let (host, resource) = self.pause_keys(&request);
-        let mut patience = self.wait_for_pauses([&host, &resource]).await?;
-        let mut limit = self.response_timeout();
-        let mut delays = &RETRY_DELAYS[..];
         // During an outage, a build must not wait in full for each thing that the cache lacks.
         let is_down = || upstreams.down.get(&host) > Some(self.now());
-        if is_down() {
-            (limit, delays) = (limit.min(upstreams.http.timeout()), &delays[..1]);
+        let (limit, mut retries) = match is_down() {
+            true => (
+                self.response_timeout().min(upstreams.http.timeout()),
+                Retries::new(RetryPolicy::BRIEF),
+            ),
+            false => (self.response_timeout(), Retries::new(self.retries)),
+        };
+        let pauses = [&host, &resource]
+            .into_iter()
+            .filter_map(|key| upstreams.paused.get(key));
+        if let Some((until, status, kind)) =
+            pauses.max_by_key(|it| it.0).filter(|it| it.0 > self.now())
+        {
+            let failure = Transient {
+                kind,
+                pause: Some(until.since(self.now())),
+            };
+            if !Retries::new(self.retries)
+                .wait(failure, &upstreams.registry.state.runtime)
+                .await
+            {
+                return Err(remote.busy(status, failure));
+            }
         }
-        let mut delays = delays.iter();
-        let failed = loop {
+        let error = loop {
             let Ok(sent) = timeout(limit, upstreams.http.send(request.clone())).await else {
-                break Err(remote.failed(format!(
+                break remote.failed(format!(
                     "no response within {limit:?}; see the remote's response_timeout_seconds"
-                )));
+                ));
             };
-            let told = match &sent {
-                Ok(response) if is_temporary(response.status()) => {
-                    retry_after(response.status(), response.headers(), self.now())
-                        .zip(Some(response.status()))
-                }
-                // Nothing listens, which a second is unlikely to change.
-                Err(HttpError::Transport(cause)) if cause.contains("Connection refused") => {
-                    delays.next_back();
-                    None
-                }
-                Err(HttpError::Transport(_)) => None,
-                _ => {
-                    upstreams.down.remove(&host);
-                    return sent.map_err(|error| remote.failed(error));
-                }
+            let Some(mut failure) = Transient::of(&sent, self.now()) else {
+                upstreams.down.remove(&host);
+                return sent.map_err(|error| remote.failed(error));
             };
-            if let Some((pause, status)) = told {
+            let status = sent.map(|it| it.status());
+            failure.pause = failure.pause.map(|it| it.min(MAX_RETRY_AFTER));
+            if let (Some(pause), &Ok(status)) = (failure.pause, &status) {
                 let key = if status == StatusCode::TOO_MANY_REQUESTS {
                     &host
                 } else {
@@ -180,29 +187,32 @@ impl Read {
                 };
                 upstreams
                     .paused
-                    .insert(key.clone(), (self.now().plus(pause), status));
+                    .insert(key.clone(), (self.now().plus(pause), status, failure.kind));
             }
-            let Some(delay) = delays.next() else {
-                break sent.map_err(|error| remote.failed(error));
-            };
-            drop(sent);
-            if let Some((pause, status)) = told {
-                self.wait_as_told(pause, status, &mut patience).await?;
+            if !self.back_off(&mut retries, failure).await {
+                if status == Ok(StatusCode::FORBIDDEN) {
+                    upstreams.note_refusal(remote);
+                }
+                break status.map_or_else(
+                    |error| remote.failed(error),
+                    |status| remote.busy(status, failure),
+                );
             }
-            self.back_off(*delay).await;
         };
         // Not extended, so that a host that is only slow gets its full time limit again.
-        if !is_down() {
+        if !is_down() && self.retries != RetryPolicy::BRIEF {
             upstreams.down.insert(host, self.now().plus(FAILURE_PAUSE));
         }
-        failed
+        Err(error)
     }
 
-    /// Waits between half and all of `delay`, so that requests that failed together do not return together.
-    pub(crate) async fn back_off(&self, delay: Duration) {
-        self.upstreams.metrics.retries.inc();
-        let percent = 50 + self.upstreams.registry.state.runtime.random.below(50);
-        sleep(delay * percent as u32 / 100).await;
+    /// Waits before another attempt, or returns false if there is to be none.
+    pub(crate) async fn back_off(&self, retries: &mut Retries, failure: Transient) -> bool {
+        let is_repeated = retries
+            .wait(failure, &self.upstreams.registry.state.runtime)
+            .await;
+        self.upstreams.metrics.retries.inc_by(is_repeated.into());
+        is_repeated
     }
 
     /// Returns the keys of the requests that a rate limit covers, and of this request alone. Docker Hub
@@ -219,84 +229,5 @@ impl Read {
         );
         let resource = remote.scope.entry_id(&format!("{host} {}", url.path()));
         (host, resource)
-    }
-
-    /// Waits for the pauses that earlier responses demanded. Returns the time that is left for more.
-    async fn wait_for_pauses(&self, keys: [&String; 2]) -> Result<Duration, UpstreamError> {
-        let mut patience = MAX_RETRY_WAIT;
-        let [first, second] = keys.map(|key| self.upstreams.paused.get(key));
-        if let Some((until, status)) = first.max(second) {
-            self.wait_as_told(until.since(self.now()), status, &mut patience)
-                .await?;
-        }
-        Ok(patience)
-    }
-
-    /// Waits for a pause that the upstream demands, or fails if clients would not wait that long.
-    async fn wait_as_told(
-        &self,
-        pause: Duration,
-        status: StatusCode,
-        patience: &mut Duration,
-    ) -> Result<(), UpstreamError> {
-        *patience = patience.checked_sub(pause).ok_or_else(|| {
-            let seconds = pause.as_secs().max(1);
-            self.remote.failed(format!(
-                "it responded with {status}; try again in {seconds} seconds"
-            ))
-        })?;
-        if !pause.is_zero() {
-            sleep(pause).await;
-        }
-        Ok(())
-    }
-}
-
-/// Whether a status may pass. Those from 520 are Cloudflare's for a failure of the server behind it.
-fn is_temporary(status: StatusCode) -> bool {
-    matches!(status.as_u16(), 408 | 425 | 429 | 500 | 502..=504 | 520..=524)
-}
-
-/// Returns the pause in `Retry-After`, or in a header such as `RateLimit: "api";r=0;t=55`.
-fn retry_after(status: StatusCode, headers: &HeaderMap, now: Timestamp) -> Option<Duration> {
-    let seconds = |text: &str| Duration::try_from_secs_f64(text.trim().parse().ok()?).ok();
-    let pause = match headers.get(header::RETRY_AFTER) {
-        Some(value) => seconds(value.to_str().ok()?).or_else(|| {
-            let until = SystemTime::from(Date::decode(&mut std::iter::once(value)).ok()?);
-            let now = UNIX_EPOCH + Duration::from_millis(now.millis());
-            let sent = headers.typed_get::<Date>().map_or(now, SystemTime::from);
-            until.duration_since(sent).ok()
-        }),
-        None if status == StatusCode::TOO_MANY_REQUESTS => {
-            let mut parameters = headers.get("ratelimit")?.to_str().ok()?.split([';', ',']);
-            parameters.find_map(|it| seconds(it.trim().strip_prefix("t=")?))
-        }
-        None => None,
-    };
-    pause.map(|pause| pause.min(MAX_RETRY_AFTER))
-}
-
-#[cfg(test)]
-mod tests {
-    use http::{HeaderMap, StatusCode};
-    use runtime::Timestamp;
-
-    use super::retry_after;
-
-    #[test]
-    fn a_pause_is_read_in_every_form_and_capped() {
-        for (name, value, seconds) in [
-            ("retry-after", "7", Some(7)),
-            ("retry-after", "Thu, 01 Jan 1970 00:01:00 GMT", Some(50)),
-            ("retry-after", "1700000000", Some(300)),
-            ("retry-after", "-1", None),
-            ("retry-after", "soon", None),
-            ("ratelimit", "\"api\";r=0;t=55", Some(55)),
-        ] {
-            let mut headers = HeaderMap::new();
-            headers.insert(name, value.parse().unwrap());
-            let pause = retry_after(StatusCode::TOO_MANY_REQUESTS, &headers, Timestamp(10_000));
-            assert_eq!(pause.map(|it| it.as_secs()), seconds, "{value}");
-        }
     }
 }

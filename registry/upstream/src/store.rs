@@ -90,24 +90,6 @@ impl Upstreams {
         Ok(self.registry.db.fetch_all(query.build()).await?)
     }
 
-    /// Checks that the viewer may use a registry. Its local packages have checks of their own.
-    #[boxed::future]
-    pub async fn check_read(
-        &self,
-        viewer: &Viewer,
-        named: &NamedRegistry,
-    ) -> Result<(), RegistryError> {
-        let key = PackageKey {
-            owner: named.owner.clone(),
-            package_type: named.package_type.clone(),
-            name: String::new(),
-        };
-        (self
-            .registry
-            .check_read(viewer, key, (named.owner_id, named.visibility)))
-        .await
-    }
-
     /// Returns the remote with an id.
     pub(crate) async fn remote(&self, id: i64) -> Result<Option<Remote>, UpstreamError> {
         match self
@@ -125,6 +107,13 @@ impl Upstreams {
     #[boxed::future]
     pub async fn remotes(&self, named: &NamedRegistry) -> Result<Vec<Remote>, UpstreamError> {
         self.registry.state.require_resident(&named.owner).await?;
+        Ok(self.members(named).await?)
+    }
+
+    pub(crate) async fn members(
+        &self,
+        named: &NamedRegistry,
+    ) -> Result<Vec<Remote>, platform_db::DbError> {
         let members = match &named.settings {
             Settings::Remote(_) => vec![named.clone()],
             Settings::Virtual(settings) if settings.remotes.is_empty() => Vec::new(),
@@ -136,9 +125,12 @@ impl Upstreams {
                 found
             }
         };
-        let remote = |member: NamedRegistry| match member.settings {
+        let replay = crate::absence::Replay::default();
+        let remote = |(position, member): (usize, NamedRegistry)| match member.settings {
             Settings::Remote(settings) => Some(Remote {
                 id: member.id,
+                position,
+                replay: replay.clone(),
                 name: member.name,
                 updated: member.updated,
                 is_container: member.package_type == "container",
@@ -155,7 +147,7 @@ impl Upstreams {
             }),
             Settings::Virtual(_) => None,
         };
-        Ok(members.into_iter().filter_map(remote).collect())
+        Ok(members.into_iter().enumerate().filter_map(remote).collect())
     }
 
     /// Creates a registry, or replaces the definition of `existing`, whose name, type and kind stay.
@@ -344,6 +336,11 @@ impl Upstreams {
             )),
             sql!("DELETE FROM registry_registries WHERE id = $1", found.id),
             delete_password(found.id),
+            sql!(
+                "DELETE FROM registry_address_aliases WHERE owner_id = $1 AND registry_name = $2",
+                found.owner_id,
+                found.name
+            ),
             sql!(
                 "DELETE FROM registry_denied_versions WHERE scope = $1",
                 found.id

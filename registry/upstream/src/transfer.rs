@@ -5,12 +5,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use headers::{ContentLength, ContentRange, HeaderMapExt};
 use http::{HeaderMap, HeaderValue, StatusCode, header};
-use platform_outbound::{HttpError, HttpResponse};
+use platform_outbound::{HttpError, HttpResponse, Retries, RetryPolicy, Transient};
 use tokio::time::timeout;
 
 use crate::UpstreamError;
 use crate::fetch::Read;
-use crate::limits::{MAX_RESUMES, RETRY_DELAYS};
+use crate::limits::MAX_RESUMES;
 
 /// A body that may arrive in several responses. It never joins parts of two versions unnoticed.
 pub(crate) struct Transfer<'a> {
@@ -28,8 +28,8 @@ pub(crate) struct Transfer<'a> {
     /// The checksum of the bytes that arrived again after a restart.
     repeated: crc32fast::Hasher,
     resumes: usize,
-    /// The waits before each attempt to get the next byte.
-    delays: &'static [Duration],
+    /// The policy for the attempts to get the next byte.
+    policy: RetryPolicy,
 }
 
 fn length_of(headers: &HeaderMap) -> Option<u64> {
@@ -57,10 +57,10 @@ impl<'a> Transfer<'a> {
             position: 0,
             repeated: crc32fast::Hasher::new(),
             resumes: 0,
-            delays: if has_copy {
-                &RETRY_DELAYS[..1]
+            policy: if has_copy {
+                RetryPolicy::BRIEF
             } else {
-                &RETRY_DELAYS
+                RetryPolicy::INTERACTIVE
             },
         }
     }
@@ -72,7 +72,7 @@ impl<'a> Transfer<'a> {
 
     /// Returns the next piece, or `None` at the end.
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, UpstreamError> {
-        let (read, mut delays) = (self.read, self.delays.iter());
+        let (read, mut retries) = (self.read, Retries::new(self.policy));
         let limit = read.idle_timeout();
         loop {
             let cause = match timeout(limit, self.response.chunk()).await {
@@ -90,11 +90,11 @@ impl<'a> Transfer<'a> {
                     "the download has stalled for {limit:?}; see the remote's idle_timeout_seconds"
                 ),
             };
-            let Some(delay) = delays.next().filter(|_| self.resumes < MAX_RESUMES) else {
+            if self.resumes >= MAX_RESUMES || !read.back_off(&mut retries, Transient::FAILED).await
+            {
                 return Err(read.remote.failed(cause));
-            };
+            }
             self.resumes += 1;
-            read.back_off(*delay).await;
             Box::pin(self.resume()).await?;
         }
     }

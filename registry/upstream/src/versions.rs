@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use http::{Method, StatusCode};
 use platform_db::scope;
-use platform_db::{SqlBuilder, sql};
+use platform_db::{SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use registry_core::search_text;
 use runtime::Timestamp;
@@ -14,27 +14,110 @@ use crate::fetch::Read;
 use crate::limits::{
     EXPIRY_ROWS, MAX_COORDINATE_BYTES, MAX_LISTED_FILES, RECORD_CHECK_INTERVAL, RECORD_MEMORY,
 };
-use crate::{Fetch, Remote, UpstreamError, Upstreams};
+use crate::{CacheScope, Fetch, Remote, UpstreamError, Upstreams};
 
 /// The response header that marks content which the upstream no longer has.
 pub const REMOVED_HEADER: &str = "x-removed-upstream";
 
 /// The way in which the removal of a file is noticed.
-#[derive(Clone, Copy, Debug)]
-pub enum Tracking<'a> {
+#[derive(Clone, Debug)]
+pub enum Tracking {
     /// An index lists the file.
     Index {
         /// The name of that index among the remote's.
-        listing: &'a str,
+        listing: String,
         /// The file's name; empty if the index lists only its version.
-        file: &'a str,
+        file: String,
         /// The file's part of the index, from which it is listed again.
-        document: &'a str,
+        document: String,
     },
     /// A download asks the upstream in the background, at most once a day.
     Probe,
     /// Only by the revalidation of its cache entry.
     Entry,
+}
+
+/// The tie between cached content and a package's version.
+#[derive(Clone, Debug)]
+pub struct VersionRecord {
+    /// The package.
+    pub name: String,
+    /// The version.
+    pub version: String,
+    /// The way in which its removal is noticed.
+    pub tracking: Tracking,
+}
+
+impl VersionRecord {
+    /// Creates a record with [`Tracking::Entry`].
+    pub fn new(name: &str, version: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            version: version.to_owned(),
+            tracking: Tracking::Entry,
+        }
+    }
+
+    pub(crate) fn lists_file(&self) -> bool {
+        matches!(&self.tracking, Tracking::Index { file, .. } if !file.is_empty())
+    }
+
+    fn fits(&self) -> bool {
+        self.name.len().max(self.version.len()) <= MAX_COORDINATE_BYTES
+    }
+
+    /// Returns the hash of its index, its file and its document.
+    fn listing(&self, scope: &CacheScope) -> (String, &str, &str) {
+        match &self.tracking {
+            Tracking::Index {
+                listing,
+                file,
+                document,
+            } => (scope.entry_id(listing), file, document),
+            Tracking::Probe | Tracking::Entry => (String::new(), "", ""),
+        }
+    }
+
+    /// Returns the id of its row, and a digest that changes if the upstream replaces the file.
+    fn identity(&self, scope: &CacheScope, entry: &str) -> (String, String) {
+        let (listing, _, document) = self.listing(scope);
+        (
+            scope.entry_id(&format!("{entry} {listing} {} {}", self.name, self.version)),
+            scope.entry_id(document),
+        )
+    }
+
+    fn upsert(&self, scope: &CacheScope, entry: &str, now: Timestamp) -> Statement {
+        let ((id, digest), (listing, file, document)) =
+            (self.identity(scope, entry), self.listing(scope));
+        let (name, version) = (&self.name, &self.version);
+        sql!(
+            "INSERT INTO registry_cached_files (id, scope, entry_id, name, name_key, version, version_key, \
+             listing_hash, file_path, document, digest, checked) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12) ON CONFLICT (id) DO UPDATE \
+             SET document = excluded.document, digest = excluded.digest, checked = excluded.checked",
+            id,
+            scope.id,
+            entry,
+            search_text(name),
+            name_key(name),
+            search_text(version),
+            version_key(version),
+            listing,
+            search_text(file),
+            document,
+            digest,
+            now,
+        )
+    }
+}
+
+impl Read {
+    /// Returns the statement that records the request's version, if it has one.
+    pub(crate) fn record_statement(&self) -> Option<Statement> {
+        let record = self.fetch.record.as_ref().filter(|it| it.fits())?;
+        Some(record.upsert(&self.remote.scope, &self.id(), self.now()))
+    }
 }
 
 /// A cached file that an index has listed.
@@ -72,39 +155,27 @@ impl Upstreams {
     pub async fn record_file(
         self: &Arc<Self>,
         (remote, fetch): (&Remote, &Fetch),
-        (name, version): (&str, &str),
-        tracking: Tracking<'_>,
+        record: &VersionRecord,
     ) -> bool {
-        if name.len().max(version.len()) > MAX_COORDINATE_BYTES {
+        if !record.fits() {
             return false;
         }
-        let recorded = self.try_record((remote, fetch), (name, version), tracking);
+        let recorded = self.try_record((remote, fetch), record);
         let is_removed = recorded.await.unwrap_or_else(|error| {
             tracing::warn!(%error, "the version of a cached file was not recorded");
             false
         });
-        is_removed && matches!(tracking, Tracking::Probe)
+        is_removed && matches!(record.tracking, Tracking::Probe)
     }
 
     async fn try_record(
         self: &Arc<Self>,
         (remote, fetch): (&Remote, &Fetch),
-        (name, version): (&str, &str),
-        tracking: Tracking<'_>,
+        record: &VersionRecord,
     ) -> Result<bool, UpstreamError> {
         let (db, scope) = (&self.registry.db, &remote.scope);
-        let (listing, file, document) = match tracking {
-            Tracking::Index {
-                listing,
-                file,
-                document,
-            } => (scope.entry_id(listing), file, document),
-            Tracking::Probe | Tracking::Entry => (String::new(), "", ""),
-        };
         let (entry, now) = (scope.entry_id(&fetch.locate(remote)?.1), db.now());
-        let id = scope.entry_id(&format!("{entry} {listing} {name} {version}"));
-        // An upstream can replace a file, whose record then needs the new hashes.
-        let digest = scope.entry_id(document);
+        let (id, digest) = record.identity(scope, &entry);
         let memo = (format!("{id}{digest}"), remote.updated);
         if let Some((is_removed, _)) = self.recorded.get(&memo).filter(|it| now < it.1) {
             return Ok(is_removed);
@@ -117,24 +188,7 @@ impl Upstreams {
             && scope::offline_age().is_none();
         if is_due {
             scope::require_exact().await;
-            let upsert = sql!(
-                "INSERT INTO registry_cached_files (id, scope, entry_id, name, name_key, version, version_key, \
-                 listing_hash, file_path, document, digest, checked) \
-                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12) ON CONFLICT (id) DO UPDATE \
-                 SET document = excluded.document, digest = excluded.digest, checked = excluded.checked",
-                id,
-                scope.id,
-                entry,
-                search_text(name),
-                name_key(name),
-                search_text(version),
-                version_key(version),
-                listing,
-                search_text(file),
-                document,
-                digest,
-                now,
-            );
+            let upsert = record.upsert(scope, &entry, now);
             if found.is_some() {
                 db.record_use(upsert.into()).await?;
             } else if self.registry.state.reads.is_remote() && !remote.settings.skip_when_down {
@@ -150,7 +204,7 @@ impl Upstreams {
         if scope::current().is_none_or(|it| !is_due && !it.reader.is_stale()) {
             self.recorded.insert(memo.clone(), (is_removed, until));
         }
-        if is_due && found.is_some() && matches!(tracking, Tracking::Probe) {
+        if is_due && found.is_some() && matches!(record.tracking, Tracking::Probe) {
             let (this, remote, fetch) = (Arc::clone(self), remote.clone(), fetch.clone());
             let task = async move {
                 match this.probe(&remote, &fetch, id).await {
@@ -171,14 +225,7 @@ impl Upstreams {
         fetch: &Fetch,
         id: String,
     ) -> Result<bool, UpstreamError> {
-        let (url, key) = fetch.locate(remote)?;
-        let read = Read {
-            upstreams: Arc::clone(self),
-            remote: remote.clone(),
-            fetch: fetch.clone(),
-            url,
-            key,
-        };
+        let read = Read::new(self, remote, fetch)?;
         let mut request = read.request(None).await?;
         request.method = Method::HEAD;
         let is_removed = match read.send(request).await?.status() {

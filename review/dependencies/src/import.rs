@@ -69,6 +69,9 @@ pub(crate) struct Outcome {
     pub(crate) ecosystems: BTreeSet<String>,
     /// The reason why the last sync failed.
     pub(crate) error: Option<String>,
+    /// The latest time of change among the records.
+    #[serde(skip)]
+    pub(crate) modified: String,
 }
 
 /// A record in its stored form.
@@ -199,6 +202,15 @@ impl Advisories {
             .map_or(Ok(()), |cause| Err(cause.into()))
     }
 
+    /// Stores some records of a source, which do not make an ecosystem current. Call [`Self::announce`] next.
+    pub(crate) async fn import_records(
+        &self,
+        records: Vec<String>,
+    ) -> Result<Outcome, ImportError> {
+        self.write_records(numbered(records.into_iter()), u64::MAX)
+            .await
+    }
+
     /// Creates a file that has no name, and so disappears with the process.
     pub(crate) fn temporary_file(&self) -> Result<tokio::fs::File, ImportError> {
         Ok(tempfile::tempfile_in(&self.findings.state.config.cache_directory)?.into())
@@ -241,7 +253,19 @@ impl Advisories {
         Ok(outcome)
     }
 
-    async fn write_all(&self, mut records: Records, limit: u64) -> Result<Outcome, ImportError> {
+    async fn write_all(&self, records: Records, limit: u64) -> Result<Outcome, ImportError> {
+        let outcome = self.write_records(records, limit).await?;
+        if outcome.changed < limit {
+            self.mark_refreshed(&outcome.ecosystems).await?;
+        }
+        Ok(outcome)
+    }
+
+    async fn write_records(
+        &self,
+        mut records: Records,
+        limit: u64,
+    ) -> Result<Outcome, ImportError> {
         let (mut outcome, mut shared) = (Outcome::default(), BTreeSet::new());
         while outcome.changed < limit {
             let read = move || (Vec::from_iter(records.by_ref().take(ROWS)), records);
@@ -251,7 +275,6 @@ impl Advisories {
                 if outcome.ecosystems.is_empty() {
                     outcome.ecosystems = shared;
                 }
-                self.mark_refreshed(&outcome.ecosystems).await?;
                 break;
             }
             newest = BTreeMap::<String, Rows>::new();
@@ -269,7 +292,15 @@ impl Advisories {
             }
             outcome.invalid_records.truncate(NAMED_ERRORS);
             // PyPI's file has a few records that also name npm packages, but it does not cover npm.
-            for Rows { ecosystems, .. } in newest.values() {
+            for Rows {
+                ecosystems,
+                modified,
+                ..
+            } in newest.values()
+            {
+                if *modified > outcome.modified {
+                    outcome.modified.clone_from(modified);
+                }
                 match ecosystems.len() {
                     1 => outcome.ecosystems.extend(ecosystems.iter().cloned()),
                     _ => shared.extend(ecosystems.iter().cloned()),

@@ -1,6 +1,7 @@
 //! The advisory database, the scans and graph of dependencies, and the copy of that graph in Neo4j.
 
 mod admin;
+mod changes;
 mod config;
 mod freshness;
 mod graph;

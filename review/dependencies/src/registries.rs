@@ -217,7 +217,14 @@ impl Advisories {
         if url.domain() == Some("crates.io") {
             self.db.runtime().clock.sleep(Duration::from_secs(1)).await;
         }
-        let response = self.http.send(sync::get(url)).await?;
+        let response = self
+            .http
+            .send_with_retries(
+                sync::get(url),
+                platform_outbound::RetryPolicy::BRIEF,
+                self.db.runtime(),
+            )
+            .await?;
         let result = match response.status() {
             StatusCode::OK => lookup.read(
                 ecosystem,

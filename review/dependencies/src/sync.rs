@@ -6,11 +6,12 @@ use domain::{DbError, RepositoryKey};
 use http::{Method, StatusCode, header};
 use platform_db::{Batch, Statement, sql};
 use platform_jobs::{Job, JobError, Lane, Progress};
-use platform_outbound::{HttpRequest, Url};
+use platform_outbound::{HttpError, HttpRequest, HttpResponse, RetryPolicy, Transient, Url};
 use review_findings::Scope;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::changes::Mark;
 use crate::import::{FILE_BYTES, Outcome};
 use crate::{Address, Advisories, AdvisoriesChanged};
 
@@ -51,12 +52,14 @@ pub(crate) struct Source {
     validators: [String; 2],
     pub(crate) checked: Option<Timestamp>,
     pub(crate) outcome: Outcome,
+    pub(crate) mark: Mark,
 }
 
 impl Source {
     pub(crate) fn save(&self, name: &str, now: Timestamp) -> Result<Statement, DbError> {
-        let outcome =
-            serde_json::to_string(&self.outcome).map_err(|it| DbError::Encode(it.to_string()))?;
+        let mut outcome =
+            serde_json::to_value(&self.outcome).map_err(|it| DbError::Encode(it.to_string()))?;
+        outcome["mark"] = serde_json::json!(self.mark);
         let upsert = "INSERT INTO advisory_sources (source, etag, last_modified, checked, outcome) \
             VALUES ($1, $2, $3, $4, $5) ON CONFLICT (source) DO UPDATE SET etag = excluded.etag, \
             last_modified = excluded.last_modified, checked = excluded.checked, outcome = excluded.outcome";
@@ -66,7 +69,7 @@ impl Source {
             self.validators[0],
             self.validators[1],
             now,
-            outcome
+            outcome.to_string()
         ))
     }
 }
@@ -102,6 +105,9 @@ impl Advisories {
             |(etag, last_modified, checked, outcome)| Source {
                 validators: [etag, last_modified],
                 checked: Some(checked),
+                mark: serde_json::from_str::<serde_json::Value>(&outcome)
+                    .and_then(|it| Mark::deserialize(&it["mark"]))
+                    .unwrap_or_default(),
                 outcome: serde_json::from_str(&outcome).unwrap_or_default(),
             },
         ))
@@ -110,6 +116,7 @@ impl Advisories {
     /// Runs one round. The next one, on any frontend, downloads an unfinished file again and skips the
     /// records that are stored.
     pub(crate) async fn sync(self, _: Sync) -> Result<Progress, JobError> {
+        let mut transient = None;
         for address in &self.addresses().await? {
             let mut source = self.load_source(&address.source()).await?;
             let result = Box::pin(self.download(address, &mut source)).await;
@@ -117,17 +124,49 @@ impl Advisories {
             self.db
                 .execute(source.save(&address.source(), self.db.now())?)
                 .await?;
-            if result.is_ok_and(|progress| progress == Progress::More) {
-                return Ok(Progress::More);
+            match result {
+                Ok(Progress::More) => return Ok(Progress::More),
+                Err(error)
+                    if matches!(
+                        error.downcast_ref(),
+                        Some(HttpError::Transport(_) | HttpError::Timeout(_))
+                    ) =>
+                {
+                    transient = Some(error)
+                }
+                _ => {}
             }
         }
         // This also completes an upload that was interrupted.
         self.announce().await?;
         self.expire_lookups().await?;
-        Ok(Progress::Done)
+        // The queue repeats a failed job long before its next scheduled time.
+        transient.map_or(Ok(Progress::Done), Err)
+    }
+
+    /// Sends a request. A response that stays transient is an error, like a broken connection.
+    pub(crate) async fn send(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let response = self
+            .http
+            .send_with_retries(request, RetryPolicy::INTERACTIVE, self.db.runtime())
+            .await?;
+        match Transient::of_response(response.status(), response.headers(), self.db.now()) {
+            Some(_) => Err(HttpError::Transport(format!(
+                "the server responded with {}",
+                response.status()
+            ))),
+            None => Ok(response),
+        }
     }
 
     async fn download(&self, address: &Address, source: &mut Source) -> Result<Progress, JobError> {
+        // After any failure the archive is read, which reports a lasting one.
+        if Box::pin(self.apply_changes(&address.0, source))
+            .await
+            .unwrap_or(false)
+        {
+            return Ok(Progress::Done);
+        }
         let mut request = get(address.0.clone());
         (request.timeout, request.max_response_bytes) = (Some(DOWNLOAD_TIMEOUT), FILE_BYTES);
         // Earlier releases did not record the ecosystems of a file, so it is read once more.
@@ -139,10 +178,11 @@ impl Advisories {
         {
             request.headers.insert(name, value.parse()?);
         }
-        let mut response = self.http.send(request).await?;
+        let mut response = self.send(request).await?;
         match response.status() {
             StatusCode::OK => {}
             StatusCode::NOT_MODIFIED => {
+                source.mark.archive_read = self.db.now();
                 self.mark_refreshed(&source.outcome.ecosystems).await?;
                 return Ok(Progress::Done);
             }
@@ -155,6 +195,13 @@ impl Advisories {
         let limit = self.config.records_per_round.get();
         source.outcome = self.import_file(file, limit).await?;
         let is_done = source.outcome.changed < limit;
+        source.mark = match is_done {
+            true => Mark {
+                modified: source.outcome.modified.clone(),
+                archive_read: self.db.now(),
+            },
+            false => Mark::default(),
+        };
         source.validators = [header::ETAG, header::LAST_MODIFIED].map(|name| {
             let value = response.headers().get(name).filter(|_| is_done);
             value

@@ -319,7 +319,7 @@ async fn save_policy(
                     .success("The policy was saved.")
                     .into_response());
             }
-            Err(error @ registry_core::RegistryError::Invalid { field, .. }) => {
+            Err(error @ RegistryError::Invalid { field, .. }) => {
                 Errors::from_failure(field, &error)
             }
             Err(error) => Errors::from_failure("", &error),

@@ -4,14 +4,12 @@ use std::time::Duration;
 
 use http::header::{AUTHORIZATION, CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderName, HeaderValue, Method, StatusCode};
-use platform_outbound::{HttpClient, HttpError, HttpRequest, Password, Url};
+use platform_outbound::{
+    HttpClient, HttpError, HttpRequest, Password, RetryPolicy, Transient, Url,
+};
 use runtime::Runtime;
 use serde_json::Value;
 
-/// The attempts at a request while the endpoint is busy.
-const ATTEMPTS: u32 = 3;
-/// The longest wait before another attempt.
-const MAX_WAIT: Duration = Duration::from_secs(60);
 /// The largest response.
 const RESPONSE_BYTES: u64 = 1 << 20;
 
@@ -23,9 +21,27 @@ pub(crate) enum RequestError {
     #[error("cannot be reached; the server's log has the cause")]
     Unreachable,
     #[error("responded with {status}")]
-    Status { status: StatusCode, body: String },
+    Status {
+        status: StatusCode,
+        body: String,
+        is_transient: bool,
+    },
     #[error("sent a malformed response")]
     Malformed,
+}
+
+impl RequestError {
+    /// Returns whether the same request may succeed later.
+    pub(crate) fn is_transient(&self) -> bool {
+        matches!(
+            self,
+            Self::Unreachable
+                | Self::Status {
+                    is_transient: true,
+                    ..
+                }
+        )
+    }
 }
 
 impl From<HttpError> for RequestError {
@@ -82,11 +98,12 @@ impl Endpoint {
         })
     }
 
-    /// Posts a value, again after 429 and the errors of a busy server.
+    /// Posts a value, again after a transient failure.
     pub(crate) async fn post(
         &self,
         runtime: &Runtime,
         body: &Value,
+        policy: RetryPolicy,
     ) -> Result<Value, RequestError> {
         let mut request = HttpRequest::new(Method::POST, self.url.clone());
         request
@@ -96,35 +113,29 @@ impl Endpoint {
         request.body = body.to_string().into();
         (request.timeout, request.max_redirects) = (Some(self.timeout), 0);
         request.max_response_bytes = RESPONSE_BYTES;
-        let mut attempt = 0;
-        loop {
-            attempt += 1;
-            let response = self.http.send(request.clone()).await?;
-            let seconds = response
-                .headers()
-                .get(RETRY_AFTER)
-                .and_then(|it| it.to_str().ok()?.parse().ok());
-            let (status, wait) = (
-                response.status(),
-                Duration::from_secs(seconds.unwrap_or(1 << attempt)),
-            );
-            let bytes = response.bytes().await?;
-            if status.is_success() {
-                return serde_json::from_slice(&bytes).map_err(|_| RequestError::Malformed);
-            }
-            if !matches!(status.as_u16(), 429 | 502..=504) || attempt == ATTEMPTS || wait > MAX_WAIT
-            {
-                let body = String::from_utf8_lossy(&bytes).into_owned();
-                // The response to a wrong token may quote it.
-                let logged = if status == StatusCode::UNAUTHORIZED {
-                    ""
-                } else {
-                    &body
-                };
-                tracing::warn!(%status, body = scan_core::excerpt(logged, 300), "a request of an automated review failed");
-                return Err(RequestError::Status { status, body });
-            }
-            runtime.clock.sleep(wait).await;
+        let response = self
+            .http
+            .send_with_retries(request, policy, runtime)
+            .await?;
+        let status = response.status();
+        let is_transient =
+            Transient::of_response(status, response.headers(), runtime.clock.now()).is_some();
+        let bytes = response.bytes().await?;
+        if status.is_success() {
+            return serde_json::from_slice(&bytes).map_err(|_| RequestError::Malformed);
         }
+        let body = String::from_utf8_lossy(&bytes).into_owned();
+        // The response to a wrong token may quote it.
+        let logged = if status == StatusCode::UNAUTHORIZED {
+            ""
+        } else {
+            &body
+        };
+        tracing::warn!(%status, body = scan_core::excerpt(logged, 300), "a request of an automated review failed");
+        Err(RequestError::Status {
+            status,
+            body,
+            is_transient,
+        })
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use platform_outbound::HttpClient;
+use platform_outbound::RetryPolicy;
 use runtime::Runtime;
 use serde_json::json;
 
@@ -34,7 +35,7 @@ impl Model {
         let body = json!({ "model": self.config.model, "messages": [{ "role": "user", "content": "Reply with OK." }] });
         let response = self
             .chat
-            .post(&self.runtime, &body)
+            .post(&self.runtime, &body, RetryPolicy::BRIEF)
             .await
             .map_err(|error| error.to_string())?;
         response["choices"]
@@ -122,7 +123,9 @@ impl Model {
             "paths": Vec::from_iter(request.files.iter().take(HUB_ITEMS).map(|file| file.path())),
             "limit": HUB_ITEMS,
         });
-        let response = hub.post(&self.runtime, &query).await?;
+        let response = hub
+            .post(&self.runtime, &query, RetryPolicy::INTERACTIVE)
+            .await?;
         let results = response["results"]
             .as_array()
             .ok_or(RequestError::Malformed)?;

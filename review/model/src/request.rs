@@ -132,4 +132,6 @@ pub struct Outcome {
     pub skipped: Vec<Skipped>,
     /// Sentences that say why the result is partial. Empty if it is complete.
     pub problems: Vec<String>,
+    /// Whether it stopped at a failure of the endpoint that may pass.
+    pub is_interrupted: bool,
 }

@@ -95,6 +95,8 @@ impl Run<'_> {
             outcome.summary = summaries.first().cloned().unwrap_or_default();
         }
         if let Err(failure) = result {
+            outcome.is_interrupted =
+                matches!(&failure, Failure::Request(error) if error.is_transient());
             return outcome.problems.push(failure.to_string());
         } else if !unsent.is_empty() {
             let count = unsent.len();

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use platform_outbound::RetryPolicy;
 use runtime::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -309,8 +310,12 @@ impl<'a> Session<'a> {
         let was_slow = self.state().is_slow;
         loop {
             let body = self.body(prompt, &system, has_tools)?;
+            let policy = match self.fallback_for(&body) {
+                Some(_) => RetryPolicy::INTERACTIVE,
+                None => RetryPolicy::BACKGROUND,
+            };
             let result = tokio::select! {
-                result = Box::pin(self.model.chat.post(runtime, &body)) => result,
+                result = Box::pin(self.model.chat.post(runtime, &body, policy)) => result,
                 () = runtime.clock.sleep(self.time_left()) => return Err(Failure::TimeLimit),
             };
             let mut state = self.state();
@@ -346,6 +351,11 @@ impl<'a> Session<'a> {
         }
     }
 
+    /// Returns the fallback model, unless a request already names it.
+    fn fallback_for(&self, body: &Value) -> Option<&String> {
+        Some(&self.model.config.fallback_model).filter(|it| !it.is_empty() && body["model"] != **it)
+    }
+
     /// Changes the parameters or the model so that a failed request can be repeated, or returns the failure.
     fn recover(
         &self,
@@ -354,7 +364,10 @@ impl<'a> Session<'a> {
         bytes: usize,
         error: RequestError,
     ) -> Result<(), Failure> {
-        if let RequestError::Status { status, body: text } = &error {
+        if let RequestError::Status {
+            status, body: text, ..
+        } = &error
+        {
             if status.as_u16() == 413 || is_overflow(text) {
                 return Err(state.shrink(bytes, stated_context(text)));
             } else if matches!(status.as_u16(), 400 | 422)
@@ -364,11 +377,9 @@ impl<'a> Session<'a> {
                 return Ok(());
             }
         }
-        let fallback = &self.model.config.fallback_model;
-        if fallback.is_empty() || body["model"] == *fallback {
-            return Err(error.into());
-        }
-        state.model.clone_from(fallback);
+        state
+            .model
+            .clone_from(self.fallback_for(body).ok_or(error)?);
         state.refused.clear();
         Ok(())
     }

@@ -17,6 +17,7 @@ pub(super) const FEATURE_BASE: &[&str] = &[
     "platform-db",
     "platform-jobs",
     "platform-openpgp",
+    "platform-jwt",
     "platform-outbound",
     "platform-resources",
     "platform-search",
@@ -306,6 +307,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ("registry-oci", &["registry-core", "registry-upstream"]),
     ("registry-protocol", &["registry-core", "registry-upstream"]),
     ("registry-systems", PACKAGE_TYPES),
+    ("registry-trust", &["registry-core", "registry-protocol"]),
     ("registry-upstream", &["registry-core"]),
     (
         "reporting-insights",

@@ -174,7 +174,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("jepsen-history", &[]),
     ("jepsen-simulation", &["*"]),
     ("kv", &["runtime"]),
-    ("objects", &["runtime"]),
+    ("objects", &["retry", "runtime"]),
     (
         "platform-blobs",
         &[
@@ -197,7 +197,9 @@ const ALLOWED: &[(&str, &[&str])] = &[
         ],
     ),
     ("platform-openpgp", &[]),
-    ("platform-outbound", &["runtime"]),
+    ("platform-jwt", &[]),
+    ("platform-outbound", &["retry", "runtime"]),
+    ("retry", &[]),
     // It shares the limits of storage-node-metadata, and gives tests a storage-node-memory.
     (
         "platform-postgres",

@@ -1,6 +1,5 @@
 //! `devflow import`: starts imports on a forge through its REST API, and follows them.
 
-mod client;
 mod display;
 mod registry;
 
@@ -14,9 +13,9 @@ use runtime::Runtime;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use self::client::{Client, read_token};
 use self::display::{Bar, Report};
 use super::block_on;
+use crate::commands::rest_client::{Client, read_token};
 
 /// The time between two reads of an import's progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -135,7 +134,11 @@ impl ImportArguments {
 }
 
 async fn import(arguments: &ImportArguments) -> anyhow::Result<()> {
-    let client = Client::new(arguments)?;
+    let client = Client::new(
+        &arguments.url,
+        &arguments.token_file,
+        arguments.ca_file.as_deref(),
+    )?;
     let service = arguments.service.as_deref().unwrap_or_default();
     if registry::SERVICES.contains(&service.trim().to_lowercase().as_str()) {
         return registry::import(&client, arguments).await;

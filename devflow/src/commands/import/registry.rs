@@ -8,9 +8,9 @@ use runtime::Runtime;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::client::{Client, read_token};
 use super::display::{Bar, printable};
 use super::{ImportArguments, POLL_ATTEMPTS, POLL_INTERVAL};
+use crate::commands::rest_client::{Client, read_token};
 
 /// The values of `--service` that name a registry.
 pub(super) const SERVICES: [&str; 5] = ["nexus", "artifactory", "harbor", "verdaccio", "oci"];
@@ -48,16 +48,7 @@ pub(super) async fn import(client: &Client, arguments: &ImportArguments) -> anyh
         !arguments.overwrite,
         "--overwrite does not apply to a registry"
     );
-    let owner = match &arguments.owner {
-        Some(owner) => owner.trim().to_owned(),
-        None => {
-            let user: Value = client.send(Method::GET, "user", &Value::Null).await?;
-            user["login"]
-                .as_str()
-                .context("name the owner with --owner")?
-                .to_owned()
-        }
-    };
+    let owner = client.owner(arguments.owner.as_deref()).await?;
     let token = arguments
         .source_token_file
         .as_deref()

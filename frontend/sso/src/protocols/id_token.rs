@@ -1,32 +1,11 @@
 //! The verification of an ID token.
-//!
-//! The library's verifier refuses a token in which any standard claim has an unexpected type, as with
-//! Auth0's `updated_at` and ADFS's `auth_time`. So it only checks the signature here, and claims that
-//! the forge has no use for are not parsed.
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use openidconnect::JsonWebKey;
-use openidconnect::core::{CoreJsonWebKeySet, CoreJwsSigningAlgorithm};
-use serde::Deserialize;
+use platform_jwt::signed_claims;
 use serde_json::Value;
 
 use crate::config::ProviderType;
 use crate::error::SsoError;
 use crate::protocols::oauth::{Endpoints, OAuth};
-
-/// The accepted signatures: those with a public key.
-const ALGORITHMS: [CoreJwsSigningAlgorithm; 9] = [
-    CoreJwsSigningAlgorithm::RsaSsaPkcs1V15Sha256,
-    CoreJwsSigningAlgorithm::RsaSsaPkcs1V15Sha384,
-    CoreJwsSigningAlgorithm::RsaSsaPkcs1V15Sha512,
-    CoreJwsSigningAlgorithm::RsaSsaPssSha256,
-    CoreJwsSigningAlgorithm::RsaSsaPssSha384,
-    CoreJwsSigningAlgorithm::RsaSsaPssSha512,
-    CoreJwsSigningAlgorithm::EcdsaP256Sha256,
-    CoreJwsSigningAlgorithm::EcdsaP384Sha384,
-    CoreJwsSigningAlgorithm::EdDsa,
-];
 
 /// Google's tokens may name it without the scheme.
 const GOOGLE: &str = "accounts.google.com";
@@ -46,37 +25,6 @@ pub(super) async fn verify(
     let claims = signed_claims(token, &keys).map_err(invalid)?;
     check_claims(oauth, endpoints.issuer.as_str(), &claims, nonce).map_err(invalid)?;
     Ok(claims)
-}
-
-fn signed_claims(token: &str, keys: &CoreJsonWebKeySet) -> Result<Value, String> {
-    const MALFORMED: &str = "it is not a signed JWT";
-    let decode = |part: &str| URL_SAFE_NO_PAD.decode(part).ok();
-    let object = |part: &str| {
-        let value = serde_json::from_slice(&decode(part)?).ok();
-        value.filter(Value::is_object)
-    };
-    let (signed, signature) = token.rsplit_once('.').ok_or(MALFORMED)?;
-    let (header, claims) = signed.split_once('.').ok_or(MALFORMED)?;
-    let (header, claims) = object(header).zip(object(claims)).ok_or(MALFORMED)?;
-    let signature = decode(signature).ok_or(MALFORMED)?;
-    if header.get("crit").is_some() {
-        return Err("it needs an extension that is not supported".to_owned());
-    }
-    let name = &header["alg"];
-    let algorithm = CoreJwsSigningAlgorithm::deserialize(name).ok();
-    let algorithm = algorithm.filter(|it| ALGORITHMS.contains(it));
-    let algorithm = algorithm
-        .ok_or_else(|| format!("its algorithm is {name}: choose RS256 at the provider"))?;
-    let key_id = header["kid"].as_str();
-    let is_signed = keys.keys().iter().any(|key| {
-        let is_named = key_id.is_none() || key.key_id().map(|id| id.as_str()) == key_id;
-        let verify = || key.verify_signature(&algorithm, signed.as_bytes(), &signature);
-        is_named && verify().is_ok()
-    });
-    match is_signed {
-        true => Ok(claims),
-        false => Err("none of the provider's keys signed it".to_owned()),
-    }
 }
 
 fn check_claims(oauth: &OAuth, issuer: &str, claims: &Value, nonce: &str) -> Result<(), String> {

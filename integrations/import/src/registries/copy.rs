@@ -1,8 +1,10 @@
 //! Copies one item of a registry. Content here is replaced only if an earlier run put it there.
 
+use std::sync::Arc;
+
 use axum::body::Body;
 use http::StatusCode;
-use integrations_sources::registries::{File, Image, Item, RegistrySource, Task};
+use integrations_sources::registries::{File, Image, Index, Item, RegistrySource, Task};
 use registry_core::Migration;
 use registry_protocol::encode_segment;
 use serde_json::{Value, json};
@@ -10,7 +12,8 @@ use sha2::{Digest, Sha256};
 
 use super::items::{Outcome, Pending, storable};
 use super::layout::{self, Route};
-use crate::limits::{CRATE_BYTES, IMAGE_MANIFEST_BYTES, NPM_TARBALL_BYTES};
+use super::statements::Statements;
+use crate::limits::{CRATE_BYTES, IMAGE_MANIFEST_BYTES, NPM_TARBALL_BYTES, PARALLEL_BUFFER_BYTES};
 use crate::publisher::Publisher;
 use crate::run::images::{Destination, child_manifests};
 use crate::run::{Result, Stop, download};
@@ -35,7 +38,7 @@ impl Done {
         }
     }
 
-    fn present(is_new: bool, fingerprint: &str) -> Self {
+    pub(super) fn present(is_new: bool, fingerprint: &str) -> Self {
         let outcome = if is_new {
             Outcome::Copied
         } else {
@@ -60,7 +63,13 @@ fn must_move(wanted: &str, here: Option<&str>, earlier: &str) -> Result<bool> {
 }
 
 pub(super) struct Copier<'a> {
-    pub(super) source: RegistrySource,
+    pub(super) source: Arc<RegistrySource>,
+    /// The ids of the import and of its run.
+    pub(super) run: (i64, u64),
+    /// The indexes that were read last, which the next files probably share.
+    pub(super) recent: super::statements::Recent,
+    /// Held while a large file is in memory.
+    pub(super) large_buffer: futures_util::lock::Mutex<()>,
     pub(super) publisher: &'a Publisher,
     pub(super) owner: String,
     pub(super) migration: Migration,
@@ -78,6 +87,13 @@ impl Copier<'_> {
             Task::LeaveOut(reason) => Ok(Done::because(Outcome::LeftOut, reason)),
             Task::File(file) => Box::pin(self.file(file.clone(), earlier)).await,
             Task::Image(image) => Box::pin(self.image(image, earlier)).await,
+            Task::Index(index) => Box::pin(self.compare(index, earlier)).await,
+            Task::State {
+                name,
+                version,
+                state,
+                reason,
+            } => self.set_state(item, (name, version), state, reason).await,
             Task::DistTag { name, tag, version } => {
                 let here = self
                     .publisher
@@ -123,9 +139,13 @@ impl Copier<'_> {
     }
 
     async fn image(&self, image: &Image, earlier: &str) -> Result<Done> {
+        if !earlier.is_empty() && image.digest == earlier {
+            return Ok(Done::because(Outcome::Unchanged, ""));
+        }
         let mut reader = self.source.image(image);
         let response = reader.manifest(&image.reference).await?;
-        let stated = response.headers().get("docker-content-digest").cloned();
+        let headers = response.headers().clone();
+        let stated = headers.get("docker-content-digest").cloned();
         let content = download::read(response, IMAGE_MANIFEST_BYTES).await?;
         let manifest: Value = serde_json::from_slice(&content).unwrap_or_default();
         if manifest["schemaVersion"] == 1 {
@@ -147,7 +167,7 @@ impl Copier<'_> {
         let mut done = Done::present(must_move(&digest, here.as_deref(), earlier)?, &digest);
         if done.outcome == Outcome::Copied {
             let migration = Migration {
-                published: image.created,
+                published: self.source.image_date(image, &headers, &manifest).await?,
                 ..self.migration.clone()
             };
             let destination = Destination {
@@ -155,6 +175,10 @@ impl Copier<'_> {
                 key: &key,
                 migration: &migration,
             };
+            if migration.published.is_none() && is_tag {
+                "the source states no date, so it has that of the import"
+                    .clone_into(&mut done.reason);
+            }
             let tags = Vec::from_iter(is_tag.then(|| image.reference.clone()));
             Box::pin(destination.copy(reader, &digest, &tags)).await?;
         }
@@ -164,47 +188,89 @@ impl Copier<'_> {
         Ok(done)
     }
 
+    /// Copies a file, and lists the index of its package. Its fingerprint is `STATE SHA256 LISTING`.
     async fn file(&self, mut file: File, earlier: &str) -> Result<Done> {
-        self.source.describe(&mut file).await?;
-        let routes = layout::routes(&file).map_err(Stop::Permanent)?;
-        let mut entry = Value::Null;
-        if let [Route::Crate { name, version }] = &routes[..] {
-            entry = self
-                .source
-                .crate_entry(&file.repository, name, version)
-                .await?;
-        }
-        // The same content needs work again if it has a new place or was yanked.
-        let stated = file.hashes.strongest();
-        let state = hex::encode(Sha256::digest(
-            json!([stated, file.properties, entry["yanked"]]).to_string(),
-        ));
-        let (earlier_state, earlier_sha256) = earlier.split_once(' ').unwrap_or_default();
-        if stated.is_some() && state == earlier_state {
-            return Ok(Done::because(Outcome::Unchanged, ""));
+        self.find_rpm_root(&mut file).await?;
+        let listing = hex::encode(
+            &Sha256::digest(json!([file.hashes, file.modified, file.properties]).to_string())[..16],
+        );
+        let [state, sha256, earlier_listing] =
+            [0, 1, 2].map(|at| earlier.split(' ').nth(at).unwrap_or_default());
+        let (outcome, state, sha256) =
+            match file.hashes.strongest().is_some() && listing == earlier_listing {
+                true => (Outcome::Unchanged, state.to_owned(), sha256.to_owned()),
+                false => Box::pin(self.changed_file(&mut file, state, sha256)).await?,
+            };
+        Ok(Done {
+            fingerprint: Some(format!("{state} {sha256} {listing}")),
+            found: Vec::from_iter(self.index_of(&file, &sha256).await?.map(Index::into_item)),
+            ..Done::because(
+                outcome,
+                if outcome == Outcome::Unverified {
+                    "the source states no checksum"
+                } else {
+                    ""
+                },
+            )
+        })
+    }
+
+    /// Publishes a file unless its content and its places are as before. Returns their hash and its SHA-256 too.
+    async fn changed_file(
+        &self,
+        file: &mut File,
+        earlier: &str,
+        earlier_sha256: &str,
+    ) -> Result<(Outcome, String, String)> {
+        self.source.describe(file).await?;
+        let (signed, signature) = self.signed_file(file).await?;
+        let (routes, stated) = (
+            layout::routes(&signed).map_err(Stop::Permanent)?,
+            file.hashes.strongest(),
+        );
+        // Release 1.0.0 included whether a crate is yanked.
+        let states = [None, Some(false), Some(true)].map(|it| {
+            hex::encode(Sha256::digest(
+                json!([stated, file.properties, it]).to_string(),
+            ))
+        });
+        if stated.is_some() && states.iter().any(|it| it == earlier) {
+            return Ok((
+                Outcome::Unchanged,
+                earlier.to_owned(),
+                earlier_sha256.to_owned(),
+            ));
         }
         let (mut is_new, mut sha256) = (false, String::new());
         for route in &routes {
-            let published = Box::pin(self.publish(&file, route, &entry, earlier_sha256)).await?;
+            let mut statements = Box::pin(self.statements(&signed, route)).await?;
+            statements.fields = signature.clone().map_or(statements.fields, |it| vec![it]);
+            let published =
+                Box::pin(self.publish(&signed, route, &statements, earlier_sha256)).await?;
             (is_new, sha256) = (is_new || published.0, published.1);
-            if let (Route::Crate { name, version }, true) = (route, entry["yanked"] == true) {
+            // No client may select it in the time until its index is compared.
+            if let (Route::Crate { name, version }, true) =
+                (route, statements.crate_entry["yanked"] == true)
+            {
                 let path = format!(
                     "api/v1/crates/{}/{}/yank",
                     encode_segment(name),
                     encode_segment(version)
                 );
-                let yank = Upload::binary("DELETE", self.target("cargo", &path), Body::empty());
-                self.publisher.send(&self.migration, yank).await?;
+                self.publisher
+                    .send(
+                        &self.migration,
+                        Upload::binary("DELETE", self.target("cargo", &path), Body::empty()),
+                    )
+                    .await?;
             }
         }
-        let mut done = Done::present(is_new, &format!("{state} {sha256}"));
-        if stated.is_none() {
-            (done.outcome, done.reason) = (
-                Outcome::Unverified,
-                "the source states no checksum".to_owned(),
-            );
-        }
-        Ok(done)
+        let outcome = match stated {
+            None => Outcome::Unverified,
+            Some(_) if is_new => Outcome::Copied,
+            Some(_) => Outcome::Unchanged,
+        };
+        Ok((outcome, states[0].clone(), sha256))
     }
 
     /// Publishes a file in one place. Returns whether it is new there, and its SHA-256 hash.
@@ -212,15 +278,29 @@ impl Copier<'_> {
         &self,
         file: &File,
         route: &Route,
-        entry: &Value,
+        statements: &Statements,
         earlier: &str,
     ) -> Result<(bool, String)> {
         let (kind, outcome) = (file.repository.kind.as_str(), download::Outcome::default());
         let migration = Migration {
-            published: file.created,
+            published: statements.published.or(file.created),
             ..self.migration.clone()
         };
-        let mut upload = self.upload(file, route, entry, &outcome).await?;
+        let response = self.source.download(file).await?;
+        let length = response
+            .headers()
+            .get(http::header::CONTENT_LENGTH)
+            .and_then(|it| it.to_str().ok()?.parse::<u64>().ok());
+        let _buffer = match matches!(kind, "cargo" | "npm")
+            && length.is_none_or(|it| it > PARALLEL_BUFFER_BYTES)
+        {
+            true => Some(self.large_buffer.lock().await),
+            false => None,
+        };
+        let content = Body::from_stream(outcome.verify(response, file.hashes.clone()));
+        let mut upload = self
+            .upload((file, content), route, statements, &outcome)
+            .await?;
         // These types name files by their paths, and can replace them.
         if matches!(kind, "generic" | "maven")
             && let Some(here) = self.publisher.sha256_at(&migration, &upload.target).await?
@@ -248,31 +328,30 @@ impl Copier<'_> {
         match may_be_same
             && self
                 .publisher
-                .has_content(&self.owner, kind, &sha256)
+                .package_with(&self.owner, kind, &sha256)
                 .await?
+                .is_some()
         {
             true => Ok((false, sha256)),
             false => Err(refusal.into()),
         }
     }
 
-    /// Starts a file's download, and returns the request that its type's client would send.
+    /// Returns the request that a file's client would send.
     async fn upload(
         &self,
-        file: &File,
+        (file, content): (&File, Body),
         route: &Route,
-        entry: &Value,
+        statements: &Statements,
         outcome: &download::Outcome,
     ) -> Result<Upload> {
         let target = |path: &str| self.target(&file.repository.kind, path);
-        let response = self.source.download(file).await?;
-        let content = Body::from_stream(outcome.verify(response, file.hashes.clone()));
         Ok(match route {
             Route::Body(method, path) => Upload::binary(method, target(path), content),
             Route::Form { path, field, texts } => Upload::form(
                 self.publisher.runtime(),
                 target(path),
-                texts,
+                &[&texts[..], &statements.fields].concat(),
                 (field, file.name()),
                 content,
             ),
@@ -282,12 +361,12 @@ impl Copier<'_> {
                     target(&encode_segment(name)),
                     (name, version),
                     &[],
-                    &tarball,
+                    (&tarball, statements.fields.first().map(|it| it.1.as_str())),
                 )
             }
             Route::Crate { .. } => {
                 let (entry, archive) = (
-                    entry.to_string(),
+                    statements.crate_entry.to_string(),
                     outcome.collect(content, CRATE_BYTES).await?,
                 );
                 let framed = [entry.as_bytes(), &archive[..]]

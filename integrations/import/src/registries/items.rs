@@ -38,6 +38,19 @@ pub(super) struct Pending {
     pub(super) task: Task,
     /// The content that an earlier run copied: hashes separated by spaces, a digest or a version.
     pub(super) fingerprint: String,
+    pub(super) name: String,
+    pub(super) priority: u32,
+}
+
+impl Pending {
+    /// Returns the id of the index that listed a tag or a state, which is named `REPOSITORY/PACKAGE@…`.
+    pub(super) fn index_id(&self) -> Option<String> {
+        let (package, _) = self
+            .name
+            .rsplit_once('@')
+            .filter(|_| self.priority > INDEX_PRIORITY)?;
+        Some(id_of(&self.kind, &format!("{package} (index)")))
+    }
 }
 
 /// A repository, list, file or tag of the source.
@@ -57,13 +70,22 @@ pub(super) fn storable(text: &str) -> String {
     text[..text.floor_char_boundary(ITEM_TEXT_BYTES)].replace(char::is_control, " ")
 }
 
+/// The priority of the comparisons, which follow all files.
+pub(super) const INDEX_PRIORITY: u32 = 10;
+
+/// Returns the id of an item that has this type and name.
+pub(super) fn id_of(kind: &str, key: &str) -> String {
+    hex::encode(&blake3::hash(format!("{kind} {key}").as_bytes()).as_bytes()[..16])
+}
+
 /// Lists come first, and whatever refers to a file comes after it.
 fn priority(task: &Task) -> u32 {
     match task {
         Task::List(_) | Task::Skip(_) | Task::LeaveOut(_) => 0,
         Task::File(file) => 1 + layout::rank(file),
-        Task::Image(_) => 1,
-        Task::DistTag { .. } | Task::Deprecation { .. } => 2,
+        Task::Image(image) => 1 + u32::from(image.reference.contains(':')),
+        Task::Index(_) => INDEX_PRIORITY,
+        Task::DistTag { .. } | Task::Deprecation { .. } | Task::State { .. } => INDEX_PRIORITY + 1,
     }
 }
 
@@ -77,8 +99,7 @@ pub(super) fn enqueue(import: i64, run: u64, items: &[Item]) -> Result<Vec<State
         } else {
             &item.name
         };
-        let id =
-            hex::encode(&blake3::hash(format!("{} {key}", item.kind).as_bytes()).as_bytes()[..16]);
+        let id = id_of(&item.kind, key);
         if task.len() > ITEM_TASK_BYTES {
             task = to_json(&Task::LeaveOut(format!(
                 "its description is longer than {ITEM_TASK_BYTES} bytes"
@@ -118,11 +139,11 @@ pub(super) fn enqueue(import: i64, run: u64, items: &[Item]) -> Result<Vec<State
 }
 
 impl RegistryImport {
-    /// Returns the query for the next [`Pending`] item.
-    pub(super) fn next_item(&self) -> Statement {
-        let select = "SELECT id, type AS kind, task, fingerprint FROM registry_import_items \
-            WHERE import_id = $1 AND run_id = $2 AND outcome = 'pending' ORDER BY priority, name, id LIMIT 1";
-        sql!(select, self.id, self.run_id)
+    /// Returns the query for the next [`Pending`] items.
+    pub(super) fn next_items(&self, limit: u32) -> Statement {
+        let select = "SELECT id, type AS kind, task, fingerprint, name, priority FROM registry_import_items \
+            WHERE import_id = $1 AND run_id = $2 AND outcome = 'pending' ORDER BY priority, name, id LIMIT $3";
+        sql!(select, self.id, self.run_id, limit)
     }
 
     /// Returns the query for the latest run's entries of one outcome, or else for those that need attention.

@@ -9,6 +9,7 @@ use frontend_core::permission::Administer;
 use integrations_sources::registries::RegistrySource;
 use platform_db::{Batch, ReadPoint, Statement, sql};
 use platform_jobs::{Job, JobError, Lane, Progress};
+use platform_outbound::RetryPolicy;
 use registry_core::{Migration, RegistryError};
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +20,7 @@ use super::schema::SECRET_KIND;
 use crate::ImportModule;
 use crate::import::to_json;
 use crate::limits::{
-    ATTEMPTS, DELETED_ITEMS, FIRST_BACKOFF, ITEM_ATTEMPTS, JOB_TIMEOUT, REGISTRY_ITEMS, RUN_TIME,
+    BATCH_ITEMS, DELETED_ITEMS, ITEM_ATTEMPTS, JOB_TIMEOUT, REGISTRY_ITEMS, RUN_TIME,
 };
 use crate::run::{Result, Stop};
 
@@ -132,7 +133,11 @@ impl Run<'_> {
             credentials.ok_or_else(|| Stop::Permanent("its credentials are gone".to_owned()))?;
         let (actor, plan) = (Actor::new(&viewer, None), &self.import.plan);
         let copier = Copier {
-            source: RegistrySource::new(module.outbound(), plan.selection.clone(), &credentials)?,
+            source: RegistrySource::new(module.outbound(), plan.selection.clone(), &credentials)?
+                .into(),
+            run: (self.import.id, self.import.run_id),
+            recent: Default::default(),
+            large_buffer: Default::default(),
             publisher: &module.publisher,
             owner: self.import.owner.clone(),
             migration: Migration {
@@ -145,18 +150,52 @@ impl Run<'_> {
         let clock = &module.state.runtime.clock;
         let deadline = clock.monotonic() + RUN_TIME;
         while clock.monotonic() < deadline {
-            let Some(item) = module
-                .db
-                .fetch_optional::<Pending>(self.import.next_item())
-                .await?
-            else {
+            let limit = if self.import.checkpoint.item_failures > 0 {
+                1
+            } else {
+                BATCH_ITEMS
+            };
+            let pending: Vec<Pending> = module.db.fetch_all(self.import.next_items(limit)).await?;
+            let Some(items) = pending.chunk_by(|a, b| a.priority == b.priority).next() else {
                 return Ok(self.end(State::Finished, "").await?);
             };
-            let done = match actor.clone().scope(Box::pin(copier.copy(&item))).await {
+            actor
+                .clone()
+                .scope(Box::pin(self.copy_batch(&copier, items, deadline)))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Copies and records items. One that fails beside others is tried alone, since they may have been the cause.
+    async fn copy_batch(
+        &mut self,
+        copier: &Copier<'_>,
+        items: &[Pending],
+        deadline: Duration,
+    ) -> Result {
+        let (mut finished, mut failed) = (Vec::new(), Vec::new());
+        for (item, result) in copier.copy_all(items, deadline).await {
+            match result {
+                Ok(done) => finished.push((item, done)),
+                Err(stop) => failed.push((item, stop)),
+            }
+        }
+        if !finished.is_empty() {
+            self.record(finished).await?;
+        }
+        failed.sort_by_key(|it| &it.0.name);
+        for (item, stop) in failed {
+            let result = if items.len() > 1 && !matches!(stop, Stop::RateLimited(_)) {
+                Box::pin(copier.copy(item)).await
+            } else {
+                Err(stop)
+            };
+            let done = match result {
                 Ok(done) => done,
                 Err(stop) => self.leave_out(&copier.source, stop).await?,
             };
-            self.record(&item, done).await?;
+            self.record(vec![(item, done)]).await?;
         }
         Ok(())
     }
@@ -178,44 +217,51 @@ impl Run<'_> {
         Ok(Done::because(Outcome::LeftOut, reason))
     }
 
-    /// Queues what an item has listed, and then takes it off the queue.
-    async fn record(&mut self, item: &Pending, done: Done) -> Result {
+    /// Queues the items that some items have listed, and then takes those off the queue.
+    async fn record(&mut self, mut finished: Vec<(&Pending, Done)>) -> Result {
         let (id, mut checkpoint) = (self.import.id, self.import.checkpoint.clone());
-        checkpoint.found += done.found.len() as u64;
+        let found = Vec::from_iter(
+            finished
+                .iter_mut()
+                .flat_map(|it| std::mem::take(&mut it.1.found)),
+        );
+        for insert in items::enqueue(id, self.import.run_id, &found)? {
+            checkpoint.found += self
+                .module
+                .db
+                .execute(vec![self.import.is_unchanged(), insert])
+                .await?
+                .changed(1);
+        }
         if checkpoint.found > REGISTRY_ITEMS {
             return Err(Stop::Permanent(format!(
                 "the source lists more than {REGISTRY_ITEMS} items; select a part of it"
             )));
         }
-        for insert in items::enqueue(id, self.import.run_id, &done.found)? {
-            self.execute(vec![insert]).await?;
-        }
-        (checkpoint.done, checkpoint.item_failures) = (checkpoint.done + 1, 0);
-        if done.outcome != Outcome::Listed {
-            let count = checkpoint.counts.entry(item.kind.clone()).or_default();
-            match done.outcome {
-                Outcome::Copied => count.copied += 1,
-                Outcome::Unverified => count.unverified += 1,
-                Outcome::Unchanged => count.unchanged += 1,
-                Outcome::Skipped => count.skipped += 1,
-                _ => count.left_out += 1,
+        let finish = "UPDATE registry_import_items SET outcome = $3, reason = $4, fingerprint = $5, task = '' \
+                      WHERE import_id = $1 AND id = $2";
+        let mut statements = Vec::new();
+        for (item, done) in finished {
+            checkpoint.add(&item.kind, done.outcome);
+            let fingerprint = storable(done.fingerprint.as_ref().unwrap_or(&item.fingerprint));
+            statements.push(sql!(
+                finish,
+                id,
+                item.id,
+                done.outcome,
+                storable(&done.reason),
+                fingerprint
+            ));
+            // The next run must list it again, even if its index has not changed.
+            if let Some(index) = item.index_id().filter(|_| done.outcome == Outcome::LeftOut) {
+                let forget = "UPDATE registry_import_items SET fingerprint = '' WHERE import_id = $1 AND id = $2";
+                statements.push(sql!(forget, id, index));
             }
         }
-        let finish = "UPDATE registry_import_items SET outcome = $3, reason = $4, fingerprint = $5, task = '' \
-            WHERE import_id = $1 AND id = $2";
         let advance = "UPDATE registry_imports SET checkpoint = $2, revision = revision + 1, failures = 0, \
-            message = '' WHERE id = $1";
-        let fingerprint = storable(done.fingerprint.as_ref().unwrap_or(&item.fingerprint));
-        let finish = sql!(
-            finish,
-            id,
-            item.id,
-            done.outcome,
-            storable(&done.reason),
-            fingerprint
-        );
-        self.execute(vec![finish, sql!(advance, id, to_json(&checkpoint)?)])
-            .await?;
+                       message = '' WHERE id = $1";
+        statements.push(sql!(advance, id, to_json(&checkpoint)?));
+        self.execute(statements).await?;
         self.import.revision += 1;
         (self.import.checkpoint, self.import.failures) = (checkpoint, 0);
         Ok(())
@@ -245,11 +291,17 @@ impl Run<'_> {
                 until,
                 "the source's rate limit is exhausted".to_owned(),
             ),
-            Stop::Temporary(message) if import.failures + 1 < ATTEMPTS => (
-                import.failures + 1,
-                now.plus(FIRST_BACKOFF * 2_u32.pow(import.failures)),
-                message,
-            ),
+            Stop::Temporary(message)
+                if RetryPolicy::RESCHEDULED
+                    .next_delay(import.failures)
+                    .is_some() =>
+            {
+                (
+                    import.failures + 1,
+                    now.plus(RetryPolicy::RESCHEDULED.delay(import.failures)),
+                    message,
+                )
+            }
             Stop::Temporary(message) | Stop::Permanent(message) => {
                 return self.end(State::Failed, &message).await;
             }

@@ -36,7 +36,27 @@ pub(super) fn rank(file: &File) -> u32 {
                 + 2 * u32::from(path.contains("/metadata/"))
                 + u32::from(name == "conanmanifest.txt")
         }
+        "pypi" => (name.ends_with(".asc") || name.ends_with(".provenance")).into(),
         _ => (name.ends_with(".prov") || is_symbols(name)).into(),
+    }
+}
+
+/// The property with the directory of a package's `repodata`, if [`guess_rpm_root`] is wrong.
+pub(super) const RPM_ROOT: &str = "rpm.root";
+
+/// Returns the directory of the index of an RPM file by convention.
+pub(super) fn guess_rpm_root(file: &File) -> String {
+    let directories = file.path.rsplit_once('/').unwrap_or_default().0.split('/');
+    Vec::from_iter(directories.take_while(|it| !matches!(*it, "Packages" | "RPMS"))).join("/")
+}
+
+/// Returns the package of a file, for the types whose paths name it.
+pub(super) fn package_name(file: &File) -> Option<String> {
+    match routes(file).ok()?.pop()? {
+        Route::Npm { name, .. } => Some(name),
+        Route::Crate { name, .. } => Some(name.to_lowercase()),
+        Route::Form { texts, .. } => Some(texts.into_iter().next()?.1),
+        Route::Body(..) => None,
     }
 }
 
@@ -101,14 +121,13 @@ pub(super) fn routes(file: &File) -> Result<Vec<Route>, String> {
         ("cran", "gz", _) => put(&["src"]),
         ("debian", "deb" | "udeb" | "ddeb", _) => return debian(file),
         ("debian", ..) => return Err("only binary packages are imported".to_owned()),
-        ("rpm", "rpm", [directories @ .., _]) => {
-            let group = directories
-                .iter()
-                .copied()
-                .take_while(|it| !matches!(*it, "Packages" | "RPMS"));
-            put(&Vec::from_iter(
-                [repository].into_iter().chain(group).chain(["upload"]),
-            ))
+        ("rpm", "rpm", _) => {
+            let root =
+                property(file, RPM_ROOT).map_or_else(|_| guess_rpm_root(file), |it| it[0].clone());
+            put(&[
+                format!("{repository}/{root}").trim_end_matches('/'),
+                "upload",
+            ])
         }
         ("alpine", "apk", [branch, section, _, _]) => put(&[branch, section]),
         ("terraform", "zip", [namespace, provider, version, _])

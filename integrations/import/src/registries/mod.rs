@@ -4,6 +4,8 @@
 //! items are at once the queue of work, the report, and the record of what earlier runs copied.
 
 pub(crate) mod api;
+mod batch;
+mod compare;
 mod copy;
 mod items;
 pub(crate) mod job;
@@ -12,3 +14,4 @@ mod model;
 pub(crate) mod pages;
 pub(crate) mod schema;
 mod start;
+mod statements;

@@ -13,6 +13,7 @@ use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::items::Outcome;
 use crate::import::from_json;
 use crate::report::Status;
 
@@ -60,6 +61,23 @@ pub(super) struct Checkpoint {
     pub(super) counts: BTreeMap<String, Count>,
 }
 
+impl Checkpoint {
+    /// Counts an item that has left the queue.
+    pub(super) fn add(&mut self, kind: &str, outcome: Outcome) {
+        (self.done, self.item_failures) = (self.done + 1, 0);
+        if outcome != Outcome::Listed {
+            let count = self.counts.entry(kind.to_owned()).or_default();
+            match outcome {
+                Outcome::Copied => count.copied += 1,
+                Outcome::Unverified => count.unverified += 1,
+                Outcome::Unchanged => count.unchanged += 1,
+                Outcome::Skipped => count.skipped += 1,
+                _ => count.left_out += 1,
+            }
+        }
+    }
+}
+
 #[derive(Clone, Debug, Deserialize)]
 pub(super) struct RegistryImport {
     pub(super) id: i64,
@@ -103,7 +121,7 @@ pub(super) struct Report {
     finished_at: Option<String>,
     /// By package type; `repository` counts whole repositories.
     counts: BTreeMap<String, Count>,
-    /// Whether it has finished with nothing left out.
+    /// Whether it has finished with nothing left out, and no index of the source offers anything that is missing here.
     complete: bool,
     /// Sentences about what an import cannot see or copy.
     notes: Vec<&'static str>,
@@ -159,7 +177,13 @@ impl RegistryImport {
             ),
             (
                 product != Product::Harbor && counts.contains_key("container"),
-                "The source does not list manifests that no tag leads to, so those were not copied.",
+                "Manifests that no tag leads to were copied only if the source lists them as files.",
+            ),
+            (
+                ["conan", "conda", "hex", "terraform", "vagrant"]
+                    .iter()
+                    .any(|it| counts.contains_key(*it)),
+                "For Conan, conda, Hex, Terraform and Vagrant, the lists of files were compared, but not the indexes.",
             ),
             (
                 product == Product::Verdaccio,

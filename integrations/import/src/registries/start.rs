@@ -200,6 +200,11 @@ impl ImportModule {
             }
         };
         let mut batch = Batch::from(statement.guarded(Guard::Rows(1)));
+        // An abandoned run may have compared an index without applying its tags and states.
+        let forget = "UPDATE registry_import_items SET fingerprint = '' WHERE import_id = $1 AND run_id = $2 \
+                      AND outcome = 'listed' AND priority = $3 AND EXISTS \
+                      (SELECT 1 FROM registry_import_items WHERE import_id = $1 AND run_id = $2 AND outcome = 'pending')";
+        batch.push(sql!(forget, id, run - 1, items::INDEX_PRIORITY));
         batch.extend(items::enqueue(
             id,
             run,

@@ -3,8 +3,9 @@
 use std::collections::HashMap;
 
 use domain::RepositoryKey;
+use futures_util::{StreamExt, stream};
 use integrations_sources::model::{Comment, Issue, Item, Reactions};
-use integrations_sources::{Post, Source};
+use integrations_sources::{Post, Source, SourceError};
 use platform_db::{SqlBuilder, sql};
 use tracker_core::REACTIONS;
 use tracker_core::limits::MIRRORED_NUMBER;
@@ -13,13 +14,15 @@ use super::merge::DELETED;
 use super::records::{Record, Stamp, digest};
 use super::{Result, Run};
 use crate::checkpoint::Kind;
-use crate::limits::{IDS_PER_STATEMENT, REACTIONS_PER_POST};
+use crate::limits::{IDS_PER_STATEMENT, PARALLEL_DETAILS, REACTIONS_PER_POST};
 
 /// The stored state of some items.
 pub(super) struct Known {
     /// The repository and the number of their issues, by id.
     issues: HashMap<i64, (RepositoryKey, u64)>,
     records: HashMap<i64, Record>,
+    /// Issues by their numbers at the source, with the details that were read ahead.
+    completed: HashMap<u64, (Issue, Option<SourceError>)>,
 }
 
 /// An item that is to be stored. Its issue has the number that it has here.
@@ -36,6 +39,41 @@ struct Gaps {
 }
 
 impl Run<'_> {
+    /// Returns a hash of an item as its list shows it, and of the options that affect its rows.
+    fn listed_digest(&self, item: &Item) -> String {
+        let options = &self.import.plan.options;
+        let parts = (options.labels, options.milestones, options.skips_reactions);
+        digest(&format!("{item:?} {parts:?}"))
+    }
+
+    /// Reads the details of the new and changed pull requests, several at a time.
+    pub(super) async fn read_ahead(&self, source: &Source, items: &[Item], known: &mut Known) {
+        let mut reads = Vec::new();
+        for item in items {
+            if let Item::Issue(issue) = item
+                && issue.pull.is_some()
+            {
+                let record = known
+                    .records
+                    .get(&self.post_id(self.key_at_source(issue.number, true), None));
+                if record
+                    .and_then(|it| it.stamp.as_ref())
+                    .is_none_or(|it| it.listed != self.listed_digest(item))
+                {
+                    let mut issue = Issue::clone(issue);
+                    reads.push(async move {
+                        let error = source.complete(&mut issue).await.err();
+                        (issue.number, (issue, error))
+                    });
+                }
+            }
+        }
+        known.completed = stream::iter(reads)
+            .buffer_unordered(PARALLEL_DETAILS)
+            .collect()
+            .await;
+    }
+
     pub(super) async fn load_known(&self, items: &[Item]) -> Result<Known> {
         let (mut issues, mut posts) = (Vec::new(), Vec::new());
         for item in items {
@@ -60,6 +98,7 @@ impl Run<'_> {
         }
         let mut known = Known {
             issues: HashMap::new(),
+            completed: HashMap::new(),
             records: self.records(posts).await?,
         };
         for ids in issues.chunks(IDS_PER_STATEMENT) {
@@ -83,10 +122,8 @@ impl Run<'_> {
         known: &Known,
     ) -> Result<Option<Ready>> {
         // If another release formats this differently, that only makes an update read more.
-        let options = &self.import.plan.options;
-        let parts = (options.labels, options.milestones, options.skips_reactions);
         let mut stamp = Stamp {
-            listed: digest(&format!("{item:?} {parts:?}")),
+            listed: self.listed_digest(&item),
             ..Stamp::default()
         };
         let is_wanted = match &mut item {
@@ -158,7 +195,7 @@ impl Run<'_> {
             self.count_unread(old);
             return Ok(false);
         }
-        let gaps = self.read_issue(source, issue).await?;
+        let gaps = self.read_issue(source, issue, known).await?;
         issue.number = match here {
             Some(number) => number,
             None if self.is_update() => self.reserve_number(source, preferred).await?,
@@ -174,9 +211,16 @@ impl Run<'_> {
         Ok(true)
     }
 
-    async fn read_issue(&self, source: &Source, issue: &mut Issue) -> Result<Gaps> {
+    async fn read_issue(&self, source: &Source, issue: &mut Issue, known: &Known) -> Result<Gaps> {
         let mut gaps = Gaps::default();
-        if let Err(error) = Box::pin(source.complete(issue)).await {
+        let error = match known.completed.get(&issue.number) {
+            Some((completed, error)) => {
+                issue.clone_from(completed);
+                error.clone()
+            }
+            None => source.complete(issue).await.err(),
+        };
+        if let Some(error) = error {
             gaps.details = Some(self.tolerate(source, error).await?);
         }
         let mut post = Post {

@@ -188,7 +188,8 @@ impl Run<'_> {
         source: &Source,
         items: Vec<Item>,
     ) -> Result<(usize, Option<Stop>)> {
-        let known = self.load_known(&items).await?;
+        let mut known = self.load_known(&items).await?;
+        Box::pin(self.read_ahead(source, &items, &mut known)).await;
         self.numbers.keys.clear();
         self.incomplete.clear();
         let (mut ready, mut count, mut error) = (Vec::new(), 0, None);

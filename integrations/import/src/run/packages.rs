@@ -288,7 +288,7 @@ impl Transfer<'_> {
                     target,
                     (&package.name, &package.version),
                     &file.tags,
-                    &tarball,
+                    (&tarball, None),
                 ));
             }
             "generic" => (

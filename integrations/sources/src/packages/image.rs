@@ -57,6 +57,28 @@ impl<'a> ImageReader<'a> {
         self.client.check(response, &path).await
     }
 
+    /// Reads a manifest or a configuration. One that is missing or malformed is null.
+    pub(crate) async fn json(&mut self, kind: &str, digest: &str) -> Result<serde_json::Value> {
+        let mut response = match self
+            .get(
+                kind,
+                digest,
+                if kind == "blobs" { "*/*" } else { MANIFESTS },
+            )
+            .await
+        {
+            Err(SourceError::NotFound(_)) => return Ok(serde_json::Value::Null),
+            response => response?,
+        };
+        let mut bytes = Vec::new();
+        while (bytes.len() as u64) < crate::client::RESPONSE_BYTES
+            && let Some(chunk) = response.chunk().await?
+        {
+            bytes.extend_from_slice(&chunk);
+        }
+        Ok(serde_json::from_slice(&bytes).unwrap_or_default())
+    }
+
     /// Requests a list below the reader's address, and returns a response of any status.
     pub(crate) async fn document(&mut self, endpoint: &str) -> Result<HttpResponse> {
         let mut request = self

@@ -1,7 +1,14 @@
-//! Artifactory's storage API. Folders are read one at a time, because the deep list needs a paid
-//! licence and has no pages, and AQL cuts its results off for users who are not administrators.
+//! Artifactory's storage API.
+//!
+//! One deep list covers a folder. It needs a paid licence and has no pages, so if it fails, the folder's children are
+//! read one by one. AQL is not used, because it cuts its results off for users who are not administrators.
 
-use super::{File, Item, List, RegistrySource, Repository, Task, required_list};
+use std::sync::atomic::Ordering::Relaxed;
+
+use platform_outbound::HttpError;
+
+use super::{File, Hashes, Item, List, RegistrySource, Repository, Task, required_list};
+use crate::client::RESPONSE_BYTES;
 use crate::error::{Result, SourceError};
 use crate::json::Fields;
 use crate::packages::{path, segment};
@@ -20,11 +27,67 @@ fn storage_path(repository: &Repository, item: &str) -> String {
     format!("/api/storage/{}/{}", segment(&repository.name), path(item))
 }
 
+/// Lists all files below a folder, or returns `None` if the server will not.
+async fn deep_list(
+    source: &RegistrySource,
+    repository: &Repository,
+    folder: &str,
+) -> Result<Option<Vec<Item>>> {
+    if source.lacks_deep_lists.load(Relaxed) {
+        return Ok(None);
+    }
+    let json = match source
+        .json(&format!(
+            "{}?list&deep=1&mdTimestamps=1",
+            storage_path(repository, folder)
+        ))
+        .await
+    {
+        Ok(json) if json["files"].is_array() => json,
+        Err(error @ SourceError::RateLimited(_)) => return Err(error),
+        // A smaller folder may still fit the limits of time and size.
+        Err(error)
+            if error.is_temporary() || error == HttpError::TooLarge(RESPONSE_BYTES).into() =>
+        {
+            return Ok(None);
+        }
+        _ => {
+            source.lacks_deep_lists.store(true, Relaxed);
+            return Ok(None);
+        }
+    };
+    let files = json
+        .list("/files")
+        .iter()
+        .filter(|it| !is_folder(it))
+        .map(|it| File {
+            hashes: Hashes {
+                sha1: it.text("/sha1"),
+                sha256: it.text("/sha2"),
+                ..Hashes::default()
+            },
+            created: it.time("/lastModified"),
+            modified: it.text("/lastModified") + it.word("/mdTimestamps/properties"),
+            ..File::new(repository, &format!("{folder}{}", it.word("/uri")))
+        });
+    Ok(Some(files.filter_map(File::into_item).collect()))
+}
+
+/// The documentation shows a string, and servers send a boolean.
+fn is_folder(entry: &serde_json::Value) -> bool {
+    entry.flag("/folder") || entry.word("/folder") == "true"
+}
+
 pub(super) async fn folder(
     source: &RegistrySource,
     repository: &Repository,
     folder: &str,
 ) -> Result<Vec<Item>> {
+    if let Some(items) = deep_list(source, repository, folder).await? {
+        return Ok(items.into_iter().chain(repository.catalog()).collect());
+    } else if let Some(catalog) = repository.catalog() {
+        return Ok(vec![catalog, repository.without_file_list()]);
+    }
     let (json, mut items) = (
         source.json(&storage_path(repository, folder)).await?,
         Vec::new(),
@@ -32,9 +95,8 @@ pub(super) async fn folder(
     for child in required_list(&json, "/children")? {
         let path = format!("{folder}{}", child.word("/uri"));
         let path = path.trim_start_matches('/');
-        // The documentation shows a string, and servers send a boolean.
-        if !(child.flag("/folder") || child.word("/folder") == "true") {
-            items.extend(File::new(repository, path).into_items());
+        if !is_folder(child) {
+            items.extend(File::new(repository, path).into_item());
         } else if repository.kind == "generic" || !path.starts_with('.') {
             let list = List::Folder(repository.clone(), path.to_owned());
             items.push(repository.item(path, Task::List(list)));

@@ -1,6 +1,11 @@
 //! The lists of the OCI Distribution API, and those of Harbor, whose catalog is for administrators only.
 
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use headers::{HeaderMapExt, LastModified};
+use http::HeaderMap;
 use platform_outbound::HttpResponse;
+use runtime::Timestamp;
 use serde_json::Value;
 
 use super::{Image, Item, List, Product, RegistrySource, Repository, Task, required_list};
@@ -12,12 +17,41 @@ use crate::paging::next_link;
 
 /// The items of a page. Harbor allows no more.
 const PAGE_ITEMS: usize = 100;
+/// The start of 2010. Reproducible builds state a fixed time before it.
+const EARLIEST_IMAGE: Timestamp = Timestamp(1_262_304_000_000);
 const KIND: &str = "container";
 
 impl RegistrySource {
     /// Returns the reader of an image's manifests and blobs.
     pub fn image(&self, image: &Image) -> ImageReader<'_> {
         self.reader(&image.repository, &format!("/{}", path(&image.name)))
+    }
+
+    /// Dates an image that no list dates: by its manifest's `Last-Modified`, or else by the time of its build.
+    #[boxed::future]
+    pub async fn image_date(
+        &self,
+        image: &Image,
+        headers: &HeaderMap,
+        manifest: &Value,
+    ) -> Result<Option<Timestamp>> {
+        let modified = headers
+            .typed_get::<LastModified>()
+            .and_then(|it| SystemTime::from(it).duration_since(UNIX_EPOCH).ok());
+        let annotated = manifest.time("/annotations/org.opencontainers.image.created");
+        let mut date = image
+            .created
+            .or(modified.map(|it| Timestamp(0).plus(it)))
+            .or(annotated);
+        let (mut reader, mut document) = (self.image(image), manifest.clone());
+        for (endpoint, pointer) in [("manifests", "/manifests/0"), ("blobs", "/config")] {
+            let descriptor = document.at(pointer);
+            if date.is_none() && descriptor.word("/mediaType").ends_with("json") {
+                document = reader.json(endpoint, descriptor.word("/digest")).await?;
+                date = document.time("/created");
+            }
+        }
+        Ok(date.filter(|it| *it > EARLIEST_IMAGE))
     }
 
     /// Returns an image's name without the namespace in the source's address.

@@ -55,6 +55,19 @@ pub enum Task {
         /// The text that clients show.
         message: String,
     },
+    /// Compare an index with the packages here.
+    Index(super::Index),
+    /// Give a version the state that its index shows.
+    State {
+        /// The package's name here.
+        name: String,
+        /// The version.
+        version: String,
+        /// `active`, `deprecated` or `yanked`.
+        state: String,
+        /// The text that clients show.
+        reason: String,
+    },
     /// Report why it is not meant to be copied.
     Skip(String),
     /// Report why it cannot be copied.
@@ -94,17 +107,39 @@ pub struct Repository {
     pub name: String,
     /// The package type that its content gets.
     pub kind: String,
+    /// Whether its format allows Ivy's layout beside Maven's.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) allows_ivy: bool,
 }
 
 impl Repository {
     pub(super) fn unnamed(kind: &str) -> Self {
         Self {
-            name: String::new(),
             kind: kind.to_owned(),
+            ..Self::default()
         }
     }
 
-    pub(super) fn item(&self, name: &str, task: Task) -> Item {
+    /// Returns the item that reads the tags of its images as clients see them, if it has images.
+    pub(super) fn catalog(&self) -> Option<Item> {
+        (self.kind == "container").then(|| {
+            self.item(
+                "(images)",
+                Task::List(List::Catalog(self.clone(), String::new())),
+            )
+        })
+    }
+
+    /// Returns the item that reports that only tags lead to its images.
+    pub(super) fn without_file_list(&self) -> Item {
+        self.item(
+            "(untagged images)",
+            Task::Skip("the source did not serve its list of files".to_owned()),
+        )
+    }
+
+    /// Creates an item below it.
+    pub fn item(&self, name: &str, task: Task) -> Item {
         let name = format!("{}/{name}", self.name);
         Item::new(&self.kind, name.trim_matches('/').to_owned(), task)
     }
@@ -144,6 +179,9 @@ pub struct File {
     pub created: Option<Timestamp>,
     /// Properties by Artifactory's names, such as `deb.distribution`.
     pub properties: BTreeMap<String, Vec<String>>,
+    /// The times of change that its list states, of its content and its properties.
+    #[serde(default)]
+    pub modified: String,
 }
 
 impl File {
@@ -195,17 +233,47 @@ impl File {
         }
     }
 
-    /// Returns its item unless it is derived, and for npm also that of its package's document.
-    pub(super) fn into_items(self) -> Vec<Item> {
-        if self.is_derived() {
-            return Vec::new();
+    /// Returns whether it is named after its directories, as `ARTIFACT/VERSION/ARTIFACT-VERSION…`.
+    fn has_maven_layout(&self) -> bool {
+        match Vec::from_iter(self.path.split('/'))[..] {
+            [.., artifact, version, name] => {
+                // An sbt plugin's directory has suffixes that its files lack.
+                let stem = artifact.split('_').next().unwrap_or(artifact);
+                name.starts_with(stem)
+                    && name.contains(&format!("-{}", version.trim_end_matches("SNAPSHOT")))
+            }
+            _ => false,
         }
-        let repository = &self.repository;
-        let mut items = vec![repository.item(&self.path, Task::File(self.clone()))];
-        if let ("npm", Some((name, _))) = (repository.kind.as_str(), self.path.split_once("/-/")) {
-            items.push(super::npm::package(repository, name));
+    }
+
+    /// Returns the image of which it is the manifest, in the layout of Nexus or of Artifactory.
+    fn into_image(self) -> Option<Item> {
+        let (name, reference) = match self.name() {
+            "manifest.json" | "list.manifest.json" => {
+                self.path.rsplit_once('/')?.0.rsplit_once('/')?
+            }
+            _ => self.path.strip_prefix("v2/")?.rsplit_once("/manifests/")?,
+        };
+        let digest = Some(&self.hashes.sha256)
+            .filter(|it| !it.is_empty())
+            .map(|it| format!("sha256:{it}"));
+        let image = Image {
+            digest: digest.unwrap_or_default(),
+            ..Image::new(&self.repository, name)
+        };
+        Some(image.version(&reference.replace("sha256__", "sha256:"), self.created))
+    }
+
+    /// Returns the work for a listed file: copying it, comparing it if it is an index, or none.
+    pub(super) fn into_item(mut self) -> Option<Item> {
+        if self.repository.kind == "container" {
+            return self.into_image();
+        } else if self.is_derived() {
+            return super::Index::of_file(&self).map(super::Index::into_item);
+        } else if self.repository.allows_ivy && !self.has_maven_layout() {
+            "generic".clone_into(&mut self.repository.kind);
         }
-        items
+        Some(self.repository.item(&self.path, Task::File(self.clone())))
     }
 }
 
@@ -219,6 +287,9 @@ pub struct Image {
     pub reference: String,
     /// When it was pushed.
     pub created: Option<Timestamp>,
+    /// The digest that its list states; may be empty.
+    #[serde(default)]
+    pub digest: String,
 }
 
 impl Image {
@@ -249,6 +320,7 @@ impl Image {
         let image = Self {
             reference: digest.to_owned(),
             created: None,
+            digest: String::new(),
             ..self.clone()
         };
         let name = format!("{}@{digest} (referrers)", self.name);

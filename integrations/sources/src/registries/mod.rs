@@ -5,6 +5,7 @@
 
 mod artifactory;
 mod containers;
+mod index;
 mod item;
 mod nexus;
 mod npm;
@@ -16,6 +17,7 @@ use runtime::Runtime;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub use self::index::Index;
 pub use self::item::{File, Hashes, Image, Item, List, Repository, Task};
 use crate::Credentials;
 use crate::client::Client;
@@ -137,6 +139,7 @@ pub struct RegistrySource {
     client: Client,
     selection: Selection,
     has_credentials: bool,
+    lacks_deep_lists: std::sync::atomic::AtomicBool,
 }
 
 impl RegistrySource {
@@ -166,6 +169,7 @@ impl RegistrySource {
             client: Client::new(http, runtime, header.clone(), header)?,
             selection,
             has_credentials,
+            lacks_deep_lists: false.into(),
         })
     }
 
@@ -308,6 +312,7 @@ impl RegistrySource {
             let repository = Repository {
                 name: name.clone(),
                 kind: kind.to_owned(),
+                allows_ivy: matches!(format.to_lowercase().as_str(), "gradle" | "ivy" | "sbt"),
             };
             let task = match kind {
                 _ if !only.is_empty() && !only.contains(name) => {
@@ -325,7 +330,7 @@ impl RegistrySource {
                 "" => Task::LeaveOut(format!(
                     "repositories of the format {format} cannot be imported"
                 )),
-                "container" => Task::List(List::Catalog(repository, String::new())),
+
                 _ => Task::List(first_page(repository, String::new())),
             };
             Item::new("repository", name.clone(), task)

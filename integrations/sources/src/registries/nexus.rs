@@ -28,7 +28,13 @@ pub(super) async fn assets(
     if !token.is_empty() {
         path += &format!("&continuationToken={}", segment(token));
     }
-    let (page, mut items) = (source.json(&path).await?, Vec::new());
+    let (page, mut items) = match (source.json(&path).await, repository.catalog()) {
+        // The right to pull images does not include this list.
+        (Err(error), Some(catalog)) if !error.is_temporary() && token.is_empty() => {
+            return Ok(vec![catalog, repository.without_file_list()]);
+        }
+        (page, _) => (page?, Vec::new()),
+    };
     for asset in required_list(&page, "/items")? {
         let hash = |name| asset["checksum"].text(name);
         let file = File {
@@ -37,13 +43,14 @@ pub(super) async fn assets(
                 sha256: hash("/sha256"),
                 sha512: hash("/sha512"),
             },
+            modified: asset.text("/lastModified"),
             created: asset.time("/blobCreated").or(asset.time("/lastModified")),
             ..File::new(repository, asset.word("/path"))
         };
-        items.extend(file.into_items());
+        items.extend(file.into_item());
     }
     match page.word("/continuationToken") {
-        "" => {}
+        "" => items.extend(repository.catalog()),
         next if next == token => {
             return Err(SourceError::Malformed("a page links to itself".to_owned()));
         }

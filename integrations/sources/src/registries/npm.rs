@@ -21,7 +21,7 @@ pub(super) async fn check(source: &RegistrySource) -> Result<()> {
     }
 }
 
-pub(super) fn package(repository: &Repository, name: &str) -> Item {
+fn package(repository: &Repository, name: &str) -> Item {
     repository.item(
         name,
         Task::List(List::Packument(repository.clone(), name.to_owned())),

@@ -128,6 +128,13 @@ async fn owner_sections(
                 .icon(icons::LuListChecks),
         )
         .action(
+            Button::link(
+                "Trusted publishers",
+                format!("/{}/-/trusted-publishers", owner.name),
+            )
+            .icon(icons::LuShield),
+        )
+        .action(
             Button::link("Import", format!("/{}/-/package-imports", owner.name))
                 .icon(icons::LuImport),
         );

@@ -75,6 +75,15 @@ impl Format for Cargo {
         Some(&Self)
     }
 
+    fn translate_path(&self, path: &[&str]) -> Option<Vec<String>> {
+        Some(
+            path.strip_prefix(&["index"])?
+                .iter()
+                .map(|it| (*it).to_owned())
+                .collect(),
+        )
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

@@ -50,6 +50,10 @@ impl Inspector for Composer {
         path == [PATH]
     }
 
+    fn lists_licenses(&self) -> bool {
+        true
+    }
+
     async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         Ok(
             match &from_metadata::<Value>(version.metadata())["license"] {

@@ -6,6 +6,8 @@ use registry_protocol::{
     FileSource, Inspector, ReleaseFile, RequestedVersion, Result, Upload, encode_segment,
 };
 
+use super::names::escape;
+
 /// Licences by a phrase of their text, without case, spaces and punctuation.
 const PHRASES: [(&str, &str); 14] = [
     ("AGPL-3.0-only", "gnuafferogeneralpubliclicenseversion319"),
@@ -35,7 +37,12 @@ impl Inspector for super::Go {
     }
 
     async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
-        let path = Vec::from_iter(version.path().into_iter().map(encode_segment));
+        let path = format!(
+            "{}/@v/{}.zip",
+            escape(version.name),
+            escape(version.version)
+        );
+        let path = Vec::from_iter(path.split('/').map(encode_segment));
         let file = ReleaseFile {
             name: format!("{}.zip", version.version),
             source: FileSource::Upstream(path.join("/")),

@@ -36,11 +36,15 @@ impl Inspector for super::Maven {
     }
 
     async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
-        let (Resource::File(path), _) = layout::parse(&version.path())? else {
-            return Ok(Vec::new());
+        let mut next = match layout::parse(&version.path())?.0 {
+            Resource::File(path) if path.version == version.version => {
+                let build = (path.split(&path.file)).map_or(&*path.version, |it| it.version);
+                locate(&path.group, &path.artifact, &path.version, build)
+            }
+            _ => version.name.split_once(':').and_then(|(group, artifact)| {
+                locate(group, artifact, version.version, version.version)
+            }),
         };
-        let build = (path.split(&path.file)).map_or(&*path.version, |it| it.version);
-        let mut next = locate(&path.group, &path.artifact, &path.version, build);
         let upstream = version.upstream();
         for _ in 0..MAX_POMS {
             let Some(location) = next else { break };

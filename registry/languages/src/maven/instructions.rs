@@ -48,7 +48,15 @@ pub(super) fn render(setup: &Setup<'_>) -> Vec<Instruction> {
          publishing.repositories.{}",
         maven(true)
     );
-    vec![
+    let mirror = (!url.contains("/api/packages/")).then(|| {
+        let fields = format!(
+            "<id>{label}</id>\n    <mirrorOf>central</mirrorOf>\n    <url>{}</url>",
+            escape_xml(url)
+        );
+        let text = format!("<mirrors>\n  <mirror>\n    {fields}\n  </mirror>\n</mirrors>");
+        Instruction::file("Use in place of Maven Central", "~/.m2/settings.xml", text)
+    });
+    let steps = [
         Instruction::file("Set up", "~/.m2/settings.xml", server),
         Instruction::file(
             "Install",
@@ -64,5 +72,6 @@ pub(super) fn render(setup: &Setup<'_>) -> Vec<Instruction> {
         Instruction::file("Install with Gradle", "build.gradle", install),
         Instruction::file("Set up publishing with Gradle", "build.gradle", publish),
         Instruction::commands("Publish with Gradle", "gradle publish".to_owned()),
-    ]
+    ];
+    steps.into_iter().chain(mirror).collect()
 }

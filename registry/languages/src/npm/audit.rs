@@ -43,6 +43,10 @@ impl Inspector for Npm {
         path.starts_with(&["-", "npm", "v1", "security"])
     }
 
+    fn lists_licenses(&self) -> bool {
+        true
+    }
+
     async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         let manifest: Object = from_metadata(version.metadata());
         let fields = ["license", "licenses"].map(|key| match manifest.get(key) {

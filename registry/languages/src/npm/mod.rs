@@ -14,6 +14,7 @@ mod packument;
 mod publish;
 mod routes;
 mod search;
+mod signatures;
 mod upstream;
 
 use std::cmp::Ordering;

@@ -92,6 +92,10 @@ pub(super) fn version(name: &str, release: &Release, site: &Site) -> Result<Obje
             dist.set("integrity", format!("sha512-{}", STANDARD.encode(hash)))?;
         }
     }
+    if let Some(value) = super::signatures::announce(name, release, site, dist.get("attestations"))
+    {
+        dist.set("attestations", value)?;
+    }
     manifest.set("dist", dist)?;
     manifest.set("name", name)?;
     manifest.set("version", &release.version)?;

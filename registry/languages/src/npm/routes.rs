@@ -10,7 +10,7 @@ use serde_json::json;
 use super::json::{ok, respond};
 use super::packument::{self, ABBREVIATED, Form};
 use super::search::search;
-use super::{account, audit, edit, publish};
+use super::{account, audit, edit, publish, signatures};
 
 /// Splits a path after its package name, whose scope may be a segment of its own.
 fn split_name<'a>(path: &'a [&'a str]) -> Option<(String, &'a [&'a str])> {
@@ -74,6 +74,10 @@ async fn service(context: &Context, path: &[&str]) -> Result<Response> {
         ("GET", ["whoami"]) => {
             let body = json!({"username": context.user_name()?});
             Ok(respond(StatusCode::OK, &body))
+        }
+        ("GET", ["npm", "v1", "keys"]) => signatures::keys(context).await,
+        ("GET", ["npm", "v1", "attestations", rest @ ..]) => {
+            signatures::attestations(context, &rest.join("/")).await
         }
         ("GET", ["v1", "search"]) => search(context).await,
         ("PUT", ["user", id]) => account::log_in(context, id).await,

@@ -41,6 +41,10 @@ impl Inspector for NuGet {
         file_name.ends_with(".nuspec") && super::names::Version::parse(file_name).is_none()
     }
 
+    fn lists_licenses(&self) -> bool {
+        true
+    }
+
     async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         let manifest: Manifest = from_metadata(version.metadata());
         let stated = [manifest.license_expression, manifest.license_url];

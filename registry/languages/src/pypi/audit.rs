@@ -28,17 +28,20 @@ impl Inspector for PyPi {
     }
 
     fn is_metadata(&self, file_name: &str) -> bool {
-        file_name.ends_with(METADATA_SUFFIX)
+        super::names::distribution_of(file_name).is_some()
     }
 
     async fn licenses(&self, version: &RequestedVersion<'_>) -> Result<Vec<String>> {
         let requested = version.path().pop().unwrap_or_default();
+        let archive = version
+            .release
+            .and_then(|it| it.file(requested).or(it.files.first()));
         match version.file(METADATA_SUFFIX) {
             Some(file) => version.inspect(Some(file), in_metadata).await,
-            None if requested.contains(".tar.") => {
-                version.inspect(version.file(requested), in_tar).await
+            None if archive.is_some_and(|it| it.name.contains(".tar.")) => {
+                version.inspect(archive, in_tar).await
             }
-            None => version.inspect(version.file(requested), in_zip).await,
+            None => version.inspect(archive, in_zip).await,
         }
     }
 }

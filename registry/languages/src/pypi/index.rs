@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::metadata::{FileInfo, Info};
-use super::names::{METADATA_SUFFIX, SIGNATURE_SUFFIX};
+use super::names::{METADATA_SUFFIX, PROVENANCE_SUFFIX, SIGNATURE_SUFFIX, distribution_of};
 
 pub(super) const JSON: &str = "application/vnd.pypi.simple.v1+json";
 const HTML: &str = "application/vnd.pypi.simple.v1+html";
@@ -54,6 +54,10 @@ struct Link<'a> {
     size: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     upload_time: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    provenance: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    gpg_sig: Option<bool>,
 }
 
 /// Returns the name and value of the best known hash.
@@ -69,22 +73,31 @@ fn best_hash(sums: &Checksums) -> Option<(&'static str, &str)> {
 }
 
 fn distributions(release: &Release) -> impl Iterator<Item = &ReleaseFile> {
-    (release.files.iter()).filter(|file| {
-        !file.name.ends_with(METADATA_SUFFIX) && !file.name.ends_with(SIGNATURE_SUFFIX)
-    })
+    (release.files.iter()).filter(|file| distribution_of(&file.name).is_none())
 }
 
 impl<'a> Link<'a> {
     fn new(site: &Site, package: &Package, release: &Release, file: &'a ReleaseFile) -> Self {
         let info: FileInfo = from_metadata(&file.metadata);
         let path = [&package.name, &release.version, &file.name].map(|it| encode_segment(it));
-        let sibling = format!("{}{METADATA_SUFFIX}", file.name);
-        let found = release.files.binary_search_by(|it| it.name.cmp(&sibling));
-        let metadata = found.ok().map(|at| &release.files[at]);
+        let sibling = |suffix: &str| {
+            let name = format!("{}{suffix}", file.name);
+            release
+                .files
+                .binary_search_by(|it| it.name.cmp(&name))
+                .ok()
+                .map(|at| &release.files[at])
+        };
+        let (metadata, url) = (
+            sibling(METADATA_SUFFIX),
+            format!("{}/files/{}", site.url, path.join("/")),
+        );
         let yanked = (info.yanked).or_else(|| release.is_yanked().then(|| release.reason.clone()));
         Self {
             filename: &file.name,
-            url: format!("{}/files/{}", site.url, path.join("/")),
+            provenance: sibling(PROVENANCE_SUFFIX).map(|_| format!("{url}{PROVENANCE_SUFFIX}")),
+            gpg_sig: sibling(SIGNATURE_SUFFIX).map(|_| true),
+            url,
             hashes: BTreeMap::from_iter(best_hash(&file.checksums)),
             requires_python: info.requires_python,
             core_metadata: match metadata.map(|it| &it.checksums.sha256) {
@@ -113,6 +126,8 @@ impl<'a> Link<'a> {
                 data-requires-python=[self.requires_python.as_deref()]
                 data-core-metadata=[metadata.as_deref()]
                 data-dist-info-metadata=[metadata.as_deref()]
+                data-provenance=[self.provenance.as_deref()]
+                data-gpg-sig=[self.gpg_sig]
                 data-yanked=[yanked] { (self.filename) }
         }
     }
@@ -168,7 +183,11 @@ pub(super) fn project(
     }));
     // Version 1.1 promises sizes, which an upstream's HTML does not have.
     let has_sizes = files.iter().all(|link| link.size.is_some());
-    let api_version = if has_sizes { "1.1" } else { "1.0" };
+    let api_version = match has_sizes {
+        true if files.iter().any(|it| it.provenance.is_some()) => "1.3",
+        true => "1.1",
+        false => "1.0",
+    };
     if media_type != JSON {
         let title = format!("Links for {}", package.name);
         return Ok(page(

@@ -4,6 +4,7 @@ mod audit;
 mod index;
 mod metadata;
 mod names;
+mod provenance;
 mod routes;
 mod upload;
 mod upstream;
@@ -62,6 +63,10 @@ impl Format for PyPi {
 
     fn inspector(&self) -> Option<&'static dyn Inspector> {
         Some(&Self)
+    }
+
+    fn translate_path(&self, path: &[&str]) -> Option<Vec<String>> {
+        routes::translate(path)
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -16,6 +16,16 @@ pub(super) const SDIST_SUFFIXES: [&str; 6] =
 /// The longest name of a file, which leaves room for [`METADATA_SUFFIX`].
 const MAX_FILE_NAME_BYTES: usize = 240;
 
+/// The suffix of the file with a distribution's attestations (PEP 740).
+pub(super) const PROVENANCE_SUFFIX: &str = ".provenance";
+
+/// Returns the distribution that a file accompanies, unless it is one itself.
+pub(super) fn distribution_of(file: &str) -> Option<&str> {
+    [METADATA_SUFFIX, SIGNATURE_SUFFIX, PROVENANCE_SUFFIX]
+        .iter()
+        .find_map(|it| file.strip_suffix(it))
+}
+
 /// Checks a project's name and returns it in lower case, with one `-` for each run of `-_.`.
 pub(super) fn normalize(name: &str) -> Result<String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric();

@@ -6,7 +6,10 @@ use registry_protocol::{
     Context, Error, Freshness, IndexFiles, Package, ReleaseFile, Result, Site,
 };
 
-use super::names::{FileName, METADATA_SUFFIX, SIGNATURE_SUFFIX, parse_version, project_of};
+use super::names::{
+    FileName, METADATA_SUFFIX, PROVENANCE_SUFFIX, SIGNATURE_SUFFIX, distribution_of, parse_version,
+    project_of,
+};
 use super::{PyPi, audit, index, upload};
 
 pub(super) async fn handle(context: &Context) -> Result<Response> {
@@ -19,10 +22,15 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
                 move |package: &Package, site: &Site| index::project(package, site, media_type);
             context.document(&package, media_type, render).await
         }
-        ("GET", ["files", name, version, file]) => {
-            let package = context.package(name).await?;
-            let release = &package.releases[find_release(&package, version)?];
-            send(context, &package, release.file(file)).await
+        ("GET", ["files", name, version, file]) => by_version(context, name, version, file).await,
+        ("GET", ["integrity", name, version, file, "provenance"]) => {
+            by_version(
+                context,
+                name,
+                version,
+                &format!("{file}{PROVENANCE_SUFFIX}"),
+            )
+            .await
         }
         ("GET", ["packages", sha256, file]) => by_hash(context, sha256, file).await,
         ("GET", ["pypi", name, "json"]) => api(context, name, None).await,
@@ -101,7 +109,7 @@ async fn send(
     file: Option<&ReleaseFile>,
 ) -> Result<Response> {
     let file = file.ok_or_else(|| Error::not_found("file not found"))?;
-    match file.name.ends_with(METADATA_SUFFIX) || file.name.ends_with(SIGNATURE_SUFFIX) {
+    match distribution_of(&file.name).is_some() {
         true => {
             context
                 .serve_file(package, file, Freshness::Immutable)
@@ -113,10 +121,7 @@ async fn send(
 
 /// Serves a distribution, or its metadata, by the distribution's SHA-256.
 async fn by_hash(context: &Context, sha256: &str, file: &str) -> Result<Response> {
-    let distribution = file
-        .strip_suffix(METADATA_SUFFIX)
-        .or(file.strip_suffix(SIGNATURE_SUFFIX))
-        .unwrap_or(file);
+    let distribution = distribution_of(file).unwrap_or(file);
     let project = project_of(distribution).ok_or_else(|| context.unknown_route())?;
     let package = context.package(&project).await?;
     let found = (package.file(distribution))
@@ -141,4 +146,24 @@ async fn api(context: &Context, name: &str, version: Option<&str>) -> Result<Res
         index::api(package, site, &release, wanted.is_none(), found)
     });
     response.await
+}
+
+async fn by_version(context: &Context, name: &str, version: &str, file: &str) -> Result<Response> {
+    let package = context.package(name).await?;
+    let release = &package.releases[find_release(&package, version)?];
+    send(context, &package, release.file(file)).await
+}
+
+/// Returns the path of a file by its name alone, since other servers keep it in directories of their own.
+pub(super) fn translate(path: &[&str]) -> Option<Vec<String>> {
+    let file = path.last().filter(|_| path[0] != "files")?;
+    let distribution = distribution_of(file).unwrap_or(file);
+    let project = project_of(distribution)?;
+    let version = FileName::parse(&project, distribution)?.version.to_string();
+    Some(vec![
+        "files".to_owned(),
+        project,
+        version,
+        (*file).to_owned(),
+    ])
 }

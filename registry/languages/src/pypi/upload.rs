@@ -23,11 +23,6 @@ pub(super) fn parse_form(form: &Multipart) -> Result<Publication> {
     if form.text(":action").is_some_and(|it| it != "file_upload") {
         return Err(Error::invalid("the only supported :action is file_upload"));
     }
-    if form.text("attestations").is_some_and(|it| it != "[]") {
-        return Err(Error::invalid(
-            "attestations are not supported; upload without them",
-        ));
-    }
     let part = form.file("content");
     let part = part.or_invalid("the form needs one file named content")?;
     let signature = signature(form, &part.file_name)?;
@@ -73,7 +68,11 @@ pub(super) fn parse_form(form: &Multipart) -> Result<Publication> {
             Upload::from_bytes(bytes),
         ));
     }
-    files.extend(signature);
+    files.extend(
+        signature
+            .into_iter()
+            .chain(super::provenance::read(form, part)?),
+    );
     Ok(Publication {
         name,
         version: version.to_string(),

@@ -13,7 +13,9 @@ use serde_json::{Value, json};
 use url::Url;
 
 use super::metadata::FileInfo;
-use super::names::{FileName, METADATA_SUFFIX, version_key};
+use super::names::{
+    FileName, METADATA_SUFFIX, PROVENANCE_SUFFIX, SIGNATURE_SUFFIX, distribution_of, version_key,
+};
 
 const ACCEPT: &str = "application/vnd.pypi.simple.v1+json, \
     application/vnd.pypi.simple.v1+html;q=0.2, text/html;q=0.1";
@@ -36,6 +38,8 @@ struct Entry {
     yanked: Value,
     size: Option<u64>,
     upload_time: Option<String>,
+    provenance: Value,
+    gpg_sig: Value,
 }
 
 pub(super) async fn fetch(upstream: &Upstream, name: &str) -> Result<Option<PackageIndex>> {
@@ -76,6 +80,24 @@ fn to_index(name: String, body: &[u8], mut base: Url) -> Result<PackageIndex> {
             state: VersionState::Yanked,
             ..Release::default()
         });
+        let provenance = entry.provenance.as_str().and_then(|it| base.join(it).ok());
+        let signature = (entry.gpg_sig == true).then(|| with_suffix(&url, SIGNATURE_SUFFIX));
+        for (suffix, url) in [
+            (PROVENANCE_SUFFIX, provenance),
+            (SIGNATURE_SUFFIX, signature),
+        ] {
+            release
+                .files
+                .extend(
+                    url.filter(|it| it.scheme().starts_with("http"))
+                        .map(|url| ReleaseFile {
+                            name: format!("{file}{suffix}"),
+                            published: entry.upload_time.as_deref().and_then(parse_time),
+                            source: FileSource::Upstream(url.into()),
+                            ..ReleaseFile::default()
+                        }),
+                );
+        }
         add_file(release, entry, &url, file)?;
     }
     // The index finds a file's metadata by a binary search.
@@ -103,15 +125,16 @@ fn add_file(release: &mut Release, entry: Entry, url: &Url, name: String) -> Res
     let is_set = |value: &Value| !value.is_null() && *value != false;
     let yanked =
         is_set(&entry.yanked).then(|| entry.yanked.as_str().unwrap_or_default().to_owned());
-    if yanked.is_none() {
-        release.state = VersionState::Active;
+    match &yanked {
+        None => (release.state, release.reason) = (VersionState::Active, String::new()),
+        Some(reason) if release.is_yanked() => release.reason.clone_from(reason),
+        Some(_) => {}
     }
     let published = entry.upload_time.as_deref().and_then(parse_time);
     release.published = release.published.into_iter().chain(published).min();
     let mut metadata = [&entry.core_metadata, &entry.dist_info_metadata].into_iter();
     if let Some(hashes) = metadata.find(|it| is_set(it)) {
-        let mut url = url.clone();
-        url.set_path(&format!("{}{METADATA_SUFFIX}", url.path()));
+        let url = with_suffix(url, METADATA_SUFFIX);
         release.files.push(ReleaseFile {
             name: format!("{name}{METADATA_SUFFIX}"),
             checksums: checksums(hashes),
@@ -176,6 +199,8 @@ fn parse_html(mut text: &str, base: &mut Url) -> Vec<Entry> {
                 core_metadata: metadata.as_deref().map_or(Value::Null, hashes),
                 yanked: json!(take("data-yanked")),
                 upload_time: take("data-upload-time"),
+                provenance: json!(take("data-provenance")),
+                gpg_sig: json!(take("data-gpg-sig").is_some_and(|it| it == "true")),
                 ..Entry::default()
             });
         }
@@ -209,4 +234,10 @@ fn take_attributes(text: &mut &str) -> BTreeMap<String, String> {
         let value = quick_xml::escape::unescape(value).unwrap_or(value.into());
         attributes.insert(name.to_ascii_lowercase(), value.into_owned());
     }
+}
+
+fn with_suffix(url: &Url, suffix: &str) -> Url {
+    let mut url = url.clone();
+    url.set_path(&format!("{}{suffix}", url.path()));
+    url
 }

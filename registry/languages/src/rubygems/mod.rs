@@ -1,5 +1,6 @@
 //! RubyGems packages, for `gem` and Bundler.
 
+mod attestations;
 mod compact;
 mod gem;
 mod inspector;

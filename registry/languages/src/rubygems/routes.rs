@@ -9,7 +9,7 @@ use registry_protocol::{
 use url::form_urlencoded;
 
 use super::legacy::{self, Selection};
-use super::{compact, gem, version};
+use super::{attestations, compact, gem, version};
 
 /// The one section of the catalog.
 const SECTION: &str = "";
@@ -25,6 +25,7 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
         ("GET", ["gems", file]) => download(context, file).await,
         ("GET", ["quick", "Marshal.4.8", file]) => specification(context, file).await,
         ("GET", [file]) => catalog_file(context, file).await,
+        ("GET", ["api", "v1", "attestations", file]) => attestations::serve(context, file).await,
         ("POST", ["api", "v1", "gems"]) => push(context).await,
         ("DELETE", ["api", "v1", "gems", "yank"]) => yank(context).await,
         _ => Err(context.unknown_route()),
@@ -113,18 +114,19 @@ async fn specification(context: &Context, name: &str) -> Result<Response> {
 }
 
 async fn push(context: &Context) -> Result<Response> {
-    let upload = context.upload().await?;
-    if context.is_multipart() {
-        return Err(Error::invalid(
-            "send the gem as the request body; forms and attestations are not supported",
-        ));
-    }
-    let publication = context.blocking(move || gem::read(upload)).await?;
+    let (upload, attestations) = match context.is_multipart() {
+        true => attestations::split(&context.multipart().await?)?,
+        false => (context.upload().await?, None),
+    };
+    let mut publication = context.blocking(move || gem::read(upload)).await?;
     let (name, stored) = (publication.name.clone(), publication.version.clone());
     let stem = format!("{name}-{stored}");
     Readings::of(&stem, version::is_valid)
         .check_unused(context, &name)
         .await?;
+    publication
+        .files
+        .extend(attestations.map(|it| attestations::file(&stem, it)));
     context.publish(publication).await?;
     Ok((StatusCode::CREATED, format!("Published {name} {stored}\n")).into_response())
 }

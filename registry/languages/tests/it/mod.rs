@@ -11,6 +11,7 @@ mod luarocks;
 mod maven;
 mod npm;
 mod nuget;
+mod outages;
 mod parse;
 mod pypi;
 mod removed_versions;

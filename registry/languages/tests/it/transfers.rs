@@ -318,3 +318,18 @@ async fn a_layer_survives_a_misbehaving_upstream() {
     let path = format!("/v2/alice/{{remote}}/{blob}");
     assert_file_survives_habits(&h, "container", &upstream.url, &path, &layer).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_page_is_waited_out_and_never_taken_for_a_missing_file() {
+    let scene = Scene::start(RemoteSettings::default(), None).await;
+    let [ok, page, of_cdn] = [
+        "200 OK",
+        "403 No\ncontent-type: text/html",
+        "403 No\ncontent-type: text/html\ncf-ray: 1",
+    ]
+    .map(|head| ("", head, "x"));
+    assert_eq!(scene.read("a", &[of_cdn, ok]).await, "x");
+    assert!(scene.read("b", &[page, page]).await.contains("403"));
+    assert!(scene.read("b", &[page, ok, ok]).await.contains("403"));
+    assert_eq!(scene.read("b", &[page, ok, page]).await, "missing");
+}

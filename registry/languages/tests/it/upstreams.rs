@@ -245,7 +245,7 @@ async fn withdrawn_content_does_not_come_back_during_an_outage() {
     upstream.remove("/index");
     assert_eq!(read(&h, &remote, &fetch).await.unwrap(), None);
     upstream.set_down(true);
-    assert!(read(&h, &remote, &fetch).await.is_err());
+    assert_eq!(read(&h, &remote, &fetch).await.unwrap(), None);
 }
 
 #[tokio::test(flavor = "multi_thread")]

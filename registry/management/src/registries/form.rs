@@ -9,7 +9,7 @@ use super::change::invalid;
 use super::model::{Kind, RegistryOptions};
 use super::types::PackageType;
 
-const VISIBILITIES: [(&str, &str); 3] = [
+pub(super) const VISIBILITIES: [(&str, &str); 3] = [
     (
         "private",
         "Private: those with access to the owner’s packages",

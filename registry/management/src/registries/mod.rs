@@ -1,10 +1,12 @@
 //! The REST routes and pages of remote and virtual registries.
 
+mod aliases;
 mod api;
 mod change;
 mod form;
 mod model;
 mod pages;
+mod proxy;
 mod types;
 mod versions;
 
@@ -36,6 +38,8 @@ impl Module for RegistriesModule {
     fn api_routes(&self) -> ApiRouter {
         api::routes()
             .merge(versions::api::routes())
+            .merge(aliases::api::routes())
+            .merge(proxy::api_routes())
             .layer(extension(Arc::clone(&self.0)))
             .layer(extension(Arc::clone(&self.0.registry)))
     }
@@ -43,11 +47,21 @@ impl Module for RegistriesModule {
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes()
             .merge(versions::page::routes())
+            .merge(aliases::page::routes())
+            .merge(proxy::page_routes())
             .layer(extension(Arc::clone(&self.0)))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
         let tab = NavigationEntry::new(NavigationArea::Owner, "Registries", "/-/registries");
-        vec![tab.icon(icons::LuLayers).order(21)]
+        let aliases = NavigationEntry::new(
+            NavigationArea::Administration,
+            "Registry aliases",
+            aliases::page::PATH,
+        );
+        vec![
+            tab.icon(icons::LuLayers).order(21),
+            aliases.icon(icons::LuLayers).order(66),
+        ]
     }
 }

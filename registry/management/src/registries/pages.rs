@@ -63,13 +63,17 @@ pub(super) async fn open<P: Permission>(
 ) -> PageResult<Request<P>> {
     Ok(Request {
         access: server.registry.open_owner(&visitor.viewer, owner).await?,
-        registries: Registries {
-            server: server.0,
-            viewer: visitor.viewer.clone(),
-            base: visitor.base().clone(),
-        },
+        registries: registries_of(server, &visitor),
         visitor,
     })
+}
+
+pub(super) fn registries_of(server: Server, visitor: &Visitor) -> Registries {
+    Registries {
+        server: server.0,
+        viewer: visitor.viewer.clone(),
+        base: visitor.base().clone(),
+    }
 }
 
 pub(super) fn path_of(named: &NamedRegistry) -> String {
@@ -122,12 +126,12 @@ async fn list(server: Server, visitor: Visitor, Path(owner): Path<String>) -> Pa
         div.tools {
             span.faint.grow { "A remote caches another registry. A virtual registry puts local packages in front of remotes." }
             @if is_administrator {
-                div.row { (menu("New remote", Kind::Remote)) (menu("New virtual registry", Kind::Virtual).right()) }
+                div.row { (Button::link("Public proxies", super::proxy::page_path(&owner.name))) (menu("New remote", Kind::Remote)) (menu("New virtual registry", Kind::Virtual).right()) }
             }
         }
         @if page.is_empty() {
             (EmptyState::new(icons::LuLayers, "No registries", match is_administrator {
-                true => "Start with a remote of a public registry, such as npm or Docker Hub.",
+                true => "“Public proxies” sets up npm, PyPI, Maven, Go, Cargo and Docker Hub in one step.",
                 false => "Those who administer this account’s packages can create them.",
             }))
         } @else {

@@ -172,14 +172,47 @@ impl Pull<'_> {
         }
         let remotes = context.upstreams.remotes(&default).await?;
         match self.serve(&default, &remotes, &image.to_string()).await {
-            // An error that a name below an account cannot get would show which accounts exist.
             Err(error)
-                if image.owner != LIBRARY && matches!(error.status.as_u16(), 403 | 502 | 507) =>
+                if self
+                    .could_reveal_accounts(&error, &default, &remotes)
+                    .await? =>
             {
                 tracing::info!(%image, %error, "the default registry did not serve an image");
                 Ok(None)
             }
             served => served,
+        }
+    }
+
+    /// Returns whether any invented name would get this error. A name below an account does not, so it would stand out.
+    async fn could_reveal_accounts(
+        &self,
+        error: &OciError,
+        named: &NamedRegistry,
+        remotes: &[Remote],
+    ) -> Result<bool, OciError> {
+        let name = self.image.to_string();
+        match (error.status.as_u16(), &named.settings) {
+            _ if self.image.owner == LIBRARY
+                || self.caller.viewer.user().is_some_and(|it| it.is_admin) =>
+            {
+                Ok(false)
+            }
+            (403, Settings::Virtual(settings)) => Ok(!Policy::of(settings).allows(&name)),
+            (502 | 507, _) => {
+                for remote in remotes {
+                    if self
+                        .context
+                        .upstreams
+                        .has_served(remote, &name, None)
+                        .await?
+                    {
+                        return Ok(false);
+                    }
+                }
+                Ok(true)
+            }
+            _ => Ok(false),
         }
     }
 

@@ -242,6 +242,8 @@ impl<'a> RemoteImage<'a> {
             let before = all.len();
             all.extend(page);
             if all.len() == before {
+                let denials = self.context.upstreams.denials(self.remote).await?;
+                all.retain(|tag| self.denial(&denials, tag).is_none());
                 return Ok(Some(all));
             }
             if all.len() > MAX_UPSTREAM_TAGS {

@@ -1,6 +1,6 @@
 //! Tags and digests as the versions of an upstream image, which can be denied and purged.
 
-use registry_upstream::Tracking;
+use registry_upstream::VersionRecord;
 
 use super::remote::{RemoteImage, RemoteManifest};
 use crate::error::{Code, OciError};
@@ -11,12 +11,20 @@ impl RemoteImage<'_> {
     /// Fails if the remote denies a tag or a digest.
     pub(super) async fn check_denied(&self, version: &str) -> Result<(), OciError> {
         let denials = self.context.upstreams.denials(self.remote).await?;
+        self.denial(&denials, version)
+            .map_or(Ok(()), |message| Err(Code::Denied.error(message)))
+    }
+
+    pub(super) fn denial(
+        &self,
+        denials: &registry_upstream::Denials,
+        version: &str,
+    ) -> Option<String> {
         // Docker Hub's official images have two names.
         let short = self.name.strip_prefix("library/");
-        let refusal = denials
+        denials
             .refusal(&self.name, version)
-            .or_else(|| denials.refusal(short?, version));
-        refusal.map_or(Ok(()), |message| Err(Code::Denied.error(message)))
+            .or_else(|| denials.refusal(short?, version))
     }
 
     /// Fails if a manifest may not be served, and records the content that belongs to it.
@@ -33,7 +41,9 @@ impl RemoteImage<'_> {
         let manifests =
             [reference, &Reference::Digest(manifest.digest)].map(|it| self.manifest_request(it));
         let blobs = manifest.parsed.config.iter().chain(&manifest.parsed.layers);
+        // A record makes the digest readable in this image, and the upstream has not checked that of a foreign layer.
         let blobs = blobs
+            .filter(|it| !it.is_foreign())
             .take(MAX_RECORDED_BLOBS)
             .map(|it| self.by_digest("blobs", &it.digest));
         let (upstreams, requests) = (
@@ -42,7 +52,10 @@ impl RemoteImage<'_> {
         );
         for fetch in &requests {
             upstreams
-                .record_file((self.remote, fetch), (&self.name, version), Tracking::Entry)
+                .record_file(
+                    (self.remote, fetch),
+                    &VersionRecord::new(&self.name, version),
+                )
                 .await;
         }
         self.check_denied(&digest).await?;

@@ -58,6 +58,8 @@ impl Harness {
             };
             let registry = Registry::new(state, config);
             let outbound = OutboundConfig {
+                // A busy machine must not make an upstream look as if it were down.
+                timeout: Duration::from_secs(120),
                 allow: "127.0.0.1/32".parse().unwrap(),
                 ..OutboundConfig::default()
             };

@@ -77,6 +77,7 @@ impl Format for Alpine {
             kind: "apk",
             is_package: |path| path.ends_with(".apk"),
             read: package::identify,
+            listed: package::identify_listed,
         })
     }
 

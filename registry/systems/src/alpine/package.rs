@@ -5,9 +5,11 @@ use std::io::{self, Read, Seek, SeekFrom};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use registry_common::distro::Parsed;
+use registry_common::parse::from_metadata;
 use registry_common::parse::{MAX_MANIFEST_BYTES, to_metadata};
 use registry_protocol::{
-    Dependency, Details, Error, OrInvalid, Property, PublishedFile, Result, SystemPackage, Upload,
+    Dependency, Details, Error, OrInvalid, Property, PublishedFile, Release, Result, SystemPackage,
+    Upload,
 };
 use sha1::Sha1;
 use sha2::{Digest, Sha256};
@@ -152,5 +154,19 @@ pub(super) fn identify(file: &Upload) -> Result<SystemPackage> {
         license: get("license"),
         name,
         version,
+    })
+}
+
+/// Like [`identify`] for an entry of an index.
+pub(super) fn identify_listed(name: &str, release: &Release) -> Option<SystemPackage> {
+    let mut fields: Fields = from_metadata(&release.files.first()?.metadata);
+    Some(SystemPackage {
+        name: name.to_owned(),
+        version: release.version.clone(),
+        source: Some((
+            fields.remove(&'o').unwrap_or_else(|| name.to_owned()),
+            release.version.clone(),
+        )),
+        license: fields.remove(&'L'),
     })
 }

@@ -67,6 +67,7 @@ impl Format for Debian {
                     .any(|it| path.ends_with(it))
             },
             read: package::identify,
+            listed: package::identify_listed,
         })
     }
 

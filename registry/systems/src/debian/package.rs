@@ -3,9 +3,11 @@
 use std::io::{BufRead, Read, Seek, SeekFrom};
 
 use registry_common::distro::{Parsed, single, split_cleartext};
+use registry_common::parse::from_metadata;
 use registry_common::parse::{Links, decode, read_tar, to_metadata};
 use registry_protocol::{
-    Checksums, Dependency, Details, Error, OrInvalid, PublishedFile, Result, SystemPackage, Upload,
+    Checksums, Dependency, Details, Error, OrInvalid, PublishedFile, Release, Result,
+    SystemPackage, Upload,
 };
 
 use super::control::{Metadata, Paragraph};
@@ -204,6 +206,19 @@ fn dependencies(fields: &Paragraph) -> Vec<Dependency> {
 pub(super) fn identify(file: &Upload) -> Result<SystemPackage> {
     let control = read_control(file.reader(), file.size())?;
     let fields = Paragraph::parse("the control file", &String::from_utf8_lossy(&control))?;
+    identify_fields(&fields)
+}
+
+/// Like [`identify`] for an entry of an index.
+pub(super) fn identify_listed(_: &str, release: &Release) -> Option<SystemPackage> {
+    let binary = release
+        .files
+        .iter()
+        .find(|it| it.name.contains(".deb") && !it.metadata.is_empty())?;
+    identify_fields(&from_metadata::<Metadata>(&binary.metadata).fields).ok()
+}
+
+fn identify_fields(fields: &Paragraph) -> Result<SystemPackage> {
     let (name, version) = (fields.require("Package")?, fields.require("Version")?);
     let mut source = fields.require("Source").unwrap_or(name);
     // A signed kernel or boot loader only repackages the source that advisories name.

@@ -63,6 +63,7 @@ impl Format for Rpm {
                 path.ends_with(".drpm") || path.ends_with(".rpm") && !path.ends_with(".src.rpm")
             },
             read: package::identify,
+            listed: package::identify_listed,
         })
     }
 

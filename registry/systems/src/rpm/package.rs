@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, HashSet};
 
 use registry_common::distro::Parsed;
+use registry_common::parse::from_metadata;
 use registry_common::parse::to_metadata;
 use registry_protocol::{
-    Dependency, Details, Error, OrInvalid, PublishedFile, Result, SystemPackage, Upload,
+    Dependency, Details, Error, OrInvalid, PublishedFile, Release, Result, SystemPackage, Upload,
 };
 use rpm::{DependencyFlags, IndexSignatureTag, IndexTag, PackageMetadata};
 
@@ -262,5 +263,18 @@ pub(super) fn identify(file: &Upload) -> Result<SystemPackage> {
         // The source package's epoch is not recorded, and can differ.
         source: None,
         license: package.get_license().ok().map(str::to_owned),
+    })
+}
+
+/// Like [`identify`] for an entry of an index.
+pub(super) fn identify_listed(name: &str, release: &Release) -> Option<SystemPackage> {
+    let metadata: Metadata = from_metadata(&release.files.first()?.metadata);
+    Some(SystemPackage {
+        name: name.to_owned(),
+        version: release.version.clone(),
+        source: None,
+        license: super::metadata::unpack::<Header>(&metadata.header)?
+            .texts
+            .remove("license"),
     })
 }

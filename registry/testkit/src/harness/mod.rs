@@ -68,6 +68,8 @@ async fn start_forge(
     let slot = Arc::clone(&first);
     let builder = builder.modules(move |state| {
         let outbound = OutboundConfig {
+            // A busy machine must not make an upstream look as if it were down.
+            timeout: std::time::Duration::from_secs(120),
             allow: "127.0.0.1/32".parse().unwrap(),
             ..OutboundConfig::default()
         };

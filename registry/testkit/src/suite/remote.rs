@@ -10,7 +10,7 @@ use runtime::Runtime;
 use super::Fixture;
 use super::local::{WORD, offered, offered_to, publish};
 use super::misbehaving::assert_habits_are_hidden;
-use super::outage::assert_private_remotes_are_not_replaced;
+use super::outage::{add_vendor, assert_builds, assert_private_remotes_are_not_replaced};
 use crate::harness::{Formats, Harness, Pages, base, expect};
 
 const REMOTE: &str = "/api/registries/alice/remote";
@@ -67,8 +67,14 @@ pub async fn a_remote_serves_from_its_cache_while_the_upstream_is_down<F: Fixtur
             .await,
     );
 
+    let mut vendor = Box::pin(add_vendor::<F>(&h)).await;
+    assert_builds::<F>(h.forge.address, &content).await;
+    vendor.forge.stop().await;
+    assert_builds::<F>(h.forge.address, &content).await;
+
     upstream.forge.stop().await;
     let other = h.forge.add_frontend("second").await;
+    assert_builds::<F>(other.http, &content).await;
     let get = async |path: &str| Request::get(path).send(other.http).await;
     assert_eq!(offered_to::<F>(REMOTE, WORD, get).await, ["1.0.0", "2.0.0"]);
     assert_eq!(expect(200, get(&cached).await).body, content);

@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use domain::{DbError, Slice};
 use platform_db::{Batch, sql};
 use platform_jobs::{Job, JobError, Progress};
+use platform_outbound::RetryPolicy;
 use review_findings::{Extent, Filter, Report, State, StoredFinding, Target};
 use review_model::{Model, Outcome, Request, Usage, is_on_removed_line};
 use review_pulls::Pull;
+use runtime::Timestamp;
 use scan_core::{Category, ChangedFile, Finding, SkipReason};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -51,6 +53,10 @@ pub(crate) struct ModelState {
     pub(crate) posts_summary: bool,
     /// The cost of all its runs.
     pub(crate) total_usage: Usage,
+    /// The runs in a row that a transient failure has interrupted.
+    failures: u32,
+    /// The time at which an interrupted run continues.
+    retry_at: Option<Timestamp>,
 }
 
 impl ModelState {
@@ -88,6 +94,17 @@ impl ModelState {
                 .findings
                 .extend(others.filter_map(|it| restore(it, file)));
             self.reviewed.remove(&hash(file));
+        }
+    }
+
+    /// Schedules another run after a transient failure, and says so in the outcome.
+    fn plan_retry(&mut self, outcome: &mut Outcome, now: Timestamp) {
+        let delay = RetryPolicy::RESCHEDULED.next_delay(self.failures);
+        if let Some(delay) = delay.filter(|_| outcome.is_interrupted) {
+            (self.failures, self.retry_at) = (self.failures + 1, Some(now.plus(delay)));
+            outcome
+                .problems
+                .push("The review will continue automatically.".to_owned());
         }
     }
 
@@ -169,8 +186,23 @@ impl Analyzer {
         };
         let mut row = self.row(&pull).await?;
         let revision = row.revision(&pull);
+        let retry_at = row
+            .model_state
+            .retry_at
+            .take()
+            .filter(|_| row.model_reviewed == revision);
+        if let Some(time) = retry_at.filter(|it| *it > db.now()) {
+            RunModel(key, number).enqueue_after(db, &mut batch, time.since(db.now()))?;
+            db.execute(batch).await?;
+            return Ok(Progress::Done);
+        }
+        let is_retry = retry_at.is_some();
+        if !is_retry {
+            row.model_state.failures = 0;
+        }
         let was_skipped = row.model_state.skip_reason.is_some();
-        let is_due = row.analyzed == revision && (row.model_reviewed != revision || was_skipped);
+        let is_due =
+            row.analyzed == revision && (row.model_reviewed != revision || was_skipped || is_retry);
         let Some(model) = self.model_for(&row, &pull).ok().filter(|_| is_due) else {
             return Ok(Progress::Done);
         };
@@ -197,6 +229,7 @@ impl Analyzer {
                 Box::pin(self.review_changes(&model, &target, &pull, &mut row, input)).await?;
             self.findings.record(&target, SOURCE, report).await?;
         }
+        let progress = Progress::more_if(row.model_state.retry_at.is_some());
         let names = "model_reviewed, model_state, ai_summary";
         batch.push(self.set(
             &pull,
@@ -204,7 +237,7 @@ impl Analyzer {
         ));
         Publish(key, number).enqueue(db, &mut batch)?;
         db.execute(batch).await?;
-        Ok(Progress::Done)
+        Ok(progress)
     }
 
     async fn skip_reason(&self, pull: &Pull, skip: &Skip) -> Result<Option<String>, DbError> {
@@ -247,20 +280,20 @@ impl Analyzer {
         (state.request_id, state.notes) = (row.request_id, input.notes);
         // A file that left the change outdates the summary.
         let is_due = !request.files.is_empty() || seen.len() < before;
-        let key = target.repository.key;
+        let (key, is_counted) = (target.repository.key, is_due && state.failures == 0);
         if kept.is_empty() {
             row.ai_summary.clear();
-        } else if is_due && state.runs >= MODEL_RUNS_PER_DAY {
+        } else if is_counted && state.runs >= MODEL_RUNS_PER_DAY {
             report.warnings.push(format!(
                 "The model reviews a pull request at most {MODEL_RUNS_PER_DAY} times a day. Run it again tomorrow."
             ));
-        } else if is_due && self.exceeds_review_quota(key, pull).await? {
+        } else if is_counted && self.exceeds_review_quota(key, pull).await? {
             report.warnings.push(format!(
                 "An author without write access gets at most {CONTRIBUTOR_RUNS_PER_DAY} reviews by the model a day. Run it again tomorrow."
             ));
         } else if is_due {
             // A run counts even if it is interrupted.
-            (state.runs, state.types) = (state.runs + 1, request.types.clone());
+            (state.runs, state.types) = (state.runs + u32::from(is_counted), request.types.clone());
             let count = self.set(pull, sql!("model_state", Json(&*state)));
             self.db.execute(count).await?;
             let is_seen = |path: &str| seen.iter().any(|it| it.path() == path);
@@ -279,7 +312,8 @@ impl Analyzer {
                 .iter()
                 .map(|it| (it.path().to_owned(), hash(it)))
                 .collect();
-            let outcome = model.review(request).await;
+            let mut outcome = model.review(request).await;
+            state.plan_retry(&mut outcome, self.db.now());
             state.record(&outcome, sent);
             kept.retain(|path| !outcome.reviewed.contains(path));
             if !outcome.summary.is_empty() {

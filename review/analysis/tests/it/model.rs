@@ -22,8 +22,17 @@ async fn endpoint() -> (String, Arc<Mutex<Vec<String>>>) {
         if request.to_string().contains("broken") {
             content.clear();
         }
-        seen.lock().unwrap().push(request.to_string());
-        Json(json!({ "choices": [{ "message": { "content": content } }] }))
+        let mut seen = seen.lock().unwrap();
+        seen.push(request.to_string());
+        match seen.len() == 1 && seen[0].contains("overloaded") {
+            true => Err((
+                http::StatusCode::TOO_MANY_REQUESTS,
+                [("retry-after", "600")],
+            )),
+            false => Ok(Json(
+                json!({ "choices": [{ "message": { "content": content } }] }),
+            )),
+        }
     };
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/v1", listener.local_addr().unwrap());
@@ -110,5 +119,35 @@ async fn exceed_limits(site: &Site, sent: impl Fn() -> String) {
     assert!(
         is_refused || site.findings.db.now().seconds() / 86_400 > day,
         "{messages}"
+    );
+}
+
+#[tokio::test]
+async fn an_interrupted_review_continues_by_itself() {
+    let site = Site::start(Config {
+        url: endpoint().await.0,
+        model: "small".to_owned(),
+        ..Config::default()
+    })
+    .await;
+    site.commit("main", &[("two.py", "a = 1\n")]).await;
+    site.commit("topic", &[("one.py", "overloaded = 1\n")])
+        .await;
+    site.send(
+        "alice",
+        "POST /pulls",
+        json!({ "title": "Load", "head": "topic", "base": "main" }),
+        201,
+    )
+    .await;
+    let completed = async {
+        while site.review(1).await["parts"][1]["status"] != "completed" {
+            tokio::time::sleep(std::time::Duration::from_millis(250)).await;
+        }
+    };
+    assert!(
+        tokio::time::timeout(std::time::Duration::from_secs(120), completed)
+            .await
+            .is_ok()
     );
 }

@@ -139,7 +139,7 @@ async fn check_updates(forge: &TestForge, advisories: &Advisories, mut one: Valu
 }
 
 #[tokio::test]
-async fn a_sync_works_in_rounds_and_shows_its_errors() {
+async fn invalid_addresses_are_refused() {
     for bad in [
         json!({"urls": ["ftp://a"]}),
         json!({"urls": ["https://a:b@c"]}),
@@ -147,6 +147,10 @@ async fn a_sync_works_in_rounds_and_shows_its_errors() {
     ] {
         assert!(serde_json::from_value::<Config>(bad).is_err());
     }
+}
+
+#[tokio::test]
+async fn a_sync_works_in_rounds_then_fetches_only_changes_and_shows_its_errors() {
     let (base, mock) = serve().await;
     let records =
         Vec::from_iter((0..400).map(|it| record(&format!("X-{it}"), ("npm", "a"), ["0", "2.0.0"])));
@@ -193,6 +197,26 @@ async fn a_sync_works_in_rounds_and_shows_its_errors() {
     .await;
     publish(&records);
     sync_until(&|page| page.contains("1 changed, 399 unchanged")).await;
+
+    // The archive stays as it is, so the new record can only come through the list of changes.
+    let mut added = record("X-new", ("npm", "a"), ["0", "2.0.0"]);
+    added["modified"] = json!("2090-01-01T00:00:00.5Z");
+    let list = "2090-01-01T00:00:00.5Z,X-new\r\n1999-01-01T00:00:00Z,X-old\r\n";
+    mock.lock().unwrap().files.extend([
+        ("/X-new.json".into(), added.to_string().into()),
+        ("/modified_id.csv".into(), list.into()),
+    ]);
+    sync_until(&|page| page.contains("0 changed, 1 unchanged")).await;
+    assert_eq!(count(&advisories, "npm", "a").await, 401);
+    assert_eq!(
+        mock.lock()
+            .unwrap()
+            .log
+            .iter()
+            .filter(|it| it.ends_with(".json"))
+            .count(),
+        1
+    );
 }
 
 #[tokio::test]

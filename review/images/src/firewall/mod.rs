@@ -10,6 +10,7 @@ mod packages;
 mod pages;
 mod policy;
 mod systems;
+mod verdicts;
 mod violations;
 
 use std::sync::Arc;

@@ -3,7 +3,10 @@
 use std::cmp::Reverse;
 
 use async_trait::async_trait;
-use registry_protocol::{Advisory, PackageSecurity, RequestedFile, RequestedVersion, Result};
+use registry_protocol::{
+    Advisory, ListedVersion, PackageSecurity, RequestedFile, RequestedVersion, Result, Verdict,
+};
+use registry_upstream::Remote;
 use review_dependencies::ListedAdvisory;
 use scan_dependencies::Package;
 
@@ -55,58 +58,37 @@ impl PackageSecurity for Firewall {
         if !policy.checks_content() || is_exempt(&policy.exempt, version.name, version.version) {
             return Ok(None);
         }
-        let (ecosystem, subject) = (
-            version.inspector.ecosystem(),
-            (version.name, version.version),
-        );
-        let mut reason = self
-            .vulnerability_reason(&policy, ecosystem, subject)
-            .await?;
-        if reason.is_none() && policy.checks_licenses() {
-            let licenses = match version.licenses().await {
-                Err(_) if policy.report_only => Vec::new(),
-                licenses => licenses?,
-            };
-            reason = policy.license_reason(&licenses);
-        }
-        Ok(match reason {
-            Some(reason) => {
-                self.violate((version.remote, &*policy), subject, &reason)
-                    .await
-            }
-            None => None,
-        })
+        let verdict = self.download_verdict(&policy, version).await?;
+        Ok(self
+            .enforce(
+                (version.remote, &policy),
+                (version.name, version.version),
+                verdict,
+            )
+            .await)
     }
-}
 
-impl Firewall {
-    pub(super) async fn vulnerability_reason(
+    async fn rules_revision(
         &self,
-        policy: &FirewallPolicy,
-        ecosystem: &str,
-        (name, version): (&str, &str),
+        remote: &Remote,
+        package: Option<&str>,
     ) -> Result<Option<String>> {
-        let advisories = &self.scanner.advisories;
-        if policy.severity.is_none() {
+        let policy = self.policy(remote.id).await?;
+        if !policy.checks_content() || policy.report_only {
             return Ok(None);
-        } else if !policy.allow_unchecked && !advisories.has_ecosystem(ecosystem).await? {
-            return Ok(Some(format!(
-                "it cannot be checked, since this server has no advisories for {ecosystem}"
-            )));
         }
-        let package = Package {
-            ecosystem: ecosystem.to_owned(),
-            name: name.to_owned(),
-            version: version.to_owned(),
-            ..Package::default()
-        };
-        let mut found = advisories.matches(&[package]).await?.concat();
-        found.retain(|it| policy.counts(it));
-        found.sort_by_key(|it| Reverse(it.severity));
-        let faults = found.iter().map(|it| match &it.fixed_version {
-            Some(fixed) => format!("{} ({}, fixed in {fixed})", it.id, it.label()),
-            None => format!("{} ({})", it.id, it.label()),
-        });
-        Ok(summarize("it is affected by", &Vec::from_iter(faults)))
+        let (advisories, known) = (
+            self.scanner.advisories.revision().await?,
+            self.violating_versions(remote, &policy, package).await?,
+        );
+        Ok(Some(format!("{policy:?} {advisories} {known:?}")))
+    }
+
+    async fn verdicts(
+        &self,
+        remote: &Remote,
+        versions: &[ListedVersion<'_>],
+    ) -> Result<Vec<Verdict>> {
+        self.index_verdicts(remote, versions).await
     }
 }

@@ -1,9 +1,10 @@
 //! Checks of upstreams' Debian, Alpine and RPM packages.
 
-use registry_protocol::{RequestedFile, Result, SystemPackage};
+use registry_protocol::{RequestedFile, Result, SystemPackage, Verdict};
 use registry_upstream::UpstreamError;
 
 use super::policy::{FirewallPolicy, invalid};
+use super::verdicts::{Query, query};
 use super::{Firewall, is_exempt};
 use crate::distribution::{Distribution, is_kernel_headers};
 
@@ -61,9 +62,21 @@ impl FirewallPolicy {
         }
     }
 
-    /// Returns the reason to refuse what cannot be checked, unless that is allowed.
-    fn unchecked(&self, cause: &str) -> Option<String> {
-        (!self.allow_unchecked).then(|| format!("it cannot be checked, since {cause}"))
+    pub(super) fn system_query(&self, kind: &str, package: &SystemPackage) -> Query {
+        let subject = match Distribution::parse(&self.distribution).lists_binaries() {
+            true => Some((&package.name, &package.version)),
+            false => package.source.as_ref().map(|it| (&it.0, &it.1)),
+        };
+        match self.ecosystem(kind).zip(subject) {
+            _ if is_kernel_headers(&package.name) => Err(Verdict::Allowed),
+            Some((ecosystem, (name, version))) => query(&ecosystem, name, version),
+            None => Err(self.unchecked("the rules name no supported distribution")),
+        }
+    }
+
+    pub(super) fn system_license_verdict(&self, license: Option<&str>) -> Verdict {
+        // Older packages write the operator in lower case.
+        self.license_verdict(license.map(|it| it.replace(" and ", " AND ")).as_slice())
     }
 }
 
@@ -84,15 +97,26 @@ impl Firewall {
         if !policy.checks_content() || is_exempt(&policy.exempt, &name, &version) {
             return Ok(None);
         }
-        let (mut reason, license) = match file.package().await {
+        let (mut verdict, license) = match file.package().await {
             Ok(package) => {
                 (name, version) = (package.name.clone(), package.version.clone());
-                // Older packages write the operator in lower case.
-                let license = package
-                    .license
+                let mut query = policy.system_query(file.inspector.kind, &package);
+                if let Some(branch) = query
                     .as_ref()
-                    .map(|it| it.replace(" and ", " AND "));
-                (self.system_reason(&policy, file, &package).await?, license)
+                    .ok()
+                    .and_then(|it| other_branch(&it.ecosystem, &file.path()))
+                {
+                    query = Err(policy.unchecked(&format!(
+                        "the rules are for {}, not {branch}",
+                        policy.distribution
+                    )));
+                }
+                (
+                    self.severity_verdicts(&policy, vec![query])
+                        .await?
+                        .remove(0),
+                    package.license.clone(),
+                )
             }
             Err(error) if matches!(error.status.as_u16(), 400 | 413) => (
                 policy.unchecked(&format!("it is unreadable: {}", error.message)),
@@ -101,38 +125,13 @@ impl Firewall {
             Err(_) if policy.report_only => return Ok(None),
             Err(error) => return Err(error),
         };
-        if reason.is_none() && policy.checks_licenses() {
-            reason = policy.license_reason(license.as_slice());
-        }
-        let Some(reason) = reason.filter(|_| !is_exempt(&policy.exempt, &name, &version)) else {
+        if is_exempt(&policy.exempt, &name, &version) {
             return Ok(None);
-        };
+        } else if verdict == Verdict::Allowed && policy.checks_licenses() {
+            verdict = policy.system_license_verdict(license.as_deref());
+        }
         Ok(self
-            .violate((file.remote, &*policy), (&name, &version), &reason)
+            .enforce((file.remote, &policy), (&name, &version), verdict)
             .await)
-    }
-
-    /// Returns the reason why a package breaks the rule on severity.
-    async fn system_reason(
-        &self,
-        policy: &FirewallPolicy,
-        file: &RequestedFile<'_>,
-        package: &SystemPackage,
-    ) -> Result<Option<String>> {
-        if policy.severity.is_none() || is_kernel_headers(&package.name) {
-            return Ok(None);
-        }
-        let subject = match Distribution::parse(&policy.distribution).lists_binaries() {
-            true => Some((&*package.name, &*package.version)),
-            false => package.source.as_ref().map(|it| (&*it.0, &*it.1)),
-        };
-        let Some((ecosystem, subject)) = policy.ecosystem(file.inspector.kind).zip(subject) else {
-            return Ok(policy.unchecked("the rules name no supported distribution"));
-        };
-        if let Some(branch) = other_branch(&ecosystem, &file.path()) {
-            let cause = format!("the rules are for {}, not {branch}", policy.distribution);
-            return Ok(policy.unchecked(&cause));
-        }
-        self.vulnerability_reason(policy, &ecosystem, subject).await
     }
 }

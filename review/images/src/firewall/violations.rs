@@ -56,6 +56,20 @@ pub(super) fn summarize(lead: &str, faults: &[String]) -> Option<String> {
     }
 }
 
+pub(super) fn refusal_message(
+    remote: &Remote,
+    (name, version): (&str, &str),
+    reason: &str,
+) -> String {
+    let (owner, reason) = (
+        &remote.owner,
+        excerpt(&reason.replace(char::is_control, " "), TEXT_CHARS),
+    );
+    format!(
+        "the firewall refuses {name}@{version}: {reason}. Use another version, or ask {owner} for an exception"
+    )
+}
+
 impl Firewall {
     /// Records a violation, and returns the message for the client unless the policy only reports.
     pub(super) async fn violate(
@@ -94,12 +108,7 @@ impl Firewall {
                 tracing::warn!(%error, "a violation of a firewall was not recorded");
             }
         }
-        is_refused.then(|| {
-            format!(
-                "the firewall refuses {name}@{version}: {reason}. Use another version, or ask {} for an exception",
-                remote.owner
-            )
-        })
+        is_refused.then(|| refusal_message(remote, (&name, &version), &reason))
     }
 
     pub(super) async fn violations(

@@ -52,7 +52,7 @@ async fn npm_audits_are_relayed_without_private_names_and_never_pass_unchecked()
     upstream.take_bodies();
     let response = t.post(&path, &body).await;
     assert_eq!(response.json(), relayed);
-    assert!(format!("{:?}", response.header("npm-notice")).contains("2 of the packages"));
+    assert!(format!("{:?}", response.header("npm-notice")).contains("3 of the packages"));
     assert_eq!(upstream.take_bodies(), r#"{"pad":["1.0.0"]}"#);
 
     let node = |version| json!({"version": version, "integrity": ""});
@@ -174,4 +174,20 @@ async fn nuget_composer_and_pypi_combine_both_sources() {
             .json();
         assert_eq!(rows(&described["vulnerabilities"], &["id"]).join(" "), ids);
     }
+}
+
+#[tokio::test]
+async fn an_unrelated_private_package_does_not_hide_the_advisories_of_a_public_one() {
+    let (t, upstream) = (Test::start().await, Upstream::start().await);
+    t.remote("npm", &upstream.url).await;
+    publish(&t, "carol", "@public/pad").await;
+    let relayed =
+        json!({"@public/pad": [{"id": 1, "severity": "high", "vulnerable_versions": "*"}]});
+    upstream.json(BULK, &relayed);
+    assert_eq!(
+        t.post(&format!("npm{BULK}"), br#"{"@public/pad": ["1.0.0"]}"#)
+            .await
+            .json(),
+        relayed
+    );
 }

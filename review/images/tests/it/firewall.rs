@@ -252,3 +252,115 @@ async fn proxied_images_are_scanned_before_their_first_pull() {
         );
     }
 }
+
+async fn upstream_with_several_versions() -> Upstream {
+    let (upstream, hash) = (Upstream::start().await, "0".repeat(64));
+    let each = |line: &str| {
+        ["1.0.0", "1.1.0"]
+            .map(|it| line.replace('%', it).replace('^', &hash))
+            .join("\n")
+    };
+    upstream.npm("pad", &["GPL-3.0-only", "MIT", "MIT"]);
+    upstream.put("/w/", each("<a href='/w-%.tar.gz'>"));
+    upstream.put(
+        "/g/a/maven-metadata.xml",
+        format!(
+            "<metadata><versioning><versions>{}</versions></versioning></metadata>",
+            each("<version>%</version>")
+        ),
+    );
+    upstream.put("/example.org/m/@v/list", each("v%"));
+    upstream.put("/info/r", format!("---\n{}\n", each("% |checksum:^")));
+    upstream.json("/config.json", &json!({"dl": "~/dl"}));
+    upstream.put(
+        "/1/c",
+        each(r#"{"name":"c","vers":"%","deps":[],"features":{},"cksum":"^","yanked":false}"#),
+    );
+    upstream
+}
+
+#[tokio::test]
+async fn each_index_steers_ranges_away_from_a_refused_version() {
+    let (t, upstream) = (Test::start().await, upstream_with_several_versions().await);
+    for (kind, affected, index, sign, before) in [
+        (
+            "npm",
+            "npm|pad|HIGH|2.0.0",
+            "pad",
+            "the firewall refuses pad@1.0.0",
+            false,
+        ),
+        (
+            "pypi",
+            "PyPI|w|HIGH|1.1.0",
+            "simple/w/",
+            "data-yanked=\"the firewall refuses w@1.0.0",
+            false,
+        ),
+        (
+            "maven",
+            "Maven|g:a|HIGH|1.1.0",
+            "g/a/maven-metadata.xml",
+            "<version>1.0.0",
+            true,
+        ),
+        (
+            "go",
+            "Go|example.org/m|HIGH|1.1.0",
+            "example.org/m/@v/list",
+            "v1.0.0",
+            true,
+        ),
+        ("rubygems", "RubyGems|r|HIGH|1.1.0", "info/r", "1.0.0", true),
+        (
+            "cargo",
+            "crates.io|c|HIGH|1.1.0",
+            "1/c",
+            "\"yanked\":true",
+            false,
+        ),
+    ] {
+        let shows = async || {
+            t.read(&format!("{kind}/{index}"))
+                .await
+                .text()
+                .contains(sign)
+        };
+        t.remote(kind, &upstream.url).await;
+        t.firewall(kind, json!({"severity": "high"}), 200).await;
+        assert_eq!(shows().await, before, "{kind}, unchecked");
+        t.advise(&[&format!("X-{kind}|{affected}")]).await;
+        assert_ne!(shows().await, before, "{kind}, refused");
+        t.firewall(kind, json!({"severity": "high", "report_only": true}), 200)
+            .await;
+        assert_eq!(shows().await, before, "{kind}, reported");
+    }
+}
+
+#[tokio::test]
+async fn the_latest_version_is_the_newest_with_an_allowed_license() {
+    let (t, upstream) = (Test::start().await, upstream_with_several_versions().await);
+    for (version, license) in [("1.0.0", "GPL-3.0-only"), ("1.1.0", "MIT")] {
+        upstream.put(
+            &format!("/g/a/{version}/a-{version}.pom"),
+            format!(
+                "<project><licenses><license><name>{license}</name></license></licenses></project>"
+            ),
+        );
+    }
+    for (kind, index, latest) in [
+        ("npm", "pad", "\"latest\":\"1.0.0"),
+        ("maven", "g/a/maven-metadata.xml", "<release>1.0.0"),
+    ] {
+        t.remote(kind, &upstream.url).await;
+        t.firewall(kind, json!({"denied_licenses": ["MIT"]}), 200)
+            .await;
+        assert!(
+            t.read(&format!("{kind}/{index}"))
+                .await
+                .text()
+                .contains(latest),
+            "{kind}"
+        );
+    }
+}

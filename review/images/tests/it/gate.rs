@@ -103,10 +103,8 @@ async fn the_policy_decides_by_tag_by_digest_and_through_virtual_registries() {
 #[tokio::test]
 async fn unscanned_images_are_refused_on_request_and_bad_policies_are_not_stored() {
     let t = Test::start().await;
-    let (browser, path) = (
-        Browser::sign_in(&t.h.forge, "alice").await,
-        "/alice/-/image-policy",
-    );
+    let browser = Browser::sign_in(&t.h.forge, "alice").await;
+    let path = "/alice/-/image-policy";
     let refused = browser.submit(path, path, &[("accepted", "<x>")]).await;
     assert!(refused.status == 422 && refused.text().contains("&lt;x&gt;"));
     for body in [
@@ -185,7 +183,7 @@ async fn an_incomplete_scan_passes_only_by_an_exception_or_a_released_policy() {
         &[layer(&[("etc/os-release", "ID=debian\nVERSION_ID=12\n")])],
     )
     .await;
-    let expect = async |policy, is_refused| {
+    let expect = async |policy: serde_json::Value, is_refused: bool| {
         t.send("alice", POLICY, policy, 200).await;
         for (image, cause) in [
             ("app:unadvised", "no advisories"),

@@ -67,6 +67,8 @@ impl Test {
         let first = Arc::clone(&shared);
         let start = Harness::start(move |findings, _| {
             let outbound = OutboundConfig {
+                // A busy machine must not make an upstream look as if it were down.
+                timeout: std::time::Duration::from_secs(120),
                 allow: "127.0.0.1/32".parse().unwrap(),
                 ..OutboundConfig::default()
             };

@@ -95,6 +95,7 @@ async fn review(
             log.lock().unwrap().push(body);
             let (status, body) = script.lock().unwrap().pop_front().unwrap();
             match StatusCode::from_u16(status) {
+                Ok(status) if body == "long" => (status, [("retry-after", "600")]).into_response(),
                 Ok(status) => (status, [("retry-after", "0")], Json(body)).into_response(),
                 Err(_) => std::future::pending::<Response>().await,
             }
@@ -243,7 +244,7 @@ async fn failures_give_a_partial_result() {
         ),
     );
     for (script, problem, count) in [
-        (vec![busy.clone(); 3], "responded with 429", 0),
+        (vec![(429, json!("long"))], "responded with 429", 0),
         (
             vec![(401, json!({ "error": "bad key" }))],
             "responded with 401 Unauthorized.",
@@ -256,13 +257,20 @@ async fn failures_give_a_partial_result() {
             0,
         ),
         (
-            vec![busy, said(cut, "length"), scores(&[9])],
+            vec![
+                busy,
+                (529, json!({})),
+                (500, json!({})),
+                said(cut, "length"),
+                scores(&[9]),
+            ],
             "cut off at max_tokens",
             1,
         ),
     ] {
         let (outcome, _) = review(request(), script, |_| {}).await;
         assert!(outcome.problems.concat().contains(problem), "{outcome:?}");
+        assert_eq!(outcome.is_interrupted, problem.contains("429"));
         assert_eq!(
             (outcome.findings.len(), outcome.reviewed.len()),
             (count, 0),

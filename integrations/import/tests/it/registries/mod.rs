@@ -1,5 +1,6 @@
 //! Imports of other registries.
 
+mod comparison;
 mod fake;
 mod formats;
 mod real;

@@ -244,6 +244,11 @@ async fn provenance_is_stored_beside_the_tarball() {
     assert_eq!(expect(200, h.send(stored).await).text(), bundle);
     let url = read(&h, "demo/1.0.0").await["dist"]["tarball"].clone();
     assert!(url.as_str().unwrap().ends_with("/demo-1.0.0.tgz"));
+    assert!(read(&h, "demo/1.0.0").await["dist"]["attestations"]["url"].is_string());
+    assert_eq!(
+        read(&h, "-/npm/v1/attestations/demo@1.0.0").await["attestations"][0]["bundle"]["mediaType"],
+        "sigstore"
+    );
 }
 
 #[tokio::test]

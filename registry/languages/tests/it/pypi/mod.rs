@@ -2,6 +2,7 @@
 
 mod client;
 mod protocol;
+mod provenance;
 mod upstream;
 
 use platform_testkit::{Request, Response};

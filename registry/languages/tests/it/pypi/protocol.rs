@@ -280,7 +280,7 @@ async fn bad_forms_are_refused() {
         (multipart(post(), &[("name", "demo")], &[]), "one file"),
         (multipart(post(), &[], &two), "only the files"),
         (field(":action", "submit"), "file_upload"),
-        (field("attestations", "[{}]"), "not supported"),
+        (field("attestations", "[{}]"), "no statement"),
         (field("name", ""), "no name"),
         (field("name", "../demo"), "invalid project name"),
         (field("name", "dém-o"), "invalid project name"),

@@ -112,7 +112,7 @@ async fn bad_specifications_are_refused() {
     let form = Request::new("POST", &format!("{BASE}/api/v1/gems"));
     let form = multipart(
         form,
-        &[("attestations", "[]")],
+        &[("attestations", "{}")],
         &[("gem", "demo.gem", &gem("demo", "1", ""))],
     );
     h.assert_refused(form, 400, "attestations").await;
@@ -298,4 +298,33 @@ async fn each_platform_is_yanked_on_its_own() {
         versions.contains("\ndemo -1.0.0-java,1.0.0-x86_64-linux,-1.0.0 "),
         "{versions}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn attestations_are_published_and_proxied() {
+    let (h, list) = (
+        Harness::start(crate::registry_languages::ALL).await,
+        r#"[{"mediaType":"bundle"}]"#,
+    );
+    h.publish_publicly().await;
+    let form = Request::new("POST", &format!("{BASE}/api/v1/gems"));
+    expect(
+        201,
+        h.send(multipart(
+            form,
+            &[("attestations", list)],
+            &[("gem", "demo.gem", &gem("demo", "1", ""))],
+        ))
+        .await,
+    );
+    h.virtual_registry("rubygems", &h.url(BASE), Default::default())
+        .await;
+    for base in [BASE, "/api/registries/alice/remote"] {
+        assert_eq!(
+            h.get(&format!("{base}/api/v1/attestations/demo-1.json"))
+                .await
+                .text(),
+            list
+        );
+    }
 }

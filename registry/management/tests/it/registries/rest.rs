@@ -113,3 +113,26 @@ async fn settings_and_hidden_accounts_are_not_revealed() {
         carol GET $all/alice/all => 200 {"owners":["acme","alice","bob"]}
     "#).await;
 }
+
+#[tokio::test]
+async fn proxies_are_created_once_and_aliases_only_by_site_administrators() {
+    let (mut script, _) = start().await;
+    script.run(r#"
+        alice POST $all/alice {"name":"npm","type":"pypi","kind":"remote",$url} => 201
+        bob POST /registry/proxies/alice {} => 404
+        alice POST /registry/proxies/alice {"visibility":"internal"} => 200 /name=npm-2,pypi,maven,go,cargo,docker
+        alice POST /registry/proxies/alice {"visibility":"public"} => 200 /name=npm-2,pypi,maven,go,cargo,docker
+        alice POST /registry/proxies/alice {} => 200 mirrorOf
+        alice GET $all/alice/maven => 200 {"visibility":"internal","remotes":["maven-central"],"merge":["*"]}
+        alice GET $all/alice/npmjs => 200 {"visibility":"private"}
+        alice PUT /admin/registry-aliases/group {"target":"/api/registries/alice/maven"} => 403
+        carol PUT /admin/registry-aliases/Group {"target":"/api/registries/alice/maven/"} => 200 {"name":"group"}
+        carol PUT /admin/registry-aliases/raw {"target":"/api/packages/alice/generic/raw"} => 200 generic/raw
+        carol PUT /admin/registry-aliases/raw {"target":"/api/packages/alice/generic/.."} => 422
+        carol PUT /admin/registry-aliases/raw {"target":"/api/registries/alice/docker"} => 422
+        alice DELETE $all/alice/maven => 204
+        carol GET /admin/registry-aliases => 200 /name=raw
+        carol DELETE /admin/registry-aliases/raw => 204
+        carol DELETE /admin/registry-aliases/raw => 404
+    "#).await;
+}

@@ -1,7 +1,7 @@
 //! The cached and denied versions of a remote.
 
 use platform_testkit::Browser;
-use registry_upstream::{Fetch, Tracking};
+use registry_upstream::{Fetch, Tracking, VersionRecord};
 
 use super::start;
 
@@ -27,13 +27,13 @@ async fn versions_are_listed_purged_and_denied() {
             .await
             .unwrap();
         let tracking = Tracking::Index {
-            listing: version,
-            file: "file",
-            document: "{}",
+            listing: version.into(),
+            file: "file".into(),
+            document: "{}".into(),
         };
-        upstreams
-            .record_file((&remote, &fetch), ("my-lib", version), tracking)
-            .await;
+        let mut record = VersionRecord::new("my-lib", version);
+        record.tracking = tracking;
+        upstreams.record_file((&remote, &fetch), &record).await;
     }
     let file = upstreams
         .listed_files(&remote, "2", None)

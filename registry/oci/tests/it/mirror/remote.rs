@@ -39,7 +39,8 @@ async fn a_tag_is_revalidated_by_head_and_served_while_the_upstream_is_down() {
         h.clock.advance(HOUR);
         h.anonymous.assert_pulls(NAME, "v1", &first).await;
         let uncached = h.anonymous.manifest("GET", NAME, "v2").await;
-        let message = uncached.fails(502, "UNAVAILABLE").text();
+        let status = if failure.1 == 500 { 502 } else { failure.1 };
+        let message = uncached.fails(status, "UNAVAILABLE").text();
         assert!(message.contains(&failure.1.to_string()), "{message}");
     }
     hub.content().failure = None;
@@ -72,7 +73,7 @@ async fn the_password_goes_only_to_the_realm_and_the_token_only_to_the_registry(
     // The host of a redirect names itself as a realm.
     hub.content().failure = Some(("cdn", 401));
     h.alice.blob("GET", NAME, &image.blobs[0]).await.ok(502);
-    assert_eq!(hub.take_requests(), [bearer, "cdn GET -"]);
+    assert_eq!(hub.take_requests(), [bearer, "cdn GET -", "cdn GET -"]);
 
     h.clock.advance(HOUR);
     h.alice.manifest("GET", NAME, "v1").await.ok(200);
@@ -241,4 +242,45 @@ async fn a_large_layer_is_served_with_its_digest_while_it_is_cached() {
     );
     assert!(response.body == layer);
     assert_eq!(h.count("registry_cache").await, 1);
+}
+
+#[tokio::test]
+async fn a_layer_is_shared_only_with_images_that_list_it() {
+    let (h, hub, image) = start(None).await;
+    hub.put("team/same", "v1", &image);
+    hub.put("team/other", "v1", &Image::new("two"));
+    h.anonymous.assert_pulls(NAME, "v1", &image).await;
+    for name in ["alice/hub/team/same", "alice/hub/team/other"] {
+        h.anonymous.manifest("GET", name, "v1").await.ok(200);
+    }
+    h.anonymous
+        .blob("GET", "alice/hub/team/other", "one")
+        .await
+        .ok(404);
+    hub.content().failure = Some(("registry", 501));
+    h.anonymous
+        .assert_pulls("alice/hub/team/same", "v1", &image)
+        .await;
+}
+
+#[tokio::test]
+async fn a_registry_behind_a_gateway_gets_no_credentials() {
+    let (h, hub, image) = start(None).await;
+    let (listener, target) = (
+        tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap(),
+        hub.url.clone(),
+    );
+    h.create_remote(
+        "gateway",
+        &format!("http://{}", listener.local_addr().unwrap()),
+        Some("secret"),
+    )
+    .await;
+    let redirect =
+        async move |uri: http::Uri| axum::response::Redirect::temporary(&format!("{target}{uri}"));
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(redirect)).into_future());
+    h.alice
+        .assert_pulls("alice/gateway/team/app", "v1", &image)
+        .await;
+    assert!(!hub.take_requests().concat().contains("Basic"));
 }

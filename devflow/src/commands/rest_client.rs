@@ -10,7 +10,6 @@ use platform_outbound::{HttpClient, HttpRequest, OutboundConfig, Proxies, Url};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::ImportArguments;
 use crate::config::{environment, read_text};
 
 /// A request that failed.
@@ -49,19 +48,23 @@ pub(super) struct Client {
 }
 
 impl Client {
-    pub(super) fn new(arguments: &ImportArguments) -> anyhow::Result<Self> {
+    pub(super) fn new(
+        url: &str,
+        token_file: &Path,
+        ca_file: Option<&Path>,
+    ) -> anyhow::Result<Self> {
         let http = HttpClient::new(&OutboundConfig {
             // The user of this command chooses the forge, which may be on any network.
             allow: "0.0.0.0/0, ::/0".parse().map_err(anyhow::Error::msg)?,
-            ca_file: arguments.ca_file.clone(),
+            ca_file: ca_file.map(Path::to_owned),
             timeout: Duration::from_secs(300),
             proxies: Proxies::from_variables(environment()),
         })?;
-        let api = format!("{}/api/v1/", arguments.url.trim().trim_end_matches('/'));
+        let api = format!("{}/api/v1/", url.trim().trim_end_matches('/'));
         let api = Url::parse(&api)
             .ok()
             .filter(|it| matches!(it.scheme(), "http" | "https"));
-        let authorization = format!("token {}", read_token(&arguments.token_file)?).parse();
+        let authorization = format!("token {}", read_token(token_file)?).parse();
         Ok(Self {
             http,
             api: api.context("--url must start with https:// or http://")?,
@@ -115,5 +118,17 @@ impl Client {
             .filter(|_| status.is_success());
         let status = Some(status);
         parsed.ok_or(RequestError { status, message })
+    }
+
+    /// Returns the value of `--owner`, or else the token's user.
+    pub(super) async fn owner(&self, given: Option<&str>) -> anyhow::Result<String> {
+        if let Some(owner) = given {
+            return Ok(owner.trim().to_owned());
+        }
+        let user: Value = self.send(Method::GET, "user", &Value::Null).await?;
+        Ok(user["login"]
+            .as_str()
+            .context("name the owner with --owner")?
+            .to_owned())
     }
 }

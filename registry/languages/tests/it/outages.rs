@@ -1,0 +1,136 @@
+//! Replayed absences, content that is found by its digest, and addresses of other servers.
+
+use registry_protocol::Upload;
+use registry_testkit::harness::upstream::StaticUpstream;
+use registry_testkit::harness::{Harness, expect};
+use registry_upstream::{AddressAlias, RemoteSettings, Settings, VirtualSettings};
+use serde_json::json;
+
+const ALL: &str = "/api/registries/alice/all";
+
+/// Starts a virtual registry of a private and a public remote.
+async fn start(package_type: &str) -> (Harness, [StaticUpstream; 2]) {
+    let h = Harness::start(crate::registry_languages::ALL).await;
+    let (upstreams, mut rules) = (
+        [StaticUpstream::start().await, StaticUpstream::start().await],
+        VirtualSettings::default(),
+    );
+    for (upstream, (name, username)) in upstreams
+        .iter()
+        .zip([("private", "reader"), ("public", "")])
+    {
+        let settings = RemoteSettings {
+            url: upstream.url.clone(),
+            username: username.to_owned(),
+            max_age_seconds: 0,
+            ..RemoteSettings::default()
+        };
+        rules.remotes.push(
+            h.create_registry(name, package_type, Settings::Remote(settings))
+                .await
+                .id,
+        );
+    }
+    h.create_registry("all", package_type, Settings::Virtual(rules))
+        .await;
+    (h, upstreams)
+}
+
+fn offer(upstream: &StaticUpstream, name: &str, version: &str) {
+    let dist = json!({"tarball": format!("{name}-{version}"), "shasum": Upload::from_bytes("x").checksums().sha1, "attestations": {"url": "elsewhere"}});
+    upstream.put(
+        &format!("/{name}"),
+        json!({"versions": {version: {"dist": dist}}}).to_string(),
+    );
+    upstream.put(&format!("/{name}-{version}"), "x");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_outage_gives_no_name_a_new_source() {
+    let (h, [private, public]) = start("npm").await;
+    offer(&public, "known", "1.0.0");
+    expect(200, h.get(&format!("{ALL}/known")).await);
+    expect(404, h.get(&format!("{ALL}/planned")).await);
+    expect(404, h.get("/api/registries/alice/private/probed").await);
+    private.set_down(true);
+    expect(200, h.get(&format!("{ALL}/known/-/known-1.0.0.tgz")).await);
+    for (name, status) in [
+        ("known", 404),
+        ("planned", 404),
+        ("probed", 502),
+        ("new", 503),
+    ] {
+        offer(&public, name, "2.0.0");
+        let response = h.get(&format!("{ALL}/{name}/-/{name}-2.0.0.tgz")).await;
+        assert_eq!(response.status / 100, status / 100, "{name}");
+        assert!(
+            status != 503 || response.status == 503 && response.header("retry-after").is_some()
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_that_moves_is_found_by_its_digest_also_at_an_alias() {
+    let (h, [_private, public]) = start("pypi").await;
+    let alias = AddressAlias {
+        name: "pypi-all".to_owned(),
+        owner_id: h.alice.id,
+        owner: "alice".to_owned(),
+        package_type: "pypi".to_owned(),
+        registry_name: "all".to_owned(),
+        path: String::new(),
+    };
+    h.server.upstreams.save_address_alias(&alias).await.unwrap();
+    let (file, sha256) = ("lib-1.tar.gz", Upload::from_bytes("x").checksums().sha256);
+    public.put(&format!("/0/{file}"), "x");
+    let roots = [
+        ("/repository/PyPI-all", "packages/lib/1"),
+        ("/nexus/repository/pypi-all", "files/lib/1"),
+        ("/artifactory/api/pypi/pypi-all", "packages/packages/ab/cd"),
+    ];
+    for (number, (root, directory)) in roots.into_iter().enumerate() {
+        public.put(
+            "/lib/",
+            format!("<a href='/{number}/{file}#sha256={sha256}'>"),
+        );
+        assert_eq!(
+            expect(200, h.get(&format!("{root}/{directory}/{file}")).await).text(),
+            "x"
+        );
+        assert!(
+            h.get(&format!("{root}/simple/lib/"))
+                .await
+                .text()
+                .contains(&format!("{root}/files/"))
+        );
+    }
+    expect(404, h.get("/repository/other/simple/lib/").await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn npm_keys_and_attestations_are_relayed_and_survive_an_outage() {
+    let (h, upstreams) = start("npm").await;
+    offer(&upstreams[1], "lib", "1.0.0");
+    upstreams[1].put("/-/npm/v1/attestations/lib@1.0.0", "[1]");
+    for is_down in [false, true] {
+        for (number, upstream) in upstreams.iter().enumerate() {
+            upstream.put("/-/npm/v1/keys", json!({"keys": [number]}).to_string());
+            upstream.set_down(is_down);
+        }
+        assert_eq!(
+            h.get(&format!("{ALL}/-/npm/v1/keys")).await.json(),
+            json!({"keys": [0, 1]})
+        );
+        let (manifest, path) = (
+            h.get(&format!("{ALL}/lib/1.0.0")).await.json(),
+            format!("{ALL}/-/npm/v1/attestations/lib@1.0.0"),
+        );
+        assert!(
+            manifest["dist"]["attestations"]["url"]
+                .as_str()
+                .unwrap()
+                .ends_with(&path)
+        );
+        assert_eq!(h.get(&path).await.text(), "[1]");
+    }
+}

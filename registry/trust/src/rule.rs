@@ -1,0 +1,178 @@
+//! A rule: the ID tokens that it accepts, and the scopes that they get.
+
+use std::collections::BTreeMap;
+
+use domain::Scopes;
+use domain::tokens::PackageScope;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::error::{Result, invalid};
+
+const MAX_CLAIMS: usize = 16;
+const MAX_TEXT_BYTES: usize = 500;
+/// The claims that tell the customers of a shared issuer apart. A rule needs one of them.
+const IDENTIFYING: [&str; 9] = [
+    "sub",
+    "repository",
+    "repository_id",
+    "repository_owner",
+    "repository_owner_id",
+    "project_path",
+    "project_id",
+    "namespace_path",
+    "namespace_id",
+];
+/// The claims of GitHub and GitLab that name a job's trigger, with the triggers that outsiders can cause.
+const OPEN_TRIGGERS: [(&str, &[&str]); 2] = [
+    (
+        "event_name",
+        &[
+            "pull_request",
+            "issue",
+            "discussion",
+            "workflow_run",
+            "fork",
+            "watch",
+            "gollum",
+        ],
+    ),
+    (
+        "pipeline_source",
+        &["merge_request", "external_pull_request"],
+    ),
+];
+
+/// The jobs of an outside CI service that get a token for some of an owner's packages. This is a stored format.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(default, deny_unknown_fields)]
+#[schema(as = TrustedPublisherOptions)]
+pub(crate) struct Rule {
+    /// The `iss` of the ID tokens, such as `https://token.actions.githubusercontent.com`.
+    pub(crate) issuer: String,
+    /// The claims that a token must have. A value may end in `*`.
+    pub(crate) claims: BTreeMap<String, String>,
+    /// The packages, each as `TYPE` or `TYPE/NAME`, where the name may end in `*`.
+    pub(crate) packages: Vec<String>,
+    /// Whether the jobs may publish, and not only read.
+    pub(crate) publish: bool,
+}
+
+/// Returns a claim as text. Services send numbers and booleans in either form.
+pub(crate) fn claim(claims: &Value, name: &str) -> Option<String> {
+    match &claims[name] {
+        Value::String(text) => Some(text.clone()),
+        value @ (Value::Number(_) | Value::Bool(_)) => Some(value.to_string()),
+        _ => None,
+    }
+}
+
+/// Returns the scopes of a token for some of an owner's packages.
+pub(crate) fn scopes(owner: &str, packages: &[String], may_publish: bool) -> Result<Scopes> {
+    let names = Vec::from_iter(packages.iter().map(|it| match it.split_once('/') {
+        Some((kind, name)) => format!("{}{kind}/{owner}/{name}", PackageScope::PREFIX),
+        None => format!("{}{it}/{owner}", PackageScope::PREFIX),
+    }));
+    let level = if may_publish {
+        "packages:write"
+    } else {
+        "packages:read"
+    };
+    let scopes = Scopes::parse(names.iter().map(String::as_str).chain([level]))
+        .ok()
+        .filter(|_| !names.is_empty());
+    scopes.ok_or_else(|| {
+        invalid(
+            "packages",
+            "give 1 to 32 entries of the form TYPE or TYPE/NAME, where only NAME may end in *",
+        )
+    })
+}
+
+impl Rule {
+    pub(crate) fn check(&self, owner: &str, types: &[&str]) -> Result<()> {
+        let is_line = |it: &String| {
+            (1..=MAX_TEXT_BYTES).contains(&it.len()) && !it.contains(char::is_control)
+        };
+        if !is_line(&self.issuer) || crate::issuer::secure_url(&self.issuer).is_none() {
+            return Err(invalid(
+                "issuer",
+                "use the issuer's address, which starts with https://",
+            ));
+        }
+        let is_pattern =
+            |it: &String| is_line(it) && !it.strip_suffix('*').unwrap_or(it).contains('*');
+        if self.claims.len() > MAX_CLAIMS
+            || !self
+                .claims
+                .iter()
+                .all(|it| is_line(it.0) && is_pattern(it.1))
+        {
+            return Err(invalid(
+                "claims",
+                format!(
+                    "give at most {MAX_CLAIMS}, each with a value in which * can only be the last character"
+                ),
+            ));
+        }
+        let is_specific = |value: &String| {
+            value.strip_suffix('*').is_none_or(|start| {
+                start.contains('/') && !["org/", "https://", "spiffe://"].contains(&start)
+            })
+        };
+        if !IDENTIFYING
+            .iter()
+            .any(|it| self.claims.get(*it).is_some_and(is_specific))
+        {
+            return Err(invalid(
+                "claims",
+                "they would match other customers of the issuer; name your account in sub, repository or project_path",
+            ));
+        }
+        if !self
+            .packages
+            .iter()
+            .all(|it| types.contains(&it.split('/').next().unwrap_or(it)))
+        {
+            return Err(invalid(
+                "packages",
+                format!("each must start with one of {}", types.join(", ")),
+            ));
+        }
+        scopes(owner, &self.packages, self.publish).map(drop)
+    }
+
+    /// Returns whether the rule accepts a token's claims.
+    pub(crate) fn matches(&self, claims: &Value) -> bool {
+        let has = |(name, wanted): (&String, &String)| {
+            claim(claims, name).is_some_and(|it| {
+                wanted
+                    .strip_suffix('*')
+                    .map_or(it == *wanted, |start| it.starts_with(start))
+            })
+        };
+        let is_open = |(name, starts): &(&str, &[&str])| {
+            !self.claims.contains_key(*name)
+                && claim(claims, name)
+                    .is_some_and(|it| starts.iter().any(|start| it.starts_with(start)))
+        };
+        self.claims.iter().all(has) && !(self.publish && OPEN_TRIGGERS.iter().any(is_open))
+    }
+
+    /// Adds the id of the account at the issuer, so that a later holder of its name is not trusted.
+    pub(crate) fn pin(&mut self, claims: &Value) {
+        // GitLab's id is that of the innermost group, of which a pattern can match several.
+        let spans_groups = ["sub", "project_path", "namespace_path"]
+            .iter()
+            .filter_map(|it| self.claims.get(*it))
+            .all(|it| it.ends_with('*') && !it.contains(":ref"));
+        for name in ["repository_owner_id"]
+            .into_iter()
+            .chain((!spans_groups).then_some("namespace_id"))
+        {
+            if let Some(id) = claim(claims, name).filter(|it| it.parse::<u64>().is_ok()) {
+                self.claims.entry(name.to_owned()).or_insert(id);
+            }
+        }
+    }
+}

@@ -1,0 +1,251 @@
+//! Builds without a stored secret: exchanged ID tokens, and the tokens of jobs.
+
+use std::time::Duration;
+
+use domain::permissions::JobPermission;
+use domain::repositories::NewRepository;
+use domain::tokens::{JobGrant, Level};
+use frontend_core::id_token::IdTokenSigner;
+use platform_db::sql;
+use platform_outbound::{HttpClient, OutboundConfig};
+use platform_testkit::{Request, Response, TestForge};
+use registry_core::{Config, Registry, RegistryModule};
+use registry_protocol::{PackageServer, ProtocolModule};
+use registry_testkit::harness::expect;
+use registry_testkit::harness::upstream::StaticUpstream;
+use registry_upstream::{UpstreamModule, Upstreams};
+use serde_json::{Value, json};
+
+const RULES: &str = "registry/trusted-publishers/alice";
+
+struct Site {
+    forge: TestForge,
+    users: [domain::User; 2],
+    outside: StaticUpstream,
+    signer: IdTokenSigner,
+}
+
+fn with(mut base: Value, changes: &Value) -> Value {
+    base.as_object_mut()
+        .unwrap()
+        .extend(changes.as_object().unwrap().clone());
+    base
+}
+
+impl Site {
+    async fn start() -> Self {
+        let builder = TestForge::builder().modules(|state| {
+            let registry = Registry::new(state, Config::default());
+            let http = HttpClient::new(&OutboundConfig {
+                allow: "127.0.0.1/32".parse().unwrap(),
+                ..OutboundConfig::default()
+            })
+            .unwrap();
+            let upstreams = Upstreams::new(&registry, http.clone());
+            let server = PackageServer::new(&upstreams, registry_systems::ALL);
+            vec![
+                Box::new(RegistryModule::new(&registry)),
+                Box::new(UpstreamModule::new(&upstreams)),
+                Box::new(ProtocolModule::new(&server)),
+                Box::new(registry_management::RegistriesModule::new(&server)),
+                Box::new(registry_trust::TrustModule::new(&server, http)),
+            ]
+        });
+        let forge = Box::pin(builder.start()).await;
+        let users = [forge.user("alice").await, forge.user("bob").await];
+        Self {
+            forge,
+            users,
+            outside: StaticUpstream::start().await,
+            signer: IdTokenSigner::new("test.issuer"),
+        }
+    }
+
+    async fn api(&self, method: &str, path: &str, body: &Value) -> Response {
+        self.forge
+            .send(
+                Request::new(method, &format!("/api/v1/{path}"))
+                    .by("alice")
+                    .json(body),
+            )
+            .await
+    }
+
+    async fn add_rule(&self, changes: &Value) -> Response {
+        let url = &self.outside.url;
+        self.outside.put(
+            "/.well-known/openid-configuration",
+            json!({"issuer": url, "jwks_uri": format!("{url}/keys")}).to_string(),
+        );
+        self.outside.put(
+            "/keys",
+            self.signer
+                .key_set(&self.forge.forge)
+                .await
+                .unwrap()
+                .to_string(),
+        );
+        let rule = json!({"issuer": url, "claims": {"repository": "acme/*"}, "packages": ["generic/tool"], "publish": true});
+        self.api("POST", RULES, &with(rule, changes)).await
+    }
+
+    async fn id_token(&self, changes: &Value) -> String {
+        let (db, audience) = (
+            &self.forge.forge.db,
+            self.forge.get("/_/oidc/audience").await.json(),
+        );
+        let claims = json!({"iss": self.outside.url, "aud": audience["audience"], "jti": db.new_id(),
+            "iat": db.now().seconds(), "exp": db.now().seconds() + 900, "repository": "acme/app", "repository_owner_id": "7"});
+        self.signer
+            .sign(&self.forge.forge, &with(claims, changes))
+            .await
+            .unwrap()
+    }
+
+    async fn mint(&self, token: &str) -> Response {
+        self.forge
+            .send(Request::new("POST", "/_/oidc/mint-token").json(&json!({"token": token})))
+            .await
+    }
+
+    async fn succeeds(&self, token: &str, method: &str, path: &str) -> bool {
+        let response = self
+            .forge
+            .send(
+                Request::new(method, path)
+                    .token(token)
+                    .body("text/plain", "x"),
+            )
+            .await;
+        assert!(response.status < 500, "{}", response.text());
+        response.status < 300
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rule_that_is_too_wide_is_refused() {
+    let site = Site::start().await;
+    for wide in [
+        json!({"claims": {"ref": "main"}}),
+        json!({"claims": {"sub": "repo:acme*"}}),
+        json!({"packages": []}),
+        json!({"packages": ["other"]}),
+        json!({"issuer": "http://issuer.invalid"}),
+    ] {
+        expect(422, site.add_rule(&wide).await);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_id_token_gives_one_narrow_token_while_its_rule_exists() {
+    let (site, none) = (Site::start().await, json!({}));
+    let (rule, id_token) = (
+        expect(201, site.add_rule(&none).await).json(),
+        site.id_token(&none).await,
+    );
+    let minted = expect(200, site.mint(&id_token).await).json();
+    let (token, file) = (
+        minted["token"].as_str().unwrap(),
+        "/api/packages/alice/generic/tool/1/a",
+    );
+    assert!(site.succeeds(token, "PUT", file).await && site.succeeds(token, "GET", file).await);
+    for (method, path) in [
+        ("DELETE", file),
+        ("PUT", &file.replace("tool", "other")),
+        ("GET", &format!("/api/v1/{RULES}")),
+    ] {
+        assert!(!site.succeeds(token, method, path).await, "{method} {path}");
+    }
+
+    assert!(
+        expect(403, site.mint(&id_token).await)
+            .text()
+            .contains("used before")
+    );
+    let forged = format!(
+        "{}.{}",
+        site.id_token(&none).await.rsplit_once('.').unwrap().0,
+        id_token.rsplit_once('.').unwrap().1
+    );
+    expect(403, site.mint(&forged).await);
+    let wrong = json!({"aud": "pypi", "exp": 1, "iat": 1, "nbf": 1e11, "iss": "other", "repository": "acme2/app",
+        "repository_owner_id": "8", "event_name": "pull_request_target"});
+    for (name, value) in wrong.as_object().unwrap() {
+        assert_eq!(
+            site.mint(&site.id_token(&json!({name: value})).await)
+                .await
+                .status,
+            403,
+            "{name}"
+        );
+    }
+
+    expect(
+        204,
+        site.api("DELETE", &format!("{RULES}/{}", rule["id"]), &none)
+            .await,
+    );
+    assert!(!site.succeeds(token, "GET", file).await);
+    expect(201, site.add_rule(&json!({"publish": false})).await);
+    let minted = expect(200, site.mint(&site.id_token(&none).await).await).json();
+    let reader = minted["token"].as_str().unwrap();
+    assert!(
+        site.succeeds(reader, "GET", file).await
+            && !site.succeeds(reader, "PUT", &format!("{file}2")).await
+    );
+    site.forge
+        .forge
+        .db
+        .execute(sql!(
+            "UPDATE trusted_publishers SET creator_id = $1",
+            site.users[1].id
+        ))
+        .await
+        .unwrap();
+    assert!(
+        expect(403, site.mint(&site.id_token(&none).await).await)
+            .text()
+            .contains("no longer")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_reads_the_registries_of_its_own_owner_if_it_may_read_packages() {
+    let site = Site::start().await;
+    let forge = &site.forge.forge;
+    site.outside.put("/tool/1/a", "x");
+    let remote =
+        json!({"name": "up", "type": "generic", "kind": "remote", "url": site.outside.url});
+    expect(
+        201,
+        site.api("POST", "registry/registries/alice", &remote).await,
+    );
+    let read = [(JobPermission::Packages, Level::Read)];
+    for (id, owner, permissions, is_allowed) in [
+        (1, 0, &read[..], true),
+        (2, 0, &[], false),
+        (3, 1, &read, false),
+    ] {
+        let new = NewRepository {
+            name: &format!("app{id}"),
+            ..Default::default()
+        };
+        let repository = forge
+            .repositories
+            .create((&site.users[owner]).into(), new)
+            .await
+            .unwrap();
+        let (secret, statements) = forge.tokens.create_for_job(
+            id,
+            JobGrant::new(&repository, permissions),
+            forge.db.now().plus(Duration::from_secs(900)),
+        );
+        forge.db.execute(Vec::from(statements)).await.unwrap();
+        assert_eq!(
+            site.succeeds(secret.reveal(), "GET", "/api/registries/alice/up/tool/1/a")
+                .await,
+            is_allowed,
+            "{id}"
+        );
+    }
+}
