@@ -1,4 +1,4 @@
-// Real builds through a virtual registry whose upstream is slow, flaky, emptied and then gone. Run `./dev clients proxy`.
+// Real builds through a virtual registry of two remotes, whose upstreams fail in turn. Run `./dev clients proxy`.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,38 +8,71 @@ import * as clients from './clients.js';
 import { startUpstream } from './upstream.js';
 import { workspace } from './workspace.js';
 
+const REGISTRIES = '/registry/registries/admin';
+
+/** Makes the firewall refuse a version: a package by an advisory, and an image by its licence. */
+async function refuse({ api }, { advised, distribution }, version) {
+  const ranges = [{ type: 'ECOSYSTEM', events: [{ introduced: version }] }];
+  if (advised) await api('POST', '/admin/advisories', { id: 'TEST-1', affected: [{ package: advised, ranges }], database_specific: { severity: 'HIGH' } });
+  const byLicense = { denied_licenses: ['AGPL-3.0-only'], allow_unknown_license: true, allow_unchecked: true };
+  await api('PUT', `${REGISTRIES}/public/firewall`, advised ? { severity: 'high', distribution } : byLicense);
+}
+
 for (const name of process.env.E2E_CLIENTS?.match(/\S+/g) ?? Object.keys(clients)) {
   test(name, async (t) => {
     const client = clients[name];
     assert.ok(client, `there is no such client; use ${Object.keys(clients).join(', ')}`);
     const server = await serve(t, { DEVFLOW_OUTBOUND__ALLOW: '127.0.0.1/32' });
-    const upstream = await startUpstream(t);
-    const create = (fields) => server.api('POST', '/registry/registries/admin', { type: client.type, visibility: 'public', ...fields });
+    // The vendor comes first and lacks the library, so a build during its outage depends on a stored absence.
+    const [vendor, upstream, signer] = [await startUpstream(t), await startUpstream(t), workspace(t)];
+    const create = (fields) => server.api('POST', REGISTRIES, { type: client.type, visibility: 'public', ...fields });
     // Every index is revalidated, so that a fresh copy cannot hide the upstream's state.
-    await create({ name: 'remote', kind: 'remote', url: upstream.url + (client.upstreamPath ?? ''), max_age_seconds: 0 });
-    await create({ name: 'all', kind: 'virtual', remotes: ['remote'] });
+    const remote = { kind: 'remote', max_age_seconds: 0, signing_key: await client.createKey?.(signer) };
+    await create({ ...remote, name: 'vendor', username: 'customer', url: vendor.url + (client.upstreamPath ?? '') });
+    await create({ ...remote, name: 'public', url: upstream.url + (client.upstreamPath ?? '') });
+    await create({ name: 'all', kind: 'virtual', remotes: ['vendor', 'public'] });
 
     const [registry, releases] = [`${server.url}/api/registries/admin/all`, []];
-    const release = (version) => client.release({ upstream, work: workspace(t), version, releases });
-    const build = async (version) => assert.equal(await client.build({ work: workspace(t), registry, version }), version);
+    const release = (version, license = 'MIT') => client.release({ upstream, work: workspace(t), signer, version, license, releases });
+    /** Returns the milliseconds that the build took. */
+    async function build(version, expected = version) {
+      const started = performance.now();
+      assert.equal(await client.build({ work: workspace(t), registry, version }), expected);
+      return performance.now() - started;
+    }
+    const buildNewest = () => build(client.advised ? undefined : '1.1.0', '1.1.0');
 
     await t.test('builds while the upstream is slow', async () => {
       await release('1.0.0');
       await build('1.0.0');
     });
     await t.test('builds with a new version while each first request fails', async () => {
-      await release('2.0.0');
+      await release('1.1.0');
       upstream.mode = 'flaky';
-      await build('2.0.0');
+      await build('1.1.0');
       assert.ok(upstream.failed.size >= 2, 'the upstream was not asked');
+    });
+    await t.test('builds with an allowed version while the newest is refused', async () => {
+      upstream.mode = 'healthy';
+      await release('1.2.0', 'AGPL-3.0-only');
+      await refuse(server, client, '1.2.0');
+      await buildNewest();
+      await assert.rejects(build('1.2.0'), client.refusal ?? /the firewall refuses/);
     });
     await t.test('builds after the upstream has deleted everything', async () => {
       upstream.mode = 'emptied';
       await build('1.0.0');
     });
-    await t.test('builds after the upstream is gone', async () => {
+    await t.test('builds with each upstream gone, and with both', async (step) => {
+      upstream.mode = 'healthy';
+      const live = await buildNewest();
+      vendor.stop();
+      await buildNewest();
+      await vendor.restart();
       upstream.stop();
-      await build('2.0.0');
+      await buildNewest();
+      vendor.stop();
+      step.diagnostic(`${Math.round(live)} ms with live upstreams, ${Math.round(await buildNewest())} ms with dead ones`);
     });
   });
 }

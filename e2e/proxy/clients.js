@@ -1,5 +1,7 @@
 // For each client: `release` puts a version of a library on the upstream, and `build` uses that version through
 // `registry` and returns the version that the result reports. Retries are switched off where the client has a setting.
+// Without a version, `build` asks for a range. `advised` names the library in an advisory, and `refusal` matches the
+// error of a client that does not print the firewall's reason.
 
 import { createHash, randomBytes } from 'node:crypto';
 import fs from 'node:fs';
@@ -31,6 +33,7 @@ async function releaseJar({ upstream, work, version, releases }) {
 /** Maven's compiler plugin and its dependencies come through the registry too. */
 export const maven = {
   type: 'maven',
+  advised: { ecosystem: 'Maven', name: 'org.example:lib' },
   release(context) {
     const plugins = process.env.E2E_MAVEN_PLUGINS;
     for (const name of fs.readdirSync(plugins, { recursive: true }).filter((it) => /\.(jar|pom|sha1)$/.test(it))) {
@@ -38,7 +41,7 @@ export const maven = {
     }
     return releaseJar(context);
   },
-  build({ work, registry, version }) {
+  build({ work, registry, version = '[1.0,2.0)' }) {
     work.write({
       ...APP,
       'pom.xml': pom(`${coordinates('app', 1)}<dependencies><dependency>${coordinates('lib', version)}</dependency></dependencies>`),
@@ -52,8 +55,9 @@ export const maven = {
 
 export const gradle = {
   type: 'maven',
+  advised: { ecosystem: 'Maven', name: 'org.example:lib' },
   release: releaseJar,
-  build({ work, registry, version }) {
+  build({ work, registry, version = '[1.0,2.0)' }) {
     work.write({
       ...APP,
       'build.gradle': `plugins { id 'java' }
@@ -67,6 +71,7 @@ export const gradle = {
 
 export const npm = {
   type: 'npm',
+  advised: { ecosystem: 'npm', name: 'lib' },
   async release({ upstream, work, version, releases }) {
     const manifest = { name: 'lib', version };
     work.write({ 'package/package.json': JSON.stringify(manifest), 'package/padding': padding() });
@@ -77,7 +82,7 @@ export const npm = {
     upstream.put('/lib', JSON.stringify({ name: 'lib', 'dist-tags': { latest: version }, versions: Object.fromEntries(releases) }), JSON_TYPE);
   },
   build({ work, registry, version }) {
-    work.write({ 'package.json': JSON.stringify({ dependencies: { lib: version } }) });
+    work.write({ 'package.json': JSON.stringify({ dependencies: { lib: version ?? '^1' } }) });
     return work.run(`npm install --registry ${registry}/ --fetch-retries 0 --no-update-notifier
       node -p "require('lib/package.json').version"`);
   },
@@ -85,6 +90,7 @@ export const npm = {
 
 export const uv = {
   type: 'pypi',
+  advised: { ecosystem: 'PyPI', name: 'lib' },
   upstreamPath: '/simple',
   async release({ upstream, work, version, releases }) {
     const [info, file] = [`lib-${version}.dist-info`, `lib-${version}-py3-none-any.whl`];
@@ -101,21 +107,106 @@ export const uv = {
     upstream.put('/simple/lib/', `<html><body>${releases.join('')}</body></html>`, { 'content-type': 'text/html' });
   },
   build({ work, registry, version }) {
-    work.write({ 'pyproject.toml': `[project]\nname = "app"\nversion = "1"\ndependencies = ["lib==${version}"]\n` });
+    work.write({ 'pyproject.toml': `[project]\nname = "app"\nversion = "1"\ndependencies = ["lib==${version ?? '1.*'}"]\n` });
     return work.run(`UV_HTTP_RETRIES=0 uv run --no-config --no-python-downloads --default-index ${registry}/simple python -c 'import lib'`);
   },
 };
 
+export const go = {
+  type: 'go',
+  advised: { ecosystem: 'Go', name: 'example.org/lib' },
+  async release({ upstream, work, version, releases }) {
+    const [root, stem, module] = [`example.org/lib@v${version}`, `/example.org/lib/@v/v${version}`, 'module example.org/lib\n'];
+    work.write({ [`${root}/go.mod`]: module, [`${root}/lib.go`]: `package lib\nconst Version = "${version}"`, [`${root}/padding`]: padding() });
+    await work.run(`python3 -c 'import sys, zipfile; z = zipfile.ZipFile("lib.zip", "w"); [*map(z.write, sys.argv[1:])]; z.close()' ${root}/*`);
+    upstream.putPackage(`${stem}.zip`, work.read('lib.zip'));
+    upstream.put(`${stem}.mod`, module);
+    upstream.put(`${stem}.info`, JSON.stringify({ Version: `v${version}`, Time: '2024-01-01T00:00:00Z' }));
+    releases.push(`v${version}\n`);
+    upstream.put('/example.org/lib/@v/list', releases.join(''));
+  },
+  build({ work, registry, version = '1' }) {
+    work.write({ 'app/go.mod': 'module app\n' });
+    return work.run(`cd app; export GOPROXY=${registry} GOSUMDB=off GOFLAGS=-modcacherw
+      go get example.org/lib@v${version}; go build example.org/lib; go list -m -f '{{slice .Version 1}}' example.org/lib`);
+  },
+};
+
+export const cargo = {
+  type: 'cargo',
+  advised: { ecosystem: 'crates.io', name: 'lib' },
+  refusal: /1\.2\.0 is yanked/,
+  async release({ upstream, work, version, releases }) {
+    const root = `lib-${version}`;
+    work.write({
+      [`${root}/Cargo.toml`]: `[package]\nname = "lib"\nversion = "${version}"\n`,
+      [`${root}/src/lib.rs`]: `pub const VERSION: &str = "${version}";`,
+      [`${root}/padding`]: padding(),
+    });
+    await work.run(`tar czf lib.crate ${root}`);
+    upstream.putPackage(`/files/lib/${version}/download`, work.read('lib.crate'));
+    releases.push(JSON.stringify({ name: 'lib', vers: version, deps: [], features: {}, cksum: hash('sha256', work.read('lib.crate')), yanked: false }));
+    upstream.put('/config.json', JSON.stringify({ dl: `${upstream.url}/files` }));
+    upstream.put('/3/l/lib', releases.join('\n'));
+  },
+  build({ work, registry, version = '1' }) {
+    work.write({
+      '.cargo/config.toml': `net.retry = 0\nsource.crates-io.replace-with = "all"\nregistries.all.index = "sparse+${registry}/"\n`,
+      'Cargo.toml': `[package]\nname = "app"\nedition = "2021"\n[dependencies]\nlib = "=${version}"\n`,
+      'src/main.rs': 'fn main() { println!("{}", lib::VERSION) }',
+    });
+    return work.run('cargo run -q');
+  },
+};
+
+/** apt has a root directory of its own, and the package is unpacked there. */
+export const apt = {
+  type: 'debian',
+  advised: { ecosystem: 'Debian:12', name: 'lib' },
+  distribution: 'debian 12',
+  refusal: /Version '1\.2\.0' for 'lib' was not found/,
+  async createKey(signer) {
+    await signer.run("gpg --batch --passphrase '' --quick-generate-key upstream rsa2048 sign; gpg --armor --export >key; gpgconf --kill gpg-agent");
+    return signer.read('key').toString();
+  },
+  async release({ upstream, work, signer, version, releases }) {
+    const control = `Package: lib\nVersion: ${version}\nArchitecture: amd64\nMaintainer: upstream\nDescription: a library\n`;
+    work.write({ 'lib/DEBIAN/control': control, 'lib/version': version, 'lib/padding': padding() });
+    await work.run('dpkg-deb -Zgzip --build lib');
+    const [file, bytes] = [`pool/main/l/lib/lib_${version}_amd64.deb`, work.read('lib.deb')];
+    upstream.putPackage(`/${file}`, bytes);
+    releases.push(`${control}Filename: ${file}\nSize: ${bytes.length}\nSHA256: ${hash('sha256', bytes)}\n`);
+    const [name, index] = ['main/binary-amd64/Packages.gz', gzipSync(releases.join('\n'))];
+    upstream.put(`/dists/stable/${name}`, index);
+    const fields = `Suite: stable\nDate: ${new Date().toUTCString()}\nArchitectures: amd64\nComponents: main\n`;
+    signer.write({ Release: `${fields}SHA256:\n ${hash('sha256', index)} ${index.length} ${name}\n` });
+    await signer.run('gpg --clearsign <Release >InRelease; gpgconf --kill gpg-agent');
+    upstream.put('/dists/stable/InRelease', signer.read('InRelease'));
+  },
+  build({ work, registry, version }) {
+    work.write({
+      'apt.conf': `Dir "${work.directory}"; APT::Architecture "amd64"; APT::Sandbox::User "root"; Acquire::Retries "0";\n`,
+      'etc/apt/sources.list': `deb [signed-by=${work.directory}/key.asc] ${registry} stable main\n`,
+      'var/lib/dpkg/status': '',
+    });
+    return work.run(`export APT_CONFIG=apt.conf; mkdir -p var/lib/apt/lists/partial var/cache/apt; curl -fsSo key.asc ${registry}/repository.key
+      apt-get update --error-on=any; apt-get download lib${version ? `=${version}` : ''}; dpkg-deb -x lib_*.deb lib; cat lib/version`);
+  },
+};
+
+const imageName = (registry, version) => `${registry.replace('http://', '').replace('/api/registries', '')}/team/lib:${version}`;
+
 /** A daemon of its own pulls and unpacks the image. */
 export const containerd = {
   type: 'container',
-  async release({ upstream, work, version }) {
+  async release({ upstream, work, version, license }) {
     const digest = (bytes) => `sha256:${hash('sha256', bytes)}`;
     const describe = (kind, bytes) => ({ mediaType: `application/vnd.oci.image.${kind}`, digest: digest(bytes), size: bytes.length });
     work.write({ version, padding: padding() });
     await work.run('tar cf layer.tar version padding');
     const layer = gzipSync(work.read('layer.tar'));
-    const config = JSON.stringify({ os: 'linux', architecture: 'amd64', rootfs: { type: 'layers', diff_ids: [digest(work.read('layer.tar'))] } });
+    const rootfs = { type: 'layers', diff_ids: [digest(work.read('layer.tar'))] };
+    const config = JSON.stringify({ os: 'linux', architecture: 'amd64', rootfs, config: { Labels: { 'org.opencontainers.image.licenses': license } } });
     const mediaType = 'application/vnd.oci.image.manifest.v1+json';
     const layers = [describe('layer.v1.tar+gzip', layer)];
     const manifest = JSON.stringify({ schemaVersion: 2, mediaType, config: describe('config.v1+json', config), layers });
@@ -126,11 +217,20 @@ export const containerd = {
     }
   },
   build({ work, registry, version }) {
-    const image = `${registry.replace('http://', '').replace('/api/registries', '')}/team/lib:${version}`;
+    const image = imageName(registry, version);
     work.write({ 'config.toml': 'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]\n' });
     return work.run(`containerd --config config.toml --root "$PWD/root" --state "$PWD/state" --address "$PWD/socket" --log-level error &
       trap "kill $!; wait" EXIT
       ctr --address "$PWD/socket" --connect-timeout 60s images pull --plain-http --platform linux/amd64 --snapshotter native ${image} >/dev/null
       cat root/*.native/snapshots/*/version`);
+  },
+};
+
+export const skopeo = {
+  type: 'container',
+  release: containerd.release,
+  build({ work, registry, version }) {
+    return work.run(`skopeo --insecure-policy copy -q --src-tls-verify=false docker://${imageName(registry, version)} dir:image
+      tar xzOf "$(ls -S image/* | head -1)" version`);
   },
 };

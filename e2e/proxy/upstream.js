@@ -14,7 +14,7 @@ const FAULTS = [
   (response) => response.writeHead(429, { 'retry-after': '1' }).end(),
 ];
 
-/** Starts an upstream that stops with the test `t`. Its `mode` is `slow`, `flaky` or `emptied`. */
+/** Starts an upstream that stops with the test `t`. Its `mode` is `slow`, `flaky`, `healthy` or `emptied`. */
 export async function startUpstream(t) {
   const files = new Map();
   const failed = new Set();
@@ -41,14 +41,16 @@ export async function startUpstream(t) {
     response.end();
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address();
   const upstream = {
-    url: `http://127.0.0.1:${server.address().port}`,
+    url: `http://127.0.0.1:${port}`,
     mode: 'slow',
     /** The paths whose first request was failed. */
     failed,
     put: (name, body, headers = {}) => files.set(name, { body: Buffer.from(body), headers }),
     /** Adds a file that a slow upstream trickles, and that a flaky one cuts off halfway. */
     putPackage: (name, body) => files.set(name, { body, isPackage: true }),
+    restart: () => once(server.listen(port, '127.0.0.1'), 'listening'),
     stop: () => server.close().closeAllConnections(),
   };
   t.after(upstream.stop);

@@ -13,6 +13,7 @@ export function workspace(t) {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'devflow-proxy-'));
   t.after(() => fs.rmSync(directory, { recursive: true, maxRetries: 5 }));
   const env = { PATH: process.env.PATH, HOME: directory, JAVA_TOOL_OPTIONS: `-XX:TieredStopAtLevel=1 -Duser.home=${directory}` };
+  env.RUSTUP_HOME = process.env.RUSTUP_HOME ?? path.join(os.homedir(), '.rustup');
   return {
     directory,
     read: (name) => fs.readFileSync(path.join(directory, name)),

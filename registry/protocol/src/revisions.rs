@@ -1,7 +1,7 @@
 //! Upstreams that are read one revision at a time, and whose files can take long to cache.
 
 use std::ops::Range;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};

@@ -11,7 +11,7 @@ use frontend_core::routes;
 use frontend_core::routing::ApiRouter;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::TrustModule;
 use crate::rule::Rule;

@@ -12,7 +12,7 @@ use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
 use frontend_ui::layout::Page;
 use frontend_ui::redirect::{Redirect, redirect};
-use frontend_ui::visitor::{AdminUser, CurrentUser, Visitor};
+use frontend_ui::visitor::{CurrentUser, Visitor};
 use maud::html;
 use serde::Deserialize;
 

@@ -5,7 +5,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use platform_db::{DbError, SqlBuilder, scope, sql};
+use platform_db::{DbError, SqlBuilder, sql};
 use runtime::Timestamp;
 
 use crate::fetch::Read;

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use url::Url;
 
 use crate::flight::{FlightState, Found, Mode, Waiters};
-use crate::limits::{FAILURE_PAUSE, RECENT_PERIOD};
+use crate::limits::RECENT_PERIOD;
 use crate::pending::Pending;
 use crate::receive::Attempt;
 use crate::{Cached, Fetch, Freshness, Remote, UpstreamError, Upstreams};

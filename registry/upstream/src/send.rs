@@ -2,16 +2,15 @@
 //!
 //! Like the HTTP client's time limits, the waits here run on real time.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, UNIX_EPOCH};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use headers::{Date, Header, HeaderMapExt, IfModifiedSince};
-use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use headers::{HeaderMapExt, IfModifiedSince};
+use http::{HeaderValue, Method, StatusCode, header};
 use platform_db::sql;
 use platform_outbound::{HttpRequest, HttpResponse, Retries, RetryPolicy, Transient};
-use runtime::Timestamp;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::fetch::Read;
 use crate::limits::{

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use domain::Viewer;
 use domain::accounts::{NAMED_OWNER, Published, USER_IS_LISTED};
 use domain::audit::Event;
 use domain::secrets::Secrets;
 use frontend_core::permission::Administer;
 use platform_db::{Batch, Failure, Guard, SqlBuilder, Statement, sql};
-use registry_core::{OwnerAccess, PackageKey, RegistryError, Visibility, search_text};
+use registry_core::{OwnerAccess, Visibility, search_text};
 use url::Url;
 
 use crate::limits::{

@@ -1,7 +1,5 @@
 //! The bytes of a response's body, resumed when the connection breaks or stalls.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use headers::{ContentLength, ContentRange, HeaderMapExt};
 use http::{HeaderMap, HeaderValue, StatusCode, header};

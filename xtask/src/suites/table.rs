@@ -51,6 +51,7 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("navigation", 2, "./dev clients web navigation", "e2e/navigation.test.js frontend/code-ui search/navigation search/symbols"),
     suite("manual", 1, "./dev clients web manual", "e2e/manual.test.js docs frontend/manual"),
     suite("security", 2, "./dev clients web security", "e2e/security.test.js review/dashboard review/findings-ui review/security"),
+    suite("publishing", 1, "./dev clients web publishing", "e2e/publishing.test.js registry/management registry/trust"),
     suite("sdk", 1, "./dev clients web sdk", "e2e/sdk.test.js e2e/sdk ci/settings frontend integrations/gitea review/pulls tracker/api"),
     suite("schema", 4, "./dev clients web schema", "e2e/schema.test.js ci frontend integrations registry/management review tracker"),
     suite("replay", 2, "./dev clients web replay", "e2e/replay.test.js git/services review/merge").needs("$E2E_REPLAY_REPOSITORY"),

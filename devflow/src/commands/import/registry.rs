@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{bail, ensure};
 use http::{Method, StatusCode};
 use runtime::Runtime;
 use serde::Deserialize;

@@ -6,10 +6,7 @@ use registry_protocol::{
     Context, Error, Freshness, IndexFiles, Package, ReleaseFile, Result, Site,
 };
 
-use super::names::{
-    FileName, METADATA_SUFFIX, PROVENANCE_SUFFIX, SIGNATURE_SUFFIX, distribution_of, parse_version,
-    project_of,
-};
+use super::names::{FileName, PROVENANCE_SUFFIX, distribution_of, parse_version, project_of};
 use super::{PyPi, audit, index, upload};
 
 pub(super) async fn handle(context: &Context) -> Result<Response> {

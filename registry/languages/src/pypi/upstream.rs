@@ -13,9 +13,7 @@ use serde_json::{Value, json};
 use url::Url;
 
 use super::metadata::FileInfo;
-use super::names::{
-    FileName, METADATA_SUFFIX, PROVENANCE_SUFFIX, SIGNATURE_SUFFIX, distribution_of, version_key,
-};
+use super::names::{FileName, METADATA_SUFFIX, PROVENANCE_SUFFIX, SIGNATURE_SUFFIX, version_key};
 
 const ACCEPT: &str = "application/vnd.pypi.simple.v1+json, \
     application/vnd.pypi.simple.v1+html;q=0.2, text/html;q=0.1";

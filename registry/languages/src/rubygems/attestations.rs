@@ -1,7 +1,7 @@
 //! The Sigstore bundles of `gem push --attestation`. They are stored and relayed, and clients verify them.
 
 use axum::response::Response;
-use registry_common::file_names::{Readings, is_unavailable};
+use registry_common::file_names::Readings;
 use registry_protocol::{
     Context, Document, Error, Fetch, Multipart, OrInvalid, PublishedFile, Result, Upload,
     encode_segment,

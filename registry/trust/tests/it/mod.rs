@@ -214,17 +214,26 @@ async fn a_job_reads_the_registries_of_its_own_owner_if_it_may_read_packages() {
     let site = Site::start().await;
     let forge = &site.forge.forge;
     site.outside.put("/tool/1/a", "x");
-    let remote =
-        json!({"name": "up", "type": "generic", "kind": "remote", "url": site.outside.url});
-    expect(
-        201,
-        site.api("POST", "registry/registries/alice", &remote).await,
-    );
+    for (name, username) in [("up", ""), ("vendor", "customer")] {
+        let remote = json!({"name": name, "type": "generic", "kind": "remote", "url": site.outside.url, "username": username});
+        expect(
+            201,
+            site.api("POST", "registry/registries/alice", &remote).await,
+        );
+    }
+    // This forge has no CI module. Job 1 belongs to a push, and job 4 to the run of a fork.
+    for table in [
+        "CREATE TABLE ci_jobs AS SELECT CAST(1 AS BIGINT) AS id, 1 AS run_id UNION SELECT 4, 2",
+        "CREATE TABLE ci_runs AS SELECT 1 AS id, 0 AS is_fork UNION SELECT 2, 1",
+    ] {
+        forge.db.execute(sql!(table)).await.unwrap();
+    }
     let read = [(JobPermission::Packages, Level::Read)];
-    for (id, owner, permissions, is_allowed) in [
-        (1, 0, &read[..], true),
-        (2, 0, &[], false),
-        (3, 1, &read, false),
+    for (id, owner, permissions, allowed) in [
+        (1, 0, &read[..], "up vendor"),
+        (2, 0, &[], ""),
+        (3, 1, &read, ""),
+        (4, 0, &read, "up"),
     ] {
         let new = NewRepository {
             name: &format!("app{id}"),
@@ -241,11 +250,10 @@ async fn a_job_reads_the_registries_of_its_own_owner_if_it_may_read_packages() {
             forge.db.now().plus(Duration::from_secs(900)),
         );
         forge.db.execute(Vec::from(statements)).await.unwrap();
-        assert_eq!(
-            site.succeeds(secret.reveal(), "GET", "/api/registries/alice/up/tool/1/a")
-                .await,
-            is_allowed,
-            "{id}"
-        );
+        for name in ["up", "vendor"] {
+            let file = format!("/api/registries/alice/{name}/tool/1/a");
+            let is_served = site.succeeds(secret.reveal(), "GET", &file).await;
+            assert_eq!(is_served, allowed.contains(name), "job {id}, {name}");
+        }
     }
 }

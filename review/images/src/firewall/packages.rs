@@ -1,17 +1,12 @@
 //! Checks of upstreams' packages, and the advisories that audits serve.
 
-use std::cmp::Reverse;
-
 use async_trait::async_trait;
 use registry_protocol::{
     Advisory, ListedVersion, PackageSecurity, RequestedFile, RequestedVersion, Result, Verdict,
 };
 use registry_upstream::Remote;
 use review_dependencies::ListedAdvisory;
-use scan_dependencies::Package;
 
-use super::policy::FirewallPolicy;
-use super::violations::summarize;
 use super::{Firewall, is_exempt};
 
 fn convert(ecosystem: &str, listed: ListedAdvisory) -> Option<Advisory> {

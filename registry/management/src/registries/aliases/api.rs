@@ -1,8 +1,8 @@
 //! The routes below `/api/v1/admin/registry-aliases`.
 
+use axum::Json;
 use axum::extract::Path;
 use axum::response::Response;
-use axum::{Extension, Json};
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, SiteAdmin};

@@ -3,8 +3,6 @@
 pub(super) mod api;
 pub(super) mod page;
 
-use frontend_core::permission::Administer;
-use registry_core::RegistryError;
 use registry_upstream::{AddressAlias, UpstreamError};
 
 use super::change::invalid;

@@ -2,17 +2,16 @@
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::extract::Path;
-use axum::response::{IntoResponse, Response};
-use axum::{Extension, Router};
+use axum::response::IntoResponse;
 use frontend_core::AppState;
 use frontend_core::routing::{get, post};
-use frontend_ui::components::{Heading, Pager, Tone, badge};
-use frontend_ui::error::PageError;
+use frontend_ui::components::{Heading, Pager};
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
 use frontend_ui::layout::Page;
 use frontend_ui::redirect::{Redirect, redirect};
-use frontend_ui::visitor::{AdminUser, CurrentUser, Visitor};
+use frontend_ui::visitor::{AdminUser, Visitor};
 use maud::html;
 use serde::Deserialize;
 
