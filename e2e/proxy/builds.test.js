@@ -25,6 +25,8 @@ for (const name of process.env.E2E_CLIENTS?.match(/\S+/g) ?? Object.keys(clients
     const server = await serve(t, { DEVFLOW_OUTBOUND__ALLOW: '127.0.0.1/32' });
     // The vendor comes first and lacks the library, so a build during its outage depends on a stored absence.
     const [vendor, upstream, signer] = [await startUpstream(t), await startUpstream(t), workspace(t)];
+    // Without this file, Cargo's remote reports that its address is wrong.
+    vendor.put('/config.json', JSON.stringify({ dl: vendor.url }));
     const create = (fields) => server.api('POST', REGISTRIES, { type: client.type, visibility: 'public', ...fields });
     // Every index is revalidated, so that a fresh copy cannot hide the upstream's state.
     const remote = { kind: 'remote', max_age_seconds: 0, signing_key: await client.createKey?.(signer) };

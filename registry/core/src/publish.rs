@@ -398,7 +398,7 @@ impl<'a> Attempt<'a> {
             format!(
                 "INSERT INTO registry_versions AS old \
                  (id, package_id, version, target_id, subject, creator_id, created, changed) \
-                 VALUES ($1, $2, $3, $4, $5, $6, $7, $7) ON CONFLICT (package_id, version) DO UPDATE SET \
+                 VALUES ($1, $2, $3, $4, $5, $6, $9, $7) ON CONFLICT (package_id, version) DO UPDATE SET \
                  target_id = excluded.target_id, deletion = NULL, purge_after = NULL, \
                  creator_id = excluded.creator_id, created = excluded.created, {changed}, \
                  state = CASE WHEN {unchanged} THEN old.state ELSE 'active' END, \
@@ -414,6 +414,7 @@ impl<'a> Attempt<'a> {
             self.target.creator(),
             db.now(),
             self.immutable_tags.matches(&tag.name),
+            crate::Migration::published().unwrap_or(db.now())
         );
         let row = "FROM registry_versions WHERE package_id = $1 AND version = $2";
         let unlink = format!("DELETE FROM registry_edges WHERE parent_id = (SELECT id {row})");

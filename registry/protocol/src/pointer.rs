@@ -21,6 +21,7 @@ impl Context {
         let fetch = Fetch {
             keeps_removed: admitted.is_kept(),
             header,
+            record: admitted.record(registry_upstream::Freshness::Revalidate),
             ..Fetch::index(location)
         };
         let found = Box::pin(self.server.upstreams.fetch(remote, &fetch)).await?;

@@ -54,6 +54,14 @@ impl Upstream {
         Some(self.remote.settings.signing_key.as_str()).filter(|key| !key.is_empty())
     }
 
+    /// Returns the request for a document that every package needs. Its cached copy outlives a deleted repository.
+    pub fn root_index(&self, location: impl Into<String>) -> Fetch {
+        Fetch {
+            keeps_removed: self.keeps_removed(),
+            ..Fetch::index(location)
+        }
+    }
+
     /// Whether cached versions stay served when the upstream removes them.
     pub fn keeps_removed(&self) -> bool {
         self.remote.keeps_removed()

@@ -58,13 +58,8 @@ impl Read {
                 "; renew the remote's credentials, or set its access_check_path if they are valid",
             );
         }
-        // Object stores deny a missing name in XML. Text for people, also at the root, is a firewall's block page.
-        if !is_challenge && (has_type(response, "text/html") || has_type(response, "text/plain")) {
-            let root = Self::new(&self.upstreams, &self.remote, &Fetch::index(""))?;
-            // The block may have ended before the root was requested, so the denial must also be repeated.
-            if root.is_forbidden().await? || !self.is_forbidden().await? {
-                return Err(self.blocked());
-            }
+        if !is_challenge && Box::pin(self.is_block_page(response)).await? {
+            return Err(self.blocked());
         }
         // An upstream that challenges at its root too is private.
         if is_challenge && !self.can_read("", false).await? {
@@ -73,6 +68,39 @@ impl Read {
             );
         }
         Ok(())
+    }
+
+    /// Remembers that the upstream's own host has served this read.
+    pub(crate) fn note_served(&self) {
+        if self
+            .remote
+            .url("")
+            .is_ok_and(|it| it.origin() == self.url.origin())
+        {
+            self.upstreams
+                .last_served
+                .insert((self.remote.id, self.remote.updated), self.url.to_string());
+        }
+    }
+
+    /// Object stores deny a missing name in XML. Text is a firewall's if existing content is denied too.
+    async fn is_block_page(&self, response: &HttpResponse) -> Result<bool, UpstreamError> {
+        let is_html = has_type(response, "text/html");
+        if !is_html && !has_type(response, "text/plain") {
+            return Ok(false);
+        }
+        let served = self
+            .upstreams
+            .last_served
+            .get(&(self.remote.id, self.remote.updated));
+        if let Some(location) = served.or(is_html.then(String::new)) {
+            let existing = Self::new(&self.upstreams, &self.remote, &Fetch::index(location))?;
+            if existing.is_forbidden().await? {
+                return Ok(true);
+            }
+        }
+        // The block may have ended meanwhile, so the denial must also be repeated.
+        Ok(!self.is_forbidden().await?)
     }
 
     async fn is_forbidden(&self) -> Result<bool, UpstreamError> {

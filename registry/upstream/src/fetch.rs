@@ -269,9 +269,13 @@ impl Read {
         let has_header = response.headers().contains_key(self.fetch.header);
         match response.status() {
             status if status == StatusCode::OK || status.is_success() && has_header => {
+                self.note_served();
                 return Ok(Answer::Content(Box::new(response)));
             }
-            StatusCode::NOT_MODIFIED if cached.is_some() => return Ok(Answer::Unchanged),
+            StatusCode::NOT_MODIFIED if cached.is_some() => {
+                self.note_served();
+                return Ok(Answer::Unchanged);
+            }
             StatusCode::NOT_FOUND | StatusCode::GONE => {}
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN if !has_served => {
                 let checked = Box::pin(self.check_denial(&response)).await;

@@ -91,6 +91,8 @@ pub struct Upstreams {
     health: quick_cache::sync::Cache<(RegistryId, Timestamp), health::Health>,
     /// The time until which a remote that was refused access counts as private.
     refusing: quick_cache::sync::Cache<RegistryId, Timestamp>,
+    /// The location that each upstream has last served. A denial of it shows that this server is blocked.
+    last_served: quick_cache::sync::Cache<(RegistryId, Timestamp), String>,
     flights: Mutex<HashMap<String, flight::Flight>>,
     /// The entries whose rows are being written.
     pending: Mutex<HashMap<String, Cached>>,
@@ -118,6 +120,7 @@ impl Upstreams {
             down: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             followers: Arc::new(Semaphore::new(limits::MAX_FOLLOWERS)),
             refusing: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
+            last_served: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             flights: Mutex::default(),
             pending: Mutex::default(),
             pending_ended: tokio::sync::Notify::new(),

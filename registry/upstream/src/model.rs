@@ -209,7 +209,9 @@ impl Remote {
         UpstreamError::Unavailable {
             remote: self.name.clone(),
             cause: format!("it responded with {status}{}", advice.unwrap_or_default()),
-            backpressure: crate::Backpressure::of(failure),
+            // A server error that asks for no pause is an outage, not a demand to slow down.
+            backpressure: crate::Backpressure::of(failure)
+                .filter(|_| failure.pause.is_some() || !status.is_server_error()),
         }
     }
 

@@ -14,7 +14,7 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_common::file_names::check_name;
 use registry_protocol::{
-    Context, Error, Fetch, Format, Instruction, OrInvalid, PackageIndex, Result, Setup, Upstream,
+    Context, Error, Format, Instruction, OrInvalid, PackageIndex, Result, Setup, Upstream,
 };
 use serde_json::json;
 
@@ -82,7 +82,7 @@ impl Format for Helm {
     }
 
     async fn fetch_catalog(&self, upstream: &Upstream, _: &str) -> Result<Vec<PackageIndex>> {
-        let bytes = upstream.get(Fetch::index("index.yaml")).await?;
+        let bytes = upstream.get(upstream.root_index("index.yaml")).await?;
         let bytes = bytes.or_invalid("it has no index.yaml")?;
         upstream
             .blocking(move || upstream::parse_index(&bytes))

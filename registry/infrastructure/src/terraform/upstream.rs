@@ -17,7 +17,7 @@ pub(super) async fn discover(
     name: &str,
 ) -> Result<Option<Url>> {
     let discovery = format!("{}/.well-known/terraform.json", upstream.url());
-    let services = upstream.get(Fetch::index(&discovery)).await?;
+    let services = upstream.get(upstream.root_index(&discovery)).await?;
     let services = services.or_invalid("it has no .well-known/terraform.json")?;
     let read = move || parse::json_listing::<Value>("its terraform.json", &services);
     let services = upstream.blocking(read).await?;

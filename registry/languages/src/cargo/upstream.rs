@@ -18,7 +18,7 @@ struct Config {
 }
 
 pub(super) async fn fetch(upstream: &Upstream, name: &str) -> Result<Option<PackageIndex>> {
-    let config = upstream.get(Fetch::index("config.json")).await?;
+    let config = upstream.get(upstream.root_index("config.json")).await?;
     let config = config.or_invalid("it has no config.json, so it is not a sparse index")?;
     let config: Config = parse::json("config.json", &config)?;
     let (mut name, url) = (name.to_ascii_lowercase(), upstream.url().to_owned());

@@ -30,7 +30,7 @@ struct Root {
 
 impl Root {
     async fn of(upstream: &Upstream) -> Result<Self> {
-        let bytes = upstream.get(Fetch::index("packages.json")).await?;
+        let bytes = upstream.get(upstream.root_index("packages.json")).await?;
         let bytes = bytes.or_invalid("it has no packages.json")?;
         (upstream.blocking(move || parse::json("its packages.json", &bytes))).await
     }

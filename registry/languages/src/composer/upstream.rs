@@ -42,7 +42,7 @@ struct Dist {
 }
 
 pub(super) async fn fetch(upstream: &Upstream, name: &str) -> Result<Option<PackageIndex>> {
-    let root = upstream.get(Fetch::index("packages.json")).await?;
+    let root = upstream.get(upstream.root_index("packages.json")).await?;
     let root = root.or_invalid("it has no packages.json")?;
     let root: Root = upstream
         .blocking(move || parse::json("its packages.json", &root))

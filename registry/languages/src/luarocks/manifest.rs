@@ -9,7 +9,7 @@ use std::io::{Cursor, Write};
 use registry_common::file_names::is_name;
 use registry_common::parse;
 use registry_protocol::{
-    Catalog, Document, Error, Fetch, FileSource, IndexFiles, OrInvalid, PackageIndex, Release,
+    Catalog, Document, Error, FileSource, IndexFiles, OrInvalid, PackageIndex, Release,
     ReleaseFile, Result, Upstream,
 };
 use serde_json::json;
@@ -85,7 +85,7 @@ pub(super) fn render(
 pub(super) async fn fetch(upstream: &Upstream, section: &str) -> Result<Vec<PackageIndex>> {
     let get = async |suffix: &str| {
         let path = format!("{section}manifest{suffix}");
-        upstream.get(Fetch::index(path)).await
+        upstream.get(upstream.root_index(path)).await
     };
     let all = match get("").await? {
         None if !section.is_empty() => return Ok(Vec::new()),

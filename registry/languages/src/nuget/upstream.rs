@@ -29,7 +29,11 @@ const REGISTRATIONS: [&str; 5] = [
 
 /// Reads JSON, which nuget.org sends gzipped whatever the request accepts.
 pub(super) async fn get(upstream: &Upstream, url: &str) -> Result<Option<Value>> {
-    let Some(bytes) = upstream.get(Fetch::index(url)).await? else {
+    read(upstream, Fetch::index(url)).await
+}
+
+async fn read(upstream: &Upstream, fetch: Fetch) -> Result<Option<Value>> {
+    let Some(bytes) = upstream.get(fetch).await? else {
         return Ok(None);
     };
     let work = move || {
@@ -59,7 +63,7 @@ pub(super) async fn service_index(upstream: &Upstream) -> Result<Value> {
     } else {
         "index.json"
     };
-    get(upstream, url)
+    read(upstream, upstream.root_index(url))
         .await?
         .or_invalid("it has no V3 service index")
 }

@@ -116,7 +116,7 @@ impl Format for RubyGems {
     }
 
     async fn fetch_catalog(&self, upstream: &Upstream, _: &str) -> Result<Vec<PackageIndex>> {
-        let bytes = upstream.get(Fetch::index("versions")).await?;
+        let bytes = upstream.get(upstream.root_index("versions")).await?;
         let bytes = bytes.or_invalid("it has no compact index at /versions")?;
         upstream
             .blocking(move || upstream::parse_versions(&bytes))

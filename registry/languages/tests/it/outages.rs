@@ -58,14 +58,11 @@ async fn an_outage_gives_no_name_a_new_source() {
         ("known", 404),
         ("planned", 404),
         ("probed", 502),
-        ("new", 503),
+        ("new", 502),
     ] {
         offer(&public, name, "2.0.0");
         let response = h.get(&format!("{ALL}/{name}/-/{name}-2.0.0.tgz")).await;
-        assert_eq!(response.status / 100, status / 100, "{name}");
-        assert!(
-            status != 503 || response.status == 503 && response.header("retry-after").is_some()
-        );
+        assert_eq!(response.status, status, "{name}");
     }
 }
 
@@ -104,7 +101,7 @@ async fn a_file_that_moves_is_found_by_its_digest_also_at_an_alias() {
                 .contains(&format!("{root}/files/"))
         );
     }
-    expect(404, h.get("/repository/other/simple/lib/").await);
+    expect(404, h.get("/repository/other/simple/lib").await);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -206,20 +206,24 @@ fn dependencies(fields: &Paragraph) -> Vec<Dependency> {
 pub(super) fn identify(file: &Upload) -> Result<SystemPackage> {
     let control = read_control(file.reader(), file.size())?;
     let fields = Paragraph::parse("the control file", &String::from_utf8_lossy(&control))?;
-    identify_fields(&fields)
+    Ok(identify_fields(
+        fields.require("Package")?,
+        fields.require("Version")?,
+        &fields,
+    ))
 }
 
 /// Like [`identify`] for an entry of an index.
-pub(super) fn identify_listed(_: &str, release: &Release) -> Option<SystemPackage> {
+pub(super) fn identify_listed(name: &str, release: &Release) -> Option<SystemPackage> {
     let binary = release
         .files
         .iter()
         .find(|it| it.name.contains(".deb") && !it.metadata.is_empty())?;
-    identify_fields(&from_metadata::<Metadata>(&binary.metadata).fields).ok()
+    let fields = from_metadata::<Metadata>(&binary.metadata).fields;
+    Some(identify_fields(name, &release.version, &fields))
 }
 
-fn identify_fields(fields: &Paragraph) -> Result<SystemPackage> {
-    let (name, version) = (fields.require("Package")?, fields.require("Version")?);
+fn identify_fields(name: &str, version: &str, fields: &Paragraph) -> SystemPackage {
     let mut source = fields.require("Source").unwrap_or(name);
     // A signed kernel or boot loader only repackages the source that advisories name.
     if source.contains("-signed")
@@ -229,10 +233,10 @@ fn identify_fields(fields: &Paragraph) -> Result<SystemPackage> {
     }
     let (source, source_version) = source.split_once('(').unwrap_or((source, version));
     let source_version = source_version.trim_matches(['=', ' ', ')']);
-    Ok(SystemPackage {
+    SystemPackage {
         name: name.to_owned(),
         version: version.to_owned(),
         source: Some((source.trim().to_owned(), source_version.to_owned())),
         license: None,
-    })
+    }
 }

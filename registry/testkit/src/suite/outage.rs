@@ -110,15 +110,18 @@ pub(super) async fn add_vendor<F: Fixture>(h: &Harness) -> Harness {
     vendor
 }
 
+/// The package that `assert_builds` uses.
+pub(super) const DEPENDENCY: &str = "needed";
+
 /// Makes the requests of a build through those registries, including one for a name that does not exist.
 pub(super) async fn assert_builds<F: Fixture>(frontend: SocketAddr, content: &[u8]) {
     let get = async |path: &str| Request::get(path).send(frontend).await;
     for base in WITH_VENDOR {
-        assert_eq!(offered_to::<F>(base, WORD, get).await, ["1.0.0", "2.0.0"]);
+        assert_eq!(offered_to::<F>(base, DEPENDENCY, get).await, ["1.0.0"]);
         assert_eq!(
             expect(
                 200,
-                get(&F::sample(base, WORD, "1.0.0", "upstream").download).await
+                get(&F::sample(base, DEPENDENCY, "1.0.0", "upstream").download).await
             )
             .body,
             content

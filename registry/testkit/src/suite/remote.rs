@@ -55,6 +55,7 @@ pub async fn a_remote_serves_from_its_cache_while_the_upstream_is_down<F: Fixtur
     Box::pin(assert_habits_are_hidden::<F>(&h, &upstream, &content)).await;
     connect::<F>(&h, &upstream, VirtualSettings::default()).await;
     Box::pin(assert_private_remotes_are_not_replaced::<F>(&h)).await;
+    let dependency = publish_upstream::<F>(&upstream, super::outage::DEPENDENCY, "1.0.0").await;
     assert_eq!(offered::<F>(&h, REMOTE, WORD).await, ["1.0.0"]);
     publish_upstream::<F>(&upstream, WORD, "2.0.0").await;
     assert_eq!(offered::<F>(&h, REMOTE, WORD).await, ["1.0.0", "2.0.0"]);
@@ -68,13 +69,13 @@ pub async fn a_remote_serves_from_its_cache_while_the_upstream_is_down<F: Fixtur
     );
 
     let mut vendor = Box::pin(add_vendor::<F>(&h)).await;
-    assert_builds::<F>(h.forge.address, &content).await;
+    assert_builds::<F>(h.forge.address, &dependency).await;
     vendor.forge.stop().await;
-    assert_builds::<F>(h.forge.address, &content).await;
+    assert_builds::<F>(h.forge.address, &dependency).await;
 
     upstream.forge.stop().await;
     let other = h.forge.add_frontend("second").await;
-    assert_builds::<F>(other.http, &content).await;
+    assert_builds::<F>(other.http, &dependency).await;
     let get = async |path: &str| Request::get(path).send(other.http).await;
     assert_eq!(offered_to::<F>(REMOTE, WORD, get).await, ["1.0.0", "2.0.0"]);
     assert_eq!(expect(200, get(&cached).await).body, content);

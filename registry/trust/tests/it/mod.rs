@@ -18,8 +18,32 @@ use serde_json::{Value, json};
 
 const RULES: &str = "registry/trusted-publishers/alice";
 
+/// Stands in for the CI module, with the columns that the registry reads.
+#[derive(Debug)]
+struct CiTables;
+
+impl frontend_core::Module for CiTables {
+    fn schema(&self) -> Option<platform_db::Schema> {
+        Some(platform_db::Schema {
+            module: "runs",
+            migrations: &[
+                (
+                    "jobs",
+                    "CREATE TABLE ci_jobs (id BIGINT NOT NULL PRIMARY KEY, run_id BIGINT)",
+                ),
+                (
+                    "runs",
+                    "CREATE TABLE ci_runs (id BIGINT NOT NULL PRIMARY KEY, is_fork BIGINT)",
+                ),
+            ],
+        })
+    }
+}
+
 struct Site {
     forge: TestForge,
+    /// The frontend's services, which can decrypt the signer's key.
+    keys: domain::Forge,
     users: [domain::User; 2],
     outside: StaticUpstream,
     signer: IdTokenSigner,
@@ -34,7 +58,9 @@ fn with(mut base: Value, changes: &Value) -> Value {
 
 impl Site {
     async fn start() -> Self {
-        let builder = TestForge::builder().modules(|state| {
+        let (sender, started) = std::sync::mpsc::sync_channel(1);
+        let builder = TestForge::builder().modules(move |state| {
+            sender.try_send(state.forge.clone()).ok();
             let registry = Registry::new(state, Config::default());
             let http = HttpClient::new(&OutboundConfig {
                 allow: "127.0.0.1/32".parse().unwrap(),
@@ -44,6 +70,7 @@ impl Site {
             let upstreams = Upstreams::new(&registry, http.clone());
             let server = PackageServer::new(&upstreams, registry_systems::ALL);
             vec![
+                Box::new(CiTables),
                 Box::new(RegistryModule::new(&registry)),
                 Box::new(UpstreamModule::new(&upstreams)),
                 Box::new(ProtocolModule::new(&server)),
@@ -55,6 +82,7 @@ impl Site {
         let users = [forge.user("alice").await, forge.user("bob").await];
         Self {
             forge,
+            keys: started.try_recv().unwrap(),
             users,
             outside: StaticUpstream::start().await,
             signer: IdTokenSigner::new("test.issuer"),
@@ -79,11 +107,7 @@ impl Site {
         );
         self.outside.put(
             "/keys",
-            self.signer
-                .key_set(&self.forge.forge)
-                .await
-                .unwrap()
-                .to_string(),
+            self.signer.key_set(&self.keys).await.unwrap().to_string(),
         );
         let rule = json!({"issuer": url, "claims": {"repository": "acme/*"}, "packages": ["generic/tool"], "publish": true});
         self.api("POST", RULES, &with(rule, changes)).await
@@ -97,7 +121,7 @@ impl Site {
         let claims = json!({"iss": self.outside.url, "aud": audience["audience"], "jti": db.new_id(),
             "iat": db.now().seconds(), "exp": db.now().seconds() + 900, "repository": "acme/app", "repository_owner_id": "7"});
         self.signer
-            .sign(&self.forge.forge, &with(claims, changes))
+            .sign(&self.keys, &with(claims, changes))
             .await
             .unwrap()
     }
@@ -221,13 +245,12 @@ async fn a_job_reads_the_registries_of_its_own_owner_if_it_may_read_packages() {
             site.api("POST", "registry/registries/alice", &remote).await,
         );
     }
-    // This forge has no CI module. Job 1 belongs to a push, and job 4 to the run of a fork.
-    for table in [
-        "CREATE TABLE ci_jobs AS SELECT CAST(1 AS BIGINT) AS id, 1 AS run_id UNION SELECT 4, 2",
-        "CREATE TABLE ci_runs AS SELECT 1 AS id, 0 AS is_fork UNION SELECT 2, 1",
-    ] {
-        forge.db.execute(sql!(table)).await.unwrap();
-    }
+    // Job 1 belongs to a push, and job 4 to the run of a fork.
+    let runs = vec![
+        sql!("INSERT INTO ci_jobs (id, run_id) VALUES (1, 1), (4, 2)"),
+        sql!("INSERT INTO ci_runs (id, is_fork) VALUES (1, 0), (2, 1)"),
+    ];
+    forge.db.execute(runs).await.unwrap();
     let read = [(JobPermission::Packages, Level::Read)];
     for (id, owner, permissions, allowed) in [
         (1, 0, &read[..], "up vendor"),

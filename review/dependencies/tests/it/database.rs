@@ -275,7 +275,10 @@ async fn files_are_unchecked_until_the_osv_switch_brings_fresh_advisories() {
         .post(&format!("{PAGE}/osv"), &[("osv", "true")])
         .await;
     expect(None, "Turn off OSV sync").await;
-    assert_eq!(mock.lock().unwrap().log[2], "304 /PyPI/all.zip");
+    assert_eq!(
+        mock.lock().unwrap().log[2..4],
+        ["404 /PyPI/modified_id.csv", "304 /PyPI/all.zip"]
+    );
 }
 
 #[tokio::test]

@@ -44,15 +44,17 @@ fn rpm(version: &str) -> Vec<u8> {
 /// request that waits for it holds no permit.
 async fn check_virtual(t: &Test) {
     let (forge, base) = (&t.h.forge, "/api/packages/alice/debian");
-    let content = deb("Version: 1\nSource: ssl\nArchitecture: amd64");
-    let upload = Request::new("PUT", &format!("{base}/pool/stable/main/upload")).by("alice");
-    assert_eq!(
-        forge
-            .send(upload.body("application/octet-stream", &content[..]))
-            .await
-            .status,
-        201
-    );
+    for fields in ["Version: 0", "Version: 1\nSource: ssl"] {
+        let content = deb(&format!("{fields}\nArchitecture: amd64"));
+        let upload = Request::new("PUT", &format!("{base}/pool/stable/main/upload")).by("alice");
+        assert_eq!(
+            forge
+                .send(upload.body("application/octet-stream", &content[..]))
+                .await
+                .status,
+            201
+        );
+    }
     let key = forge
         .send(Request::get(&format!("{base}/repository.key")).by("alice"))
         .await
@@ -67,6 +69,12 @@ async fn check_virtual(t: &Test) {
         let rules = json!({"severity": severity, "distribution": "debian 12"});
         t.firewall("signed", rules, 200).await;
         expect(t, "all/pool/stable/main/lib_1_amd64.deb", reason).await;
+        let index = t
+            .read("all/dists/stable/main/binary-amd64/Packages")
+            .await
+            .text();
+        assert!(index.contains("Version: 0"));
+        assert_eq!(index.contains("Version: 1"), reason.is_empty());
     }
 }
 

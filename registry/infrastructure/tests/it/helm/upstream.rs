@@ -66,11 +66,11 @@ async fn charts_on_other_hosts_are_served_and_malformed_entries_are_skipped() {
     assert_eq!(entries["web"][1]["created"], "2024-05-01T12:00:00Z");
     assert_eq!(entries["web"][1]["appVersion"], "5");
     for (file, status, content) in [
+        ("web-1.0.0.tgz", 502, "checksum"),
         ("web-v3.0.0.tgz", 200, "chart"),
         ("web-v3.0.0.tgz.prov", 200, "signed"),
         ("web-2.0.0.tgz", 200, "relative"),
         ("web-2.0.0.tgz.prov", 404, "no file"),
-        ("web-1.0.0.tgz", 502, "checksum"),
     ] {
         let text = expect(status, h.get(&format!("{all}/{file}")).await).text();
         assert!(text.contains(content), "{file}: {text}");

@@ -37,7 +37,7 @@ impl Fixture for Boxes {
     fn sample(base: &str, word: &str, number: &str, payload: &str) -> Sample {
         let (download, content) = (
             format!("{base}/{word}/{number}/libvirt.box"),
-            libvirt_box(payload),
+            libvirt_box(&format!("{number} {payload}")),
         );
         Sample {
             request: put(&download, content.clone()),

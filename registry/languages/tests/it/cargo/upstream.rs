@@ -84,40 +84,41 @@ async fn downloads_follow_the_template_and_are_verified() {
     let all = h
         .virtual_registry("cargo", &upstream.url, VirtualSettings::default())
         .await;
-    let cksum = hex::encode(Sha256::digest("crate"));
-    let line = json!({"name": "Demo", "vers": "1.0.0", "cksum": cksum});
-    upstream.put("/de/mo/demo", line.to_string());
-    for (template, path, content, status) in [
-        ("/bad/{crate}", "/bad/Demo".to_owned(), "other", 502),
+    for (number, template, path, status) in [
+        (1, "/bad/{crate}", "/bad/Demo", 502),
+        (2, "/crates/", "/crates/Demo/2.0.0/download", 200),
         (
-            "/crates/",
-            "/crates/Demo/1.0.0/download".to_owned(),
-            "crate",
-            200,
-        ),
-        (
+            3,
             "/{prefix}/{crate}-{version}.crate",
-            "/De/mo/Demo-1.0.0.crate".to_owned(),
-            "crate",
+            "/De/mo/Demo-3.0.0.crate",
             200,
         ),
-        (
-            "/{lowerprefix}/{sha256-checksum}",
-            format!("/de/mo/{cksum}"),
-            "crate",
-            200,
-        ),
+        (4, "/{lowerprefix}/{sha256-checksum}", "/de/mo/HASH", 200),
     ] {
+        let (version, cksum) = (
+            format!("{number}.0.0"),
+            hex::encode(Sha256::digest(template)),
+        );
+        let line = json!({"name": "Demo", "vers": version, "cksum": cksum});
+        upstream.put("/de/mo/demo", line.to_string());
         upstream.put(
             "/config.json",
             json!({"dl": format!("{}{template}", files.url)}).to_string(),
         );
-        files.put(&path, content);
+        let path = path.replace("HASH", &cksum);
+        files.put(&path, if status == 200 { template } else { "other" });
         expect(
             status,
-            h.get(&format!("{all}/api/v1/crates/demo/1.0.0/download"))
+            h.get(&format!("{all}/api/v1/crates/demo/{version}/download"))
                 .await,
         );
         assert_eq!(files.take_requests()[0].0, path);
     }
+    upstream.remove("/config.json");
+    upstream.remove("/de/mo/demo");
+    expect(
+        200,
+        h.get(&format!("{all}/api/v1/crates/demo/4.0.0/download"))
+            .await,
+    );
 }

@@ -179,12 +179,13 @@ async fn an_upstream_keeps_its_states_and_advisories() {
         get("old/advisories").await.json(),
         json!({"advisories": []})
     );
-    assert_eq!(get("old/files/1.0.0.tar.gz").await.text(), "good");
+
     assert!(
         expect(502, get("old/files/2.0.0.tar.gz").await)
             .text()
             .contains("checksum")
     );
+    assert_eq!(get("old/files/1.0.0.tar.gz").await.text(), "good");
     assert!(
         expect(502, get("broken").await)
             .text()

@@ -171,7 +171,7 @@ async fn a_merged_artifact_has_the_versions_of_all_sources() {
     h.create_registry("all", "maven", Settings::Virtual(settings))
         .await;
     deploy(&h, "lib/1-patched/lib-1-patched.txt", "local").await;
-    deploy(&h, "own/1/own-1.txt", "local").await;
+
     let get = async |path: &str| {
         expect(
             200,
@@ -197,7 +197,8 @@ async fn a_merged_artifact_has_the_versions_of_all_sources() {
                 source
             );
         }
-        let own = get("own/maven-metadata.xml").await;
+        deploy(&h, &format!("{is_down}/1/{is_down}-1.txt"), "local").await;
+        let own = get(&format!("{is_down}/maven-metadata.xml")).await;
         assert_eq!(own.header("warning").is_some(), is_down);
     }
 }

@@ -93,9 +93,9 @@ async fn a_json_index_keeps_yanks_and_times_of_single_files() {
     );
 
     for (name, content, status) in [
+        ("demo-lib-1.0.0.tar.bz2", "tampered", 502),
         (WHEEL, "content", 200),
         (&format!("{WHEEL}.metadata"), "metadata", 200),
-        ("demo-lib-1.0.0.tar.bz2", "tampered", 502),
         ("demo_lib-1.0-cp399-none-any.whl", "content", 404),
     ] {
         files.put(&format!("/packages/ab/cd/{name}"), content);

@@ -35,6 +35,8 @@ async fn an_info_file_comes_out_as_it_came_in_without_malformed_lines() {
     upstream.put("/gems/http-2-2.0.0.gem", "other");
     upstream.put("/gems/http-2-1.9.0-x86_64-linux-gnu.gem", "gem");
     upstream.put("/quick/Marshal.4.8/http-2-2.0.0.gemspec.rz", "spec");
+    let damaged = expect(502, h.get(&format!("{all}/gems/http-2-2.0.0.gem")).await);
+    assert!(damaged.text().contains("checksum"));
     assert_eq!(
         text(&h, &all, "gems/http-2-1.9.0-x86_64-linux-gnu.gem").await,
         "gem"
@@ -43,8 +45,6 @@ async fn an_info_file_comes_out_as_it_came_in_without_malformed_lines() {
         text(&h, &all, "quick/Marshal.4.8/http-2-2.0.0.gemspec.rz").await,
         "spec"
     );
-    let damaged = expect(502, h.get(&format!("{all}/gems/http-2-2.0.0.gem")).await);
-    assert!(damaged.text().contains("checksum"));
 
     upstream.put("/info/page", "<html>Sign in</html>");
     expect(502, h.get(&format!("{all}/info/page")).await);

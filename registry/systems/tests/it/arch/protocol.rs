@@ -211,9 +211,9 @@ async fn a_virtual_registry_signs_the_verified_entries_that_its_rules_allow() {
     serve("renamed.pkg.tar.zst.sig", b"beside");
     for (file, status, text) in [
         ("a-1-1-x86_64.pkg.tar.zst.sig", 200, "sig"),
+        ("a-1-1-x86_64.pkg.tar.zst", 502, "checksum"),
         ("b-1-1-x86_64.pkg.tar.zst.sig", 200, "beside"),
         ("b-1-1-x86_64.pkg.tar.zst", 200, "pkg"),
-        ("a-1-1-x86_64.pkg.tar.zst", 502, "checksum"),
         ("denied-1-1-x86_64.pkg.tar.zst", 403, "rules"),
     ] {
         assert!(

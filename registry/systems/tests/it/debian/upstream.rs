@@ -106,6 +106,8 @@ async fn a_virtual_registry_signs_the_verified_entries_of_the_chosen_architectur
             names
         );
     }
+    let changed = format!("{ALL}/pool/stable/main/changed_1:1.0+b1_amd64.deb");
+    assert_bad_gateway(&h, &changed, "checksum").await;
     for path in [
         format!("{ALL}/pool/stable/main/tool_1%3a1.0%2bb1_amd64.deb"),
         format!("{chosen}/pool/stable/main/tool/1:1.0/source/tool_1.0.tar.xz"),
@@ -113,8 +115,7 @@ async fn a_virtual_registry_signs_the_verified_entries_of_the_chosen_architectur
     ] {
         assert_eq!(expect(200, h.get(&path).await).text(), "deb");
     }
-    let changed = format!("{ALL}/pool/stable/main/changed_1:1.0+b1_amd64.deb");
-    assert_bad_gateway(&h, &changed, "checksum").await;
+
     expect(
         400,
         h.get(&format!("{ALL}/arch/a,b,c,d,e{IN_RELEASE}")).await,
