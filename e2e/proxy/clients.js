@@ -132,6 +132,9 @@ export const go = {
   },
 };
 
+/** A version that its upstream has removed counts as yanked, so Cargo needs the lockfile of the earlier build. */
+const cargoLocks = new Map();
+
 export const cargo = {
   type: 'cargo',
   advised: { ecosystem: 'crates.io', name: 'lib' },
@@ -149,13 +152,16 @@ export const cargo = {
     upstream.put('/config.json', JSON.stringify({ dl: `${upstream.url}/files` }));
     upstream.put('/3/l/lib', releases.join('\n'));
   },
-  build({ work, registry, version = '1' }) {
+  async build({ work, registry, version }) {
     work.write({
+      ...cargoLocks.get(version),
       '.cargo/config.toml': `net.retry = 0\nsource.crates-io.replace-with = "all"\nregistries.all.index = "sparse+${registry}/"\n`,
-      'Cargo.toml': `[package]\nname = "app"\nedition = "2021"\n[dependencies]\nlib = "=${version}"\n`,
+      'Cargo.toml': `[package]\nname = "app"\nedition = "2021"\n[dependencies]\nlib = "=${version ?? 1}"\n`,
       'src/main.rs': 'fn main() { println!("{}", lib::VERSION) }',
     });
-    return work.run('cargo run -q');
+    const built = await work.run('cargo run -q');
+    if (version) cargoLocks.set(version, { 'Cargo.lock': work.read('Cargo.lock') });
+    return built;
   },
 };
 
