@@ -59,12 +59,16 @@ pub(super) struct Checkpoint {
     /// The temporary errors of the current item while the rest of the source worked.
     pub(super) item_failures: u32,
     pub(super) counts: BTreeMap<String, Count>,
+    /// Whether the run compares indexes and lists images as files. Runs of release 1.0 did neither.
+    #[serde(default)]
+    pub(super) compares_indexes: bool,
 }
 
 impl Checkpoint {
     /// Counts an item that has left the queue.
     pub(super) fn add(&mut self, kind: &str, outcome: Outcome) {
         (self.done, self.item_failures) = (self.done + 1, 0);
+        self.compares_indexes |= self.done == 1;
         if outcome != Outcome::Listed {
             let count = self.counts.entry(kind.to_owned()).or_default();
             match outcome {
@@ -177,12 +181,20 @@ impl RegistryImport {
             ),
             (
                 product != Product::Harbor && counts.contains_key("container"),
-                "Manifests that no tag leads to were copied only if the source lists them as files.",
+                match self.checkpoint.compares_indexes && product != Product::Oci {
+                    true => {
+                        "Manifests that no tag leads to were copied only if the source lists them as files."
+                    }
+                    false => {
+                        "The source does not list manifests that no tag leads to, so those were not copied."
+                    }
+                },
             ),
             (
-                ["conan", "conda", "hex", "terraform", "vagrant"]
-                    .iter()
-                    .any(|it| counts.contains_key(*it)),
+                self.checkpoint.compares_indexes
+                    && ["conan", "conda", "hex", "terraform", "vagrant"]
+                        .iter()
+                        .any(|it| counts.contains_key(*it)),
                 "For Conan, conda, Hex, Terraform and Vagrant, the lists of files were compared, but not the indexes.",
             ),
             (
