@@ -24,7 +24,7 @@ impl<M: Model> Fixture for Suite<M> {
     fn sample(base: &str, word: &str, number: &str, payload: &str) -> Sample {
         let (download, content) = (
             format!("{base}/{word}/{number}/{}", M::FILE),
-            M::content(payload),
+            M::content(&format!("{payload}{number}")),
         );
         let request =
             Request::new("PUT", &download).body("application/octet-stream", content.clone());

@@ -39,7 +39,7 @@ async fn a_tag_is_revalidated_by_head_and_served_while_the_upstream_is_down() {
         h.clock.advance(HOUR);
         h.anonymous.assert_pulls(NAME, "v1", &first).await;
         let uncached = h.anonymous.manifest("GET", NAME, "v2").await;
-        let status = if failure.1 == 500 { 502 } else { failure.1 };
+        let status = if failure.1 == 429 { 429 } else { 502 };
         let message = uncached.fails(status, "UNAVAILABLE").text();
         assert!(message.contains(&failure.1.to_string()), "{message}");
     }
