@@ -343,7 +343,7 @@ impl Upstreams {
     ) -> Result<(), UpstreamError> {
         let (reference, batch) = (
             Reference::new(REFERENCE_KIND, scope.entry_id(key)),
-            self.entry_batch(scope, key, entry, None),
+            self.entry_batch(scope, key, entry, None, false),
         );
         self.registry
             .state
@@ -361,6 +361,7 @@ impl Upstreams {
         key: &str,
         entry: &Cached,
         source_url: Option<&str>,
+        is_evictable: bool,
     ) -> Batch {
         let (id, sums) = (scope.entry_id(key), &entry.checksums);
         let mut batch = Batch::from(self.remove_entries(std::slice::from_ref(&id)));
@@ -383,8 +384,8 @@ impl Upstreams {
             entry.stored,
             entry.checked,
             entry.expires,
-source_url,
-source_url.map(|_| entry.checked),
+            source_url,
+            is_evictable.then_some(entry.checked),
         ));
         batch.push(sql!("DELETE FROM registry_absences WHERE id = $1", id));
         batch

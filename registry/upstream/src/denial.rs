@@ -3,12 +3,17 @@
 //! A virtual registry asks its next remote for a missing name. If expired credentials looked like
 //! one, a public package could replace a private one. So every doubt is a failure.
 
-use http::{StatusCode, header};
+use http::{HeaderValue, Method, StatusCode, header};
+use platform_db::sql;
 use platform_outbound::HttpResponse;
 use platform_outbound::{Transient, TransientKind};
 
 use crate::fetch::Read;
+use crate::limits::ACCESS_SAMPLES;
 use crate::{Fetch, UpstreamError};
+
+const MANIFEST_TYPES: &str = "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, \
+     application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.docker.distribution.manifest.v2+json, */*";
 
 pub(crate) fn has_type(response: &HttpResponse, media_type: &str) -> bool {
     let stated = response.headers().get(header::CONTENT_TYPE);
@@ -43,7 +48,7 @@ impl Read {
         }
         let is_challenge = status == StatusCode::UNAUTHORIZED;
         if is_challenge && self.fetch.hides_missing && !settings.has_password {
-            return Ok(());
+            return self.check_anonymous_access().await.map(drop);
         }
         if !settings.denied_means_missing {
             return failed(
@@ -58,7 +63,8 @@ impl Read {
                 "; renew the remote's credentials, or set its access_check_path if they are valid",
             );
         }
-        if !is_challenge && Box::pin(self.is_block_page(response)).await? {
+        let is_confirmed = self.check_anonymous_access().await?;
+        if !is_challenge && Box::pin(self.is_block_page(response, is_confirmed)).await? {
             return Err(self.blocked());
         }
         // An upstream that challenges at its root too is private.
@@ -83,21 +89,82 @@ impl Read {
         }
     }
 
-    /// Object stores deny a missing name in XML. Text is a firewall's if existing content is denied too.
-    async fn is_block_page(&self, response: &HttpResponse) -> Result<bool, UpstreamError> {
+    /// Returns some addresses that the upstream's own host has served.
+    async fn served_urls(&self) -> Result<Vec<String>, UpstreamError> {
+        let (remote, upstreams) = (&self.remote, &self.upstreams);
+        let root = format!("{}/", remote.url("")?.origin().ascii_serialization());
+        let select = "SELECT source_url FROM registry_cache WHERE scope = $1 AND removed IS NULL \
+             AND substr(source_url, 1, length($2)) = $2 ORDER BY id LIMIT $3";
+        let mut stored: Vec<String> = upstreams
+            .registry
+            .db
+            .fetch_all(sql!(select, remote.scope.id, root, ACCESS_SAMPLES))
+            .await?;
+        let last = upstreams.last_served.get(&(remote.id, remote.updated));
+        stored.retain(|it| Some(it) != last.as_ref());
+        Ok(last.into_iter().chain(stored).collect())
+    }
+
+    /// Fails if a remote without credentials may have lost its access, as when a bucket's policy changes.
+    /// Returns whether the upstream has confirmed the access by serving known content.
+    #[boxed::future]
+    pub(crate) async fn check_anonymous_access(&self) -> Result<bool, UpstreamError> {
+        let remote = &self.remote;
+        if remote.settings.has_password || !remote.settings.access_check_path.is_empty() {
+            return Ok(false);
+        }
+        let urls = self.served_urls().await?;
+        if urls.is_empty() && !remote.has_private_address() {
+            return Ok(false);
+        }
+        let mut error = remote.failed("it denies access and serves no known content; restore the access, or set the remote's access_check_path");
+        for url in urls {
+            let read = Self::new(&self.upstreams, remote, &Fetch::index(url))?;
+            let mut request = read.request(None).await?;
+            if remote.is_container {
+                // Registries count a GET as a pull, and hide a manifest whose type is not accepted.
+                request.method = Method::HEAD;
+                request
+                    .headers
+                    .insert(header::ACCEPT, HeaderValue::from_static(MANIFEST_TYPES));
+            }
+            match read.exchange(request).await? {
+                Some(it) if it.status().is_success() && !read.is_sign_in_page(&it) => {
+                    return Ok(true);
+                }
+                Some(it) if it.status() == StatusCode::FORBIDDEN && has_type(&it, "text/") => {
+                    error = self.blocked()
+                }
+                _ => {}
+            }
+        }
+        self.upstreams.note_refusal(remote);
+        Err(error)
+    }
+
+    /// Whether a redirect has ended at a web page under another path.
+    fn is_sign_in_page(&self, response: &HttpResponse) -> bool {
+        has_type(response, "text/html")
+            && response.url().path().trim_end_matches('/') != self.url.path().trim_end_matches('/')
+    }
+
+    /// Whether a denial in text is a firewall's. Object stores deny a missing name in XML.
+    async fn is_block_page(
+        &self,
+        response: &HttpResponse,
+        has_access: bool,
+    ) -> Result<bool, UpstreamError> {
         let is_html = has_type(response, "text/html");
         if !is_html && !has_type(response, "text/plain") {
             return Ok(false);
         }
-        let served = self
-            .upstreams
-            .last_served
-            .get(&(self.remote.id, self.remote.updated));
-        if let Some(location) = served.or(is_html.then(String::new)) {
-            let existing = Self::new(&self.upstreams, &self.remote, &Fetch::index(location))?;
-            if existing.is_forbidden().await? {
-                return Ok(true);
-            }
+        if is_html
+            && !has_access
+            && Self::new(&self.upstreams, &self.remote, &Fetch::index(""))?
+                .is_forbidden()
+                .await?
+        {
+            return Ok(true);
         }
         // The block may have ended meanwhile, so the denial must also be repeated.
         Ok(!self.is_forbidden().await?)

@@ -263,6 +263,7 @@ impl Read {
                 return Err(self.remote.failed("it denies access to the image"));
             }
             Box::pin(self.check_login()).await?;
+            self.check_anonymous_access().await?;
             Box::pin(self.check_access()).await?;
             return Ok(Answer::Missing);
         };

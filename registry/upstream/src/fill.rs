@@ -200,10 +200,14 @@ impl<'a> Fill<'a> {
                 .await?;
         }
         let staged = forge.blobs.stage(&content).await?;
-        let source_url = (is_file && offset >= EVICTED_BYTES).then(|| read.url.as_str());
-        let mut batch =
-            read.upstreams
-                .entry_batch(&read.remote.scope, &read.key, entry, source_url);
+        let is_evictable = is_file && offset >= EVICTED_BYTES;
+        let mut batch = read.upstreams.entry_batch(
+            &read.remote.scope,
+            &read.key,
+            entry,
+            Some(read.url.as_str()),
+            is_evictable,
+        );
         batch.extend(read.record_statement());
         forge
             .blobs

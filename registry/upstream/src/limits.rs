@@ -139,3 +139,5 @@ pub(crate) const USE_PRECISION: Duration = Duration::from_secs(24 * 3600);
 
 /// The size from which a file may be evicted.
 pub(crate) const EVICTED_BYTES: u64 = 32 << 10;
+/// The cached addresses that are requested to confirm a remote's access after a denial.
+pub(crate) const ACCESS_SAMPLES: u32 = 3;

@@ -28,6 +28,15 @@ fn is_private_host(host: &Host<&str>) -> bool {
     }
 }
 
+impl Remote {
+    pub(crate) fn has_private_address(&self) -> bool {
+        let url = self.url("").ok();
+        url.as_ref()
+            .and_then(|it| it.host())
+            .is_none_or(|it| is_private_host(&it))
+    }
+}
+
 impl Upstreams {
     /// Notes that an upstream has refused access, for longer than the failure itself is remembered.
     pub(crate) fn note_refusal(&self, remote: &Remote) {
@@ -37,14 +46,11 @@ impl Upstreams {
 
     /// Whether a remote has credentials, a check of access or a private address, or has just been refused.
     pub fn is_private(&self, remote: &Remote) -> bool {
-        let (settings, url) = (&remote.settings, remote.url("").ok());
+        let settings = &remote.settings;
         settings.has_password
             || !settings.username.is_empty()
             || !settings.access_check_path.is_empty()
-            || url
-                .as_ref()
-                .and_then(|it| it.host())
-                .is_none_or(|it| is_private_host(&it))
+            || remote.has_private_address()
             || self.refusing.get(&remote.id) > Some(self.registry.db.now())
     }
 

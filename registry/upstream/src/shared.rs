@@ -62,8 +62,13 @@ impl Read {
     pub(crate) async fn share(&self, entry: &Cached) {
         let (upstreams, registry) = (&self.upstreams, &self.upstreams.registry);
         let source_url = (entry.blob.size >= EVICTED_BYTES).then(|| self.url.as_str());
-        let mut batch: Batch =
-            upstreams.entry_batch(&self.remote.scope, &self.key, entry, source_url);
+        let mut batch: Batch = upstreams.entry_batch(
+            &self.remote.scope,
+            &self.key,
+            entry,
+            source_url,
+            source_url.is_some(),
+        );
         batch.extend(self.record_statement());
         batch.extend(
             registry

@@ -287,6 +287,47 @@ async fn a_denial_means_missing_only_while_the_remote_has_access() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_denial_of_known_content_too_is_a_failure_on_every_frontend() {
+    let mut scene = Scene::start(RemoteSettings::default(), None).await;
+    let known = ("/known", "200 OK", "x");
+    scene.read("known", &[known]).await;
+    assert_eq!(
+        scene
+            .read("absent", &[("/absent", "403 No", ""), known])
+            .await,
+        "missing"
+    );
+    while scene.h.server.upstreams.is_recording() {
+        tokio::task::yield_now().await;
+    }
+    // A frontend's memory of a remote is keyed by this time, so only the database knows the file.
+    scene.remote.updated.0 += 1;
+    for kind in [
+        "application/xml",
+        "application/json",
+        "text/plain",
+        "text/html",
+    ] {
+        let head = format!("403 No\ncontent-type: {kind}");
+        let found = scene
+            .read(kind, &[(kind, &head, ""), ("/known", &head, "")])
+            .await;
+        assert!(
+            found.contains("403") || found.contains("denies access"),
+            "{kind}: {found}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_private_address_must_have_served_something_before_a_denial_means_missing() {
+    let mut scene = Scene::start(RemoteSettings::default(), None).await;
+    scene.remote.settings.url = scene.remote.settings.url.replace("127.0.0.1", "localhost");
+    let found = scene.read("absent", &[("", "403 No", "")]).await;
+    assert!(found.contains("serves no known content"), "{found}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_maintenance_page_is_not_cached_as_a_file_or_over_an_index() {
     let scene = Scene::start(RemoteSettings::default(), None).await;
     let page = (
