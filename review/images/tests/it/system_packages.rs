@@ -162,3 +162,93 @@ async fn system_packages_are_matched_by_their_headers() {
         expect(&t, &format!("rpm{path}"), reason).await;
     }
 }
+
+/// Returns an Alpine or RPM package that can be published.
+fn licensed(kind: &str, version: &str, license: &str) -> Vec<u8> {
+    if kind == "alpine" {
+        let data = gzip(&layer(&[("file", "x".to_owned())]));
+        let hash = registry_protocol::Upload::from_bytes(data.clone())
+            .checksums()
+            .sha256;
+        let info = format!(
+            "pkgname = lib\npkgver = {version}-r0\narch = x86_64\nsize = 1\nlicense = {license}\ndatahash = {hash}\n"
+        );
+        return [gzip(&layer(&[(".PKGINFO", info)])[..1024]), data].concat();
+    }
+    let (mut rows, mut texts) = (Vec::new(), String::new());
+    for (tag, text) in [
+        (1000, "lib"),
+        (1001, version),
+        (1002, "1"),
+        (1014, license),
+        (1022, "noarch"),
+        (1044, "lib.src.rpm"),
+    ] {
+        rows.extend([tag, 6, texts.len() as u32, 1]);
+        texts.extend([text, "\0"]);
+    }
+    let mut file = vec![0xed, 0xab, 0xee, 0xdb, 3];
+    file.resize(96, 0);
+    let heads = [0x8ead_e801, 0, 0, 0, 0x8ead_e801, 0, 6, texts.len() as u32];
+    file.extend(heads.into_iter().chain(rows).flat_map(u32::to_be_bytes));
+    [file, texts.into()].concat()
+}
+
+#[tokio::test]
+async fn the_indexes_of_alpine_and_rpm_offer_the_newest_allowed_version() {
+    let t = Test::start().await;
+    let forge = &t.h.forge;
+    for (kind, upload, key, entry) in [
+        ("alpine", "v3.20/main", "key", "\nV:"),
+        ("rpm", "upload", "repository.key", " ver=\""),
+    ] {
+        let (base, remote) = (
+            format!("/api/packages/alice/{kind}"),
+            format!("{kind}-remote"),
+        );
+        for (version, license) in [("1", "MIT"), ("2", "GPL-3.0-only")] {
+            let request = Request::new("PUT", &format!("{base}/{upload}")).by("alice");
+            let response = forge
+                .send(request.body(
+                    "application/octet-stream",
+                    &licensed(kind, version, license)[..],
+                ))
+                .await;
+            assert_eq!(response.status, 201, "{}", response.text());
+        }
+        let key = forge
+            .send(Request::get(&format!("{base}/{key}")).by("alice"))
+            .await
+            .text();
+        let url = format!("http://{}{base}", forge.address);
+        t.registry(
+            json!({"name": remote, "type": kind, "kind": "remote", "url": url, "signing_key": key,
+            "username": "alice", "password": PASSWORD}),
+        )
+        .await;
+        t.registry(json!({"name": kind, "type": kind, "kind": "virtual", "owners": [], "remotes": [remote]})).await;
+        for (denied, has_newest) in [("Zlib", true), ("GPL-3.0-only", false)] {
+            t.firewall(&remote, json!({"denied_licenses": [denied]}), 200)
+                .await;
+            let mut path = "v3.20/main/x86_64/APKINDEX.tar.gz".to_owned();
+            if kind == "rpm" {
+                let parts = t.read("rpm/repodata/repomd.xml").await.text();
+                path = parts
+                    .split('"')
+                    .find(|it| it.ends_with("primary.xml.gz"))
+                    .unwrap()
+                    .to_owned();
+            }
+            let (compressed, mut index) =
+                (t.read(&format!("{kind}/{path}")).await.body, Vec::new());
+            std::io::copy(
+                &mut flate2::read::MultiGzDecoder::new(&compressed[..]),
+                &mut index,
+            )
+            .unwrap();
+            let listed =
+                [1, 2].map(|it| String::from_utf8_lossy(&index).contains(&format!("{entry}{it}")));
+            assert_eq!(listed, [true, has_newest], "{kind}");
+        }
+    }
+}
