@@ -5,6 +5,7 @@ use std::fmt::Display;
 
 use integrations_sources::Cursor;
 use platform_db::text_enum;
+use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::EXAMPLES;
@@ -33,6 +34,11 @@ text_enum! {
 }
 
 impl Kind {
+    /// Whether it comes from the lists of issues, pull requests and comments.
+    pub(crate) fn is_conversation(self) -> bool {
+        (Self::Issues..=Self::Attachments).contains(&self)
+    }
+
     /// Returns the kind of the items of a stage that reads a list.
     pub(crate) fn listed_in(stage: Stage) -> Option<Self> {
         Some(match stage {
@@ -132,6 +138,12 @@ pub(crate) struct Checkpoint {
     pub(crate) changes: BTreeMap<Kind, Changes>,
     /// Whether this updates an import of an earlier release, which recorded nothing.
     pub(crate) lacks_records: bool,
+    /// When the run began to read lists.
+    pub(crate) started: Option<Timestamp>,
+    /// Whether a list was too long to be read whole by each update.
+    pub(crate) has_long_list: bool,
+    /// The second since which changes are read, if the run does not read whole lists.
+    pub(crate) changed_since: Option<u64>,
 }
 
 impl Checkpoint {

@@ -101,3 +101,7 @@ pub(crate) const PARALLEL_REQUESTS: usize = 8;
 pub(crate) const PARALLEL_BUFFER_BYTES: u64 = 8 << 20;
 /// The pull requests whose details are read at once. GitHub's secondary limit allows 15 requests a second.
 pub(crate) const PARALLEL_DETAILS: usize = 4;
+/// The pages of a list from which an update asks only for its changes.
+pub(crate) const LONG_LIST_PAGES: u64 = 10;
+/// How far the clocks of the source and of this site may differ, in seconds.
+pub(crate) const CLOCK_SKEW_SECONDS: u64 = 3600;

@@ -146,6 +146,11 @@ impl Import {
         notes.extend(
             conversions.map(|it| format!("Pull request #{it} converts the CI configuration.")),
         );
+        notes.extend(checkpoint.changed_since.map(|_| {
+            "This update read only the issues, pull requests and comments that had changed. \
+             Its reactions and omissions cover only those."
+                .to_owned()
+        }));
         notes.extend(checkpoint.lacks_records.then(|| {
             "The first run kept no records, so what was deleted here since then was imported again."
                 .to_owned()

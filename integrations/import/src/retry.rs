@@ -140,6 +140,8 @@ fn changed(
     }
     let checkpoint = Checkpoint {
         skipped_stage: skips_stage.then_some(import.checkpoint.stage),
+        // Other options may select what the last run has left out.
+        changed_since: None,
         ..import.checkpoint.clone()
     };
     let plan = Plan {

@@ -9,14 +9,46 @@ use integrations_sources::{Credentials, Service};
 use platform_db::{Batch, Guard, sql};
 
 use crate::ImportModule;
+use crate::checkpoint::Tally;
 use crate::checkpoint::{Checkpoint, Kind};
 use crate::import::{Import, State, conflict, to_json};
 use crate::job::enqueue;
+use crate::limits::CLOCK_SKEW_SECONDS;
 use crate::plan::{Options, Plan};
 use crate::retry::Retry;
 use crate::start::{NewImport, Origin, authorize_packages};
 
 impl Import {
+    /// Returns the second up to which the last run has brought every conversation, if reading them again is costly.
+    fn unchanged_until(&self, options: &Options) -> Option<u64> {
+        let (old, earlier) = (&self.checkpoint, &self.plan.options);
+        let selection = |it: &Options| {
+            [
+                it.issues,
+                it.pulls,
+                it.labels,
+                it.milestones,
+                it.skips_reactions,
+            ]
+        };
+        let is_whole = !old.has_gaps()
+            && old
+                .tallies
+                .iter()
+                .all(|(kind, it)| !kind.is_conversation() || it.source() == it.imported);
+        let applies = is_whole
+            && old.has_long_list
+            && self.plan.service == Some(Service::GitHub)
+            && !options.overwrites
+            && selection(options) == selection(earlier);
+        Some(
+            old.started
+                .filter(|_| applies)?
+                .seconds()
+                .saturating_sub(CLOCK_SKEW_SECONDS),
+        )
+    }
+
     /// Returns a request for its source, which can be checked like that of a new import.
     pub(crate) fn request(
         &self,
@@ -37,7 +69,7 @@ impl Import {
     }
 
     /// Returns the checkpoint with which its next update starts.
-    fn next_checkpoint(&self, run_id: i64) -> Checkpoint {
+    fn next_checkpoint(&self, run_id: i64, options: &Options) -> Checkpoint {
         let old = &self.checkpoint;
         let has_pulls = old
             .tallies
@@ -46,7 +78,15 @@ impl Import {
         // The ids of rows depend on the offset, so it never changes once it may be in use.
         let is_fixed =
             has_pulls || old.updates > 0 || self.plan.service.is_none_or(Service::shares_numbers);
+        let changed_since = self.unchanged_until(options);
+        let carried = old
+            .tallies
+            .keys()
+            .filter(|it| changed_since.is_some() && it.is_conversation());
         Checkpoint {
+            changed_since,
+            has_long_list: old.has_long_list,
+            tallies: carried.map(|it| (*it, Tally::default())).collect(),
             run_id: Some(run_id),
             updates: old.updates + 1,
             lacks_records: old.run_id.is_none(),
@@ -110,7 +150,10 @@ impl ImportModule {
         let (plan, _) = Box::pin(self.plan(&new)).await?;
         let plan = next_plan(&import.plan, plan, &repository)?;
         let (db, id, run) = (&self.db, import.id, self.db.new_id());
-        let (plan, checkpoint) = (to_json(&plan)?, to_json(&import.next_checkpoint(run))?);
+        let (plan, checkpoint) = (
+            to_json(&plan)?,
+            to_json(&import.next_checkpoint(run, &plan.options))?,
+        );
         let is_unchanged = "SELECT id FROM imports WHERE id = $1 AND revision = $2";
         let insert = "INSERT INTO import_updates (id, run_id, creator_id, state, revision, failures, due, \
              message, plan, checkpoint) VALUES ($1, $2, $3, 'running', 0, 0, $4, '', $5, $6) \

@@ -36,6 +36,10 @@ pub struct Cursor {
     seen: Vec<(u64, u64)>,
     /// The length of a full page, if the server has a lower limit than was asked for; or else 0.
     full_size: u64,
+    /// The second before which a list ends that is sorted by the latest change; 0 for other lists.
+    changed_since: u64,
+    /// The first page of a list that follows this one; may be empty.
+    then: String,
 }
 
 /// A part of a list.
@@ -168,7 +172,7 @@ impl Endpoint {
             next.full_size = linked_size;
         }
         let next_url = match *paging {
-            Paging::Links => link,
+            Paging::Links => next.follow(link, &mut items),
             Paging::Numbers => {
                 let has_more = total.map_or(link.is_some(), |total| next.items < total);
                 if cursor.pages == 0 && (!is_small || next.items < size) {
@@ -220,6 +224,37 @@ impl Endpoint {
 }
 
 impl Cursor {
+    /// Returns a position that reads `url` in place of a list's first page.
+    pub(crate) fn at(url: String) -> Self {
+        Self {
+            url,
+            pages: 1,
+            ..Self::default()
+        }
+    }
+
+    /// Adds a list that is sorted by the latest change, and is read back to a second.
+    pub(crate) fn then_changes(self, then: String, changed_since: u64) -> Self {
+        Self {
+            changed_since,
+            then,
+            ..self
+        }
+    }
+
+    /// Returns the next page's address, and drops the items that have not changed.
+    fn follow(&mut self, link: Option<String>, items: &mut Vec<Value>) -> Option<String> {
+        if !self.then.is_empty() {
+            return link.or_else(|| Some(std::mem::take(&mut self.then)));
+        }
+        let length = items.len();
+        items.retain(|it| {
+            it.time("/updated_at")
+                .is_none_or(|it| it.seconds() >= self.changed_since)
+        });
+        link.filter(|_| items.len() == length)
+    }
+
     /// Drops the items that an earlier window had. Returns the start of a new window, unless all
     /// items are of the same time. Windows overlap, since services differ on whether "after" is strict.
     fn advance_window(&mut self, items: &mut Vec<Value>, field: &str) -> Option<String> {

@@ -193,6 +193,30 @@ impl Source {
             .await
     }
 
+    /// Returns the start of a list's changes since a second, if the service can list them. Open pull requests always
+    /// count as changed, because their branches move.
+    pub fn changes(&self, listing: Listing, since: u64) -> Option<Cursor> {
+        let Endpoint(url, _) = self
+            .endpoint(listing)
+            .ok()
+            .filter(|_| self.service() == Service::GitHub)?;
+        let time = jiff::Timestamp::from_second(since.try_into().ok()?).ok()?;
+        match listing {
+            Listing::Issues | Listing::Comments => Some(Cursor::at(format!("{url}&since={time}"))),
+            Listing::Pulls => {
+                let closed = url.replace(
+                    "=all&sort=created&direction=asc",
+                    "=closed&sort=updated&direction=desc",
+                );
+                Some(
+                    Cursor::at(url.replace("&state=all", "&state=open"))
+                        .then_changes(closed, since),
+                )
+            }
+            _ => None,
+        }
+    }
+
     /// Returns the position after the item at a cursor, without reading it.
     pub fn skip_item(&self, listing: Listing, cursor: &Cursor) -> Option<Cursor> {
         self.endpoint(listing).ok()?.skip(cursor)

@@ -30,3 +30,10 @@ impl PackageServer {
         }
     }
 }
+
+impl Upstream {
+    /// Whether its indexes are only compared for an import, and never served.
+    pub fn is_foreign(&self) -> bool {
+        self.documents.is_some()
+    }
+}

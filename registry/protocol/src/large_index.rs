@@ -46,6 +46,26 @@ impl<T: LargeIndex> Weighed for ParsedIndex<T> {
 }
 
 impl Upstream {
+    /// Parses the uncompressed index of an import's source, which is the last of its locations.
+    async fn foreign_index<T: LargeIndex>(
+        &self,
+        locations: &[String],
+    ) -> Result<Option<Arc<ParsedIndex<T>>>> {
+        let Some(location) = locations.last() else {
+            return Ok(None);
+        };
+        let Some(bytes) = self.get(Fetch::index(location)).await? else {
+            return Ok(None);
+        };
+        let parse = move || {
+            Ok(ParsedIndex {
+                digest: BlobId::of(&bytes),
+                index: T::parse(&mut &bytes[..])?,
+            })
+        };
+        Ok(Some(Arc::new(self.blocking(parse).await?)))
+    }
+
     /// Returns the id of the remote.
     pub fn remote_id(&self) -> i64 {
         self.remote.id.0
@@ -57,6 +77,9 @@ impl Upstream {
         &self,
         locations: &[String],
     ) -> Result<Option<Arc<ParsedIndex<T>>>> {
+        if self.is_foreign() {
+            return Box::pin(self.foreign_index(locations)).await;
+        }
         let Some(blob) = self
             .without_permit(self.first_document(locations))
             .await??

@@ -27,7 +27,7 @@ struct SourceDocuments {
     failure: OnceLock<SourceError>,
     has_any: AtomicBool,
     lacks_any: AtomicBool,
-    is_cargo: bool,
+    index: Index,
 }
 
 #[async_trait]
@@ -37,11 +37,17 @@ impl Documents for SourceDocuments {
         url: &str,
         accept: &'static str,
     ) -> registry_protocol::Result<Option<Bytes>> {
-        // This only locates the downloads, which the list of files has done.
-        if url.ends_with("/config.json") && self.is_cargo {
-            return Ok(Some(Bytes::from_static(br#"{"dl": "crates"}"#)));
-        }
-        let found = self.source.document(url, accept).await;
+        // The fixed documents only locate others, whose addresses are known.
+        let url = match (self.index.repository.kind.as_str(), url.rsplit('/').next()) {
+            ("cargo", Some("config.json")) => return Ok(Some(r#"{"dl": "crates"}"#.into())),
+            ("terraform", Some("terraform.json")) => {
+                return Ok(Some(r#"{"modules.v1": "/", "providers.v1": "/"}"#.into()));
+            }
+            ("terraform", _) => self.source.terraform_versions_url(&self.index),
+            ("vagrant", _) => url.replace("/api/v2/vagrant/", "/"),
+            _ => url.to_owned(),
+        };
+        let found = self.source.document(&url, accept).await;
         let found = found.map_err(|error| Error::invalid(self.failure.get_or_init(|| error)))?;
         self.lacks_any.fetch_or(found.is_none(), Relaxed);
         // An index that has not been built yet offers nothing.
@@ -102,7 +108,9 @@ impl Copier<'_> {
             "pypi" => {
                 layout::package_name(file).map(|it| self.publisher.key(&self.owner, kind, &it).name)
             }
-            "composer" | "go" | "nuget" | "pub" | "rubygems" => {
+            "conan" => Some(String::new()),
+            "conda" => file.path.rsplit_once('/').map(|it| it.0.to_owned()),
+            "composer" | "go" | "hex" | "nuget" | "pub" | "rubygems" | "terraform" | "vagrant" => {
                 self.publisher
                     .package_with(&self.owner, kind, sha256)
                     .await?
@@ -118,16 +126,18 @@ impl Copier<'_> {
             source: Arc::clone(&self.source),
             failure: OnceLock::new(),
             has_any: false.into(),
-            is_cargo: index.repository.kind == "cargo",
+            index: index.clone(),
             lacks_any: false.into(),
         });
+        let (channel, section) = split_channel(index);
+        let url = format!("{}{channel}", self.source.client_url(&index.repository));
         let upstream = self
             .publisher
             .server
-            .foreign_upstream(self.source.client_url(&index.repository), documents.clone());
+            .foreign_upstream(url, documents.clone());
         let format = self.format(index)?;
         let parsed = match (index.is_catalog(), format.canonical_name(&index.name)) {
-            (true, _) => format.fetch_catalog(&upstream, &index.name).await,
+            (true, _) => format.fetch_catalog(&upstream, section).await,
             (false, Ok(name)) => format
                 .fetch_package(&upstream, &name)
                 .await
@@ -192,7 +202,9 @@ impl Copier<'_> {
             ));
         };
         for package in &packages {
-            let local = self.local_package(format, &package.name).await?;
+            let local = self
+                .local_package(format, &local_name(index, package))
+                .await?;
             let by_key = HashMap::<_, _>::from_iter(
                 local
                     .iter()
@@ -258,4 +270,29 @@ fn state_item(index: &Index, listed: &Release, here: &Release) -> Item {
         &format!("{}@{} ({label})", index.name, listed.version),
         task,
     )
+}
+
+/// Splits the name of a conda index into its channel, with a leading slash, and its platform.
+fn split_channel(index: &Index) -> (String, &str) {
+    match index
+        .name
+        .rsplit_once('/')
+        .filter(|_| index.repository.kind == "conda")
+    {
+        Some((channel, platform)) => (format!("/{channel}"), platform),
+        None => (String::new(), &index.name),
+    }
+}
+
+/// Returns the name that a package of an index has here.
+fn local_name(index: &Index, package: &PackageIndex) -> String {
+    match index.repository.kind.as_str() {
+        "conda" => format!(
+            "{}{}/{}",
+            index.repository.name,
+            split_channel(index).0,
+            package.name
+        ),
+        _ => package.name.clone(),
+    }
 }

@@ -191,13 +191,6 @@ impl RegistryImport {
                 },
             ),
             (
-                self.checkpoint.compares_indexes
-                    && ["conan", "conda", "hex", "terraform", "vagrant"]
-                        .iter()
-                        .any(|it| counts.contains_key(*it)),
-                "For Conan, conda, Hex, Terraform and Vagrant, the lists of files were compared, but not the indexes.",
-            ),
-            (
                 product == Product::Verdaccio,
                 "If an uplink has a package of the same name, Verdaccio lists its versions too, and they are copied.",
             ),

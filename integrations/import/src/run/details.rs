@@ -275,7 +275,7 @@ impl Run<'_> {
             _ if record.is_some() => self.count_unread(old),
             _ if is_selected => {
                 let reason = "Comments were left out because their issue is not here.";
-                self.progress.omit(reason, format_args!("#{}", post.number));
+                self.omit_in(post.number, reason, 1);
             }
             _ => self.progress.tally(Kind::Comments).unselected += 1,
         }

@@ -11,6 +11,7 @@ use super::details::Ready;
 use super::tables::Table;
 use super::{Result, Run, Stop};
 use crate::checkpoint::Kind;
+use crate::limits::LONG_LIST_PAGES;
 use crate::limits::{DETAILED_ITEMS, PAGES, SKIPPED_ITEMS, STAGE_ATTEMPTS};
 
 const UNREADABLE: &str =
@@ -66,6 +67,7 @@ impl Run<'_> {
         {
             Box::pin(self.note_other_conversations(source)).await?;
         }
+        self.begin_list(source, listing);
         let page = match Box::pin(self.read_page(source, listing, kind)).await? {
             ControlFlow::Continue(page) => page,
             ControlFlow::Break(is_done) => return Ok(is_done),
@@ -93,6 +95,8 @@ impl Run<'_> {
             error.map_or(Ok(()), Err)?;
         }
         self.progress.pages += 1;
+        self.progress.has_long_list |=
+            kind.is_conversation() && self.progress.pages >= LONG_LIST_PAGES;
         // An earlier attempt may have got a longer page.
         self.progress.stored_items = self.progress.stored_items.saturating_sub(length);
         match page.next {
@@ -100,6 +104,27 @@ impl Run<'_> {
             None => return self.count(kind).await.map(|()| true),
         }
         Ok(false)
+    }
+
+    /// Starts a list at its changes, if the run reads only those.
+    fn begin_list(&mut self, source: &Source, listing: Listing) {
+        let progress = &mut self.progress;
+        if progress.pages > 0 {
+            return;
+        }
+        if progress
+            .tallies
+            .iter()
+            .all(|(kind, it)| !kind.is_conversation() || it.listed == 0)
+        {
+            progress.started.get_or_insert(self.module.db.now());
+        }
+        if let Some(cursor) = progress
+            .changed_since
+            .and_then(|it| source.changes(listing, it))
+        {
+            progress.cursor = cursor;
+        }
     }
 
     /// Reads the current page. If the source will not serve it, leaves out its first item or the rest of
@@ -204,6 +229,13 @@ impl Run<'_> {
             count += 1;
         }
         Box::pin(self.add_items(source, ready)).await?;
+        if self.progress.changed_since.is_some() {
+            for number in &self.incomplete {
+                let reason =
+                    "Parts of these were left out. Another update reads and counts everything.";
+                self.progress.omit_gap(reason, format_args!("#{number}"));
+            }
+        }
         Ok((count, error))
     }
 
@@ -293,7 +325,13 @@ impl Run<'_> {
                 true => self.count_records(kind),
                 false => sql!(format!("SELECT count(*) FROM {rows}"), self.repository.key),
             };
-            self.progress.tally(kind).imported = db.fetch_one(count).await?;
+            let is_partial = self.progress.changed_since.is_some() && kind.is_conversation();
+            let tally = self.progress.tally(kind);
+            tally.imported = db.fetch_one(count).await?;
+            if is_partial {
+                // The last run has counted the unchanged items, and a loss in this one is a gap.
+                tally.total = Some(tally.imported + tally.unselected);
+            }
         }
         Ok(())
     }
@@ -311,6 +349,9 @@ impl Run<'_> {
     /// Counts what the repository has at the end of a list, and explains differences.
     async fn count(&mut self, listed: Kind) -> Result {
         self.count_rows(Some(listed)).await?;
+        if self.progress.changed_since.is_some() && listed.is_conversation() {
+            return Ok(());
+        }
         let (tally, name) = (*self.progress.tally(listed), listed.as_str());
         let reason =
             "The source listed fewer items than it counts. It may have changed during the import.";

@@ -330,10 +330,18 @@ impl Fake {
                     .any(|(name, value)| name == "state" && it["state"] == **value)
             });
         }
+        if get("sort") == Some("updated") && path.ends_with("/pulls") {
+            items.sort_by_key(|it| it["updated_at"].to_string());
+        }
         if get("direction").or(get("sort")) == Some("desc") {
             items.reverse();
         }
         let is_github = path.starts_with("/api/v3");
+        if is_github {
+            items.retain(|it| {
+                get("state").is_none_or(|state| state == "all" || it["state"] == state)
+            });
+        }
         let name = if get("pagelen").is_some() {
             "pagelen"
         } else {

@@ -524,3 +524,29 @@ async fn a_source_that_has_become_private_does_not_update_a_public_copy() {
     world.change("PATCH", "", json!({"private": true})).await;
     assert_eq!(world.update(&first, json!({})).await["state"], "finished");
 }
+
+#[tokio::test]
+async fn an_update_of_a_large_repository_asks_only_for_changes() {
+    let (world, (fake, _)) = (World::start().await, source().await);
+    (30..70).for_each(|it| fake.push(&format!("{API}/issues"), issue(it)));
+    let first = world.import(everything(&fake, "github")).await;
+    for (list, number) in [("issues", 50), ("pulls", 22)] {
+        let change = json!({"title": "Renamed", "updated_at": "2100-01-01T00:00:00Z"});
+        fake.edit(&format!("{API}/{list}"), ("number", json!(number)), change);
+    }
+    fake.content().requests.clear();
+    let report = world.update(&first, json!({})).await;
+    assert_eq!(
+        ["/issues?", "/pulls?", "/issues/comments?"].map(|it| fake.requests(it)),
+        [1, 2, 1]
+    );
+    assert_eq!(
+        (counts(&report), &report["counts_match"]),
+        (counts(&first), &json!(true))
+    );
+    for path in ["/issues/50", "/pulls/22"] {
+        assert_eq!(world.shown(path, "/title").await, "Renamed");
+    }
+    world.update(&first, json!({"overwrite": true})).await;
+    assert!(fake.requests("/issues?") > 10);
+}

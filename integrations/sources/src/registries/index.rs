@@ -32,7 +32,7 @@ impl Index {
     pub fn is_catalog(&self) -> bool {
         matches!(
             self.repository.kind.as_str(),
-            "alpine" | "cran" | "debian" | "helm" | "rpm"
+            "alpine" | "conan" | "conda" | "cran" | "debian" | "helm" | "rpm"
         )
     }
 
@@ -47,9 +47,9 @@ impl Index {
         let parts = Vec::from_iter(file.path.split('/'));
         let name = match (file.repository.kind.as_str(), &parts[..]) {
             ("npm", [".npm", name @ .., "package.json"]) if !name.contains(&"-") => name.join("/"),
-            ("pypi", ["simple", name, ""] | [".pypi", name, _]) | ("rubygems", ["info", name]) => {
-                (*name).to_owned()
-            }
+            ("pypi", ["simple", name, ""] | [".pypi", name, _])
+            | ("rubygems", ["info", name])
+            | ("hex", ["packages", name]) => (*name).to_owned(),
             ("npm", _) if !file.path.starts_with('.') && !parts.contains(&"-") => file.path.clone(),
             ("cargo", [_, .., name]) if !name.contains('.') && parts[0] != ".git" => {
                 (*name).to_owned()
@@ -64,6 +64,7 @@ impl Index {
             }
             ("helm", ["index.yaml"]) => String::new(),
             ("rpm", [section @ .., "repodata", "repomd.xml"])
+            | ("conda", [section @ .., "repodata.json"])
             | ("alpine", [section @ .., "APKINDEX.tar.gz"])
             | ("cran", [section @ .., "PACKAGES.gz"]) => section.join("/"),
             _ => return None,
@@ -88,13 +89,33 @@ impl RegistrySource {
     pub fn client_url(&self, repository: &Repository) -> String {
         let at = |protocol| self.protocol_path(protocol, repository);
         self.url(&match repository.kind.as_str() {
-            "alpine" | "cran" | "debian" | "maven" | "rpm" => self.files_path(repository),
+            "alpine" | "conda" | "cran" | "debian" | "maven" | "rpm" => self.files_path(repository),
             "cargo" if self.selection.product == Product::Artifactory => at("cargo") + "/index",
             "pypi" => at("pypi") + "/simple",
             "nuget" => at("nuget/v3") + "/index.json",
             "rubygems" => at("gems"),
             kind => at(kind),
         })
+    }
+
+    /// Returns the address of a Terraform package's versions. Artifactory joins the repository to the namespace.
+    pub fn terraform_versions_url(&self, index: &Index) -> String {
+        let (repository, name) = (&index.repository, &index.name);
+        let (service, separator) = if name.matches('/').count() == 1 {
+            ("providers", "-rt-ns-")
+        } else {
+            ("modules", "__")
+        };
+        match self.selection.product {
+            Product::Artifactory => self.url(&format!(
+                "/api/terraform/v1/{service}{}{separator}{name}/versions",
+                self.files_path(repository)
+            )),
+            _ => format!(
+                "{}/v1/{service}/{name}/versions",
+                self.client_url(repository)
+            ),
+        }
     }
 
     /// Reads a document that an index links to, always from the source's own host.

@@ -22,7 +22,10 @@ impl Trust {
     /// Fails for an upstream that has neither.
     pub fn of(upstream: &Upstream) -> Result<Self> {
         let key = upstream.signing_key().map(str::to_owned);
-        if key.is_none() && !upstream.url().to_ascii_lowercase().starts_with("https://") {
+        if key.is_none()
+            && !upstream.is_foreign()
+            && !upstream.url().to_ascii_lowercase().starts_with("https://")
+        {
             return Err(Error::invalid(
                 "its index cannot be verified, so it is not signed here; give the remote a \
                  signing key or an https address",

@@ -316,9 +316,15 @@ pub(super) async fn fetch(upstream: &Upstream, section: &str) -> Result<Vec<Pack
         name.to_owned(),
         upstream.remote_id().to_string(),
     );
+    let needs_files = upstream.is_foreign();
     let read = move || {
         let index = &parsed.index;
         Ok(match name.as_str() {
+            "" if needs_files => index
+                .packages
+                .keys()
+                .map(|name| index.package(&subdir, name))
+                .collect::<Result<_>>()?,
             "" => index
                 .packages
                 .keys()

@@ -1,7 +1,7 @@
 //! The layouts in which Nexus and Artifactory store each format.
 
 use platform_testkit::api;
-use registry_testkit::harness::archive::{tar_gz, zip};
+use registry_testkit::harness::archive::{gzip, tar_gz, zip};
 use serde_json::json;
 
 use super::fake::{Files, Server};
@@ -253,4 +253,74 @@ async fn artifactory_formats_are_placed_by_their_paths_and_properties() {
         ("go/example.org/m/@v/list", "v1.0.0"),
     ];
     assert_served(&world, &expected).await;
+}
+
+/// Returns a Hex index without a signature, which lists version 2.0.0 of `demo`.
+fn hex_index() -> Vec<u8> {
+    let field = |tag: u8, value: &[u8]| [&[tag << 3 | 2, value.len() as u8], value].concat();
+    let release = [field(1, b"2.0.0"), field(2, &[0; 32]), field(5, &[0; 32])].concat();
+    gzip(&field(
+        1,
+        &[field(1, &release), field(2, b"demo"), field(3, b"acme")].concat(),
+    ))
+}
+
+#[tokio::test]
+async fn a_version_that_only_an_index_lists_is_reported() {
+    let (world, server) = (World::start().await, Server::start().await);
+    let mut files = artifactory_files();
+    files.retain(|it| {
+        ["conan/", "terraform/", "vagrant/"]
+            .iter()
+            .any(|kind| it.0.starts_with(kind))
+    });
+    let record = json!({"name": "demo", "version": "2.0.0", "build": "0", "build_number": 0, "sha256": "0".repeat(64)});
+    files.push((
+        "conda/labs/noarch/repodata.json",
+        json!({"packages": {"demo-2.0.0-0.tar.bz2": record}})
+            .to_string()
+            .into(),
+    ));
+    files.push(("hex/packages/demo", hex_index()));
+    server.artifactory(&files);
+    server.put(
+        "/artifactory/api/hex/hex/packages/demo",
+        200,
+        &[],
+        hex_index(),
+    );
+    let versions = ["1.0.0", "2.0.0"].map(|it| {
+        json!({"version": it, "platforms": [{"os": "linux", "arch": "amd64"}],
+        "providers": [{"name": "libvirt", "url": "https://example.org/base.box"}]})
+    });
+    let properties =
+        json!({"box_name": ["base"], "box_version": ["1.0.0"], "box_provider": ["libvirt"]});
+    for (path, document) in [
+        (
+            "storage/vagrant/base.box?properties",
+            json!({"properties": properties}),
+        ),
+        (
+            "conan/conan/v2/conans/search?q=%2A",
+            json!({"results": ["demo/1.0", "demo/2.0.0"]}),
+        ),
+        (
+            "terraform/v1/modules/terraform__acme/net/aws/versions",
+            json!({"modules": [{"versions": versions}]}),
+        ),
+        (
+            "terraform/v1/providers/terraform-rt-ns-acme/dns/versions",
+            json!({"versions": versions}),
+        ),
+        ("vagrant/vagrant/base", json!({"versions": versions})),
+    ] {
+        server.json(&format!("/artifactory/api/{path}"), document);
+    }
+    let report = world
+        .import_registry(&request(&server, "artifactory", ""))
+        .await;
+    let left_out = world.items(&report, "left_out", "/name /reason").await;
+    for text in ["(1 in all)", "2.0.0 is missing"] {
+        assert_eq!(left_out.matches(text).count(), 6, "{left_out}");
+    }
 }
