@@ -155,6 +155,7 @@ pub(crate) fn features(
         Box::new(imports.with_applications(config.read_import()?)),
         Box::new(mirrors),
         Box::new(github),
+        Box::new(github_settings::GithubSettingsModule),
         Box::new(NavigationModule::new(&search)),
         Box::new(SearchPagesModule::new(&tracker, &search)),
         Box::new(search),

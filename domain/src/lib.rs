@@ -14,6 +14,7 @@
 //! is done.
 
 pub mod accounts;
+pub mod apps;
 pub mod audit;
 pub mod automations;
 pub mod avatars;

@@ -267,3 +267,9 @@ pub const TWO_FACTOR_NOTICE_NAMES: u32 = 10;
 
 /// How often the automations of older frontends are recorded.
 pub const AUTOMATION_RECONCILE_INTERVAL: Duration = Duration::from_secs(60 * 60);
+/// The most apps that one account owns.
+pub const APPS_PER_OWNER: u32 = 100;
+/// The most keys of an app.
+pub const KEYS_PER_APP: u32 = 25;
+/// The most repositories that an installation names.
+pub const INSTALLED_REPOSITORIES: usize = 5000;

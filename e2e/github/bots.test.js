@@ -38,6 +38,18 @@ const JUNIT = `<testsuite name="sum" tests="1" failures="1">
 
 /** A scenario for each action. It gets a new repository, the value of `uses`, and the site. */
 const SCENARIOS = {
+  async 'actions/create-github-app-token@v3.1.1'(repository, uses, site) {
+    const { id, pem } = await site.app('create-github-app-token', { issues: 'write' });
+    await repository.api('PUT', '/actions/secrets/KEY', { data: pem });
+    const run = 'curl -fsS --cacert "$GIT_SSL_CAINFO" --oauth2-bearer "$TOKEN" -d \'{"title": "Hello"}\' "$GITHUB_API_URL/repos/$GITHUB_REPOSITORY/issues"';
+    await repository.workflow('workflow_dispatch', {}, [
+      { id: 'app', uses, with: { 'app-id': id, 'private-key': '${{ secrets.KEY }}' } },
+      { run, env: { TOKEN: '${{ steps.app.outputs.token }}' } },
+    ]);
+    assert.match(await repository.dispatch(), /Token revoked/);
+    assert.equal((await repository.get('/issues/1')).user.login, 'create-github-app-token[bot]');
+  },
+
   async 'actions/github-script@v8.0.0'(repository, uses) {
     await repository.workflow('pull_request', { contents: 'read', 'pull-requests': 'write' }, [{ uses, with: { script: SCRIPT } }]);
     await repository.propose('Two files', { 'README.md': 'changed\n', 'new.txt': 'new\n' });

@@ -15,6 +15,8 @@ export const UNDESCRIBED_ROUTES = [
   /^GET .*\/git\/refs(\/\{ref\})?$/,
   // It is described with other names for the owner and the repository.
   /\{repo\}\/generate$/,
+  // A team's `members_url` leads here.
+  /^GET \/orgs\/.*\/teams\/.*\/members\//,
   // The list of served routes.
   /^GET \/routes$/,
   // GitHub serves these without describing them, and gh and go-github use them.

@@ -53,7 +53,15 @@ export async function startSite(t, { secure = false, upstream = '' } = {}) {
   const { sha1: token } = await server.api('POST', '/users/admin/tokens', { name: 'clients', scopes: ['all'] });
   await server.api('POST', '/orgs', { username: 'acme' });
   const site = { ...server, url: new URL(server.url).origin, token, authority: variables.SSL_CERT_FILE };
-  return { ...site, repository: (name) => createRepository(site, name) };
+  return { ...site, repository: (name) => createRepository(site, name), app: (name, permissions) => installApp(site, name, permissions) };
+}
+
+/** Registers an app, installs it on the repository of the same name, and returns its id and key. */
+async function installApp(site, name, permissions) {
+  const { id } = await site.api('POST', '/orgs/acme/apps', { name, permissions });
+  const { pem } = await site.api('POST', `/orgs/acme/apps/${name}/keys`);
+  await site.api('PUT', `/orgs/acme/installations/${name}`, { repositories: [name] });
+  return { id, pem };
 }
 
 /** Creates a private repository. Its helpers use /api/v1, so that they check the other APIs independently. */

@@ -9,6 +9,12 @@ use crate::{build, setup, tools};
 
 const CONDA: &[&str] = &["gh=2.102.0", "nodejs=24.16.0"];
 const RELEASE_PLEASE: &str = "release-please@17.11.2";
+const INTEGRATIONS_CONDA: &[&str] = &[
+    "opentofu=1.11.5",
+    "terraform-provider-github=5.45.0",
+    "maven=3.9.16",
+];
+const INTEGRATIONS_NPM: [&str; 2] = ["probot@14.3.2", "renovate@44.121.2"];
 const DEBIAN: &[(&str, &str)] = &[
     ("bubblewrap", "/usr/bin/bwrap"),
     ("chromium", "/usr/bin/chromium"),
@@ -43,6 +49,29 @@ pub(crate) fn bots(arguments: &[String]) -> Result<(), String> {
     ]);
     tools::install(npm.arg("--prefix").arg(install()?))?;
     tools::install(test.env("E2E_ACTIONS", actions))
+}
+
+/// Runs Probot, Renovate, Terraform's provider and the library that Jenkins uses.
+pub(crate) fn integrations() -> Result<(), String> {
+    let (mut test, prefix) = (
+        test_command("integrations")?,
+        tools::directory("github-integrations")?,
+    );
+    tools::conda(&prefix, INTEGRATIONS_CONDA)?;
+    let mut npm = Command::new("npm");
+    npm.args(["install", "--silent", "--ignore-scripts"])
+        .args(INTEGRATIONS_NPM);
+    tools::install(npm.arg("--prefix").arg(&prefix))?;
+    let mut maven = Command::new(prefix.join("bin/mvn"));
+    maven.arg(format!("-DoutputDirectory={}/jars", prefix.display()));
+    tools::install(maven.args([
+        "-B",
+        "-q",
+        "-f",
+        "e2e/github/pom.xml",
+        "dependency:copy-dependencies",
+    ]))?;
+    tools::install(test.env("E2E_TOOLS", prefix))
 }
 
 /// Builds the server, and returns the command that runs a test of `e2e/github/`.

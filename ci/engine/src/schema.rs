@@ -12,5 +12,10 @@ pub(crate) const SCHEMA: Schema = Schema {
             r#"ALTER TABLE ci_variables ADD COLUMN visibility TEXT NOT NULL DEFAULT '"all"'"#,
         ),
         ("rules", crate::rules::TABLE),
+        (
+            "the events of runs",
+            "ALTER TABLE ci_runs ADD COLUMN occurrence_hash BIGINT; \
+             CREATE INDEX ci_runs_occurrence ON ci_runs (occurrence_hash)",
+        ),
     ],
 };

@@ -55,10 +55,7 @@ impl NewRun {
     fn to_row(&self, repository: &Repository, now: Timestamp) -> Run {
         let workflow_id = WorkflowId::of(repository.key, &self.path);
         Run {
-            id: RunId(derive_id(&format!(
-                "run {workflow_id} {} {}",
-                self.event, self.occurrence
-            ))),
+            id: RunId(0),
             repository_id: repository.key,
             workflow_id,
             path: self.path.clone(),
@@ -109,6 +106,10 @@ impl Engine {
             )));
         }
         let mut row = new.to_row(repository, self.db.now());
+        let occurrence = derive_id(&format!(
+            "run {} {} {}",
+            row.workflow_id, new.event, new.occurrence
+        ));
         let file = File::new(
             repository.full_name(),
             &new.path,
@@ -134,16 +135,15 @@ impl Engine {
         // Expressions can read the run's number, so it is chosen first and guarded.
         loop {
             let query = "SELECT last_number, is_disabled FROM ci_workflows WHERE id = $1";
-            let (existing, workflow) = tokio::try_join!(
-                self.find_run(row.id),
-                self.db
-                    .fetch_optional::<(u64, bool)>(sql!(query, row.workflow_id))
-            )?;
+            let workflow: Option<(u64, bool)> =
+                self.db.fetch_optional(sql!(query, row.workflow_id)).await?;
+            // A run that is created after this read changes the workflow's number, which the batch guards.
+            let existing = self.run_of(occurrence).await?;
             let (last_number, is_disabled) = workflow.unwrap_or_default();
             if existing.is_some() || is_disabled {
                 return Ok(existing);
             }
-            row.number = last_number + 1;
+            (row.id, row.number) = (RunId(self.db.new_rising_id()), last_number + 1);
             let mut run = row.clone();
             match &workflows {
                 Ok(workflows) => {
@@ -157,16 +157,24 @@ impl Engine {
                 }
                 Err(fault) => fail(&mut run, fault),
             }
-            match self.db.execute(self.insert(&run, &definition)?).await {
+            let batch = self.insert(&run, &definition, occurrence)?;
+            match self.db.execute(batch).await {
                 Ok(_) => return Ok(Some(run)),
                 // Another run took the number, or another delivery of the event was faster.
                 Err(error) if error.failed_guard().is_some() => {}
-                Err(error)
-                    if error.failed_constraint().is_some()
-                        && self.find_run(run.id).await?.is_some() => {}
                 Err(error) => return Err(error.into()),
             }
         }
+    }
+
+    /// Finds the run of an event. Release 1.0 stored the event's hash as the run's id.
+    async fn run_of(&self, occurrence: i64) -> Result<Option<Run>, DbError> {
+        self.db
+            .fetch_optional(crate::select_runs(sql!(
+                "WHERE id = $1 OR occurrence_hash = $1",
+                occurrence
+            )))
+            .await
     }
 
     /// Returns the name of an account, even a disabled one; empty if there is none.
@@ -178,7 +186,12 @@ impl Engine {
         Ok(self.db.fetch_optional(query).await?.unwrap_or_default())
     }
 
-    fn insert(&self, run: &Run, definition: &Definition) -> Result<Batch, DbError> {
+    fn insert(
+        &self,
+        run: &Run,
+        definition: &Definition,
+        occurrence: i64,
+    ) -> Result<Batch, DbError> {
         let workflow = sql!(
             "INSERT INTO ci_workflows (id, repository_id, path, name, last_number, created, updated) \
              VALUES ($1, $2, $3, $4, $5, $6, $6) ON CONFLICT (id) DO UPDATE SET last_number = $5 \
@@ -190,7 +203,10 @@ impl Engine {
             run.number,
             run.started
         );
-        let mut batch = Batch::from(vec![workflow.guarded(Guard::Rows(1)), insert_run(run)]);
+        let mut batch = Batch::from(vec![
+            workflow.guarded(Guard::Rows(1)),
+            insert_run(run, occurrence),
+        ]);
         batch.push(definition.api.save_if_unset(run.repository_id));
         if run.conclusion.is_none() {
             let insert =
@@ -248,11 +264,11 @@ fn fail(run: &mut Run, fault: &Fault) {
     run.error_line = fault.line;
 }
 
-fn insert_run(r: &Run) -> Statement {
+fn insert_run(r: &Run, occurrence: i64) -> Statement {
     let columns = "INSERT INTO ci_runs (id, repository_id, workflow_id, path, name, number, event, \
         title, git_ref, sha, head_sha, head_branch, base_branch, pull_number, actor_id, \
         triggering_actor_id, is_fork, needs_approval, depth, status, conclusion, message, error_line, \
-        created, started, completed)";
+        created, started, completed, occurrence_hash)";
     let row = values![
         r.id,
         r.repository_id,
@@ -279,7 +295,8 @@ fn insert_run(r: &Run) -> Statement {
         r.error_line,
         r.created,
         r.started,
-        r.completed
+        r.completed,
+        occurrence
     ];
     SqlBuilder::new(sql!(columns)).push_values([row]).build()
 }

@@ -105,7 +105,11 @@ impl ScopeSettings {
         let (organizations, repository) = (&self.forge().organizations, self.repository()?);
         let mut next = Some(team.clone()).filter(|team| team.organization == repository.owner.id);
         while let Some(team) = next {
-            let reads = team.settings.rights.level_on(Unit::Actions) >= AccessLevel::Read;
+            let roles = organizations
+                .team_roles(Some(team.id), &[repository.key])
+                .await?;
+            let reads =
+                roles.rights(&team, repository.key).level_on(Unit::Actions) >= AccessLevel::Read;
             if repository.is_public()
                 || (reads
                     && organizations

@@ -45,6 +45,8 @@ impl<E: From<DbError>> Change<E> {
             sql!(text, value, account)
         };
         let taken = CreateUserError::NameTaken(name.to_owned());
+        let of_app = "SELECT id FROM apps WHERE slug = $1 AND owner_id <> $2";
+        self.forbid(sql!(of_app, key, account), refuse(taken.clone()));
         self.forbid(other("name_key", &key), refuse(taken));
         self.forbid(
             other(&skeleton_sql(), &folded),

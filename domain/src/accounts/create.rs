@@ -1,3 +1,4 @@
+use platform_db::ShortId;
 use platform_db::{Constraint, DbError, sql};
 use platform_jobs::Job;
 use storage_node_api::metadata::ExecuteError;
@@ -123,7 +124,10 @@ impl Accounts {
         new: &NewUser<'_>,
         password: Option<&str>,
     ) -> Result<(User, Change<CreateUserError>), CreateUserError> {
-        let (id, now) = (AccountId(self.db.new_id()), self.db.now());
+        let (id, now) = (
+            AccountId(self.db.new_short_id(ShortId::Account, "users").await?),
+            self.db.now(),
+        );
         let mut change = Change::new();
         self.refresh_reservation(new.name).await?;
         change.claim_name(id, new.name, std::convert::identity)?;

@@ -159,7 +159,7 @@ impl Accounts {
             batch.push(owns_none_alone(user.id)),
             DeleteUserError::LastOwner,
         ));
-        batch.extend(forget_account(user.id));
+        batch.extend(forget_account(user.id).chain(crate::apps::forget_owner(user.id)));
         let action = match user.is_organization {
             true => "organization.delete",
             false => "user.delete",

@@ -23,6 +23,7 @@ mod service_accounts;
 mod settings;
 mod team;
 mod team_grants;
+mod team_roles;
 mod team_tree;
 #[cfg(test)]
 mod tests;
@@ -43,6 +44,7 @@ pub use service_accounts::{ServiceAccount, ServiceAccountEdit};
 pub use settings::{NewOrganization, OrganizationEdit};
 pub use team::{Team, TeamFilter, TeamSettings};
 pub(crate) use team_grants::{grant_repository, is_team};
+pub use team_roles::TeamRoles;
 
 use crate::Accounts;
 

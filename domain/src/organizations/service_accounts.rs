@@ -4,6 +4,7 @@
 //! so teams, collaborators and every permission check work on it as on a person. It owns nothing, and
 //! its only credentials are the expiring tokens that an owner issues.
 
+use platform_db::ShortId;
 use platform_db::{Columns, DbError, Guard, Statement, sql};
 use storage_node_api::Timestamp;
 
@@ -15,7 +16,8 @@ use crate::organizations::{
 };
 use crate::{AccountId, Page, Slice, User};
 
-const FROM: &str = "FROM users u WHERE u.service_of = $1 AND u.is_deleted = 0";
+const FROM: &str =
+    "FROM users u WHERE u.service_of = $1 AND u.is_deleted = 0 AND u.name_key NOT LIKE '%[bot]'";
 const NOT_FOUND: OrganizationError = OrganizationError::NotFound("service account");
 
 /// A service account with a summary of its tokens.
@@ -97,6 +99,11 @@ impl ServiceAccountEdit<'_> {
 impl User {
     /// Refuses to give a service account rights outside its organisation.
     pub fn check_grantable_in(&self, owner: AccountId) -> Result<(), OrganizationError> {
+        if self.is_bot() && self.service_of.is_some() {
+            return Err(OrganizationError::Refused(
+                "an app has only the rights of its installation",
+            ));
+        }
         match self.service_of.is_none_or(|own| own == owner) {
             true => Ok(()),
             false => Err(OrganizationError::Refused(
@@ -121,7 +128,10 @@ impl Organizations {
         name: &str,
         settings: ServiceAccountEdit<'_>,
     ) -> Result<ServiceAccount, OrganizationError> {
-        let (id, name) = (AccountId(self.db.new_id()), name.trim());
+        let (id, name) = (
+            AccountId(self.db.new_short_id(ShortId::Account, "users").await?),
+            name.trim(),
+        );
         let mut change = Change::in_organization(organization.id);
         let is_full = format!(
             "SELECT id FROM organizations WHERE id = $1 AND (SELECT count(*) {FROM}) >= $2"
@@ -132,7 +142,6 @@ impl Organizations {
             sql!(is_full, organization.id, SERVICE_ACCOUNTS),
             OrganizationError::Refused(refusal),
         );
-        self.accounts.refresh_reservation(name).await?;
         self.accounts.refresh_reservation(name).await?;
         change.claim_name(id, name, OrganizationError::Name)?;
         let key = name.to_ascii_lowercase();
@@ -224,7 +233,7 @@ impl Organizations {
     pub(crate) async fn delete_orphaned_service_accounts(&self) -> Result<bool, OrganizationError> {
         let query = format!(
             "SELECT {USER_COLUMNS} FROM users u WHERE u.service_of > 0 AND u.is_deleted = 0 \
-             AND NOT EXISTS (SELECT 1 FROM organizations o WHERE o.id = u.service_of) LIMIT $1"
+             AND NOT EXISTS (SELECT 1 FROM users o WHERE o.id = u.service_of AND o.is_deleted = 0) LIMIT $1"
         );
         let query = sql!(query, SERVICE_ACCOUNT_BATCH);
         let mut rows = self.db.query(&query.sql, query.params).await?;

@@ -1,5 +1,6 @@
 //! Creating, changing and deleting organisations.
 
+use platform_db::ShortId;
 use platform_db::{Statement, sql};
 
 use crate::accounts::{CreateUserError, Owner, USER_COLUMNS, Visibility, check_email, read_user};
@@ -133,7 +134,7 @@ impl Organizations {
     ) -> Result<Namespace, OrganizationError> {
         let name = new.name.trim();
         new.settings.validate()?;
-        let id = AccountId(self.db.new_id());
+        let id = AccountId(self.db.new_short_id(ShortId::Account, "users").await?);
         let mut change = Change::new();
         change.require(is_user(owner.id), OrganizationError::NotFound("user"));
         let is_barred = "SELECT id FROM users \
@@ -161,7 +162,10 @@ impl Organizations {
             Actor::current().account.unwrap_or(owner.id),
         ));
         change.batch.extend(new.settings.statements(id));
-        change.batch.extend(insert_owners_team(&self.db, id));
+        let owners = self.db.new_short_id(ShortId::Team, "teams").await?;
+        change
+            .batch
+            .extend(insert_owners_team(crate::TeamId(owners), id));
         change.batch.extend(add_member(id, owner.id, Role::Owner));
         let event = Event::new("organization.create", name).owner(id);
         let event = new.settings.describe(event.detail("owner", &owner.name));

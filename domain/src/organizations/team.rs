@@ -3,10 +3,12 @@
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 use serde::Deserialize;
 
+use crate::Viewer;
 use crate::accounts::{USER_COLUMNS, is_plain, read_user};
 use crate::organizations::Organizations;
 use crate::organizations::organization::page_of_accounts;
 use crate::permissions::Rights;
+use crate::permissions::visible_teams;
 use crate::search::contains;
 use crate::{AccountId, Page, RepositoryKey, Slice, TeamId, User};
 
@@ -44,9 +46,41 @@ pub struct TeamSettings {
     pub all_repositories: bool,
     /// Whether its members may create repositories.
     pub can_create_repositories: bool,
+    /// The name that people see; if empty, `name`.
+    pub display_name: String,
+    /// Whether only its members and the owners see it.
+    pub is_secret: bool,
 }
 
 impl TeamSettings {
+    /// Returns the name that people see.
+    pub fn title(&self) -> &str {
+        if self.display_name.is_empty() {
+            &self.name
+        } else {
+            &self.display_name
+        }
+    }
+
+    /// Renames the team. A text such as "Platform Team" becomes the display name of `platform-team`.
+    pub fn set_title(&mut self, title: &str) {
+        let is_foreign = |it: char| !it.is_ascii_alphanumeric() && !"-_.".contains(it);
+        let title = title.trim();
+        if title == self.title() {
+            return;
+        }
+        let words = title
+            .split(|it| is_foreign(it) || it == '-')
+            .filter(|it| !it.is_empty());
+        (self.name, self.display_name) = match title.contains(is_foreign) {
+            true => (
+                Vec::from_iter(words).join("-").to_ascii_lowercase(),
+                title.to_owned(),
+            ),
+            false => (title.to_owned(), String::new()),
+        };
+    }
+
     /// Returns the rights of its members throughout the organisation.
     pub(super) fn organization_rights(&self) -> Rights {
         self.rights.only_if(self.all_repositories)
@@ -68,6 +102,8 @@ struct TeamRow {
     organization_rights: Rights,
     member_count: u64,
     repository_count: u64,
+    display_name: String,
+    is_secret: bool,
 }
 
 impl From<TeamRow> for Team {
@@ -78,6 +114,8 @@ impl From<TeamRow> for Team {
             is_owners: row.is_owners,
             settings: TeamSettings {
                 name: row.name,
+                display_name: row.display_name,
+                is_secret: row.is_secret,
                 description: row.description,
                 parent: row.parent_id,
                 rights: row.repository_rights,
@@ -104,10 +142,12 @@ pub struct TeamFilter<'a> {
     pub text: &'a str,
     /// Whether the text may also be in the description.
     pub in_description: bool,
+    /// Only the teams that this member of the organisation sees.
+    pub viewer: Option<&'a Viewer>,
 }
 
 const SELECT: &str = "SELECT t.id, t.organization_id, t.parent_id, t.name, t.description, \
-     t.is_owners, t.all_repositories, t.repository_rights, t.organization_rights, \
+     t.display_name, t.is_secret, t.is_owners, t.all_repositories, t.repository_rights, t.organization_rights, \
      (SELECT count(*) FROM team_members m WHERE m.team_id = t.id) AS member_count, \
      (SELECT count(*) FROM team_repositories g JOIN repositories r ON r.id = g.repository_id \
      WHERE g.team_id = t.id AND r.state || '' = 'active') AS repository_count FROM teams t WHERE";
@@ -141,6 +181,29 @@ impl Organizations {
         self.db.fetch_optional(query.build()).await
     }
 
+    /// Like [`team`](Self::team), without a team that is secret to the viewer. The caller checks the membership.
+    #[boxed::future]
+    pub async fn team_as(&self, viewer: &Viewer, id: TeamId) -> Result<Option<Team>, DbError> {
+        let query = select(sql!("t.id = $1 AND", id))
+            .push(visible_teams(viewer))
+            .build();
+        self.db.fetch_optional(query).await
+    }
+
+    /// Like [`team_by_name`](Self::team_by_name), without a team that is secret to the viewer.
+    #[boxed::future]
+    pub async fn team_by_name_as(
+        &self,
+        viewer: &Viewer,
+        organization: AccountId,
+        name: &str,
+    ) -> Result<Option<Team>, DbError> {
+        match self.team_by_name(organization, name).await? {
+            Some(team) if team.settings.is_secret => self.team_as(viewer, team.id).await,
+            found => Ok(found),
+        }
+    }
+
     /// Lists the matching teams by name, "Owners" first.
     #[boxed::future]
     pub async fn teams(
@@ -151,6 +214,9 @@ impl Organizations {
         let mut query = select(sql!("1 = 1"));
         if let Some(organization) = filter.organization {
             query.push(sql!("AND t.organization_id = $1", organization));
+        }
+        if let Some(viewer) = filter.viewer {
+            query.push(sql!("AND")).push(visible_teams(viewer));
         }
         if let Some(member) = filter.member {
             let teams = "AND t.id IN (SELECT team_id FROM team_members WHERE account_id = $1)";
@@ -164,7 +230,9 @@ impl Organizations {
         if !filter.text.is_empty() {
             query
                 .push(sql!("AND ("))
-                .push(contains("t.name_key", filter.text));
+                .push(contains("t.name_key", filter.text))
+                .push(sql!("OR"))
+                .push(contains("t.display_name", filter.text));
             if filter.in_description {
                 query
                     .push(sql!("OR"))

@@ -130,7 +130,7 @@ impl Organizations {
 }
 
 impl Change {
-    fn require_team(&mut self, organization: AccountId, team: TeamId) {
+    pub(super) fn require_team(&mut self, organization: AccountId, team: TeamId) {
         self.require(
             is_team(organization, team),
             OrganizationError::NotFound("team"),

@@ -1,5 +1,6 @@
 //! Creating, changing, moving and deleting teams.
 
+use platform_db::ShortId;
 use platform_db::{Db, SqlBuilder, Statement, sql};
 
 use crate::accounts::Owner;
@@ -8,8 +9,9 @@ use crate::limits::{ORGANIZATION_TEXT, TEAM_DEPTH, TEAM_NAME, TEAMS_PER_ORGANIZA
 use crate::name_history;
 use crate::organizations::error::{check, is_line};
 use crate::organizations::{Change, OrganizationError, Organizations, Team, TeamSettings};
+use crate::permissions::RepositoryRole;
 use crate::permissions::table::{TeamRows, sync_teams};
-use crate::permissions::{AccessLevel, Rights, Unit};
+use crate::permissions::{Rights, Unit};
 use crate::repositories::is_unmoved;
 use crate::{AccountId, Repository, TeamId};
 
@@ -36,6 +38,11 @@ impl TeamSettings {
             "name",
             "this team name is reserved; choose another",
         )?;
+        check(
+            is_line(&self.display_name, TEAM_NAME),
+            "display_name",
+            "a display name is one line of at most 255 characters",
+        )?;
         let rule = "a description is one line of at most 255 characters";
         check(
             is_line(&self.description, ORGANIZATION_TEXT),
@@ -45,7 +52,8 @@ impl TeamSettings {
     }
 
     fn validate_rights(&self) -> Result<(), OrganizationError> {
-        let is_level = Rights::of(AccessLevel::Admin).contains(self.rights);
+        let is_level = Rights::from_iter(RepositoryRole::ALL.map(RepositoryRole::rights))
+            .contains(self.rights);
         check(
             is_level,
             "permission",
@@ -58,6 +66,11 @@ impl TeamSettings {
             |unit: Unit| format!("{}:{}", unit.as_str(), self.rights.level_on(unit).as_str());
         team_event(action, organization, &self.name)
             .detail("units", Unit::ALL.map(level).join(" "))
+            .detail(
+                "role",
+                self.rights.role().map_or("none", RepositoryRole::as_str),
+            )
+            .detail("secret", self.is_secret)
             .detail("all_repositories", self.all_repositories)
             .detail("can_create_repositories", self.can_create_repositories)
             .detail("parent", self.parent.map_or(0, |parent| parent.0))
@@ -89,7 +102,7 @@ impl Organizations {
     ) -> Result<Team, OrganizationError> {
         settings.validate()?;
         settings.validate_rights()?;
-        let id = TeamId(self.db.new_id());
+        let id = TeamId(self.db.new_short_id(ShortId::Team, "teams").await?);
         let mut change = Change::in_organization(organization.id);
         let surplus = "SELECT id FROM teams WHERE organization_id = $1 LIMIT 1 OFFSET $2";
         let surplus = sql!(surplus, organization.id, TEAMS_PER_ORGANIZATION - 1);
@@ -128,6 +141,7 @@ impl Organizations {
                     .build(),
             );
         }
+        change.forbid_nested_secret(id);
         let event = settings.event("team.create", organization);
         change.commit(&self.db, event).await?;
         Ok(Team {
@@ -178,7 +192,7 @@ impl Organizations {
             .extend(record_rename(&self.db, team, &settings.name));
         let update = sql!(
             "UPDATE teams SET name = $2, name_key = $3, description = $4, all_repositories = $5, \
-             repository_rights = $6, organization_rights = $7 WHERE id = $1",
+             repository_rights = $6, organization_rights = $7, display_name = $8, is_secret = $9 WHERE id = $1",
             id,
             settings.name,
             settings.name.to_ascii_lowercase(),
@@ -186,6 +200,8 @@ impl Organizations {
             settings.all_repositories,
             settings.rights,
             settings.organization_rights(),
+            settings.display_name,
+            settings.is_secret,
         );
         change.guard(
             update,
@@ -207,6 +223,7 @@ impl Organizations {
                 .batch
                 .extend(sync_teams(organization.id, TeamRows::Team(id)));
         }
+        change.forbid_nested_secret(id);
         let event = settings.event("team.edit", organization);
         change.commit(&self.db, event).await?;
         self.team(id)
@@ -252,6 +269,20 @@ impl Organizations {
 }
 
 impl Change {
+    /// Refuses a secret team in a tree, whose other members would learn of it.
+    fn forbid_nested_secret(&mut self, team: TeamId) {
+        let nested = "SELECT t.id FROM teams t JOIN teams p ON p.id = t.parent_id \
+             WHERE (t.id = $1 OR t.parent_id = $1) AND t.is_secret + p.is_secret > 0 LIMIT 1";
+        let (field, rule) = (
+            "parent",
+            "a secret team can have neither a parent nor child teams",
+        );
+        self.forbid(
+            sql!(nested, team),
+            OrganizationError::Invalid { field, rule },
+        );
+    }
+
     /// Moves a team with its descendants below another team, or to the top. The guards run in the
     /// batch, so two concurrent moves cannot form a cycle either.
     fn set_parent(&mut self, organization: AccountId, team: TeamId, parent: Option<TeamId>) {
@@ -302,7 +333,7 @@ fn record_rename(db: &Db, team: &Team, name: &str) -> Vec<Statement> {
 }
 
 /// Returns the statements that create the team "Owners" of a new organisation.
-pub(super) fn insert_owners_team(db: &Db, organization: AccountId) -> [Statement; 2] {
+pub(super) fn insert_owners_team(id: TeamId, organization: AccountId) -> [Statement; 2] {
     let settings = TeamSettings {
         name: "Owners".to_owned(),
         rights: Rights::ALL,
@@ -310,7 +341,7 @@ pub(super) fn insert_owners_team(db: &Db, organization: AccountId) -> [Statement
         can_create_repositories: true,
         ..TeamSettings::default()
     };
-    insert(TeamId(db.new_id()), organization, &settings)
+    insert(id, organization, &settings)
 }
 
 /// Returns the statements that create a team without a parent.
@@ -318,8 +349,8 @@ fn insert(id: TeamId, organization: AccountId, settings: &TeamSettings) -> [Stat
     [
         sql!(
             "INSERT INTO teams (id, organization_id, name, name_key, description, is_owners, \
-             all_repositories, repository_rights, organization_rights) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
+             all_repositories, repository_rights, organization_rights, display_name, is_secret) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
             id,
             organization,
             settings.name,
@@ -329,6 +360,8 @@ fn insert(id: TeamId, organization: AccountId, settings: &TeamSettings) -> [Stat
             settings.all_repositories,
             settings.rights,
             settings.organization_rights(),
+            settings.display_name,
+            settings.is_secret,
         ),
         sql!(
             "INSERT INTO team_ancestors (team_id, ancestor_id, distance) VALUES ($1, $1, 0)",

@@ -12,8 +12,12 @@ use crate::{Repository, User};
 pub enum Action {
     /// View or clone it.
     Read,
+    /// Label, assign, close and reopen its issues or pull requests.
+    Triage,
     /// Push to it, or change a unit's content.
     Write,
+    /// Change the settings that affect neither access nor security.
+    Maintain,
     /// Change its settings and collaborators.
     Administer,
     /// Delete or transfer it.
@@ -21,12 +25,14 @@ pub enum Action {
 }
 
 impl Action {
-    fn level(self) -> AccessLevel {
+    fn is_allowed_by(self, level: AccessLevel, rights: Rights) -> bool {
         match self {
-            Self::Read => AccessLevel::Read,
-            Self::Write => AccessLevel::Write,
-            Self::Administer => AccessLevel::Admin,
-            Self::Own => AccessLevel::Owner,
+            Self::Read => level >= AccessLevel::Read,
+            Self::Triage => level >= AccessLevel::Write || rights.contains(Rights::TRIAGE),
+            Self::Write => level >= AccessLevel::Write,
+            Self::Maintain => level >= AccessLevel::Admin || rights.contains(Rights::MAINTAIN),
+            Self::Administer => level >= AccessLevel::Admin,
+            Self::Own => level >= AccessLevel::Owner,
         }
     }
 
@@ -147,7 +153,7 @@ pub fn authorize_unit(
     };
     match (action, unit) {
         (Action::Read, None) => check(TokenPermission::Metadata),
-        (Action::Read | Action::Write, _) => {
+        (Action::Read | Action::Triage | Action::Write, _) => {
             check(TokenPermission::of_unit(unit.unwrap_or(Unit::Code)))
         }
         // Moderating needs the unit's permission, and either its whole category or administration.
@@ -213,15 +219,18 @@ fn decide(
         {
             Access::Forbidden(Reason::ChosenRepositories)
         }
-        Viewer::SignedIn(someone) if level >= action.level() => {
+        Viewer::SignedIn(someone) if action.is_allowed_by(level, rights) => {
             require_permission(someone, token_level, permission)
         }
-        _ if level >= action.level() => Access::Granted,
+        _ if action.is_allowed_by(level, rights) => Access::Granted,
         Viewer::Anonymous => Access::SignIn,
         Viewer::DeployKey(_) if action == Action::Write => Access::Forbidden(Reason::ReadOnlyKey),
         _ => Access::Forbidden(Reason::NotPermitted),
     };
-    if access == Access::Granted && action == Action::Write && repository.archived.is_some() {
+    if access == Access::Granted
+        && matches!(action, Action::Triage | Action::Write)
+        && repository.archived.is_some()
+    {
         return Access::Forbidden(Reason::Archived);
     }
     access

@@ -71,6 +71,21 @@ pub fn visible_accounts(viewer: &Viewer) -> Statement {
     sql!(format!("({is_open} OR u.id = $1 OR {belongs})"), user.id)
 }
 
+/// Returns the condition that a member of its organisation sees the team `t`. Only its own members and the owners
+/// see a secret team.
+pub fn visible_teams(viewer: &Viewer) -> Statement {
+    match privileged_user(viewer) {
+        None => sql!("t.is_secret = 0"),
+        Some(user) if user.is_admin => sql!("1 = 1"),
+        Some(user) => {
+            let belongs =
+                "t.id IN (SELECT vt.team_id FROM team_members vt WHERE vt.account_id = $1)";
+            let owns = on_owner("t.organization_id", Rights::OWN);
+            sql!(format!("(t.is_secret = 0 OR {belongs} OR {owns})"), user.id)
+        }
+    }
+}
+
 /// Returns the condition that the viewer may see the repository `r` of the owner `u`. Combine it with
 /// `r.state = 'active'` and [`USER_IS_LISTED`](crate::accounts::USER_IS_LISTED).
 pub fn visible_repositories(viewer: &Viewer) -> Statement {

@@ -105,7 +105,7 @@ pub fn authorize_with_job_permission(
         return access;
     };
     match (action, job.has(permission, level)) {
-        (Action::Administer | Action::Own, _) => access,
+        (Action::Maintain | Action::Administer | Action::Own, _) => access,
         (Action::Write, true) if repository.archived.is_some() => {
             Access::Forbidden(Reason::Archived)
         }
@@ -128,7 +128,7 @@ pub(super) fn explain(
         Access::Hidden => job.rights.contains(Rights::READ_METADATA),
         _ => access == Access::Forbidden(Reason::NotPermitted),
     };
-    let can_be_granted = matches!(action, Action::Read | Action::Write);
+    let can_be_granted = matches!(action, Action::Read | Action::Triage | Action::Write);
     match can_be_granted && own_job(viewer, unit, repository).is_some_and(may_know) {
         true => Access::Forbidden(Reason::JobPermission {
             permission: JobPermission::of_unit(unit),

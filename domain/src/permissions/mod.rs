@@ -18,6 +18,7 @@ mod model_tests;
 mod namespace;
 mod refresh;
 mod rights;
+mod role;
 pub(crate) mod table;
 mod unit;
 mod viewer;
@@ -30,6 +31,7 @@ pub use authorize::{
 pub use conditions::{
     chosen_repositories, granted_owners, granted_repositories, listed_owners,
     notifying_repositories, readable_repositories, visible_accounts, visible_repositories,
+    visible_teams,
 };
 pub use flow::{Consent, Flow, Widening};
 pub use grant::{ACCESS_IN_EFFECT, Grant, Subject};
@@ -39,5 +41,6 @@ pub use namespace::{
     Audience, Namespace, authorize_namespace, authorize_organization, authorize_organization_part,
 };
 pub use rights::{AccessLevel, Rights};
+pub use role::RepositoryRole;
 pub use unit::{Unit, Units};
 pub use viewer::{Means, SignedIn, Viewer};

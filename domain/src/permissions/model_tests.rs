@@ -237,6 +237,8 @@ impl World {
             .zip(levels)
             .map(|(unit, level)| Rights::of_unit(*unit, level));
         let settings = TeamSettings {
+            display_name: String::new(),
+            is_secret: false,
             name: self.name(),
             description: String::new(),
             parent: self

@@ -8,13 +8,16 @@
 
 use platform_db::{SqlBuilder, Statement, sql};
 
-use crate::permissions::{AccessLevel, Rights};
+use crate::permissions::RepositoryRole;
+use crate::permissions::Rights;
 use crate::{AccountId, RepositoryKey, TeamId};
 
 /// The source of the rights that come with a role in an organisation.
 pub(crate) const MEMBERSHIP: i64 = 0;
 /// The source of a collaborator's rights.
 pub(crate) const COLLABORATION: i64 = -1;
+/// The `source_id` of the rights of an app's installation.
+pub(crate) const INSTALLATION: i64 = -2;
 
 const INSERT: &str = "INSERT INTO access (account_id, owner_id, repository_id, source_id, rights)";
 
@@ -84,7 +87,7 @@ pub(crate) fn sync_teams(organization: AccountId, rows: TeamRows) -> Vec<Stateme
     let delete = "DELETE FROM access WHERE owner_id = $1 AND source_id + 0 > 0".to_owned();
     let on_repositories = format!(
         "{INSERT} SELECT DISTINCT m.account_id, t.organization_id, g.repository_id, t.id, \
-         t.repository_rights {JOIN} JOIN team_repositories g ON g.team_id = t.id \
+         COALESCE(g.rights, t.repository_rights) {JOIN} JOIN team_repositories g ON g.team_id = t.id \
          WHERE t.organization_id + 0 = $1"
     );
     let on_organization = format!(
@@ -106,7 +109,7 @@ pub(crate) fn sync_teams(organization: AccountId, rows: TeamRows) -> Vec<Stateme
 pub(crate) fn put_collaborator(
     repository: RepositoryKey,
     account: AccountId,
-    level: AccessLevel,
+    role: RepositoryRole,
 ) -> [Statement; 2] {
     let collaborator = "INSERT INTO collaborators (repository_id, account_id, level) \
          VALUES ($1, $2, $3) ON CONFLICT (repository_id, account_id) \
@@ -117,8 +120,8 @@ pub(crate) fn put_collaborator(
          DO UPDATE SET rights = excluded.rights"
     );
     [
-        sql!(collaborator, repository, account, level),
-        sql!(access, repository, account, Rights::of(level)),
+        sql!(collaborator, repository, account, role.level()),
+        sql!(access, repository, account, role.rights()),
     ]
 }
 

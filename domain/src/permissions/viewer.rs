@@ -132,6 +132,15 @@ impl Viewer {
         }
     }
 
+    /// Returns whether this is an app that may not read teams, although it counts as a member of the organisation.
+    pub fn is_app_without_teams(&self) -> bool {
+        self.signed_in().is_some_and(|it| {
+            it.user.is_bot()
+                && it.user.service_of.is_some()
+                && !it.scopes.browse(crate::tokens::Category::Organization)
+        })
+    }
+
     /// The account that stands for what is done: one's own, or that which added
     /// the deploy key.
     pub fn account(&self) -> Option<AccountId> {

@@ -5,6 +5,7 @@ use platform_db::{Columns, DbError, sql};
 use crate::accounts::{USER_COLUMNS, read_user};
 use crate::audit::Event;
 use crate::organizations::{Change, OrganizationError, is_user, page_of_accounts};
+use crate::permissions::RepositoryRole;
 use crate::permissions::{AccessLevel, Rights, table};
 use crate::repositories::service::is_unmoved;
 use crate::repositories::{Repositories, Repository};
@@ -16,13 +17,15 @@ pub struct Collaborator {
     /// The user.
     pub user: User,
     /// The level on every unit: read, write or admin.
-    pub level: AccessLevel,
+    pub role: RepositoryRole,
 }
 
 fn read_collaborator(row: &mut Columns) -> Result<Collaborator, DbError> {
     Ok(Collaborator {
         user: read_user(row)?,
-        level: row.parsed(AccessLevel::parse)?,
+        role: Rights(row.integer()?)
+            .role()
+            .unwrap_or(RepositoryRole::Read),
     })
 }
 
@@ -35,13 +38,24 @@ impl Repositories {
         user: &User,
         level: AccessLevel,
     ) -> Result<(), OrganizationError> {
-        if matches!(level, AccessLevel::None | AccessLevel::Owner) {
+        let Some(role) = RepositoryRole::parse(level.as_str()) else {
             let (field, rule) = (
                 "permission",
                 "a collaborator's permission is read, write or admin",
             );
             return Err(OrganizationError::Invalid { field, rule });
-        }
+        };
+        self.set_collaborator_role(repository, user, role).await
+    }
+
+    /// Makes a user a collaborator, or changes their role.
+    #[boxed::future]
+    pub async fn set_collaborator_role(
+        &self,
+        repository: &Repository,
+        user: &User,
+        role: RepositoryRole,
+    ) -> Result<(), OrganizationError> {
         if user.id == repository.owner.id {
             return Err(OrganizationError::Refused(
                 "the owner cannot be a collaborator",
@@ -66,11 +80,11 @@ impl Repositories {
         );
         change
             .batch
-            .extend(table::put_collaborator(key, user.id, level));
+            .extend(table::put_collaborator(key, user.id, role));
         let event =
             Event::for_repository("collaborator.set", repository).detail("user", &user.name);
         change
-            .commit(&self.db, event.detail("level", level.as_str()))
+            .commit(&self.db, event.detail("level", role.as_str()))
             .await
     }
 
@@ -107,7 +121,11 @@ impl Repositories {
     ) -> Result<Page<Collaborator>, DbError> {
         let from =
             "FROM collaborators c JOIN users u ON u.id = c.account_id WHERE c.repository_id = $1";
-        let columns = format!("{USER_COLUMNS}, c.level");
+        let columns = format!(
+            "{USER_COLUMNS}, COALESCE((SELECT a.rights FROM access a WHERE a.account_id = c.account_id \
+             AND a.repository_id = c.repository_id AND a.source_id = {}), 0)",
+            table::COLLABORATION
+        );
         page_of_accounts(
             &self.db,
             &columns,

@@ -59,6 +59,43 @@ pub struct Edit<'a> {
 }
 
 impl Edit<'_> {
+    /// Returns whether it changes more than the maintain role may.
+    pub fn needs_administrator(&self, present: &Repository) -> bool {
+        let Self {
+            viewer: _,
+            description: _,
+            website: _,
+            merge_options: _,
+            merge_method: _,
+            name,
+            visibility,
+            default_branch,
+            is_archived,
+            is_template,
+            enable,
+            disable,
+            mirror_interval,
+            mirror_prunes,
+            forbids_forks,
+        } = self;
+        let toggles = |unit| {
+            if present.has_unit(unit) {
+                disable.contains(unit)
+            } else {
+                enable.contains(unit)
+            }
+        };
+        name.is_some_and(|it| it != present.name)
+            || visibility.is_some_and(|it| it != present.visibility)
+            || is_archived.is_some_and(|it| it != present.archived.is_some())
+            || is_template.is_some_and(|it| it != present.is_template)
+            || forbids_forks.is_some_and(|it| it != present.forbids_forks)
+            || default_branch.is_some()
+            || mirror_interval.is_some()
+            || mirror_prunes.is_some()
+            || Unit::ALL.into_iter().any(toggles)
+    }
+
     fn has_merge_settings(&self) -> bool {
         !self.merge_options.is_empty() || self.merge_method.is_some()
     }

@@ -4,17 +4,18 @@ use platform_db::{DbError, SqlBuilder, sql};
 
 use crate::accounts::{OWNER_COLUMNS, Owner, read_owner};
 use crate::organizations::page_of_accounts;
-use crate::permissions::{ACCESS_IN_EFFECT, AccessLevel, Rights};
+use crate::permissions::RepositoryRole;
+use crate::permissions::{ACCESS_IN_EFFECT, Rights};
 use crate::repositories::{Repositories, Repository};
-use crate::{AccountId, Page, Slice, Unit};
+use crate::{AccountId, Page, Slice};
 
 /// A filter on the users who have access. The default matches all.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct GranteeFilter {
     /// Only this user.
     pub account: Option<AccountId>,
-    /// Only those with at least this level on the code.
-    pub level: AccessLevel,
+    /// The lowest role to list; without one, access to any unit counts.
+    pub role: Option<RepositoryRole>,
     /// Only collaborators and the owning user.
     pub only_direct: bool,
     /// Only those who are neither the owner nor one of its members.
@@ -31,13 +32,7 @@ impl Repositories {
         slice: Slice,
     ) -> Result<Page<(Owner, Rights)>, DbError> {
         let (owner, key) = (repository.owner.id, repository.key);
-        let wanted = match filter.level {
-            AccessLevel::None => Rights::READ,
-            AccessLevel::Read => Rights::of_unit(Unit::Code, AccessLevel::Read),
-            AccessLevel::Write => Rights::to_write(Unit::Code),
-            AccessLevel::Admin => Rights::ADMINISTER,
-            AccessLevel::Owner => Rights::OWN,
-        };
+        let wanted = filter.role.map_or(Rights::READ, RepositoryRole::marks);
         let grants = format!(
             "FROM access a WHERE a.owner_id = $1 AND a.repository_id IN (0, $2) AND {ACCESS_IN_EFFECT}"
         );

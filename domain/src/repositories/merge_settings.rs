@@ -63,6 +63,24 @@ pub enum MergeOption {
     MaintainerEdit,
     /// Gitea's `ignore_whitespace_conflicts`, which is stored for its clients and has no effect.
     IgnoreWhitespace,
+    /// A merge can wait for its requirements.
+    AutoMerge,
+    /// A branch that is behind is offered an update, even if no rule needs one.
+    SuggestUpdate,
+    /// The squash of a single commit has that commit's subject.
+    SquashCommitTitle,
+    /// A squash's body is the description.
+    SquashDescription,
+    /// A squash has no body.
+    SquashBlank,
+    /// A merge commit's subject is the pull request's title.
+    MergePullTitle,
+    /// A merge commit's body is the description.
+    MergeDescription,
+    /// A merge commit has no body.
+    MergeBlank,
+    /// GitHub's `has_downloads`, which is stored but has no effect, as there.
+    Downloads,
 }
 
 impl MergeOption {
@@ -75,6 +93,15 @@ impl MergeOption {
             Self::DeleteBranch => 3,
             Self::MaintainerEdit => 4,
             Self::IgnoreWhitespace => 5,
+            Self::AutoMerge => 6,
+            Self::SuggestUpdate => 7,
+            Self::SquashCommitTitle => 8,
+            Self::SquashDescription => 9,
+            Self::SquashBlank => 10,
+            Self::MergePullTitle => 11,
+            Self::MergeDescription => 12,
+            Self::MergeBlank => 13,
+            Self::Downloads => 14,
             Self::Method(method) => 16 + method as u8,
         }
     }
@@ -82,7 +109,12 @@ impl MergeOption {
     const fn is_on_by_default(self) -> bool {
         matches!(
             self,
-            Self::Method(_) | Self::RebaseUpdate | Self::DetectManualMerge
+            Self::Method(_)
+                | Self::RebaseUpdate
+                | Self::DetectManualMerge
+                | Self::AutoMerge
+                | Self::SuggestUpdate
+                | Self::Downloads
         )
     }
 }

@@ -37,6 +37,7 @@ mod initialize;
 #[cfg(test)]
 mod initialize_tests;
 mod list;
+mod merge_messages;
 mod merge_settings;
 mod mirror;
 mod name;
@@ -79,6 +80,7 @@ pub use events::{RepositoryCreated, RepositoryDeleted};
 pub use fork::ForkRepositoryError;
 pub use grantees::GranteeFilter;
 pub use list::{Filter, Sort};
+pub use merge_messages::MessagePart;
 pub use merge_settings::{MergeMethod, MergeOption, MergeSettings};
 pub use mirror::{InvalidInterval, MirrorInterval, MirrorSettings};
 pub use name::{RepositoryName, RepositoryNameError};

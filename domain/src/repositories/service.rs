@@ -8,6 +8,7 @@ use storage_node_api::{DedupDomain, Storage};
 use crate::audit::Event;
 use crate::automations::Automations;
 use crate::lfs::copy_to_fork;
+use crate::permissions::RepositoryRole;
 use crate::permissions::{AccessLevel, Grant, Rights, granted_owners, table};
 use crate::policy::Policies;
 use crate::protection::ProtectionSource;
@@ -137,7 +138,7 @@ pub(super) fn insert(db: &Db, row: &Row, creator: Option<AccountId>) -> Vec<Stat
         statements.extend(table::put_collaborator(
             repository.key,
             creator,
-            AccessLevel::Admin,
+            RepositoryRole::Admin,
         ));
     }
     statements

@@ -11,8 +11,9 @@ use crate::accounts::{Owner, Visibility};
 use crate::audit::Event;
 use crate::limits::TRANSFER_TEAMS;
 use crate::organizations::{Change, grant_repository, is_team};
+use crate::permissions::RepositoryRole;
 use crate::permissions::table::{self, COLLABORATION};
-use crate::permissions::{AccessLevel, Rights, granted_owners};
+use crate::permissions::{Rights, granted_owners};
 use crate::policy::PolicyError;
 use crate::repositories::redirect::{forget_name, remember_name};
 use crate::repositories::service::{
@@ -343,6 +344,6 @@ fn push_move(change: &mut Change<TransferError>, repository: &Repository, to: &N
     if let Some(creator) = creator {
         change
             .batch
-            .extend(table::put_collaborator(key, creator, AccessLevel::Admin));
+            .extend(table::put_collaborator(key, creator, RepositoryRole::Admin));
     }
 }

@@ -50,6 +50,8 @@ const STEPS: &[(&str, &str)] = &[
     ),
     ("usage_measurements", include_str!("usage_measurements.sql")),
     ("policies", include_str!("policies.sql")),
+    ("roles", include_str!("roles.sql")),
+    ("apps", include_str!("apps.sql")),
 ];
 
 /// All migrations, in order.

@@ -62,7 +62,7 @@ impl Tokens {
                 "SELECT t.id FROM tokens t JOIN users s ON s.id = t.user_id \
              WHERE t.kind = 'access' AND {expires} > $1 AND {expires} <= $2 \
              AND (t.created + {expires}) / 2 <= $1 AND t.is_expiry_announced = 0 \
-             AND s.service_of IS NOT NULL AND s.is_active = 1 ORDER BY {expires} LIMIT $3"
+             AND s.name_key NOT LIKE '%[bot]' AND s.service_of IS NOT NULL AND s.is_active = 1 ORDER BY {expires} LIMIT $3"
             ),
             now,
             now.plus(SERVICE_TOKEN_WARNING),

@@ -24,7 +24,7 @@ pub(crate) const SERVICE_TOKENS: Source = Source {
            u.name || ': ' || t.name AS name, \
            (SELECT CASE WHEN count(*) = 1 THEN CAST(min(i.issuer_id) AS TEXT) ELSE '' END \
            FROM service_token_issuers i WHERE i.account_id = u.id) AS detail \
-           FROM users u CROSS JOIN tokens t WHERE u.service_of > 0 AND t.user_id = u.id",
+           FROM users u CROSS JOIN tokens t WHERE u.service_of > 0 AND t.user_id = u.id AND t.kind = 'access'",
     exists: "SELECT 1 FROM tokens t WHERE t.id = au.id",
     describe: |row| {
         let (_, token) = row.name.split_once(": ").unwrap_or_default();

@@ -36,6 +36,8 @@ pub(crate) struct Authorization {
     refresh_hash: Option<String>,
     previous_refresh_hash: Option<String>,
     refreshed: Option<Timestamp>,
+    /// Whether its client was written for GitHub, and so never refreshes a token.
+    pub(crate) is_github: bool,
 }
 
 /// A refresh token. All tokens of an authorization begin with the same key, so that the reuse of any
@@ -72,6 +74,14 @@ impl<'a> RefreshToken<'a> {
 }
 
 impl Authorization {
+    pub(crate) fn token_life(&self, client: &Client) -> std::time::Duration {
+        if self.is_github {
+            crate::limits::LONG_TOKEN_LIFE
+        } else {
+            client.access_token_life()
+        }
+    }
+
     pub(crate) fn is_code_used(&self) -> bool {
         self.refresh_hash.is_some()
     }
@@ -110,7 +120,9 @@ impl OauthModule {
         let (client, parameters) = (&request.client, &request.parameters);
         let code = secret::generate(&*self.state.runtime.random);
         let hash = secret::hash(&code);
-        let batch = self.new_authorization(user, signed_in, client, parameters, scope, &hash);
+        let mut batch = self.new_authorization(user, signed_in, client, parameters, scope, &hash);
+        let mark = "UPDATE oauth_authorizations SET is_github = 1 WHERE code_hash = $1";
+        batch.extend(request.is_github().then(|| sql!(mark, hash)));
         (code, batch)
     }
 
@@ -200,7 +212,7 @@ impl OauthModule {
     async fn find(&self, condition: Statement) -> Result<Option<Authorization>, DbError> {
         let mut query = SqlBuilder::new(sql!(
             "SELECT id, user_id, client_id, scope, redirect_uri, code_challenge, nonce, signed_in, \
-             expires, refresh_hash, previous_refresh_hash, refreshed FROM oauth_authorizations WHERE"
+             expires, refresh_hash, previous_refresh_hash, refreshed, is_github FROM oauth_authorizations WHERE"
         ));
         query
             .push(condition)
@@ -222,7 +234,7 @@ impl OauthModule {
         let refresh_token = format!("{REFRESH_PREFIX}{key}{}", secret::generate(random));
         let (access_id, expires) = (
             TokenId(self.db.new_id()),
-            now.plus(client.access_token_life()),
+            now.plus(authorization.token_life(client)),
         );
         let (tokens, access) = (&self.state.forge.tokens, scope.access.clone());
         let (access_token, insert) =

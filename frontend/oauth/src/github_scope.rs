@@ -1,10 +1,10 @@
-//! The scope names of GitHub, which clients of the device flow send.
+//! The scope names of GitHub, which the clients that were written for it send.
 
 use crate::error::ProtocolError;
 use crate::scope::Scope;
 
 /// Comes with each of GitHub's names, because every GitHub token can read its own user.
-const BASE: &str = "profile:read read:misc";
+pub(crate) const BASE: &str = "profile:read read:misc";
 
 /// Every permission of `write:repository` but deletion and workflows, which GitHub grants apart.
 pub(crate) const REPO: &str = "contents:write pull-requests:write statuses:write checks:write actions:write \

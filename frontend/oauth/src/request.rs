@@ -56,7 +56,7 @@ impl AuthorizationRequest {
     /// Checks the remaining parameters, and returns the scope. Its errors are for the client.
     pub(crate) fn check(&self) -> Result<Scope, ProtocolError> {
         let get = |name| self.parameters.get(name);
-        if self.parameters.require("response_type")? != "code" {
+        if get("response_type").is_some_and(|it| it != "code") {
             let message = "the response_type must be code";
             return Err(ProtocolError::new("unsupported_response_type", message));
         }
@@ -86,7 +86,23 @@ impl AuthorizationRequest {
             ));
         }
         self.check_challenge()?;
-        Scope::parse(get("scope").unwrap_or_default())
+        let scope = get("scope").unwrap_or_default();
+        match self.is_github() {
+            true if scope.trim_matches([' ', ',']).is_empty() => {
+                Scope::parse(crate::github_scope::BASE)
+            }
+            true => crate::github_scope::parse(scope),
+            false => Scope::parse(scope),
+        }
+    }
+
+    /// Returns whether the client was written for GitHub: it sends no `response_type`, or a scope that only GitHub has.
+    pub(crate) fn is_github(&self) -> bool {
+        self.parameters.get("response_type").is_none()
+            || self
+                .parameters
+                .get("scope")
+                .is_some_and(|it| Scope::parse(it).is_err())
     }
 
     fn check_challenge(&self) -> Result<(), ProtocolError> {

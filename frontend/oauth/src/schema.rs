@@ -9,6 +9,10 @@ pub(crate) const SCHEMA: Schema = Schema {
     migrations: &[
         ("applications, grants and authorizations", TABLES),
         ("device codes", DEVICE_CODES),
+        (
+            "requests in GitHub's form",
+            "ALTER TABLE oauth_authorizations ADD COLUMN is_github BIGINT NOT NULL DEFAULT 0",
+        ),
     ],
 };
 

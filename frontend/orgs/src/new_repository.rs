@@ -23,7 +23,7 @@ pub async fn team_for_new_repository(
     if !may_change_teams(state, &owner.owner, rights).await? {
         return Err(ApiError::forbidden(Reason::NotPermitted));
     }
-    let team = state.forge.organizations.team(team).await?;
+    let team = state.forge.organizations.team_as(viewer, team).await?;
     let team = team.filter(|team| team.organization == owner.owner.id);
     team.ok_or_else(|| ApiError::invalid("invalid field `team_id`: the owner has no such team"))
 }

@@ -2,9 +2,9 @@
 
 use axum::extract::Path;
 use domain::accounts::Owner;
-use domain::permissions::AccessLevel;
+use domain::permissions::Rights;
 use domain::repositories::GranteeFilter;
-use domain::{Repository, Unit, User};
+use domain::{Repository, User};
 use frontend_core::permission::{Administer, AnyUnit, Read, Repo};
 use github_core::models::{AccountType, Permissions, SimpleUser};
 use github_core::{Body, Context, Error, Paging, Query, Result, Routes, no_content, ok};
@@ -34,11 +34,11 @@ struct Collaborator {
 }
 
 impl Collaborator {
-    fn new(cx: &Context, user: &Owner, level: AccessLevel) -> Self {
+    fn new(cx: &Context, user: &Owner, rights: Rights) -> Self {
         Self {
             user: SimpleUser::new(user, &cx.urls),
-            permissions: Permissions::of(level),
-            role_name: level.min(AccessLevel::Admin).as_str(),
+            permissions: Permissions::of(rights),
+            role_name: rights.role().map_or("none", |it| it.as_str()),
         }
     }
 }
@@ -66,7 +66,7 @@ async fn list(
     caller(&cx).require_access_list(&repo)?;
     let filter = GranteeFilter {
         account: None,
-        level: query.permission.map(Permission::level).unwrap_or_default(),
+        role: query.permission.map(|it| it.0),
         only_direct: query.affiliation == Some(Affiliation::Direct),
         only_outside: query.affiliation == Some(Affiliation::Outside),
     };
@@ -75,7 +75,7 @@ async fn list(
     let models = page
         .items
         .iter()
-        .map(|(user, rights)| Collaborator::new(&cx, user, rights.level_on(Unit::Code)));
+        .map(|(user, rights)| Collaborator::new(&cx, user, *rights));
     Ok(paging.respond(&models.collect::<Vec<_>>(), page.total))
 }
 
@@ -119,23 +119,23 @@ async fn show_permission(
 ) -> Result {
     let (caller, name) = (caller(&cx), &path.username);
     caller.require_access_query(&repo, name)?;
-    let (account, level) = match find_user(&cx, &repo, name).await? {
+    let (account, rights) = match find_user(&cx, &repo, name).await? {
         Some(user) if user.is_active => (
             Some(Owner::from(&user)),
-            caller.level_of(&repo, &user).await?,
+            caller.rights_of(&repo, &user).await?,
         ),
-        Some(disabled) => (Some(Owner::from(&disabled)), AccessLevel::None),
+        Some(disabled) => (Some(Owner::from(&disabled)), Rights::NONE),
         None => {
             let bot = cx
                 .find_account(name)
                 .await?
                 .filter(|it| AccountType::of(it) == AccountType::Bot);
-            (bot, AccessLevel::None)
+            (bot, Rights::NONE)
         }
     };
-    let user = Collaborator::new(&cx, &account.ok_or_else(|| no_such_user(name))?, level);
+    let user = Collaborator::new(&cx, &account.ok_or_else(|| no_such_user(name))?, rights);
     Ok(ok(&CollaboratorPermission {
-        permission: user.role_name,
+        permission: rights.role().map_or("none", |it| it.level().as_str()),
         role_name: user.role_name,
         user,
     }))
@@ -149,8 +149,8 @@ async fn put(
 ) -> Result {
     let user = find_user(&cx, &repo, &path.username).await?;
     let user = user.ok_or_else(|| no_such_user(&path.username))?;
-    let level = body.permission.map(Permission::level);
-    caller(&cx).put_collaborator(&repo, &user, level).await?;
+    let role = body.permission.map(|it| it.0);
+    caller(&cx).put_collaborator(&repo, &user, role).await?;
     Ok(no_content())
 }
 

@@ -23,7 +23,13 @@ pub fn hook_routes(webhooks: &WebhooksModule) -> Routes {
             .get(&hook("/deliveries/{delivery_id}"), show_delivery)
             .post(&hook("/deliveries/{delivery_id}/attempts"), redeliver);
     }
-    routes.with(webhooks.clone())
+    routes
+        .get("/app/hook/config", show_config)
+        .patch("/app/hook/config", edit_config)
+        .get("/app/hook/deliveries", list_deliveries)
+        .get("/app/hook/deliveries/{delivery_id}", show_delivery)
+        .post("/app/hook/deliveries/{delivery_id}/attempts", redeliver)
+        .with(webhooks.clone())
 }
 
 async fn list(hooks: Hooks, paging: Paging) -> Result {

@@ -1,6 +1,9 @@
 //! GitHub's REST routes of users, organisations, teams and webhooks.
 
+mod apps;
 mod collaborators;
+mod empty;
+mod followers;
 mod hooks;
 mod keys;
 mod members;
@@ -23,6 +26,9 @@ pub fn routes() -> Routes {
     meta::routes()
         .merge(users::routes())
         .merge(keys::routes())
+        .merge(apps::routes())
+        .merge(empty::routes())
+        .merge(followers::routes())
         .merge(search::routes())
         .merge(organizations::routes())
         .merge(members::routes().with(TokenPermission::Members))

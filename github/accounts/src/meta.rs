@@ -84,7 +84,7 @@ async fn rate_limit(Extension(status): Extension<RateStatus>) -> Response {
     let RateStatus { limit, used, reset } = status;
     let quota =
         json!({ "limit": limit, "remaining": status.remaining(), "used": used, "reset": reset });
-    let resources = json!({ "core": quota, "graphql": quota, "search": quota });
+    let resources = json!({ "core": quota, "graphql": quota, "search": quota, "code_search": quota, "integration_manifest": quota });
     ok(&json!({ "resources": resources, "rate": quota }))
 }
 

@@ -2,7 +2,7 @@
 
 use axum::response::Response;
 use domain::accounts::{DirectoryFilter, Owner, UserSort};
-use domain::permissions::AccessLevel;
+use domain::permissions::RepositoryRole;
 use domain::repositories::Filter;
 use domain::{AccountId, Page, Slice, User, Viewer};
 use frontend_orgs::Caller;
@@ -21,24 +21,18 @@ pub(crate) struct UserPath {
     pub(crate) username: String,
 }
 
-/// One of GitHub's roles on a repository. `triage` and `maintain` have no equivalent.
+/// A role, by either of its names.
 #[derive(Clone, Copy, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Permission {
-    #[serde(alias = "read")]
-    Pull,
-    #[serde(alias = "write")]
-    Push,
-    Admin,
-}
+#[serde(try_from = "String")]
+pub(crate) struct Permission(pub(crate) RepositoryRole);
 
-impl Permission {
-    pub(crate) fn level(self) -> AccessLevel {
-        match self {
-            Self::Pull => AccessLevel::Read,
-            Self::Push => AccessLevel::Write,
-            Self::Admin => AccessLevel::Admin,
-        }
+impl TryFrom<String> for Permission {
+    type Error = &'static str;
+
+    fn try_from(name: String) -> Result<Self, Self::Error> {
+        RepositoryRole::parse(&name)
+            .map(Self)
+            .ok_or("use pull, triage, push, maintain or admin")
     }
 }
 

@@ -1,15 +1,12 @@
 //! The members and repositories of a team.
 
-use std::slice::from_ref;
-
 use axum::extract::Path;
-use axum::response::Response;
 use domain::organizations::{InvitationFilter, Role, Team};
-use domain::permissions::{AccessLevel, Audience};
+use domain::permissions::Audience;
 use domain::repositories::Filter;
 use domain::tokens::TokenPermission;
-use domain::{Namespace, Page, Unit, User};
-use frontend_core::permission::{Members, Org, Owners};
+use domain::{Namespace, User};
+use frontend_core::permission::{Members, Org};
 use github_core::models::Repository;
 use github_core::{Body, Context, Error, Paging, Query, Result, Routes, no_content, ok};
 use http::{HeaderMap, header};
@@ -25,6 +22,10 @@ pub(crate) fn routes() -> Routes {
     let repository = "/orgs/{org}/teams/{team_slug}/repos/{owner}/{repo}";
     Routes::new()
         .get("/orgs/{org}/teams/{team_slug}/members", list_members)
+        .get(
+            "/orgs/{org}/teams/{team_slug}/members/{username}",
+            check_member,
+        )
         .get(membership, show_membership)
         .put(membership, add_member)
         .delete(membership, remove_member)
@@ -45,28 +46,69 @@ async fn list_members(
     let team = team.find(&cx, &org).await?;
     let organizations = &cx.state.forge.organizations;
     let page = match query.role.as_deref() {
-        None | Some("all" | "member") => {
+        None | Some("all") => {
             organizations
                 .team_tree_members(team.id, None, paging.slice())
                 .await?
         }
         // The organisation's owners manage all teams, so no team has maintainers.
-        Some("maintainer") => Page {
-            items: Vec::new(),
-            total: 0,
-        },
+        Some(role @ ("member" | "maintainer")) => {
+            organizations
+                .team_members_by_role(team.id, role == "maintainer", paging.slice())
+                .await?
+        }
         Some(_) => return Err(Error::unsupported("role")),
     };
     Ok(respond_with_users(&cx, &page, &paging))
 }
 
-fn membership(cx: &Context, org: &Namespace, team: &Team, user: &User, state: State) -> Response {
+async fn membership(
+    cx: &Context,
+    org: &Namespace,
+    team: &Team,
+    user: &User,
+    state: State,
+) -> Result {
+    let maintainers = cx
+        .state
+        .forge
+        .organizations
+        .maintainers_among(team.id, &[user.id])
+        .await?;
+    let role = if maintainers.is_empty() {
+        "member"
+    } else {
+        "maintainer"
+    };
     let slug = team.settings.name.to_ascii_lowercase();
     let path = format!(
         "/orgs/{}/teams/{slug}/memberships/{}",
         org.owner.name, user.name
     );
-    ok(&json!({ "url": cx.urls.api(path), "role": "member", "state": state }))
+    Ok(ok(
+        &json!({ "url": cx.urls.api(path), "role": role, "state": state }),
+    ))
+}
+
+async fn check_member(
+    cx: Context,
+    org: Org<Members>,
+    Path(team): Path<TeamPath>,
+    Path(path): Path<UserPath>,
+) -> Result {
+    let (team, user) = (
+        team.find(&cx, &org).await?,
+        caller(&cx).any_user(&path.username).await?,
+    );
+    let found = cx
+        .state
+        .forge
+        .organizations
+        .team_tree_members(team.id, Some(user.id), FIRST)
+        .await?;
+    (found.total > 0)
+        .then(no_content)
+        .ok_or_else(Error::not_found)
 }
 
 async fn show_membership(
@@ -84,7 +126,7 @@ async fn show_membership(
         .total
         > 0
     {
-        return Ok(membership(&cx, &org, &team, &user, State::Active));
+        return membership(&cx, &org, &team, &user, State::Active).await;
     }
     let invitation = organizations
         .invitation(InvitationFilter::between(org.owner.id, user.id))
@@ -94,30 +136,35 @@ async fn show_membership(
         false => it.teams.contains(&team.settings.name),
     });
     match is_invited && org.includes(&cx.viewer, Audience::Owners) {
-        true => Ok(membership(&cx, &org, &team, &user, State::Pending)),
+        true => membership(&cx, &org, &team, &user, State::Pending).await,
         false => Err(Error::not_found()),
     }
 }
 
 async fn add_member(
     cx: Context,
-    org: Org<Owners>,
+    org: Org<Members>,
     Path(team): Path<TeamPath>,
     Path(path): Path<UserPath>,
     Body(body): Body<RoleInput>,
 ) -> Result {
     let team = team.find(&cx, &org).await?;
-    require_value("role", body.role.as_deref(), "member")?;
+    let is_maintainer = body.role.as_deref().map(|it| it == "maintainer");
+    require_value(
+        "role",
+        body.role.as_deref().filter(|it| *it != "maintainer"),
+        "member",
+    )?;
     let (user, invitation) = caller(&cx)
-        .admit(&org, &path.username, None, from_ref(&team))
+        .add_team_member(&org, &team, &path.username, is_maintainer)
         .await?;
     let state = invitation.map_or(State::Active, |_| State::Pending);
-    Ok(membership(&cx, &org, &team, &user, state))
+    membership(&cx, &org, &team, &user, state).await
 }
 
 async fn remove_member(
     cx: Context,
-    org: Org<Owners>,
+    org: Org<Members>,
     Path(team): Path<TeamPath>,
     Path(path): Path<UserPath>,
 ) -> Result {
@@ -126,13 +173,6 @@ async fn remove_member(
         .remove_team_member(&org, &team, &path.username)
         .await?;
     Ok(no_content())
-}
-
-fn level_of(team: &Team) -> AccessLevel {
-    team.settings
-        .rights
-        .level_on(Unit::Code)
-        .min(AccessLevel::Admin)
 }
 
 async fn list_repositories(
@@ -152,7 +192,17 @@ async fn list_repositories(
         .list(caller(&cx).repository_reader(), &filter, paging.slice())
         .await?;
     let models = Repository::load_all(&cx, &page.items).await?.into_iter();
-    let models = models.map(|model| model.with_permissions(level_of(&team)));
+    let keys = Vec::from_iter(page.items.iter().map(|it| it.key));
+    let roles = cx
+        .state
+        .forge
+        .organizations
+        .team_roles(Some(team.id), &keys)
+        .await?;
+    let models = models.map(|model| {
+        let rights = roles.rights(&team, domain::RepositoryKey(model.id));
+        model.with_permissions(rights)
+    });
     Ok(paging.respond(&models.collect::<Vec<_>>(), page.total))
 }
 
@@ -193,7 +243,12 @@ async fn check_repository(
         return Ok(no_content());
     }
     let model = Repository::load(&cx, &repository).await?;
-    Ok(ok(&model.with_permissions(level_of(&team))))
+    let roles = organizations
+        .team_roles(Some(team.id), &[repository.key])
+        .await?;
+    Ok(ok(
+        &model.with_permissions(roles.rights(&team, repository.key))
+    ))
 }
 
 async fn add_repository(
@@ -204,17 +259,15 @@ async fn add_repository(
 ) -> Result {
     let (team, repository) = path.find(&cx, &org).await?;
     caller(&cx).require_team_changes(&repository).await?;
-    if body
+    // The team's own permission may differ between units, which naming it must not widen.
+    let role = body
         .permission
-        .is_some_and(|it| it.level() != level_of(&team))
-    {
-        let message = "a team has one permission on all its repositories: change that of the team";
-        return Err(Error::custom("Team", message));
-    }
+        .map(|it| it.0)
+        .filter(|it| Some(*it) != team.settings.rights.role());
     cx.state
         .forge
         .organizations
-        .add_team_repository(&team, &repository)
+        .set_team_role(&team, &repository, role)
         .await?;
     Ok(no_content())
 }

@@ -8,7 +8,7 @@ use domain::accounts::Owner;
 use domain::limits::TEAMS_PER_ORGANIZATION;
 use domain::organizations::{Team, TeamFilter, TeamSettings};
 use domain::permissions::{AccessLevel, Rights};
-use domain::{AccountId, Namespace, RepositoryKey, Slice, TeamId, Unit};
+use domain::{AccountId, Namespace, RepositoryKey, Slice, TeamId};
 use frontend_core::permission::{AnyUnit, Members, Org, Owners, Read, Repo};
 use github_core::{
     Body, Context, Error, Paging, Patch, Result, Routes, Time, Unsupported, created, models,
@@ -21,6 +21,7 @@ use crate::shared::{Permission, caller, require_value};
 
 /// The most repositories that a new team can be given at once.
 const MAX_INITIAL_REPOSITORIES: usize = 100;
+const MAX_INITIAL_MAINTAINERS: usize = 100;
 
 pub(crate) fn routes() -> Routes {
     Routes::new()
@@ -42,7 +43,7 @@ pub(crate) struct TeamPath {
 impl TeamPath {
     pub(crate) async fn find(&self, cx: &Context, org: &Namespace) -> Result<Team> {
         let organizations = &cx.state.forge.organizations;
-        let found = organizations.team_by_name(org.owner.id, &self.team_slug);
+        let found = organizations.team_by_name_as(&cx.viewer, org.owner.id, &self.team_slug);
         found.await?.ok_or_else(Error::not_found)
     }
 }
@@ -98,12 +99,19 @@ async fn respond_with_teams(
     paging: &Paging,
 ) -> Result {
     let filter = TeamFilter {
+        viewer: Some(&cx.viewer),
         organization: Some(owner.id),
         repository,
         ..TeamFilter::default()
     };
     let organizations = &cx.state.forge.organizations;
-    let page = organizations.teams(&filter, paging.slice()).await?;
+    let mut page = organizations.teams(&filter, paging.slice()).await?;
+    if let Some(key) = repository {
+        let roles = organizations.team_roles(None, &[key]).await?;
+        for team in &mut page.items {
+            team.settings.rights = roles.rights(team, key);
+        }
+    }
     let teams = models::Team::load_all(cx, owner, &page.items).await?;
     Ok(paging.respond(&teams, page.total))
 }
@@ -116,6 +124,7 @@ async fn list_children(
 ) -> Result {
     let parent = path.find(&cx, &org).await?;
     let filter = TeamFilter {
+        viewer: Some(&cx.viewer),
         organization: Some(org.owner.id),
         ..TeamFilter::default()
     };
@@ -168,8 +177,7 @@ struct TeamBody {
     parent_team_id: Option<i64>,
     parent_team_slug: Option<String>,
     repo_names: Vec<String>,
-    #[serde(rename = "maintainers")]
-    _maintainers: Unsupported,
+    maintainers: Vec<String>,
     #[serde(rename = "ldap_dn")]
     _ldap_dn: Unsupported,
 }
@@ -179,9 +187,16 @@ impl TeamBody {
         self,
         cx: &Context,
         org: &Namespace,
-        present: TeamSettings,
+        mut present: TeamSettings,
     ) -> Result<TeamSettings> {
-        require_value("privacy", self.privacy.as_deref(), "closed")?;
+        require_value(
+            "privacy",
+            self.privacy.as_deref().filter(|it| *it != "secret"),
+            "closed",
+        )?;
+        if let Some(name) = &self.name {
+            present.set_title(name);
+        }
         let notifications = self.notification_setting.as_deref();
         require_value(
             "notification_setting",
@@ -194,19 +209,46 @@ impl TeamBody {
             (None, None) => present.parent,
         };
         // Sending the reported permission back must not widen rights that differ between units.
-        let reported = present.rights.level_on(Unit::Code).min(AccessLevel::Admin);
-        let level = self
+        let role = self
             .permission
-            .map(Permission::level)
-            .filter(|level| *level != reported);
+            .map(|it| it.0)
+            .filter(|it| Some(*it) != present.rights.role());
         Ok(TeamSettings {
-            name: self.name.unwrap_or(present.name),
+            is_secret: self.privacy.map_or(present.is_secret, |it| it == "secret"),
             description: self.description.unwrap_or(present.description),
             parent,
-            rights: level.map_or(present.rights, Rights::of),
+            rights: role.map_or(present.rights, |it| it.rights()),
             ..present
         })
     }
+}
+
+async fn find_maintainers(
+    cx: &Context,
+    org: &Namespace,
+    names: &[String],
+) -> Result<Vec<domain::User>> {
+    let invalid = || {
+        Error::invalid(
+            "Team",
+            "maintainers",
+            format!("name up to {MAX_INITIAL_MAINTAINERS} members of the organisation"),
+        )
+    };
+    if names.len() > MAX_INITIAL_MAINTAINERS {
+        return Err(invalid());
+    }
+    let mut users = Vec::new();
+    for name in names {
+        match caller(cx).member(org, name).await {
+            Ok(member) if member.role != domain::organizations::Role::Billing => {
+                users.push(member.user)
+            }
+            Err(error) if error.status().is_server_error() => return Err(error.into()),
+            _ => return Err(invalid()),
+        }
+    }
+    Ok(users)
 }
 
 async fn create(cx: Context, org: Org<Owners>, Body(body): Body<TeamBody>) -> Result {
@@ -219,6 +261,7 @@ async fn create(cx: Context, org: Org<Owners>, Body(body): Body<TeamBody>) -> Re
         let (owner, name) = full_name.split_once('/').unwrap_or_default();
         repositories.push(caller(&cx).repository_of(&org, owner, name).await?);
     }
+    let maintainers = find_maintainers(&cx, &org, &body.maintainers).await?;
     let defaults = TeamSettings {
         rights: Rights::of(AccessLevel::Read),
         ..TeamSettings::default()
@@ -228,6 +271,14 @@ async fn create(cx: Context, org: Org<Owners>, Body(body): Body<TeamBody>) -> Re
     let team = organizations
         .create_team_with(&org.owner, settings, &repositories)
         .await?;
+    for user in &maintainers {
+        organizations
+            .add_team_member(&org.owner, &team, user)
+            .await?;
+        organizations
+            .set_maintainer(&org.owner, &team, user, true)
+            .await?;
+    }
     let team = organizations.team(team.id).await?.unwrap_or(team);
     Ok(created(&FullTeam::load(&cx, &team).await?))
 }

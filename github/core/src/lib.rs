@@ -4,6 +4,7 @@
 //! Each handler crate fills a [`Routes`] table, and [`GithubModule`] mounts them behind the
 //! authentication and admission control of `/api/v1`. This crate depends on no feature.
 
+mod apps;
 mod context;
 mod error;
 mod input;
@@ -17,10 +18,13 @@ mod repository_id;
 mod response;
 mod routes;
 pub mod search;
+mod team_address;
 mod template;
 mod time;
+mod unserved;
 mod urls;
 
+pub use apps::{AppOwner, OwnedApp, SignedApp};
 pub use context::Context;
 pub use error::{Error, Result};
 pub use frontend_core::api::Unsupported;
@@ -33,6 +37,7 @@ pub use paging::Paging;
 pub use response::{created, found, json, no_content, ok};
 pub use routes::Routes;
 pub use time::Time;
+pub use unserved::{Unserved, UnservedCall, unserved_calls};
 pub use urls::{Urls, encode_segment};
 
 /// The release of GitHub Enterprise Server whose API is served. Clients choose features by it.

@@ -142,6 +142,17 @@ async fn tag(response: Response, known_tags: Option<HeaderValue>) -> Response {
 pub(crate) async fn translate(request: Request, next: Next) -> Response {
     let route = request.extensions().get::<MatchedRoute>().cloned();
     let (method, uri) = (request.method().clone(), request.uri().clone());
+    // The path may have been rewritten to name a team that the caller does not see.
+    let shown = route
+        .as_ref()
+        .and_then(|it| it.0.to_str().ok())
+        .filter(|it| it.contains("{team_slug}"))
+        .unwrap_or(uri.path())
+        .to_owned();
+    let refusal = request
+        .extensions()
+        .get::<crate::Result<crate::SignedApp>>()
+        .and_then(|it| it.clone().err());
     let mut response = next.run(request).await;
     let status = response.status();
     let error = response.extensions_mut().remove::<ApiError>();
@@ -151,10 +162,14 @@ pub(crate) async fn translate(request: Request, next: Next) -> Response {
         StatusCode::BAD_REQUEST => error.as_ref().is_some_and(is_invalid_path),
         _ => false,
     };
-    if is_unserved {
+    if let Some(refusal) = refusal.filter(|_| status == StatusCode::UNAUTHORIZED) {
+        replace(&mut response, refusal.into_response());
+    } else if is_unserved {
+        response
+            .extensions_mut()
+            .insert(crate::Unserved::route(&method, uri.path()));
         let message = format!(
-            "Not Found: this server does not serve {method} {}; {REST_PREFIX}{ROUTE_LIST} lists its routes",
-            uri.path()
+            "Not Found: this server does not serve {method} {shown}; {REST_PREFIX}{ROUTE_LIST} lists its routes"
         );
         replace(
             &mut response,
@@ -173,6 +188,11 @@ pub(crate) async fn translate(request: Request, next: Next) -> Response {
         let body = json!({ "message": "Moved Permanently", "url": url });
         replace(&mut response, crate::json(status, &body));
     }
+    add_headers(&mut response, &uri, route);
+    response
+}
+
+fn add_headers(response: &mut Response, uri: &http::Uri, route: Option<MatchedRoute>) {
     let resource = match uri.path() {
         "/graphql" => "graphql",
         path if path.starts_with("/search/") => "search",
@@ -195,7 +215,6 @@ pub(crate) async fn translate(request: Request, next: Next) -> Response {
     if let Some(MatchedRoute(template)) = route {
         headers.insert("x-devflow-route", template);
     }
-    response
 }
 
 /// Replaces a response, but keeps the headers that other middleware has added.

@@ -1,19 +1,24 @@
 //! Mounts the route tables.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::Request;
 use axum::middleware::{from_fn, from_fn_with_state};
+use axum::response::{IntoResponse, Response};
 use frontend_core::api::with_middleware;
 use frontend_core::permission::redirect_former_name;
 use frontend_core::{AppState, Module};
+use http::header;
 use http::{HeaderValue, Method, Uri};
 use tower::util::MapRequest;
+use tower::{ServiceExt, service_fn};
 
 use crate::middleware::{annotate, translate};
 use crate::template::Template;
 use crate::{GRAPHQL_PATH, REST_PREFIX, Routes, ok, repository_id};
+use crate::{apps, team_address, unserved};
 
 /// The route that lists the others. GitHub has no such route.
 pub(crate) const ROUTE_LIST: &str = "/routes";
@@ -30,6 +35,7 @@ pub(crate) struct MatchedRoute(pub(crate) HeaderValue);
 pub struct GithubModule {
     state: Arc<AppState>,
     routes: Routes,
+    unserved: Arc<unserved::Counts>,
 }
 
 impl GithubModule {
@@ -39,12 +45,29 @@ impl GithubModule {
         let list: Arc<[String]> = routes.list().into();
         Self {
             state: Arc::clone(state),
+            unserved: Arc::default(),
             routes: routes.get(ROUTE_LIST, move || async move { ok(&*list) }),
         }
     }
 }
 
+#[async_trait::async_trait]
 impl Module for GithubModule {
+    fn schema(&self) -> Option<platform_db::Schema> {
+        Some(unserved::SCHEMA)
+    }
+
+    /// The rising ids exist for this API's clients.
+    async fn run_background(&self) {
+        if let Err(error) = self.state.forge.db.claim_process_number().await {
+            tracing::debug!(%error, "rising ids keep a random process number");
+        }
+    }
+
+    async fn flush(&self) {
+        self.unserved.flush(&self.state.forge.db).await;
+    }
+
     fn needs_tables(&self) -> bool {
         true
     }
@@ -58,8 +81,13 @@ impl Module for GithubModule {
         let router: Router = with_middleware(router, state)
             .layer(from_fn(translate))
             .with_state(Arc::clone(state));
-        let templates: Arc<[_]> = templates.into();
-        let service = MapRequest::new(router, move |request: Request| resolve(&templates, request));
+        let entry = Arc::new(Entry {
+            state: Arc::clone(state),
+            router,
+            templates,
+            unserved: Arc::clone(&self.unserved),
+        });
+        let service = service_fn(move |request| Box::pin(Arc::clone(&entry).respond(request)));
         Router::new()
             .route_service(GRAPHQL_PATH, service.clone())
             .nest_service(
@@ -67,6 +95,47 @@ impl Module for GithubModule {
                 MapRequest::new(service.clone(), only_uploads),
             )
             .nest_service(REST_PREFIX, service)
+    }
+}
+
+/// What happens to a request before it is routed.
+struct Entry {
+    state: Arc<AppState>,
+    router: Router,
+    templates: Vec<(Method, Template)>,
+    unserved: Arc<unserved::Counts>,
+}
+
+impl Entry {
+    async fn respond(self: Arc<Self>, mut request: Request) -> Result<Response, Infallible> {
+        let (given, agent) = (
+            request.uri().clone(),
+            request.headers().get(header::USER_AGENT).cloned(),
+        );
+        let has_credentials = request.headers().contains_key(header::AUTHORIZATION);
+        if has_credentials {
+            match team_address::by_slug(&self.state, &given).await {
+                Ok(uri) => *request.uri_mut() = uri.unwrap_or_else(|| given.clone()),
+                Err(error) => return Ok(error.into_response()),
+            }
+        }
+        request = resolve(&self.templates, request);
+        match request.extensions().get::<MatchedRoute>().is_some() {
+            true => apps::authenticate(&self.state, &mut request).await,
+            // The error repeats the path, which must not name a team.
+            false => *request.uri_mut() = given,
+        }
+        let response = self.router.clone().oneshot(request).await?;
+        if let Some(calls) = response.extensions().get().filter(|_| has_credentials) {
+            self.unserved.add(
+                calls,
+                agent
+                    .as_ref()
+                    .and_then(|it| it.to_str().ok())
+                    .unwrap_or_default(),
+            );
+        }
+        Ok(response)
     }
 }
 

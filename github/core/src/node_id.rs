@@ -87,6 +87,8 @@ node_ids! {
     "BOT" Bot(id: AccountId);
     "O" Organization(id: AccountId);
     "T" Team(organization: AccountId, id: TeamId);
+    "A" App(id: i64);
+    "IN" Installation(id: AccountId);
     "L" License(spdx_id: String);
     "R" Repository(repository: RepositoryKey);
     "I" Issue(repository: RepositoryKey, number: u64);
@@ -119,6 +121,7 @@ node_ids! {
     "B" Blob(repository: RepositoryKey, oid: String);
     "TA" Tag(repository: RepositoryKey, oid: String);
     "SCR" StatusCheckRollup(repository: RepositoryKey, oid: String);
+    "MQ" MergeQueue(repository: RepositoryKey, branch: String);
     "REF" Ref(repository: RepositoryKey, name: String);
 }
 

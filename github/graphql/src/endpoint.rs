@@ -50,7 +50,17 @@ async fn respond(
         checks,
         committer,
     };
-    let json = match Plan::new(request) {
+    let plan = Plan::new(request);
+    let errors = plan
+        .as_ref()
+        .map_or_else(std::slice::from_ref, |it| &it.undefined);
+    let unserved = github_core::Unserved(
+        errors
+            .iter()
+            .filter_map(|it| it.undefined_field())
+            .collect(),
+    );
+    let json = match plan {
         Ok(plan) if plan.is_mutation => {
             scope::require_unscoped().await;
             cx.github.state.space.check()?;
@@ -72,6 +82,7 @@ async fn respond(
     };
     Ok((
         [(header::CONTENT_TYPE, "application/json; charset=utf-8")],
+        Extension(unserved),
         json,
     )
         .into_response())

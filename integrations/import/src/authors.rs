@@ -85,7 +85,9 @@ impl Authors {
             .filter(|it| !self.known.contains_key(&it.0))
             .collect();
         for people in Vec::from_iter(new).chunks(ROWS_PER_STATEMENT) {
-            let ids = Vec::from_iter(people.iter().map(|_| db.new_id()));
+            let ids = db
+                .new_short_ids(platform_db::ShortId::Placeholder, "users", people.len())
+                .await?;
             let rows = people.iter().zip(&ids).map(|((external_id, login), id)| {
                 let name = format!("{}@{}", line(login, 100), self.host);
                 let row: [&dyn ToValue; 5] = [id, &self.owner, &self.origin, external_id, &name];

@@ -11,6 +11,7 @@ use frontend_core::request::BaseUrl;
 use frontend_core::setup::{RepositorySetup, SettingsKind};
 use http::HeaderValue;
 use percent_encoding::percent_decode_str;
+use platform_db::ShortId;
 use platform_db::{Batch, Guard, Statement, sql};
 use platform_jobs::Job;
 use platform_outbound::Url;
@@ -171,7 +172,7 @@ impl WebhooksModule {
         let earlier_site = sql!("SELECT id FROM webhook_earlier_site");
         let is_new_site = self.db.fetch_optional::<i64>(earlier_site).await?.is_none();
         let mut hook = Hook {
-            id: HookId(self.db.new_id()),
+            id: HookId(self.db.new_short_id(ShortId::Hook, "webhooks").await?),
             scope: kind,
             holder_id,
             format: found.ok_or_else(|| HookError::invalid("type", problem))?,
@@ -188,6 +189,9 @@ impl WebhooksModule {
             has_push_quota: is_new_site,
             is_active: false,
             pause: None,
+            installation_id: None,
+            accepted: Default::default(),
+            requested: Default::default(),
             has_secret: false,
             has_authorization: false,
             base_url: base.as_str().to_owned(),
@@ -221,6 +225,9 @@ impl WebhooksModule {
         mut edit: HookEdit,
         is_new: bool,
     ) -> Result<(), HookError> {
+        if hook.scope == crate::hook::ScopeKind::App && hook.format != Format::Github {
+            return Err(HookError::invalid("type", "must be GitHub for an app"));
+        }
         let previous_url = hook.url.clone();
         edit.apply_url(hook)?;
         edit.apply(hook)?;
@@ -320,7 +327,7 @@ impl WebhooksModule {
                 secrets => secrets.ok(),
             };
             let mut copy = Hook {
-                id: HookId(self.db.new_id()),
+                id: HookId(self.db.new_short_id(ShortId::Hook, "webhooks").await?),
                 holder_id: repository.key.0,
                 is_active: original.is_active && secrets.is_some() && original.pause.is_none(),
                 has_secret: false,

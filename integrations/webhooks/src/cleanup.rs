@@ -59,6 +59,11 @@ impl Job for Sweep {
 }
 
 pub(crate) async fn sweep(db: Db, _: Sweep) -> Result<Progress, JobError> {
+    let of_deleted_apps = "SELECT id FROM webhooks h WHERE scope = 'app' \
+         AND NOT EXISTS (SELECT 1 FROM apps p WHERE p.id = h.holder_id) LIMIT 100";
+    for hook in db.fetch_all(sql!(of_deleted_apps)).await? {
+        db.execute(delete_hook(hook)).await?;
+    }
     let cutoff = db.now().millis().saturating_sub(RETENTION.as_secs() * 1000);
     Ok(delete_deliveries(&db, sql!("created < $1", cutoff)).await?)
 }

@@ -11,6 +11,7 @@ use frontend_core::api::lookup::{permitted, signed_in};
 use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::permission::{Administer, Org, Owners, Repo, Webhooks, path_parameters};
 use frontend_core::request::BaseUrl;
+use github_core::{AppOwner, OwnedApp};
 use http::Method;
 use http::request::Parts;
 use serde::Deserialize;
@@ -70,6 +71,9 @@ impl FromRequestParts<Arc<AppState>> for Context {
                 };
                 Scope::User(Box::new(signed_in(&viewer, level, Category::User)?.clone()))
             }
+            ScopeKind::App => {
+                Scope::App(Box::new(OwnedApp::from_request_parts(parts, state).await?))
+            }
             ScopeKind::Instance => {
                 SiteAdmin::from_request_parts(parts, state).await?;
                 Scope::Instance
@@ -105,6 +109,42 @@ fn parse_id(text: Option<&str>) -> Result<i64, HookError> {
 }
 
 impl Context {
+    /// Returns the context of an app that has signed the request. Its hook is the app's first.
+    pub(crate) async fn of_app(
+        parts: &mut Parts,
+        app: domain::apps::App,
+    ) -> Result<Self, ApiError> {
+        let webhooks = parts
+            .extensions
+            .get::<WebhooksModule>()
+            .cloned()
+            .ok_or_else(ApiError::not_found)?;
+        let owner = webhooks
+            .state
+            .forge
+            .apps()
+            .owners(&[app.owner_id])
+            .await?
+            .pop()
+            .ok_or_else(ApiError::not_found)?;
+        let id = webhooks
+            .app_hooks(app.id)
+            .await?
+            .first()
+            .map(ToString::to_string);
+        let ids = Ids {
+            id,
+            ..path_parameters(parts).await?
+        };
+        Ok(Self {
+            webhooks,
+            scope: Scope::App(Box::new(OwnedApp(AppOwner(owner.into()), app))),
+            base: BaseUrl::from_parts(parts),
+            actor: None,
+            ids,
+        })
+    }
+
     /// Creates a hook. As on GitHub, an active one in its format gets a `ping`.
     pub(crate) async fn create(&self, format: &str, edit: HookEdit) -> Result<Hook, HookError> {
         let hook = self
@@ -137,7 +177,7 @@ impl Context {
         let (repository, owner) = match &self.scope {
             Scope::Repository(repository) => (Some(&**repository), Some(&repository.owner)),
             Scope::Organization(namespace) => (None, Some(&namespace.owner)),
-            Scope::User(_) | Scope::Instance => (None, None),
+            Scope::User(_) | Scope::App(_) | Scope::Instance => (None, None),
         };
         let envelope = match repository {
             Some(it) => {

@@ -174,7 +174,8 @@ impl Hook {
     pub(crate) fn wants(&self, event: EventType) -> bool {
         let mut names = self.choices().map(|it| it.trim_end_matches("_only"));
         let is_opt_in = opt_in_choices(self.dialect()).contains(&event.as_str());
-        names.any(|name| name == EVERYTHING && !is_opt_in || name == event.as_str())
+        self.may_receive(event)
+            && names.any(|name| name == EVERYTHING && !is_opt_in || name == event.as_str())
     }
 
     /// Returns whether the branch filter matches a ref's full name, or a branch's short one.

@@ -28,7 +28,8 @@ const COLUMNS: &str = "h.id, h.scope, h.holder_id, coalesce(h.service, h.format)
 pub(crate) const AUTOMATION: Source = Source {
     kind: Kind::Webhook,
     rows: "SELECT id, CASE scope WHEN 'repository' THEN holder_id ELSE 0 END AS repository_id, \
-           holder_id AS owner_id, created, url AS name, '' AS detail FROM webhooks",
+           coalesce((SELECT p.owner_id FROM apps p WHERE p.id = holder_id), holder_id) AS owner_id, \
+           created, url AS name, '' AS detail FROM webhooks",
     exists: "SELECT 1 FROM webhooks h WHERE h.id = au.id",
     describe: |row| {
         let host = origin(&row.name).to_owned();
@@ -50,6 +51,7 @@ text_enum! {
         Organization = "organization",
         User = "user",
         Instance = "system",
+        App = "app",
     }
 }
 
@@ -118,6 +120,7 @@ pub(crate) enum Scope {
     Organization(Box<Namespace>),
     User(Box<User>),
     Instance,
+    App(Box<github_core::OwnedApp>),
 }
 
 impl Scope {
@@ -126,6 +129,7 @@ impl Scope {
             Self::Repository(repository) => (ScopeKind::Repository, repository.key.0),
             Self::Organization(namespace) => (ScopeKind::Organization, namespace.owner.id.0),
             Self::User(user) => (ScopeKind::User, user.id.0),
+            Self::App(it) => (ScopeKind::App, it.1.id),
             Self::Instance => (ScopeKind::Instance, 0),
         }
     }
@@ -135,6 +139,7 @@ impl Scope {
             Self::Repository(repository) => Place::Repository(repository.key),
             Self::Organization(namespace) => Place::Owner(namespace.owner.id),
             Self::User(user) => Place::Owner(user.id),
+            Self::App(it) => Place::Owner(it.1.owner_id),
             Self::Instance => Place::Site,
         }
     }
@@ -145,6 +150,7 @@ impl Scope {
             Self::Repository(repository) => Event::for_repository(action, repository),
             Self::Organization(it) => Event::new(action, &it.owner.name).owner(it.owner.id),
             Self::User(user) => Event::new(action, &user.name).owner(user.id),
+            Self::App(it) => it.1.event(action),
             Self::Instance => Event::new(action, "instance"),
         };
         event.detail("id", hook.id).detail("host", hook.origin())
@@ -185,6 +191,13 @@ pub(crate) struct Hook {
     pub(crate) busy_until: Timestamp,
     pub(crate) created: Timestamp,
     pub(crate) updated: Timestamp,
+    /// For an app's hook, the installation through which it gets an event, with its permissions.
+    #[serde(default)]
+    pub(crate) installation_id: Option<domain::AccountId>,
+    #[serde(default)]
+    pub(crate) accepted: domain::apps::AppPermissions,
+    #[serde(default)]
+    pub(crate) requested: domain::apps::AppPermissions,
 }
 
 impl Hook {
@@ -252,13 +265,26 @@ impl WebhooksModule {
     /// Returns the active hooks that concern a repository, in one query. `repository` selects its
     /// `id` and `owner_id`.
     pub(crate) async fn active_hooks(&self, repository: Statement) -> Result<Vec<Hook>, DbError> {
-        let mut rest = SqlBuilder::new(sql!("("));
-        rest.push(repository).push(sql!(
+        let start = |installation| {
+            sql!(format!(
+                "SELECT {COLUMNS}, {} AS pause, {installation} FROM (",
+                pause_of("h.id")
+            ))
+        };
+        let mut query = SqlBuilder::new(start(
+            "CAST(NULL AS BIGINT) AS installation_id, '' AS accepted, '' AS requested",
+        ));
+        query.push(repository.clone()).push(sql!(
             ") AS r CROSS JOIN webhooks h WHERE h.holder_id IN (r.id, r.owner_id, 0) \
              AND h.is_active = 1 AND (h.scope = 'system' \
              OR (h.scope = 'repository' AND h.holder_id = r.id) \
              OR (h.scope <> 'repository' AND h.holder_id = r.owner_id))"
         ));
-        self.db.fetch_all(select(rest.build())).await
+        query.push(sql!("UNION ALL")).push(start("i.id, i.permissions, p.permissions")).push(repository).push(sql!(
+                ") AS r CROSS JOIN app_installations i CROSS JOIN apps p CROSS JOIN webhooks h \
+                 WHERE i.owner_id = r.owner_id AND i.is_removed = 0 AND i.suspended IS NULL AND p.id = i.app_id \
+                 AND h.holder_id = p.id AND h.scope = 'app' AND h.is_active = 1 AND (i.all_repositories = 1 OR r.id <> 0 \
+                 AND EXISTS (SELECT 1 FROM access a WHERE a.account_id = i.id AND a.owner_id = r.owner_id AND a.repository_id = r.id))"));
+        self.db.fetch_all(query.build()).await
     }
 }

@@ -5,6 +5,7 @@
 //! the results, so that no worker waits for a target.
 
 mod api;
+mod apps;
 mod change;
 mod cleanup;
 mod context;

@@ -10,6 +10,10 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("chat services and the order of forks", CHAT_SERVICES),
         ("quotas only for new hooks", PUSH_QUOTA),
         ("default quotas only on new sites", EARLIER_SITE),
+        (
+            "hooks by scope",
+            "CREATE INDEX webhooks_scope ON webhooks (scope, holder_id)",
+        ),
     ],
 };
 

@@ -44,6 +44,7 @@ pub(crate) fn register(webhooks: &WebhooksModule, registry: &mut Registry) {
     registry.subscribe(NAME, webhooks.clone(), on_run);
     registry.subscribe(NAME, webhooks.clone(), on_jobs);
     registry.subscribe(NAME, webhooks.clone(), on_findings);
+    registry.subscribe(NAME, webhooks.clone(), crate::apps::on_installation);
 }
 
 /// Hooks that get the same payloads, because they have one dialect and know the server by the same URL.
@@ -280,9 +281,9 @@ async fn on_issue(webhooks: WebhooksModule, event: IssueChanged) -> JobResult {
     }
     let hooks = webhooks.active_hooks(by_key(event.repository)).await?;
     let audiences = |dialect, kind| {
-        let hooks = hooks
-            .iter()
-            .filter(|it| it.dialect() == dialect && it.wants(kind));
+        let hooks = hooks.iter().filter(|it| {
+            it.dialect() == dialect && it.wants(kind) && it.may_read_issue(event.is_pull)
+        });
         webhooks.group(
             hooks.cloned().collect(),
             event.repository,

@@ -17,6 +17,7 @@ pub struct Db {
     storage: Arc<dyn Storage>,
     runtime: Runtime,
     point: ReadPoint,
+    pub(crate) sequence: Arc<crate::ids::Sequence>,
 }
 
 impl Db {
@@ -25,6 +26,7 @@ impl Db {
         Self {
             storage,
             runtime,
+            sequence: Arc::default(),
             point: ReadPoint::Linearizable,
         }
     }

@@ -111,8 +111,8 @@ fn decide(viewer: &Viewer, action: Action, package: &Protection) -> Access {
     };
     let needed = match action {
         Action::Read => AccessLevel::None,
-        Action::Write => AccessLevel::Write,
-        Action::Administer | Action::Own => AccessLevel::Admin,
+        Action::Triage | Action::Write => AccessLevel::Write,
+        Action::Maintain | Action::Administer | Action::Own => AccessLevel::Admin,
     };
     if package.level_of(&account.user) < needed || action != Action::Read && !is_in_scope {
         let is_own = account.user.job.is_some_and(|job| package.is_of_job(&job));

@@ -89,12 +89,37 @@ impl Read {
         }
     }
 
+    /// Remembers the address of a cached entry if no other is known. Release 1.0 stored none.
+    pub(crate) fn note_cached(&self, entry: &crate::Cached) {
+        if entry.removed.is_none()
+            && self
+                .upstreams
+                .last_served
+                .get(&(self.remote.id, self.remote.updated))
+                .is_none()
+        {
+            self.note_served();
+        }
+    }
+
+    async fn has_entries_without_address(&self) -> Result<bool, UpstreamError> {
+        let select =
+            "SELECT scope FROM registry_cache WHERE scope = $1 AND source_url IS NULL LIMIT 1";
+        Ok(self
+            .upstreams
+            .registry
+            .db
+            .fetch_optional::<i64>(sql!(select, self.remote.scope.id))
+            .await?
+            .is_some())
+    }
+
     /// Returns some addresses that the upstream's own host has served.
     async fn served_urls(&self) -> Result<Vec<String>, UpstreamError> {
         let (remote, upstreams) = (&self.remote, &self.upstreams);
         let root = format!("{}/", remote.url("")?.origin().ascii_serialization());
-        let select = "SELECT source_url FROM registry_cache WHERE scope = $1 AND removed IS NULL \
-             AND substr(source_url, 1, length($2)) = $2 ORDER BY id LIMIT $3";
+        let select = "SELECT source_url FROM (SELECT source_url, checked FROM registry_cache WHERE scope = $1 AND removed IS NULL \
+             AND substr(source_url, 1, length($2)) = $2 ORDER BY id LIMIT 200) AS known ORDER BY checked DESC LIMIT $3";
         let mut stored: Vec<String> = upstreams
             .registry
             .db
@@ -114,7 +139,10 @@ impl Read {
             return Ok(false);
         }
         let urls = self.served_urls().await?;
-        if urls.is_empty() && !remote.has_private_address() {
+        if urls.is_empty()
+            && !remote.has_private_address()
+            && !self.has_entries_without_address().await?
+        {
             return Ok(false);
         }
         let mut error = remote.failed("it denies access and serves no known content; restore the access, or set the remote's access_check_path");

@@ -123,6 +123,7 @@ impl Read {
     async fn refresh(&self, stored: &mut Found, waiters: &Waiters) -> Labelled {
         let (upstreams, remote, mut patience) = (&self.upstreams, &self.remote, None);
         if let Some(entry) = &stored.entry {
+            self.note_cached(entry);
             self.note_source(entry, waiters.mode).await;
             if self.is_fresh(entry, waiters.mode) {
                 return Ok((stored.entry.take(), "hit"));
@@ -297,9 +298,16 @@ impl Read {
     ) -> Labelled {
         let (id, mut entry) = (self.remote.scope.entry_id(&self.key), entry.clone());
         (entry.checked, entry.removed) = (self.now(), removed);
-        let confirm =
-            "UPDATE registry_cache SET checked = $1, removed = $2 WHERE id = $3 AND sha256 = $4";
-        let confirm = sql!(confirm, entry.checked, removed, id, entry.checksums.sha256);
+        let confirm = "UPDATE registry_cache SET checked = $1, removed = $2, source_url = coalesce(source_url, $5) \
+             WHERE id = $3 AND sha256 = $4";
+        let confirm = sql!(
+            confirm,
+            entry.checked,
+            removed,
+            id,
+            entry.checksums.sha256,
+            self.url.as_str()
+        );
         let _pending = self.respond_early(&entry, waiters);
         self.upstreams.registry.db.execute(confirm).await?;
         Ok((Some(entry), removed.map_or("revalidated", |_| "missing")))

@@ -61,13 +61,13 @@ impl Read {
     /// Gives such content an entry at this address, so that it stays when the other is purged.
     pub(crate) async fn share(&self, entry: &Cached) {
         let (upstreams, registry) = (&self.upstreams, &self.upstreams.registry);
-        let source_url = (entry.blob.size >= EVICTED_BYTES).then(|| self.url.as_str());
+        let is_evictable = entry.blob.size >= EVICTED_BYTES;
         let mut batch: Batch = upstreams.entry_batch(
             &self.remote.scope,
             &self.key,
             entry,
-            source_url,
-            source_url.is_some(),
+            Some(self.url.as_str()),
+            is_evictable,
         );
         batch.extend(self.record_statement());
         batch.extend(

@@ -33,7 +33,7 @@ impl JobRights {
         })
     }
 
-    fn viewer(self, repository: &Repository) -> Viewer {
+    pub(crate) fn viewer(self, repository: &Repository) -> Viewer {
         let mut permissions = vec![(JobPermission::Contents, Level::Write)];
         permissions.extend(self.issues.then_some((JobPermission::Issues, Level::Write)));
         permissions.extend(

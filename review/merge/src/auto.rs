@@ -130,9 +130,29 @@ impl Merger {
     /// Acts as the user who requested a pending merge, who must still have write access.
     pub(crate) async fn act_for(&self, row: &Pending) -> Result<(domain::Viewer, Repository)> {
         let (viewer, repository) = self.act_as(row.actor_id, row.repository_id).await?;
-        match crate::merge::authorize(&viewer, &repository) {
-            Ok(_) => Ok((viewer, repository)),
-            Err(_) => Err(MergeError::cancelled(
+        let viewer = row
+            .job_rights()?
+            .map_or(viewer, |it| it.viewer(&repository));
+        let mut may_merge = crate::merge::authorize(&viewer, &repository).is_ok();
+        if viewer
+            .user()
+            .is_some_and(|it| it.is_bot() && it.service_of.is_some())
+        {
+            let filter = domain::apps::InstallationFilter {
+                id: Some(row.actor_id),
+                ..Default::default()
+            };
+            may_merge &= self
+                .state()
+                .forge
+                .apps()
+                .installation(filter)
+                .await?
+                .is_some_and(|it| it.may_push());
+        }
+        match may_merge {
+            true => Ok((viewer, repository)),
+            false => Err(MergeError::cancelled(
                 "the user who asked for it may no longer merge",
             )),
         }

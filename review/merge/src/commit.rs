@@ -58,17 +58,6 @@ impl MergeOptions {
     }
 }
 
-fn default_title(pull: &Pull, method: MergeMethod) -> String {
-    match method {
-        MergeMethod::Squash => format!("{} (#{})", pull.issue.title, pull.number()),
-        _ => format!(
-            "Merge pull request #{} from {}",
-            pull.number(),
-            pull.head_branch
-        ),
-    }
-}
-
 impl Merger {
     /// Returns the message that a merge has unless the user writes one. The caller must have loaded
     /// the pull request for a viewer.
@@ -79,15 +68,20 @@ impl Merger {
         pull: &Pull,
         method: MergeMethod,
     ) -> Result<CommitMessage> {
-        let title = default_title(pull, method);
-        if method != MergeMethod::Squash {
-            let body = pull.issue.title.clone();
-            return Ok(CommitMessage { title, body });
-        }
-        let view = self.view(repository).await?;
-        let squash = self.squash(&view, pull, pull.analysis.base).await?;
-        let body = squash.body(&title, None);
-        Ok(CommitMessage { title, body })
+        let squash = match method {
+            MergeMethod::Squash => Some(
+                self.squash(&self.view(repository).await?, pull, pull.analysis.base)
+                    .await?,
+            ),
+            _ => None,
+        };
+        self.message(
+            repository.merge_settings,
+            pull,
+            squash.as_ref(),
+            &MergeOptions::default(),
+        )
+        .await
     }
 
     /// Decides the message, the author and the signatures of a merge into `base` by the viewer, `user`.
@@ -98,22 +92,15 @@ impl Merger {
         candidate: &Candidate,
         base: ObjectId,
         method: MergeMethod,
-        options: &MergeOptions,
+        (options, settings): (&MergeOptions, domain::repositories::MergeSettings),
     ) -> Result<Recipe> {
         let Candidate { pull, view, .. } = candidate;
-        let given = |text: &Option<String>, keeps_blank: bool| {
-            let text = text.as_deref().map(str::trim);
-            let text = text.filter(|text| keeps_blank || !text.is_empty());
-            text.map(|text| text.replace("\r\n", "\n"))
-        };
-        let title = given(&options.title, false).unwrap_or_else(|| default_title(pull, method));
-        let (mut body, mut author) = (given(&options.message, options.keeps_blank_message), None);
+        let (mut squashed, mut author) = (None, None);
         let signing = match method {
             MergeMethod::FastForward => Signing::Off,
             MergeMethod::Merge => Signing::Own,
             MergeMethod::Squash => {
-                let squash = self.squash(view, pull, base).await?;
-                body = Some(squash.body(&title, body.as_deref()));
+                let squash = squashed.insert(self.squash(view, pull, base).await?);
                 author = squash
                     .author()
                     .map(|it| [it.name.clone(), it.email.clone()]);
@@ -127,13 +114,16 @@ impl Merger {
                 self.signing(viewer, candidate, base, kept.await?).await?
             }
         };
+        let CommitMessage { title, body } = self
+            .message(settings, pull, squashed.as_ref(), options)
+            .await?;
         let Signature {
             name, email, time, ..
         } = signature(user, now(self.state()));
         Ok(Recipe {
             method,
             title,
-            body: body.or_else(|| Some(pull.issue.title.clone())),
+            body: Some(body),
             author,
             committer: String::from_utf8_lossy(&name).into_owned(),
             email: String::from_utf8_lossy(&email).into_owned(),

@@ -6,7 +6,6 @@ use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
 use tracker_core::TrackerError;
 
-use crate::MergeError;
 use crate::error::Result;
 use crate::merge::Candidate;
 use crate::pending::Pending;
@@ -18,14 +17,26 @@ pub(crate) fn is_confined(user: &User, source: Option<&Pending>) -> Result<bool,
 
 /// Fails unless the viewer's credentials may leave a merge for later, when its account carries it out.
 pub(crate) async fn require_deferrable(viewer: &Viewer, candidate: &Candidate) -> Result<()> {
-    if viewer.user().is_some_and(|user| user.job.is_some()) {
-        let message =
-            "a CI job's token ends with its job, so it cannot use auto-merge or the merge queue";
-        return Err(MergeError::invalid("do", message));
+    if let Some(job) = viewer.user().and_then(|it| it.job) {
+        let (permission, level) = (TokenPermission::PullRequests, Level::Write);
+        if !job.has(permission, level) {
+            return Err(
+                TrackerError::Forbidden(domain::permissions::Reason::JobPermission {
+                    permission,
+                    level,
+                })
+                .into(),
+            );
+        }
     }
     let scopes = viewer.signed_in().map(|it| &it.scopes);
-    let Some(reason) = scopes.and_then(|it| it.lack(Level::Write, TokenPermission::Workflows))
-    else {
+    let (permission, level) = (TokenPermission::Workflows, Level::Write);
+    // A job's scopes include workflows, but the push check, which a queue's commit skips, refuses them.
+    let of_job = viewer
+        .user()
+        .and_then(|it| it.job)
+        .map(|_| domain::permissions::Reason::Permission { permission, level });
+    let Some(reason) = scopes.and_then(|it| it.lack(level, permission)).or(of_job) else {
         return Ok(());
     };
     let (start, head) = (candidate.pull.analysis.merge_base, candidate.pull.head());

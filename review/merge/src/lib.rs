@@ -22,6 +22,7 @@ mod intent;
 pub mod limits;
 mod manual;
 mod merge;
+mod message;
 mod model;
 mod overrides;
 mod overview;
@@ -115,6 +116,15 @@ impl Merger {
     /// Loads a repository for a job, unless it was deleted.
     async fn repository(&self, key: RepositoryKey) -> Result<Option<Repository>> {
         Ok(self.state().forge.repositories.by_key(key).await?)
+    }
+
+    /// Returns whether a repository is scanned for security findings.
+    #[boxed::future]
+    pub async fn is_scanned(&self, repository: &Repository) -> Result<bool> {
+        match &self.findings {
+            Some(findings) => Ok(findings.policy(repository).await?.scanning),
+            None => Ok(false),
+        }
     }
 
     /// Returns an account as a viewer with its present rights, and the repository as it sees it. A

@@ -77,6 +77,17 @@ impl MergeOptions {
 }
 
 impl Requirements {
+    /// Refuses to wait for unmet requirements if the repository has turned that off.
+    fn require_auto_merge(&self, repository: &Repository) -> Result<()> {
+        match self.is_ready() || repository.merge_settings.has(MergeOption::AutoMerge) {
+            true => Ok(()),
+            false => Err(MergeError::invalid(
+                "do",
+                "auto-merge is turned off in this repository's settings",
+            )),
+        }
+    }
+
     pub(crate) fn refusal(&self) -> MergeError {
         MergeError::Unmet(self.unmet().cloned().collect())
     }
@@ -245,13 +256,14 @@ impl Merger {
         }
         let method = found.method(repository, request, is_forced)?;
         let (options, is_confined) = (&request.options, is_confined(user, source)?);
-        let later = || Pending::new(self.db(), pull, user.id, method, options, is_confined);
+        let later = || Pending::new(self.db(), pull, user, method, options, is_confined);
         let is_deferred = if found.is_ready() {
             found.uses_queue()
         } else {
             request.when_ready
         };
         if is_deferred {
+            found.require_auto_merge(repository)?;
             Box::pin(require_deferrable(viewer, candidate)).await?;
         }
         if !found.is_ready() && !is_forced {
@@ -297,7 +309,15 @@ impl Merger {
         let base = tip(view, &pull.base_branch);
         let base = base.filter(|base| rules.is_empty() || *base == pull.analysis.base);
         let base = base.ok_or(MergeError::Busy)?;
-        let recipe = Box::pin(self.recipe(viewer, user, candidate, base, method, options)).await?;
+        let recipe = Box::pin(self.recipe(
+            viewer,
+            user,
+            candidate,
+            base,
+            method,
+            (options, repository.merge_settings),
+        ))
+        .await?;
         let (commit, pack) = recipe
             .build(&self.state().forge, view, base, pull.head())
             .await?;

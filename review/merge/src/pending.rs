@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tracker_core::{Change, IssueId};
 
+use crate::after::JobRights;
 use crate::auto::ResumeMerge;
 use crate::error::Result;
 use crate::intent::{busy_if_guarded, still_open};
@@ -51,6 +52,8 @@ struct StoredOptions {
     /// Whether a token for chosen repositories asked for the merge.
     #[serde(default)]
     is_confined: bool,
+    /// The rights of the CI job that asked for the merge.
+    job_rights: Option<JobRights>,
 }
 
 const SELECT: &str = "SELECT repository_id, number, id, actor_id, branch, head, method, options, \
@@ -70,7 +73,7 @@ impl Pending {
     pub(crate) fn new(
         db: &Db,
         pull: &Pull,
-        actor_id: AccountId,
+        actor: &domain::User,
         method: MergeMethod,
         options: &MergeOptions,
         is_confined: bool,
@@ -83,12 +86,13 @@ impl Pending {
             repository_id: pull.issue.repository_id,
             number: pull.number(),
             id: db.new_id(),
-            actor_id,
+            actor_id: actor.id,
             branch: pull.base_branch.clone(),
             head: pull.head().to_string(),
             method,
             options: to_json(&StoredOptions {
                 options,
+                job_rights: JobRights::of(actor),
                 is_confined,
             })?,
             contexts: "[]".to_owned(),
@@ -106,6 +110,10 @@ impl Pending {
 
     pub(crate) fn options(&self) -> Result<MergeOptions, DbError> {
         from_json(&self.options)
+    }
+
+    pub(crate) fn job_rights(&self) -> Result<Option<JobRights>, DbError> {
+        Ok(from_json::<StoredOptions>(&self.options)?.job_rights)
     }
 
     pub(crate) fn is_confined(&self) -> Result<bool, DbError> {

@@ -136,8 +136,15 @@ impl Merger {
         let (viewer, repository) = self.act_for(row).await?;
         let user = authorize(&viewer, &repository)?;
         let options = row.options()?;
-        let recipe =
-            Box::pin(self.recipe(&viewer, user, candidate, parent, row.method, &options)).await?;
+        let recipe = Box::pin(self.recipe(
+            &viewer,
+            user,
+            candidate,
+            parent,
+            row.method,
+            (&options, repository.merge_settings),
+        ))
+        .await?;
         let (commit, pack) = recipe
             .build(
                 &self.state().forge,
@@ -235,6 +242,7 @@ impl Merger {
         let intent = Intent {
             delete_branch: row.options()?.deletes_branch(&repository),
             is_confined: row.is_confined()?,
+            job_rights: row.job_rights()?,
             ..Intent::new(self.db().new_id(), &candidate.pull, row.actor_id, commits)
         };
         let pack = intent

@@ -25,6 +25,13 @@ pub(crate) struct Purpose {
 }
 
 impl RequirementKind {
+    fn is_overridden(self, rule: &BranchRule, person: &Person) -> bool {
+        match self {
+            Self::Statuses | Self::UpToDate => rule.may_skip_checks(person),
+            _ => rule.may_override(person),
+        }
+    }
+
     /// Returns a requirement that is unmet if there is a problem, and otherwise has the message `met`.
     pub(crate) fn item(self, problem: Option<String>, met: &str) -> Requirement {
         Requirement {
@@ -141,7 +148,7 @@ impl Merger {
                 .unmet_rules
                 .extend(items.iter().any(|item| !item.is_met).then(|| rule.label()));
             for mut item in items {
-                overrides_all &= item.is_met || rule.may_override(&person);
+                overrides_all &= item.is_met || item.kind.is_overridden(rule, &person);
                 if !item.is_met && rule.is_of_organization() && item.kind != RequirementKind::Queue
                 {
                     item.message = format!("{} The {} requires this.", item.message, rule.label());

@@ -73,6 +73,14 @@ impl Squash {
         self.commits.iter().find(is_own).or(self.commits.first())
     }
 
+    /// Returns the subject of the commit, if there is only one.
+    pub(crate) fn only_subject(&self) -> Option<&str> {
+        match self.commits.as_slice() {
+            [only] => only.message.lines().next(),
+            _ => None,
+        }
+    }
+
     /// Returns the custom text or else the messages of the commits, followed by a trailer for each
     /// other author and co-author.
     pub(crate) fn body(&self, title: &str, custom: Option<&str>) -> String {

@@ -151,7 +151,7 @@ impl<'a> MergeBox<'a> {
                 }
             }
             (self.conflicts())
-            (self.behind())
+            @if offers_update(self.page.repo(), &requirements) { (self.behind()) }
             (action)
             (self.footer(may_merge))
         };
@@ -393,4 +393,12 @@ fn quote(word: &str) -> String {
         true => word.to_owned(),
         false => format!("'{}'", word.replace('\'', r"'\''")),
     }
+}
+
+fn offers_update(repository: &domain::Repository, requirements: &Requirements) -> bool {
+    repository.merge_settings.has(MergeOption::SuggestUpdate)
+        || requirements
+            .items
+            .iter()
+            .any(|it| it.kind == RequirementKind::UpToDate)
 }

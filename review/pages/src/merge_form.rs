@@ -118,7 +118,9 @@ pub(crate) async fn render(
         ),
     };
     let is_ready = requirements.is_ready();
-    let (label, confirm) = labels(method, requirements);
+    let may_wait = repo.merge_settings.has(MergeOption::AutoMerge);
+    let waits = (!is_ready && may_wait).to_string();
+    let (label, confirm) = labels(method, requirements, may_wait);
     let has_message = !matches!(method, MergeMethod::Rebase | MergeMethod::FastForward);
     let form = Form::post(visitor, page.url("/merge#merge"))
         .draft(format!("merge {} {}", page.pull.issue.id, method.as_str()))
@@ -139,12 +141,8 @@ pub(crate) async fn render(
             may_delete,
             Field::checkbox("delete_branch", "Delete the branch afterwards", deletes),
         )
-        .button(
-            Button::submit(confirm)
-                .primary()
-                .value("when_ready", (!is_ready).to_string()),
-        );
-    let form = add_alternatives(form, frame, requirements);
+        .button(Button::submit(confirm).primary().value("when_ready", waits));
+    let form = add_alternatives(form, frame, requirements, may_wait);
     Ok(html! {
         div.inside.merge-action {
             details open[!errors.is_empty() || chosen.is_some()] {
@@ -158,11 +156,16 @@ pub(crate) async fn render(
 }
 
 /// Returns the labels of the button that opens the form, and of the one that submits it.
-fn labels(method: MergeMethod, requirements: &Requirements) -> (&'static str, &'static str) {
+fn labels(
+    method: MergeMethod,
+    requirements: &Requirements,
+    may_wait: bool,
+) -> (&'static str, &'static str) {
     match (requirements.is_ready(), requirements.uses_queue()) {
         (true, false) if method == MergeMethod::Merge => ("Merge pull request", "Confirm merge"),
         (true, false) => (method.label(), "Confirm merge"),
         (true, true) => ("Add to the merge queue", "Confirm and queue"),
+        (false, _) if !may_wait => ("Merging is blocked", "Try to merge"),
         (false, _) => ("Merge when ready", "Enable auto-merge"),
     }
 }
@@ -180,8 +183,14 @@ fn method_menu(page: &PullPage, methods: &[MergeMethod], method: MergeMethod) ->
 }
 
 /// Adds the buttons that wait for optional checks, and that override the rule.
-fn add_alternatives(mut form: Form, frame: &Frame, requirements: &Requirements) -> Form {
-    if requirements.is_ready() && frame.statuses.iter().any(|it| !it.state.has_passed()) {
+fn add_alternatives(
+    mut form: Form,
+    frame: &Frame,
+    requirements: &Requirements,
+    may_wait: bool,
+) -> Form {
+    if may_wait && requirements.is_ready() && frame.statuses.iter().any(|it| !it.state.has_passed())
+    {
         form = form.button(Button::submit("Merge when checks pass").value("when_ready", "true"));
     }
     if requirements.may_override {

@@ -27,7 +27,8 @@ pub(crate) async fn section(
     frame: &Frame,
     summary: &ReviewSummary,
 ) -> Result<Markup, PageError> {
-    let may_edit = frame.conversation.permissions.edit && page.pull.is_open();
+    let permissions = frame.conversation.permissions;
+    let may_edit = (permissions.edit || permissions.triage) && page.pull.is_open();
     let (requested, errors) = tokio::join!(
         page.pulls().requested(&page.pull),
         Box::pin(owner_errors(page))
@@ -190,6 +191,7 @@ async fn offered_teams(context: &Context) -> Result<Vec<Team>, PageError> {
         return Ok(Vec::new());
     }
     let filter = TeamFilter {
+        viewer: Some(context.viewer()),
         organization: Some(context.repo.owner.id),
         repository: Some(context.repo.key),
         ..TeamFilter::default()

@@ -52,6 +52,36 @@ impl BranchEditor {
         self.matching().next().is_some()
     }
 
+    /// Returns the names of the accounts as which some apps act for the repository's owner.
+    #[boxed::future]
+    pub async fn app_logins(&self, slugs: &[String]) -> Result<Vec<String>, ProtectionError> {
+        if slugs.is_empty() {
+            return Ok(Vec::new());
+        }
+        let select = "SELECT p.slug, u.name FROM app_installations i JOIN apps p ON p.id = i.app_id \
+             JOIN users u ON u.id = i.id WHERE i.owner_id = $1 AND i.is_removed = 0";
+        let installed: Vec<(String, String)> = self
+            .editor
+            .store
+            .db
+            .fetch_all(platform_db::sql!(select, self.repository.owner.id))
+            .await?;
+        let login = |slug: &String| {
+            Some(
+                installed
+                    .iter()
+                    .find(|it| it.0.eq_ignore_ascii_case(slug))?
+                    .1
+                    .clone(),
+            )
+        };
+        slugs
+            .iter()
+            .map(login)
+            .collect::<Option<_>>()
+            .ok_or_else(|| ProtectionError::invalid("apps", "name only installed apps"))
+    }
+
     /// Returns a list with its users or teams replaced by those of these names.
     #[boxed::future]
     pub async fn resolve(

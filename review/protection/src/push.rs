@@ -18,6 +18,13 @@ use crate::rule::RepositoryRules;
 use crate::store::RuleStore;
 use crate::{BranchRule, Person, ProtectionError, Violations};
 
+const NO_DELETION: &str =
+    "does not allow you to delete this branch; ask an administrator to change the rule";
+const NO_PUSH: &str = "does not allow you to push to this branch; \
+     push to another branch and open a pull request";
+const NO_FORCE: &str = "does not allow you to force-push; \
+     add commits on top of the branch instead of rewriting it";
+
 /// Enforces the rules. The state owns its push checks, so the reference is weak.
 #[derive(Debug)]
 pub(crate) struct Enforcer(pub(crate) Weak<AppState>);
@@ -125,12 +132,6 @@ impl Review<'_> {
         update: &RefCommand,
         exemptions: &mut Exemptions,
     ) -> Result<Option<String>, CheckError> {
-        const NO_DELETION: &str =
-            "does not allow you to delete this branch; ask an administrator to change the rule";
-        const NO_PUSH: &str = "does not allow you to push to this branch; \
-             push to another branch and open a pull request";
-        const NO_FORCE: &str = "does not allow you to force-push; \
-             add commits on top of the branch instead of rewriting it";
         let person = &self.person;
         let mut exempt = |unmet, exemption| exemptions.add(rule.label(), unmet, exemption);
         if update.new.is_null() {
@@ -142,6 +143,12 @@ impl Review<'_> {
         let is_merge = self.push.origin == PushOrigin::Merge;
         let is_first = self.is_initial && rule.is_of_organization();
         let may_push = is_merge || rule.may_push(person) || is_first;
+        let bypass = if may_push {
+            None
+        } else {
+            self.bypass(rule, update).await?
+        };
+        let may_push = may_push || bypass.is_some();
         if !may_push && (rule.unprotected_file_patterns.is_empty() || update.old.is_null()) {
             return Ok(Some(NO_PUSH.to_owned()));
         }
@@ -155,7 +162,7 @@ impl Review<'_> {
         match (is_merge, rule.may_push(person)) {
             (false, true) if rule.enable_push_whitelist => exempt("pull_request", "allowlist"),
             (false, false) if is_first => exempt("pull_request", "first_push"),
-            (false, false) => exempt("pull_request", "unprotected_files"),
+            (false, false) => exempt("pull_request", bypass.unwrap_or("unprotected_files")),
             _ => {}
         }
         if is_forced && (rule.enable_force_push_allowlist || rule.enable_push_whitelist) {
@@ -186,6 +193,32 @@ impl Review<'_> {
             exempt("linear_history", "merge");
         }
         Ok(describe(&violations))
+    }
+
+    /// Returns the exemption by which the pusher needs no pull request for this commit.
+    async fn bypass(
+        &self,
+        rule: &BranchRule,
+        update: &RefCommand,
+    ) -> Result<Option<&'static str>, CheckError> {
+        let Some((exemption, needs_checks)) = rule.push_exemption(&self.person) else {
+            return Ok(None);
+        };
+        if !needs_checks {
+            return Ok(Some(exemption));
+        }
+        let statuses = self
+            .state
+            .forge
+            .statuses
+            .latest(self.push.repository.key, &update.new)
+            .await?;
+        let checks = rule.required_checks(&statuses);
+        let have_passed = !checks.is_empty()
+            && checks
+                .iter()
+                .all(|it| it.state.is_some_and(|state| state.has_passed()));
+        Ok(have_passed.then_some(exemption))
     }
 
     /// Returns whether an update rewrites history, and what it contains.

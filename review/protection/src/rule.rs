@@ -86,13 +86,50 @@ impl BranchRule {
     /// Returns whether a person may merge despite its unmet requirements. The administrators of an
     /// organisation's rule are the owners of that organisation.
     pub fn may_override(&self, person: &Person) -> bool {
+        self.exempts_administrator(person) || self.exempts_listed(person)
+    }
+
+    /// Returns whether a person may merge although the required checks have not passed.
+    pub fn may_skip_checks(&self, person: &Person) -> bool {
+        self.exempts_administrator(person)
+            || self.exempts_listed(person) && !self.bypass_allowlist_needs_checks
+    }
+
+    fn exempts_administrator(&self, person: &Person) -> bool {
         let administers = match self.is_of_organization() {
             true => person.is_owner(),
             false => person.is_administrator(),
         };
-        let as_administrator = administers && !self.block_admin_merge_override;
-        let as_listed = self.enable_bypass_allowlist && self.bypassers.includes(person);
-        self.may_merge(person) && (as_administrator || as_listed)
+        administers && !self.block_admin_merge_override && self.may_merge(person)
+    }
+
+    fn exempts_listed(&self, person: &Person) -> bool {
+        self.enable_bypass_allowlist && self.bypassers.includes(person) && self.may_merge(person)
+    }
+
+    /// Returns why a person may push without a pull request, and whether the commit must have passed its checks.
+    pub(crate) fn push_exemption(&self, person: &Person) -> Option<(&'static str, bool)> {
+        let needs_pull = self.required_approvals > 0
+            || self.block_on_rejected_reviews
+            || self.block_on_official_review_requests
+            || self.require_code_owner_approval
+            || self.require_last_push_approval
+            || self.require_resolved_threads
+            || self.block_on_critical_findings
+            || self.enable_merge_queue;
+        let is_pusher = self.may_merge(person)
+            && (!self.enable_push_whitelist || self.pushers.includes(person));
+        if self.enable_admin_push && self.exempts_administrator(person) {
+            Some(("administrator", false))
+        } else if self.bypass_allowlist_pushes && self.exempts_listed(person) {
+            Some((
+                "bypass_list",
+                self.enable_status_check && self.bypass_allowlist_needs_checks,
+            ))
+        } else {
+            (self.enable_checked_push && self.enable_status_check && is_pusher && !needs_pull)
+                .then_some(("passed_checks", true))
+        }
     }
 
     pub(crate) fn is_for_default_branch(&self) -> bool {

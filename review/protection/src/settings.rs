@@ -155,6 +155,14 @@ settings! {
         block_admin_merge_override: bool = false,
         /// Whether the listed users and teams may merge despite unmet requirements.
         enable_bypass_allowlist: bool = false,
+        /// Whether the people on the bypass list may also push without a pull request.
+        bypass_allowlist_pushes: bool = false,
+        /// Whether the required checks apply to the people on the bypass list.
+        bypass_allowlist_needs_checks: bool = false,
+        /// Whether administrators whom the requirements do not bind may push without a pull request.
+        enable_admin_push: bool = false,
+        /// Whether writers may push a commit whose required checks have passed, while nothing else is required.
+        enable_checked_push: bool = false,
         /// Whether merges go through the merge queue.
         enable_merge_queue: bool = false,
         /// The queue's merge method; empty to let the user who adds a pull request choose.

@@ -60,6 +60,17 @@ pub(crate) fn authorize_edit(
     is_allowed.then_some(actor).ok_or(PullError::NOT_PERMITTED)
 }
 
+/// Like [`authorize_edit`], and also allows the triage role.
+pub(crate) fn authorize_triage(
+    viewer: &Viewer,
+    repository: &Repository,
+    pull: &Pull,
+) -> Result<AccountId> {
+    pull.issue
+        .authorize_triage(viewer, repository)
+        .or_else(|_| authorize_edit(viewer, repository, pull))
+}
+
 impl Pulls {
     /// Changes a pull request.
     #[boxed::future]
@@ -70,7 +81,14 @@ impl Pulls {
         mut pull: Pull,
         edit: PullEdit,
     ) -> Result<Pull> {
-        let actor = authorize_edit(viewer, repository, &pull)?;
+        let is_triage = edit.issue.is_triage()
+            && edit.base.is_none()
+            && edit.is_draft.or(edit.allow_maintainer_edit).is_none();
+        let actor = if is_triage {
+            authorize_triage(viewer, repository, &pull)?
+        } else {
+            authorize_edit(viewer, repository, &pull)?
+        };
         for _ in 0..SYNC_ATTEMPTS {
             let batch =
                 Box::pin(self.prepare_edit(viewer, repository, &pull, edit.clone(), actor)).await?;

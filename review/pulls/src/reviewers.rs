@@ -7,7 +7,7 @@ use domain::{AccountId, Action, DbError, Page, Repository, Slice, TeamId, Unit, 
 use platform_db::{Batch, SqlBuilder, sql};
 use tracker_core::{Change, Kind, Reviewer, authorize_participant};
 
-use crate::edit::authorize_edit;
+use crate::edit::authorize_triage;
 use crate::error::Result;
 use crate::limits::REVIEWERS;
 use crate::{Pull, PullError, Pulls};
@@ -19,6 +19,9 @@ fn read_pulls() -> Rights {
 
 /// Returns whether the viewer may know the teams of the repository's organization.
 pub(crate) fn sees_teams(viewer: &Viewer, repository: &Repository) -> bool {
+    if viewer.is_app_without_teams() {
+        return false;
+    }
     privileged_user(viewer).is_some_and(|user| repository.rights_of(user).contains(Rights::MEMBER))
 }
 
@@ -79,7 +82,7 @@ impl Pulls {
         added: [&[String]; 2],
         removed: [&[String]; 2],
     ) -> Result<()> {
-        authorize_edit(viewer, repository, pull)?;
+        authorize_triage(viewer, repository, pull)?;
         let removed = self.find_removed(viewer, repository, removed).await?;
         self.exchange_requests(viewer, repository, pull, added, &removed)
             .await
@@ -94,7 +97,7 @@ impl Pulls {
         [users, teams]: [&[String]; 2],
         removed: &[Reviewer],
     ) -> Result<Vec<Reviewer>> {
-        let actor = authorize_edit(viewer, repository, pull)?;
+        let actor = authorize_triage(viewer, repository, pull)?;
         if !pull.is_open() {
             return Err(PullError::invalid(
                 "reviewers",
@@ -125,7 +128,7 @@ impl Pulls {
                 .is_some_and(|user| user.name.eq_ignore_ascii_case(name))
         };
         if users.is_empty() || !users.iter().all(is_own) || !teams.is_empty() {
-            authorize_edit(viewer, repository, pull)?;
+            authorize_triage(viewer, repository, pull)?;
         }
         let removed = self
             .find_removed(viewer, repository, [users, teams])
@@ -149,7 +152,7 @@ impl Pulls {
         for name in teams.iter().filter(|_| sees_teams(viewer, repository)) {
             let team = forge
                 .organizations
-                .team_by_name(repository.owner.id, name)
+                .team_by_name_as(viewer, repository.owner.id, name)
                 .await?;
             reviewers.extend(team.map(|team| Reviewer::Team(team.id)));
         }
@@ -172,7 +175,7 @@ impl Pulls {
         wanted: &[Reviewer],
         replaces: bool,
     ) -> Result<()> {
-        let actor = authorize_edit(viewer, repository, pull)?;
+        let actor = authorize_triage(viewer, repository, pull)?;
         let mut requested = self.requested(pull).await?;
         requested.retain(|it| matches!(it, Reviewer::User(_)) || sees_teams(viewer, repository));
         let (mut users, mut team_ids) = (Vec::new(), Vec::new());
@@ -269,6 +272,8 @@ impl Pulls {
         }
         for name in teams {
             let select = teams_with(repository, read_pulls())
+                .push(sql!("AND"))
+                .push(domain::permissions::visible_teams(viewer))
                 .push(sql!(
                     "AND t.name_key = $1",
                     name.trim().to_ascii_lowercase()
@@ -322,7 +327,8 @@ impl Pulls {
 /// Returns a query for the ids of the teams `t` that have or inherit any of `rights`.
 pub(crate) fn teams_with(repository: &Repository, rights: Rights) -> SqlBuilder {
     let select = "SELECT t.id FROM teams t WHERE t.organization_id = $1 AND EXISTS \
-        (SELECT 1 FROM teams g WHERE g.organization_id = $1 AND (g.repository_rights & $3) <> 0 \
+        (SELECT 1 FROM teams g WHERE g.organization_id = $1 AND (COALESCE((SELECT o.rights FROM team_repositories o \
+         WHERE o.team_id = g.id AND o.repository_id = $2), g.repository_rights) & $3) <> 0 \
         AND (g.id = t.id OR g.id IN (SELECT a.ancestor_id FROM team_ancestors a WHERE a.team_id = t.id)) \
         AND (g.all_repositories = 1 OR g.id IN \
         (SELECT r.team_id FROM team_repositories r WHERE r.repository_id = $2)))";

@@ -195,7 +195,7 @@ impl Reviews {
             .await?;
         let id = pending
             .as_ref()
-            .map_or_else(|| ReviewId(self.db().new_id()), |pending| pending.id);
+            .map_or_else(|| ReviewId(self.db().new_rising_id()), |pending| pending.id);
         let mut batch = Batch::new();
         if pending.is_none() {
             batch.push(insert_review(pull, id, author));
@@ -325,7 +325,7 @@ impl Reviews {
         }
         let (mut prepared, mut places, mut paths) = (Vec::new(), Vec::new(), Vec::new());
         for NewComment { target, body } in comments {
-            let (id, body) = (CommentId(self.db().new_id()), check_comment(&body)?);
+            let (id, body) = (CommentId(self.db().new_rising_id()), check_comment(&body)?);
             let thread_id = match target {
                 Target::Reply(parent) => {
                     let thread = self.load_threads(pull, own, Some(&[parent])).await?.pop();

@@ -24,6 +24,10 @@ pub struct SuggestedReviewer {
     pub score: f64,
     /// Short phrases that explain the suggestion.
     pub reasons: Vec<String>,
+    /// Whether it has changed these files before.
+    pub has_committed: bool,
+    /// Whether it has reviewed changes to them.
+    pub has_reviewed: bool,
 }
 
 fn reasons(score: Score, load: u64) -> Vec<String> {
@@ -97,6 +101,8 @@ impl Suggestions {
                 user,
                 score: score.under_load(load),
                 reasons: reasons(score, load),
+                has_committed: score.written > 0,
+                has_reviewed: score.reviewed > 0,
             }));
         }
         suggested.sort_by(|one, other| other.score.total_cmp(&one.score));

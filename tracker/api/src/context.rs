@@ -86,7 +86,11 @@ impl Need for Edit {
         repository: &Repository,
         post: Post<'_>,
     ) -> Result<(), TrackerError> {
-        post.authorize_edit(viewer, repository).map(drop)
+        // The use case decides which parts of an issue the triage role may change.
+        match post.comment {
+            None => post.issue.authorize_triage(viewer, repository).map(drop),
+            Some(_) => post.authorize_edit(viewer, repository).map(drop),
+        }
     }
 }
 

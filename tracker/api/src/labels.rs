@@ -74,8 +74,8 @@ struct OrgPath {
 }
 
 #[derive(Deserialize)]
-struct LabelPath {
-    id: i64,
+struct LabelPath<T = i64> {
+    id: T,
 }
 
 /// The repository or the organisation in the path. Changes need a writer of the one, or an owner of
@@ -163,7 +163,7 @@ async fn create(
     Ok(created(Json(holder.model(&label, &cx))))
 }
 
-/// Gets a label.
+/// Gets a label by its id, or a repository's by its name.
 #[utoipa::path(
     get, path = "/repos/{owner}/{repo}/labels/{id}", operation_id = "issueGetLabel",
     responses((status = 200, body = models::Label)),
@@ -171,12 +171,20 @@ async fn create(
 async fn get(
     holder: Holder,
     cx: Caller,
-    Path(path): Path<LabelPath>,
+    Path(path): Path<LabelPath<String>>,
 ) -> ApiResult<Json<models::Label>> {
-    let label = cx
-        .tracker
-        .label(&cx.viewer, holder.owner(), LabelId(path.id))
-        .await?;
+    let label = match (path.id.parse(), holder.owner()) {
+        (Err(_), LabelOwner::Repository(repository)) => {
+            cx.tracker
+                .label_by_name(&cx.viewer, repository, &path.id)
+                .await?
+        }
+        (id, owner) => {
+            cx.tracker
+                .label(&cx.viewer, owner, LabelId(id.unwrap_or(0)))
+                .await?
+        }
+    };
     Ok(Json(holder.model(&label, &cx)))
 }
 

@@ -211,7 +211,9 @@ async fn search(cx: Caller, uri: Uri, paging: Paging) -> ApiResult {
     filter.owner = owner.as_ref().map(|it| it.owner.id);
     if let Some(name) = &query.team {
         let owner = owner.ok_or_else(|| refuse("`team` needs an `owner`"))?;
-        let team = organizations.team_by_name(owner.owner.id, name).await?;
+        let team = organizations
+            .team_by_name_as(&cx.viewer, owner.owner.id, name)
+            .await?;
         let team = team.filter(|_| owner.includes(&cx.viewer, Audience::Members));
         filter.team = Some(team.ok_or_else(|| refuse("the `team` does not exist"))?.id);
     }

@@ -134,6 +134,9 @@ pub(crate) fn authorize_account(
 
 /// Returns whether the viewer may know the teams of the repository's owner.
 pub(crate) fn sees_teams(viewer: &Viewer, repository: &Repository) -> bool {
+    if viewer.is_app_without_teams() {
+        return false;
+    }
     let user = domain::permissions::privileged_user(viewer);
     user.is_some_and(|user| repository.rights_of(user).contains(Rights::MEMBER))
 }
@@ -146,6 +149,10 @@ pub fn is_insider(viewer: &Viewer, repository: &Repository) -> bool {
             && repository.grant.rights_of(user.id).level() > AccessLevel::None)
             || repository.rights_of(user).contains(Rights::OWN)
     })
+}
+
+pub(crate) fn may_triage(viewer: &Viewer, repository: &Repository, kind: Kind) -> bool {
+    authorize(viewer, repository, kind, Action::Triage).is_ok()
 }
 
 pub(crate) fn is_writer(viewer: &Viewer, repository: &Repository, kind: Kind) -> bool {
@@ -163,14 +170,25 @@ pub struct IssuePermissions {
     pub manage: bool,
     /// Delete it.
     pub delete: bool,
+    /// Whether the viewer may label, assign, close and reopen it.
+    pub triage: bool,
 }
 
 impl Issue {
+    /// Checks that the viewer may close it or request reviews: as its author, or with the triage role.
+    pub fn authorize_triage(&self, viewer: &Viewer, repository: &Repository) -> Result<AccountId> {
+        match self.authorize(viewer, repository, Action::Triage) {
+            Ok(()) => authorize_participant(viewer, repository, self.kind()),
+            Err(_) => Post::body(self).authorize_edit(viewer, repository),
+        }
+    }
+
     /// Returns what the viewer may do with it.
     pub fn permissions(&self, viewer: &Viewer, repository: &Repository) -> IssuePermissions {
         IssuePermissions {
             comment: self.authorize_comment(viewer, repository).is_ok(),
             edit: Post::body(self).authorize_edit(viewer, repository).is_ok(),
+            triage: self.authorize(viewer, repository, Action::Triage).is_ok(),
             manage: self.authorize(viewer, repository, Action::Write).is_ok(),
             delete: !self.is_pull
                 && self

@@ -1,6 +1,7 @@
 //! The people, teams, issues and emoji that the editor offers while one types.
 
 use domain::permissions::visible_accounts;
+use domain::permissions::visible_teams;
 use domain::{Action, Repository, Viewer};
 use frontend_markup::markdown::emoji;
 use platform_db::{Statement, sql};
@@ -202,6 +203,8 @@ impl Tracker {
              JOIN users o ON o.id = t.organization_id WHERE t.organization_id = $1 AND";
         let query = concat([
             sql!(select, repository.owner.id),
+            visible_teams(viewer),
+            sql!("AND"),
             contains("o.name || '/' || t.name", text),
             sql!("ORDER BY t.name_key LIMIT $1", COMPLETIONS),
         ]);

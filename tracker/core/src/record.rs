@@ -57,7 +57,11 @@ impl Tracker {
             issue: issue.id,
             is_pull: issue.is_pull,
             actor,
-            entry: EntryId(self.db.new_id()),
+            // The ids after those of other entries stand for their further events in GitHub's APIs.
+            entry: EntryId(match change {
+                Change::Commented => self.db.new_rising_id(),
+                _ => self.db.new_id(),
+            }),
             time: self.db.now(),
             change,
             mentioned: Vec::new(),

@@ -33,7 +33,7 @@ pub(crate) async fn apply(
     CsrfForm(bulk): CsrfForm<Bulk>,
 ) -> Result {
     let (viewer, Context { tracker, repo, .. }) = (context.viewer(), &context);
-    authorize_any(viewer, repo, Action::Write)?;
+    authorize_any(viewer, repo, Action::Triage)?;
     if !(1..=PAGE_ROWS as usize).contains(&bulk.issue.len()) {
         return Err(PageError::new(
             StatusCode::UNPROCESSABLE_ENTITY,

@@ -48,7 +48,7 @@ impl Context {
     /// Loads the options, if the visitor may set them.
     #[boxed::future]
     pub async fn triage(&self, kind: Kind) -> Result<Option<Triage>> {
-        match authorize(self.viewer(), &self.repo, kind, Action::Write) {
+        match authorize(self.viewer(), &self.repo, kind, Action::Triage) {
             Ok(()) => self.options(kind).await.map(Some),
             Err(_) => Ok(None),
         }

@@ -194,6 +194,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         ],
     ),
     ("github-core", &[]),
+    ("github-settings", &["github-core"]),
     (
         "github-repositories",
         &[
@@ -213,6 +214,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "github-graphql",
         &[
+            "review-suggestions",
             "ci-checks",
             "frontend-git-data",
             "frontend-orgs",

@@ -9,6 +9,7 @@ const PAGE_CRATES: &[&str] = &[
     "frontend-manual",
     "frontend-rendered-diff",
     "frontend-site",
+    "github-settings",
     "registry-management",
     "review-dashboard",
     "review-pages",

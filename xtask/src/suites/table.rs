@@ -51,6 +51,7 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("navigation", 2, "./dev clients web navigation", "e2e/navigation.test.js frontend/code-ui search/navigation search/symbols"),
     suite("manual", 1, "./dev clients web manual", "e2e/manual.test.js docs frontend/manual"),
     suite("security", 2, "./dev clients web security", "e2e/security.test.js review/dashboard review/findings-ui review/security"),
+    suite("apps", 1, "./dev clients web apps", "e2e/apps.test.js domain/src/apps frontend/orgs github/settings integrations/webhooks"),
     suite("publishing", 1, "./dev clients web publishing", "e2e/publishing.test.js registry/management registry/trust"),
     suite("sdk", 1, "./dev clients web sdk", "e2e/sdk.test.js e2e/sdk ci/settings frontend integrations/gitea review/pulls tracker/api"),
     suite("schema", 4, "./dev clients web schema", "e2e/schema.test.js ci frontend integrations registry/management review tracker"),
@@ -91,6 +92,7 @@ pub(crate) const SUITES: &[Suite] = &[
 
     // Other forges and their clients.
     suite("gh", 3, "./dev clients gh", "e2e/github/gh.test.js e2e/github github").runs(github_clients::gh).needs("micromamba"),
+    suite("integrations", 5, "./dev clients integrations", "e2e/github/integrations.test.js e2e/github github").runs(github_clients::integrations).needs("micromamba"),
     suite("bots", 3, r#"./dev clients bots "$ACTION_CLONES""#, "e2e/github/bots.test.js e2e/github ci/runner github")
         .runs_with(github_clients::bots).needs("micromamba"),
     suite("github-schema", 5, "./dev clients github-schema", "e2e/github github integrations/webhooks").runs(github_schema::run).needs("npm"),

@@ -37,6 +37,7 @@ pub(super) const RULES: Rules = Rules {
         ("ci/web", &["pulls"]),
         ("frontend/site", &["sso_grants"]),
         ("github/ci-models", &["issues", "pulls"]),
+        ("github/core", &["webhooks"]),
         ("registry/upstream", &["ci_jobs", "ci_runs"]),
         (
             "reporting/insights",

@@ -3,6 +3,7 @@
 use ci_engine::limits::{NAME_CHARS, one_line};
 use ci_engine::{Error, Json, Result};
 use domain::automations::Kind;
+use platform_db::ShortId;
 use platform_db::{Batch, DbError, sql};
 
 use super::tokens::{RegistrationToken, hash};
@@ -54,7 +55,7 @@ impl Runners {
             return Err(Error::Invalid("a runner needs a name".to_owned()));
         }
         let (id, secret, digits) = (
-            RunnerId(self.db.new_id()),
+            RunnerId(self.db.new_short_id(ShortId::Runner, "ci_runners").await?),
             self.new_secret(),
             self.new_secret(),
         );

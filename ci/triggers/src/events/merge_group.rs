@@ -58,7 +58,8 @@ async fn built(triggers: &Triggers, event: &MergeGroupChanged) -> Result<Option<
 async fn start(triggers: &Triggers, event: &MergeGroupChanged) -> Result<()> {
     let actor = Some(event.actor);
     let (Some(repository), Some(built), Ok(commit)) = (
-        triggers.repository(event.repository, actor).await?,
+        // An entry that a job has queued needs its checks too.
+        triggers.repository(event.repository, None).await?,
         built(triggers, event).await?,
         event.head_sha.parse(),
     ) else {

@@ -3,6 +3,7 @@
 use axum::response::{IntoResponse, Response};
 use domain::repositories::{Edit, TopicSet};
 use domain::{Repository, Unit};
+use frontend_core::permission::Maintain;
 use frontend_core::permission::{Administer, Own, Repo};
 use frontend_repositories::FieldError;
 use frontend_ui::error::PageError;
@@ -56,7 +57,7 @@ type Submitted = CsrfForm<SettingsForm>;
 pub(super) async fn show(
     visitor: Visitor,
     _: CurrentUser,
-    repo: Repo<Administer>,
+    repo: Repo<Maintain>,
 ) -> Result<Response, PageError> {
     page(&visitor, &repo, None).await
 }
@@ -66,11 +67,7 @@ async fn apply(
     repo: &Repository,
     edit: Edit<'_>,
 ) -> Result<Repository, FieldError> {
-    let edit = Edit {
-        viewer: Some(&visitor.viewer),
-        ..edit
-    };
-    Ok(visitor.state().forge.repositories.edit(repo, edit).await?)
+    frontend_repositories::edit(visitor.state(), &visitor.viewer, repo, edit).await
 }
 
 /// Leads back to the settings with a confirmation, or shows them with the input and its error.
@@ -104,7 +101,7 @@ async fn finish(
 /// `POST /{owner}/{repo}/settings`
 pub(super) async fn save_general(
     visitor: Visitor,
-    repo: Repo<Administer>,
+    repo: Repo<Maintain>,
     CsrfForm(form): Submitted,
 ) -> Result<Response, PageError> {
     let save = async {

@@ -43,14 +43,9 @@ pub(super) async fn page(
     let (state, base) = (visitor.state(), format!("/{}/settings", repo.full_name()));
     let (blank, no_errors) = (SettingsForm::default(), Errors::new());
     let of = |section| {
-        let shown = |it: Section| {
-            if it == Section::Other {
-                Section::General
-            } else {
-                it
-            }
-        };
-        let rejected = rejected.as_ref().filter(|it| shown(it.section) == section);
+        let rejected = rejected.as_ref().filter(|it| {
+            it.section == section || (it.section, section) == (Section::Other, Section::General)
+        });
         rejected.map_or((&blank, &no_errors), |it| (it.form, &it.errors))
     };
     let topics = state.forge.repositories.topics(repo.key).await?.join(" ");
@@ -90,11 +85,13 @@ pub(super) async fn page(
     let forks = ExposedForks::load(visitor, repo).await?;
     let content = html! {
         (Heading::page("General")) (forks.warning(repo)) (general)
-        (Heading::section("Features").description("Turning a feature off hides it and keeps its content.")) (features_form(visitor, repo, &base))
-        (Heading::section("Default branch").description("The branch that clones check out and pages show.")) (branch)
-        (Heading::section("Name").description("The old name keeps working until another repository takes it.")) (rename)
-        (Heading::section("Picture")) (avatar_forms(visitor, repo, &base))
-        (danger_zone(visitor, repo, &base, &forks))
+        @if repo.allows(&visitor.viewer, Action::Administer, Unit::Code) {
+            (Heading::section("Features").description("Turning a feature off hides it and keeps its content.")) (features_form(visitor, repo, &base))
+            (Heading::section("Default branch").description("The branch that clones check out and pages show.")) (branch)
+            (Heading::section("Name").description("The old name keeps working until another repository takes it.")) (rename)
+            (Heading::section("Picture")) (avatar_forms(visitor, repo, &base))
+            (danger_zone(visitor, repo, &base, &forks))
+        }
     };
     let title = &format!("Settings · {}", repo.full_name());
     let page = Page { title, content }

@@ -78,6 +78,21 @@ impl Verification {
         self.verified.then_some(self.reason.as_str())
     }
 
+    /// Returns the fingerprint of the SSH key that made the signature.
+    pub fn ssh_fingerprint(&self) -> Option<&str> {
+        self.fingerprint.as_deref().filter(|_| !self.is_openpgp())
+    }
+
+    /// Returns the id of the key of a verified signature.
+    pub fn key_id(&self) -> Option<&str> {
+        Some(self.verified_by()?.rsplit_once(" / ")?.1)
+    }
+
+    /// Returns the name of the account whose key verified the signature. The site's own key has none.
+    pub fn signer_name(&self) -> Option<&str> {
+        Some(self.signer.as_ref()?.username.as_str()).filter(|it| !it.is_empty())
+    }
+
     /// Returns the signature and the text that it covers; `None` if there is none or it is oversized.
     pub fn signed_text(&self) -> Option<(&str, &str)> {
         (!self.signature.is_empty()).then_some((self.signature.as_str(), self.payload.as_str()))

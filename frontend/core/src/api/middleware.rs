@@ -98,7 +98,8 @@ async fn admit(
     // Every change needs an account, so its body is not parsed for an anonymous client.
     // Clients ask for the version before they send credentials.
     let is_closed = state.must_sign_in(viewer) && request.uri().path() != "/version";
-    if is_closed || (*viewer == Viewer::Anonymous && is_change(request)) {
+    let is_app = request.extensions().get::<domain::apps::App>().is_some();
+    if !is_app && (is_closed || (*viewer == Viewer::Anonymous && is_change(request))) {
         ApiError::require(Access::SignIn)?;
     }
     let is_deletion = state.space.note_deletion(request);

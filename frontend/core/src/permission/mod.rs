@@ -60,6 +60,8 @@ markers! {
     Read = Action::Read;
     /// Permission to change a unit's content. An archived repository refuses it.
     Write = Action::Write;
+    /// Change the description, the topics and the merge settings.
+    Maintain = Action::Maintain;
     /// Permission to change a repository's settings and collaborators.
     Administer = Action::Administer;
     /// Permission to transfer a repository, or with [`Deletion`] to delete it.
@@ -178,7 +180,7 @@ async fn find_permitted(
     let repository = repositories.find_as(viewer, &owner, &repo).await?;
     let repository = repository.ok_or_else(ApiError::not_found)?;
     let needed = match action {
-        Action::Administer if parts.method.is_safe() => Some((
+        Action::Maintain | Action::Administer if parts.method.is_safe() => Some((
             Level::Read,
             permission.unwrap_or(TokenPermission::Administration),
         )),

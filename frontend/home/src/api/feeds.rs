@@ -146,7 +146,7 @@ pub(super) async fn of_team(
     let organizations = &call.state.forge.organizations;
     let id = TeamId(id.parse().map_err(|_| ApiError::not_found())?);
     let team = organizations
-        .team(id)
+        .team_as(&call.viewer, id)
         .await?
         .ok_or_else(ApiError::not_found)?;
     let organization = organizations

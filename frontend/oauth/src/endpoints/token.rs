@@ -39,6 +39,10 @@ pub(super) async fn exchange(
         client,
         parameters,
     };
+    if exchange.parameters.get("grant_type").is_none() && exchange.parameters.get("code").is_some()
+    {
+        return Ok(accepted.respond(exchange.redeem_code().await));
+    }
     let tokens = match exchange.parameters.require("grant_type")? {
         "authorization_code" => exchange.redeem_code().await,
         "refresh_token" => exchange.refresh().await,
@@ -64,7 +68,11 @@ impl Exchange {
         let verifier = self.parameters.get("code_verifier");
         check_verifier(found.code_challenge.as_deref(), verifier)?;
         let redirect_uri = self.parameters.get("redirect_uri");
-        if found.redirect_uri.is_some() && found.redirect_uri.as_deref() != redirect_uri {
+        let may_omit = found.is_github && redirect_uri.is_none();
+        if !may_omit
+            && found.redirect_uri.is_some()
+            && found.redirect_uri.as_deref() != redirect_uri
+        {
             let message = "the redirect_uri must be that of the authorization request";
             return Err(ProtocolError::grant(message));
         }
@@ -148,7 +156,7 @@ impl Exchange {
         let user = user.ok_or_else(|| ProtocolError::grant(unusable))?;
         let mut response = json!({
             "token_type": "bearer",
-            "expires_in": self.client.access_token_life().as_secs(),
+            "expires_in": authorization.token_life(&self.client).as_secs(),
             "scope": scope.to_string(),
         });
         // It is signed first, so that a failure does not use up the code or the refresh token.
@@ -163,7 +171,7 @@ impl Exchange {
             return Ok(None);
         };
         response["access_token"] = json!(issued.access_token.reveal());
-        if !self.client.has_long_lived_tokens() {
+        if !self.client.has_long_lived_tokens() && !authorization.is_github {
             response["refresh_token"] = json!(issued.refresh_token);
         }
         Ok(Some(response))

@@ -269,3 +269,30 @@ async fn a_client_inspects_and_revokes_only_its_own_tokens() {
         "confidential",
     );
 }
+
+#[tokio::test]
+async fn a_client_written_for_github_gets_a_lasting_token_with_its_scopes() {
+    let world = World::start().await;
+    let code = world
+        .code(&[
+            ("response_type", ""),
+            ("scope", "repo workflow,admin:repo_hook"),
+        ])
+        .await;
+    let form = world
+        .exchange(&code, &[("grant_type", ""), ("redirect_uri", "")])
+        .await
+        .text();
+    let token = form
+        .split('&')
+        .find_map(|it| it.strip_prefix("access_token="))
+        .expect(&form);
+    assert!(
+        form.contains("workflows") && !form.contains("refresh_token"),
+        "{form}"
+    );
+    world.clock.advance(std::time::Duration::from_secs(86_400));
+    let request = platform_testkit::Request::get("/api/v1/user")
+        .header("authorization", &format!("token {token}"));
+    assert_eq!(world.forge.send(request).await.status, 200);
+}

@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::extract::Path;
 use axum::response::Response;
+use domain::permissions::RepositoryRole;
 use domain::permissions::{AccessLevel, Reason, Rights};
 use domain::tokens::Category;
 use domain::{Repository, Slice, Unit};
@@ -109,7 +110,7 @@ pub(super) async fn list(
         .await?;
     let models = page.items.iter().map(|collaborator| Collaborator {
         user: api.user_model(&collaborator.user),
-        permission: collaborator.level.as_str(),
+        permission: collaborator.role.level().as_str(),
     });
     Ok(paging.respond(&models.collect::<Vec<_>>(), page.total))
 }
@@ -160,8 +161,8 @@ pub(super) async fn put(
     let given = parse_choice(
         "permission",
         given,
-        AccessLevel::parse,
-        "read, write or admin",
+        RepositoryRole::parse,
+        "read, triage, write, maintain or admin",
     )?;
     let user = api.candidate(&repo, &path.collaborator).await?;
     api.caller().put_collaborator(&repo, &user, given).await?;
@@ -216,7 +217,11 @@ pub(super) async fn permission(
     } else {
         return Err(ApiError::forbidden(Reason::NotPermitted));
     };
-    let level = api.caller().level_of(&repo, &user).await?;
+    let level = api
+        .caller()
+        .rights_of(&repo, &user)
+        .await?
+        .level_on(Unit::Code);
     Ok(Json(RepoCollaboratorPermission {
         permission: level.as_str(),
         role_name: level.as_str(),

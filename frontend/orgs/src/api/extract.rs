@@ -131,7 +131,7 @@ impl<A: OrgAudience> FromRequestParts<Arc<AppState>> for TeamAccess<A> {
         let TeamPath { id } = path_parameters(parts).await?;
         let viewer: &Viewer = parts.extensions.get().unwrap_or(&Viewer::Anonymous);
         let organizations = &state.forge.organizations;
-        let team = organizations.team(TeamId(id)).await?;
+        let team = organizations.team_as(viewer, TeamId(id)).await?;
         let team = team.ok_or_else(ApiError::not_found)?;
         let found = organizations
             .namespace_by_id(viewer, team.organization)

@@ -29,7 +29,7 @@ impl Api {
     ) -> Result<organizations::Team, ApiError> {
         let found = self
             .organizations()
-            .team_by_name(repository.owner.id, name)
+            .team_by_name_as(&self.viewer, repository.owner.id, name)
             .await?;
         found.ok_or_else(ApiError::not_found)
     }
@@ -51,6 +51,7 @@ impl Api {
 pub(super) async fn list(api: Api, repo: Repo<Read, AnyUnit>) -> Result<Response, ApiError> {
     api.caller().require_membership(&repo)?;
     let filter = TeamFilter {
+        viewer: Some(&api.viewer),
         repository: Some(repo.key),
         ..TeamFilter::default()
     };

@@ -8,7 +8,7 @@ use frontend_core::api::ApiError;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::repository::{Repository, describe};
 use frontend_core::api::user::User;
-use frontend_core::permission::{Members, Owners};
+use frontend_core::permission::Members;
 use http::StatusCode;
 use serde::Deserialize;
 
@@ -84,12 +84,12 @@ pub(super) async fn member(
 )]
 pub(super) async fn add_member(
     api: Api,
-    TeamAccess { org, team }: TeamAccess<Owners>,
+    TeamAccess { org, team }: TeamAccess<Members>,
     Path(path): Path<MemberPath>,
 ) -> Result<Response, ApiError> {
     let (_, invitation) = api
         .caller()
-        .admit(&org, &path.username, None, &[team])
+        .add_team_member(&org, &team, &path.username, None)
         .await?;
     Ok(match invitation {
         Some(invitation) => respond_with_invitation(StatusCode::ACCEPTED, invitation),
@@ -110,7 +110,7 @@ pub(super) async fn add_member(
 )]
 pub(super) async fn remove_member(
     api: Api,
-    TeamAccess { org, team }: TeamAccess<Owners>,
+    TeamAccess { org, team }: TeamAccess<Members>,
     Path(path): Path<MemberPath>,
 ) -> Result<StatusCode, ApiError> {
     api.caller()

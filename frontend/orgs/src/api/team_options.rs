@@ -62,6 +62,7 @@ impl TeamOption {
             can_create_repositories: self
                 .can_create_org_repo
                 .unwrap_or(present.can_create_repositories),
+            ..present
         })
     }
 

@@ -56,6 +56,7 @@ pub(super) async fn list(
     paging: Paging,
 ) -> Result<Response, ApiError> {
     let filter = TeamFilter {
+        viewer: Some(&api.viewer),
         organization: Some(org.owner.id),
         ..TeamFilter::default()
     };
@@ -79,6 +80,7 @@ pub(super) async fn search(
     paging: Paging,
 ) -> Result<Response, ApiError> {
     let filter = TeamFilter {
+        viewer: Some(&api.viewer),
         organization: Some(org.owner.id),
         text: query.q.trim(),
         in_description: query.include_desc.unwrap_or(true),

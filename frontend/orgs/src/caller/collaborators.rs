@@ -1,8 +1,9 @@
 //! The collaborators of a repository, and the other users who have access to it.
 
+use domain::permissions::RepositoryRole;
 use domain::permissions::{AccessLevel, Rights, Subject};
 use domain::tokens::{JobGrant, Level, TokenPermission};
-use domain::{Action, Repository, Unit, User, authorize};
+use domain::{Action, Repository, User, authorize};
 use frontend_core::api::ApiError;
 use frontend_core::api::lookup::permitted;
 use frontend_core::permission::{Administer, Repo};
@@ -66,17 +67,17 @@ impl Caller<'_> {
         Ok(find_collaborator_candidate(self.state, self.viewer, repository, name).await?)
     }
 
-    /// Returns a user's level on the code, from all sources. It checks no permission.
+    /// Returns a user's rights on a repository, from all sources.
     #[boxed::future]
-    pub async fn level_of(
+    pub async fn rights_of(
         &self,
         repository: &Repository,
         user: &User,
-    ) -> Result<AccessLevel, ApiError> {
+    ) -> Result<Rights, ApiError> {
         let repositories = &self.state.forge.repositories;
         let found = repositories.by_key_as(Subject::Account(user.id), repository.key);
         let as_user = found.await?.ok_or_else(ApiError::not_found)?;
-        Ok(as_user.rights_of(user).level_on(Unit::Code))
+        Ok(as_user.rights_of(user))
     }
 
     /// Adds a collaborator or changes the level. By default the level stays, or starts as write.
@@ -85,15 +86,17 @@ impl Caller<'_> {
         &self,
         repository: &Repo<Administer>,
         user: &User,
-        level: Option<AccessLevel>,
+        role: Option<RepositoryRole>,
     ) -> Result<(), ApiError> {
         // The access would outlast the repository's being public.
         self.privileged_user()?;
         let repositories = &self.state.forge.repositories;
         let present = repositories.collaborator_level(repository.key, user.id);
-        let level = level.or(present.await?).unwrap_or(AccessLevel::Write);
+        if role.is_none() && present.await?.is_some() {
+            return Ok(());
+        }
         Ok(repositories
-            .put_collaborator(repository, user, level)
+            .set_collaborator_role(repository, user, role.unwrap_or(RepositoryRole::Write))
             .await?)
     }
 

@@ -1,15 +1,20 @@
 //! The members and repositories of teams.
 
+use domain::User;
+use domain::organizations::{Admission, MemberInvitation};
 use domain::organizations::{Team, TeamFilter};
 use domain::permissions::Rights;
+use domain::permissions::{Audience, authorize_unlimited};
 use domain::tokens::{Category, Level};
 use domain::{Namespace, Page, Repository, Slice};
 use frontend_core::api::ApiError;
 use frontend_core::api::lookup::{browsing, signed_in};
-use frontend_core::permission::{Org, Owners};
+use frontend_core::permission::Members;
+use frontend_core::permission::Org;
 use http::StatusCode;
 
 use crate::caller::{Caller, permit_if};
+use crate::rules::admission;
 use crate::rules::{find_candidate, may_change_teams, rights};
 
 impl Caller<'_> {
@@ -26,14 +31,78 @@ impl Caller<'_> {
         Ok(self.organizations().teams(&filter, slice).await?)
     }
 
+    /// Returns whether the caller is an owner or maintains the team.
+    #[boxed::future]
+    pub async fn manages_team(&self, org: &Namespace, team: &Team) -> Result<bool, ApiError> {
+        let caller = [self.privileged_user()?.id];
+        Ok(org.includes(self.viewer, Audience::Owners)
+            || !team.is_owners
+                && !self
+                    .organizations()
+                    .maintainers_among(team.id, &caller)
+                    .await?
+                    .is_empty())
+    }
+
+    /// Checks that the caller may change the team's members.
+    #[boxed::future]
+    pub async fn require_team_manager(
+        &self,
+        org: &Org<Members>,
+        team: &Team,
+    ) -> Result<(), ApiError> {
+        ApiError::require(authorize_unlimited(self.viewer))?;
+        permit_if(self.manages_team(org, team).await?)
+    }
+
+    /// Adds a user to a team, or changes whether they maintain it. Only owners bring in users from outside.
+    #[boxed::future]
+    pub async fn add_team_member(
+        &self,
+        org: &Org<Members>,
+        team: &Team,
+        name: &str,
+        is_maintainer: Option<bool>,
+    ) -> Result<(User, Option<MemberInvitation>), ApiError> {
+        self.require_team_manager(org, team).await?;
+        let (organizations, caller) = (self.organizations(), self.privileged_user()?);
+        let user = find_candidate(self.state, self.viewer, &org.owner, name)
+            .await?
+            .ok_or_else(ApiError::not_found)?;
+        if organizations.member(org.owner.id, user.id).await?.is_none() {
+            if !org.includes(self.viewer, Audience::Owners) {
+                return Err(ApiError::new(
+                    StatusCode::FORBIDDEN,
+                    "only an owner can add a user from outside the organisation",
+                ));
+            } else if is_maintainer == Some(true) && organizations.needs_invitation(caller).await? {
+                return Err(ApiError::invalid(
+                    "a maintainer must be a member of the organisation: invite the user first",
+                ));
+            }
+        }
+        let request = Admission {
+            teams: std::slice::from_ref(team),
+            ..admission(self.state, &org.owner, &user, caller).await
+        };
+        let invitation = organizations.admit(request).await?;
+        if let Some(is_maintainer) = is_maintainer {
+            organizations
+                .set_maintainer(&org.owner, team, &user, is_maintainer)
+                .await?;
+        }
+        Ok((user, invitation))
+    }
+
     /// Removes a user from a team.
     #[boxed::future]
     pub async fn remove_team_member(
         &self,
-        org: &Org<Owners>,
+        org: &Org<Members>,
         team: &Team,
         name: &str,
     ) -> Result<(), ApiError> {
+        self.require_team_manager(org, team).await?;
         let user = find_candidate(self.state, self.viewer, &org.owner, name).await?;
         let user = user.ok_or_else(ApiError::not_found)?;
         Ok(self
@@ -63,7 +132,10 @@ impl Caller<'_> {
             let message = "only the repositories of organisations have teams";
             return Err(ApiError::new(StatusCode::METHOD_NOT_ALLOWED, message));
         }
-        permit_if(repository.rights_of(user).contains(Rights::MEMBER))
+        permit_if(
+            repository.rights_of(user).contains(Rights::MEMBER)
+                && !self.viewer.is_app_without_teams(),
+        )
     }
 
     /// Fails unless the viewer may add and remove the repository's teams.

@@ -4,7 +4,8 @@ use axum::response::{IntoResponse, Response};
 use domain::Repository;
 use domain::automations::Place;
 use domain::organizations::{Team, TeamFilter};
-use domain::permissions::{AccessLevel, Rights};
+use domain::permissions::RepositoryRole;
+use domain::permissions::Rights;
 use frontend_core::permission::{Administer, Repo};
 use frontend_ui::components::{EmptyState, Heading, Pager, account_row};
 use frontend_ui::error::PageError;
@@ -16,14 +17,13 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use http::StatusCode;
 use maud::{Markup, html};
 
+use super::components::ROLES;
 use crate::automations::pages::Dependents;
 use crate::pages::components::{
     NameForm, actions, add_form, form_errors, level_form, remove_button, report, team_entry,
     unknown_user, user_field, with_status,
 };
 use crate::rules::{all_teams, find_collaborator_candidate, may_change_teams, rights};
-
-const LEVELS: [(&str, &str); 3] = [("read", "Read"), ("write", "Write"), ("admin", "Admin")];
 
 fn path(repository: &Repository) -> String {
     format!("/{}/settings/collaboration", repository.full_name())
@@ -59,9 +59,9 @@ async fn page(
     let root = format!("/{}", repo.full_name());
     let dependents = Dependents::load(visitor, Place::Repository(repo.key), &root, &users).await?;
     let teams = teams(visitor, repo).await?;
-    let level = Field::select("level", "Permission", LEVELS).value(&form.level);
+    let level = Field::select("level", "Permission", ROLES.into_iter().skip(1)).value(&form.level);
     let content = html! {
-        (Heading::page("Collaborators").description("Read is for cloning, write for pushing, and admin for these settings. Only owners delete and transfer."))
+        (Heading::page("Collaborators").description("Read is for cloning, triage for managing issues, write for pushing, maintain for the description and merge settings, and admin for all settings. Only owners delete and transfer."))
         (add_form(Form::post(visitor, &path).errors(errors).field(user_field(form)).field(level), "Add collaborator"))
         div.card {
             @if page.items.is_empty() {
@@ -71,7 +71,7 @@ async fn page(
                     @for collaborator in &page.items {
                         @let name = &collaborator.user.name;
                         (account_row(&(&collaborator.user).into(), actions(html! {
-                            (level_form(visitor, &path, name, &LEVELS, collaborator.level.as_str()))
+                            (level_form(visitor, &path, name, &ROLES[1..], collaborator.role.as_str()))
                             (remove_button(visitor, format!("{path}/delete"), name, dependents.explain(&collaborator.user, "They lose the access that they have as a collaborator.")))
                         })))
                     }
@@ -97,12 +97,26 @@ async fn teams(visitor: &Visitor, repo: &Repository) -> Result<Markup, PageError
         return Ok(html! {});
     }
     let filter = TeamFilter {
+        viewer: Some(&visitor.viewer),
         repository: Some(repo.key),
         ..TeamFilter::default()
     };
     let present = all_teams(state, owner, filter).await?;
     let may_change = may_change_teams(state, owner, rights).await?;
-    let mut others = all_teams(state, owner, TeamFilter::default()).await?;
+    let mut others = all_teams(
+        state,
+        owner,
+        TeamFilter {
+            repository: None,
+            ..filter
+        },
+    )
+    .await?;
+    let roles = state
+        .forge
+        .organizations
+        .team_roles(None, &[repo.key])
+        .await?;
     others.retain(|team| may_change && !present.iter().any(|it| it.id == team.id));
     let choices = others
         .iter()
@@ -112,17 +126,21 @@ async fn teams(visitor: &Visitor, repo: &Repository) -> Result<Markup, PageError
     Ok(html! {
         (Heading::section("Teams").description("Child teams inherit the access of these teams."))
         @if !others.is_empty() {
-            (add_form(Form::post(visitor, &action).field(Field::select("name", "Team", choices)), "Add team"))
+            (add_form(Form::post(visitor, &action).field(Field::select("name", "Team", choices)).field(Field::select("level", "Role", ROLES)), "Add team"))
         }
         div.card {
             ul.list {
                 @for team in &present {
                     li {
                         (team_entry(owner, team, html! {
-                            @if may_change && !team.settings.all_repositories {
-                                (actions(remove_button(visitor, format!("{action}/delete"), &team.settings.name, consequence)))
-                            }
+                            @let role = roles.own(team, repo.key).map_or("", RepositoryRole::as_str);
+                    @if may_change && !team.settings.all_repositories {
+                        (actions(html! {
+                            (level_form(visitor, &action, &team.settings.name, &ROLES, role))
+                            (remove_button(visitor, format!("{action}/delete"), &team.settings.name, consequence))
                         }))
+                    } @else if !role.is_empty() { span.faint { (role) " in this repository" } }
+                }))
                     }
                 }
             }
@@ -137,17 +155,22 @@ pub(super) async fn put(
     repo: Repo<Administer>,
     CsrfForm(form): CsrfForm<NameForm>,
 ) -> Result<Response, PageError> {
-    let (state, level) = (
-        visitor.state(),
-        AccessLevel::parse(&form.level).unwrap_or_default(),
-    );
+    let (state, Some(level)) = (visitor.state(), RepositoryRole::parse(&form.level)) else {
+        return page(
+            &visitor,
+            &repo,
+            &form,
+            &Errors::of("level", "choose one of the listed roles"),
+        )
+        .await;
+    };
     let errors =
         match find_collaborator_candidate(state, &visitor.viewer, &repo, &form.name).await? {
             None => unknown_user(),
             Some(user) => match state
                 .forge
                 .repositories
-                .put_collaborator(&repo, &user, level)
+                .set_collaborator_role(&repo, &user, level)
                 .await
             {
                 Ok(()) => {
@@ -201,7 +224,7 @@ async fn changeable_team(
     let team = state
         .forge
         .organizations
-        .team_by_name(repo.owner.id, name.trim())
+        .team_by_name_as(&visitor.viewer, repo.owner.id, name.trim())
         .await?;
     team.ok_or_else(PageError::not_found)
 }
@@ -218,7 +241,7 @@ pub(super) async fn add_team(
         .state()
         .forge
         .organizations
-        .add_team_repository(&team, &repo)
+        .set_team_role(&team, &repo, form.role()?)
         .await;
     Ok(report(
         &path(&repo),

@@ -5,8 +5,10 @@ use domain::Unit;
 use domain::accounts::Owner;
 use domain::organizations::{OrganizationError, Team};
 use domain::permissions::AccessLevel;
+use domain::permissions::RepositoryRole;
 use frontend_core::error::public_message;
 use frontend_ui::components::{Button, Tone, badge, icon};
+use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, Errors, Field, Form};
 use frontend_ui::format::plural;
 use frontend_ui::icons;
@@ -68,6 +70,31 @@ pub(super) fn user_field(form: &NameForm) -> Field {
 /// Renders the controls at the end of a row.
 pub(super) fn actions(content: impl Render) -> Markup {
     html! { div.row.orgs-actions { (content) } }
+}
+
+/// The choices of a team's role on a repository. Collaborators have all but the first.
+pub(super) const ROLES: [(&str, &str); 6] = [
+    ("", "Team’s permission"),
+    ("read", "Read"),
+    ("triage", "Triage"),
+    ("write", "Write"),
+    ("maintain", "Maintain"),
+    ("admin", "Admin"),
+];
+
+impl NameForm {
+    /// Returns the chosen role, or `None` for the team's permission.
+    pub(super) fn role(&self) -> Result<Option<RepositoryRole>, PageError> {
+        let unknown = || {
+            PageError::new(
+                http::StatusCode::UNPROCESSABLE_ENTITY,
+                "Choose one of the listed roles.",
+            )
+        };
+        (!self.level.is_empty())
+            .then(|| RepositoryRole::parse(&self.level).ok_or_else(unknown))
+            .transpose()
+    }
 }
 
 /// Renders a small form in a row that changes the role or the level of `name`.
@@ -133,7 +160,10 @@ pub(super) fn level_badge(team: &Team) -> Markup {
     match rights.level() {
         AccessLevel::None => badge(Tone::Neutral, "no access"),
         level @ (AccessLevel::Admin | AccessLevel::Owner) => badge(Tone::Warning, level.as_str()),
-        level if is_uniform => badge(Tone::Info, level.as_str()),
+        level if is_uniform => badge(
+            Tone::Info,
+            rights.role().map_or(level.as_str(), RepositoryRole::as_str),
+        ),
         level => badge(Tone::Info, format!("up to {}", level.as_str())),
     }
 }
@@ -145,8 +175,7 @@ pub(super) fn team_entry(organization: &Owner, team: &Team, action: impl Render)
             span.entry-icon { (icon(icons::LuUsers)) }
             div.grow {
                 div.row {
-                    a.name href=(team_path(organization, team)) { (team.settings.name) }
-                    (level_badge(team))
+                    a.name href=(team_path(organization, team)) { (team.settings.title()) } (level_badge(team)) @if team.settings.is_secret { (badge(Tone::Neutral, "secret")) }
                 }
                 @if !team.settings.description.is_empty() { p { (team.settings.description) } }
                 div.meta {

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
-use domain::organizations::{Admission, Team};
+use domain::organizations::Team;
 use domain::permissions::Audience;
+use domain::permissions::RepositoryRole;
 use domain::repositories::Filter;
 use domain::{Namespace, Organizations, Repository, Slice};
 use frontend_core::AppState;
@@ -24,15 +25,18 @@ use http::request::Parts;
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use super::components::{ROLES, level_form};
+use crate::Caller;
 use crate::pages::components::{
     NameForm, actions, add_form, form_errors, level_badge, remove_button, report, team_path,
     unknown_user, user_field, with_status,
 };
 use crate::pages::invitations;
-use crate::rules::{admission, find_candidate};
+use crate::rules::find_candidate;
 
 /// The most repository names that the form for adding one suggests.
 const SUGGESTIONS: u32 = 200;
+const MEMBER_ROLES: [(&str, &str); 2] = [("member", "Member"), ("maintainer", "Maintainer")];
 
 /// The team named by the path parameters `org` and `team`, for a viewer in the audience `A`.
 pub(super) struct NamedTeam<A> {
@@ -57,7 +61,11 @@ impl<A: OrgAudience> FromRequestParts<Arc<AppState>> for NamedTeam<A> {
         let team = state
             .forge
             .organizations
-            .team_by_name(org.owner.id, &team)
+            .team_by_name_as(
+                parts.extensions.get().unwrap_or(&domain::Viewer::Anonymous),
+                org.owner.id,
+                &team,
+            )
             .await?;
         let team = team.ok_or_else(ApiError::not_found)?;
         Ok(Self { org, team })
@@ -76,6 +84,11 @@ pub(super) enum Tab {
     Members,
     Repositories,
     Settings,
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+fn page_error(error: ApiError) -> PageError {
+    PageError::new(error.status(), error.message())
 }
 
 fn organizations(visitor: &Visitor) -> &Organizations {
@@ -111,7 +124,7 @@ pub(super) async fn frame(
             "Its members also have the access of " a href=(team_path(&org.owner, parent)) { (parent.settings.name) } "."
         }
     };
-    let heading = Heading::section(html! { (team.settings.name) " " (level_badge(team)) });
+    let heading = Heading::section(html! { (team.settings.title()) " " (level_badge(team)) });
     let content = html! { (heading.description(description)) (tabs("Team", links)) (content) };
     let title = &format!("{}/{}", org.owner.name, team.settings.name);
     Page { title, content }.in_owner(visitor, &org.owner).await
@@ -139,13 +152,19 @@ async fn members_page(
     errors: &Errors,
 ) -> Result<Response, PageError> {
     let (path, pager) = (team_path(&org.owner, team), Pager::new(visitor));
-    let is_owner = org.includes(&visitor.viewer, Audience::Owners);
+    let is_manager = Caller::new(visitor.state(), &visitor.viewer)
+        .manages_team(org, team)
+        .await
+        .map_err(page_error)?;
     let page = organizations(visitor)
         .team_members(team.id, pager.slice())
         .await?;
+    let maintainers = organizations(visitor)
+        .maintainers_among(team.id, &Vec::from_iter(page.items.iter().map(|it| it.id)))
+        .await?;
     let consequence = "They lose this team’s access, and stay in the organisation.";
     let content = html! {
-        @if is_owner { (add_form(Form::post(visitor, &path).errors(errors).field(user_field(form)), "Add member")) }
+        @if is_manager { (add_form(Form::post(visitor, &path).errors(errors).field(user_field(form)), "Add member")) }
         div.card {
             @if page.items.is_empty() {
                 (EmptyState::new(icons::LuUser, "No members yet", "An owner adds them by user name. They join the organisation too."))
@@ -153,7 +172,13 @@ async fn members_page(
                 ul.list {
                     @for user in &page.items {
                         (account_row(&user.into(), html! {
-                            @if is_owner { (actions(remove_button(visitor, format!("{path}/remove"), &user.name, consequence))) }
+                            @let role = MEMBER_ROLES[usize::from(maintainers.contains(&user.id))];
+                            @if is_manager {
+                                (actions(html! {
+                                    @if !team.is_owners { (level_form(visitor, &path, &user.name, &MEMBER_ROLES, role.0)) }
+                                    (remove_button(visitor, format!("{path}/remove"), &user.name, consequence))
+                                }))
+                            } @else { span.faint { (role.1) } }
                         }))
                     }
                 }
@@ -170,29 +195,33 @@ async fn members_page(
 /// `POST /org/{org}/teams/{team}`.
 pub(super) async fn add_member(
     visitor: Visitor,
-    CurrentUser(caller): CurrentUser,
-    named: NamedTeam<Owners>,
+    _: CurrentUser,
+    named: NamedTeam<Members>,
     CsrfForm(form): CsrfForm<NameForm>,
 ) -> Result<Response, PageError> {
-    let (owner, team) = (&named.org.owner, &named.team);
-    let errors = match find_candidate(visitor.state(), &visitor.viewer, owner, &form.name).await? {
-        None => unknown_user(),
-        Some(user) => {
-            let request = Admission {
-                teams: std::slice::from_ref(team),
-                ..admission(visitor.state(), owner, &user, &caller).await
-            };
-            match organizations(&visitor).admit(request).await {
-                Ok(invitation) => {
-                    let message = match invitation {
-                        Some(_) => invitations::invited_message(&user),
-                        None => format!("{} was added to the team.", user.name),
-                    };
-                    return Ok(redirect(named.path("")).success(message).into_response());
+    let (caller, team) = (Caller::new(visitor.state(), &visitor.viewer), &named.team);
+    caller
+        .require_team_manager(&named.org, team)
+        .await
+        .map_err(page_error)?;
+    let is_maintainer = (!form.level.is_empty()).then(|| form.level == "maintainer");
+    let errors = match caller
+        .add_team_member(&named.org, team, &form.name, is_maintainer)
+        .await
+    {
+        Ok((user, invitation)) => {
+            let message = match invitation {
+                Some(_) => invitations::invited_message(&user),
+                None if is_maintainer.is_some() => {
+                    format!("The role of {} was changed.", user.name)
                 }
-                Err(error) => form_errors(&error, "name"),
-            }
+                None => format!("{} was added to the team.", user.name),
+            };
+            return Ok(redirect(named.path("")).success(message).into_response());
         }
+        Err(error) if error.status() == http::StatusCode::NOT_FOUND => unknown_user(),
+        Err(error) if error.status().is_client_error() => Errors::of("name", error.message()),
+        Err(error) => return Err(page_error(error)),
     };
     members_page(&visitor, (&named.org, team), &form, &errors).await
 }
@@ -201,9 +230,13 @@ pub(super) async fn add_member(
 pub(super) async fn remove_member(
     visitor: Visitor,
     _: CurrentUser,
-    named: NamedTeam<Owners>,
+    named: NamedTeam<Members>,
     CsrfForm(form): CsrfForm<NameForm>,
 ) -> Result<Redirect, PageError> {
+    Caller::new(visitor.state(), &visitor.viewer)
+        .require_team_manager(&named.org, &named.team)
+        .await
+        .map_err(page_error)?;
     let owner = &named.org.owner;
     let user = find_candidate(visitor.state(), &visitor.viewer, owner, &form.name).await?;
     let user = user.ok_or_else(PageError::not_found)?;
@@ -255,21 +288,15 @@ async fn repositories_page(
     let social = visitor.state().forge.social();
     page.items = social.with_visible_counts(viewer, &page.items).await?;
     let may_change = org.includes(viewer, Audience::Owners) && !team.settings.all_repositories;
-    let mut names = Vec::new();
-    if may_change {
-        let first = Slice {
-            limit: SUGGESTIONS,
-            offset: 0,
-        };
-        names.extend(
-            repositories
-                .list(viewer, &all, first)
-                .await?
-                .items
-                .into_iter()
-                .map(|it| it.name),
-        );
-    }
+    let names = if may_change {
+        suggestions(visitor, &all).await?
+    } else {
+        Vec::new()
+    };
+    let keys = Vec::from_iter(page.items.iter().map(|it| it.key));
+    let roles = organizations(visitor)
+        .team_roles(Some(team.id), &keys)
+        .await?;
     let field = Field::text("name", "Repository name")
         .value(&form.name)
         .suggestions(names);
@@ -277,7 +304,7 @@ async fn repositories_page(
         "The members of this team and of its child teams lose the access that it gives.";
     let content = html! {
         @if may_change {
-            (add_form(Form::post(visitor, &path).errors(errors).field(field.autocomplete("off").required()), "Add repository"))
+            (add_form(Form::post(visitor, &path).errors(errors).field(field.autocomplete("off").required()).field(Field::select("level", "Role", ROLES)), "Add repository"))
         } @else if team.settings.all_repositories {
             p.faint { "This team has every repository of the organisation, also future ones." }
         }
@@ -288,7 +315,13 @@ async fn repositories_page(
                 ul.list {
                     @for repository in &page.items {
                         (repository_row(visitor, repository, &[], html! {
-                            @if may_change { (actions(remove_button(visitor, format!("{path}/remove"), &repository.name, consequence))) }
+                            @let role = roles.own(team, repository.key).map_or("", RepositoryRole::as_str);
+                            @if may_change {
+                                (actions(html! {
+                                    (level_form(visitor, &path, &repository.name, &ROLES, role))
+                                    (remove_button(visitor, format!("{path}/remove"), &repository.name, consequence))
+                                }))
+                            } @else { span.faint { (role) } }
                         }))
                     }
                 }
@@ -300,6 +333,20 @@ async fn repositories_page(
         errors,
         frame(visitor, (org, team), Tab::Repositories, content).await?,
     ))
+}
+
+async fn suggestions(visitor: &Visitor, filter: &Filter<'_>) -> Result<Vec<String>, PageError> {
+    let first = Slice {
+        limit: SUGGESTIONS,
+        offset: 0,
+    };
+    let page = visitor
+        .state()
+        .forge
+        .repositories
+        .list(&visitor.viewer, filter, first)
+        .await?;
+    Ok(page.items.into_iter().map(|it| it.name).collect())
 }
 
 /// Finds a repository of the organisation by `name` or `owner/name`.
@@ -331,7 +378,7 @@ pub(super) async fn add_repository(
     let errors = match find_repository(&visitor, &named.org, &form.name).await? {
         None => Errors::of("name", "the organisation has no repository with this name"),
         Some(repository) => match organizations(&visitor)
-            .add_team_repository(&named.team, &repository)
+            .set_team_role(&named.team, &repository, form.role()?)
             .await
         {
             Ok(()) => {

@@ -3,6 +3,7 @@
 use axum::response::{IntoResponse, Response};
 use domain::limits::{ORGANIZATION_TEXT, TEAM_NAME};
 use domain::organizations::{Team, TeamFilter, TeamSettings};
+use domain::permissions::RepositoryRole;
 use domain::permissions::{AccessLevel, Rights};
 use domain::{Namespace, TeamId, Unit};
 use frontend_core::error::public_message;
@@ -30,6 +31,8 @@ enum Preset {
     Admin,
     /// A level for each unit.
     Custom,
+    Triage,
+    Maintain,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -44,6 +47,8 @@ pub(super) struct TeamForm {
     unit: Vec<String>,
     all_repositories: bool,
     can_create_repositories: bool,
+    display_name: String,
+    secret: bool,
 }
 
 fn unit_value(unit: Unit, level: AccessLevel) -> String {
@@ -59,11 +64,15 @@ impl TeamForm {
         };
         TeamSettings {
             name: self.name.trim().to_owned(),
+            display_name: self.display_name.trim().to_owned(),
+            is_secret: self.secret,
             description: self.description.trim().to_owned(),
             parent: (self.parent != 0).then_some(TeamId(self.parent)),
             rights: match self.permission {
                 Preset::Read => Rights::of(AccessLevel::Read),
                 Preset::Write => Rights::of(AccessLevel::Write),
+                Preset::Triage => RepositoryRole::Triage.rights(),
+                Preset::Maintain => RepositoryRole::Maintain.rights(),
                 Preset::Admin => Rights::of(AccessLevel::Admin),
                 Preset::Custom => Unit::ALL.into_iter().map(chosen).collect(),
             },
@@ -77,13 +86,19 @@ fn permission_fields(form: Form, rights: Rights) -> Form {
     let is_uniform = Unit::ALL
         .iter()
         .all(|unit| rights.level_on(*unit) == rights.level());
-    let preset = match rights.level() {
-        level if is_uniform && level > AccessLevel::None => level.as_str(),
+    let preset = match rights.role() {
+        Some(role) if is_uniform => role.as_str(),
         _ => "custom",
     };
     let presets = [
         ("read", "Read", "View and clone."),
+        ("triage", "Triage", "Also label, assign and close issues."),
         ("write", "Write", "Push, and publish releases and packages."),
+        (
+            "maintain",
+            "Maintain",
+            "Also change descriptions and merge settings.",
+        ),
         (
             "admin",
             "Admin",
@@ -121,6 +136,25 @@ fn permission_fields(form: Form, rights: Rights) -> Form {
     })
 }
 
+async fn parent_field(
+    visitor: &Visitor,
+    (org, team): (&Namespace, Option<&Team>),
+    settings: &TeamSettings,
+) -> Result<Field, PageError> {
+    let others = all_teams(visitor.state(), &org.owner, TeamFilter::default()).await?;
+    let others = others
+        .into_iter()
+        .filter(|it| !it.is_owners && team.is_none_or(|team| team.id != it.id));
+    let none = ("0".to_owned(), "None".to_owned());
+    let parents = [none]
+        .into_iter()
+        .chain(others.map(|it| (it.id.to_string(), it.settings.name)));
+    let parent = Field::select("parent", "Parent team", parents)
+        .value(settings.parent.map_or(0, |parent| parent.0).to_string())
+        .hint("The members of this team also get the access of its parent.");
+    Ok(parent)
+}
+
 /// Renders the form for a new team, or for `team`.
 async fn form(
     visitor: &Visitor,
@@ -141,25 +175,18 @@ async fn form(
     if team.is_some_and(|team| team.is_owners) {
         return Ok(html! { (form.field(description).submit("Save")) });
     }
-    let others = all_teams(visitor.state(), &org.owner, TeamFilter::default()).await?;
-    let others = others
-        .into_iter()
-        .filter(|it| !it.is_owners && team.is_none_or(|team| team.id != it.id));
-    let none = ("0".to_owned(), "None".to_owned());
-    let parents = [none]
-        .into_iter()
-        .chain(others.map(|it| (it.id.to_string(), it.settings.name)));
-    let parent = Field::select("parent", "Parent team", parents)
-        .value(settings.parent.map_or(0, |parent| parent.0).to_string())
-        .hint("The members of this team also get the access of its parent.");
+    let parent = parent_field(visitor, (org, team), settings).await?;
+    let secret = Field::checkbox("secret", "Secret", settings.is_secret);
     let name = Field::text("name", "Name")
         .value(&settings.name)
         .max_length(TEAM_NAME)
         .required();
     let form = form
         .field(name.hint("Letters, digits, “-”, “_” and “.”."))
+        .field(Field::text("display_name", "Display name").value(&settings.display_name))
         .field(description)
-        .field(parent);
+        .field(parent)
+        .field(secret.hint("Only its members and the owners see it."));
     let all = Field::checkbox(
         "all_repositories",
         "All repositories",

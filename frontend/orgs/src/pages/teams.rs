@@ -24,6 +24,7 @@ pub(super) async fn show(
 ) -> Result<Response, PageError> {
     let (owner, text) = (&org.owner, visitor.query("q").unwrap_or_default());
     let filter = TeamFilter {
+        viewer: Some(&visitor.viewer),
         text: text.trim(),
         in_description: true,
         ..TeamFilter::default()

@@ -220,7 +220,7 @@ async fn may_see_team(
     let (Some(team), organizations) = (team, &state.forge.organizations) else {
         return Ok(true);
     };
-    let Some(team) = organizations.team(team).await? else {
+    let Some(team) = organizations.team_as(viewer, team).await? else {
         return Ok(false);
     };
     let namespace = organizations

@@ -13,7 +13,7 @@ use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query};
-use frontend_core::permission::{Administer, AnyUnit, Read, Repo};
+use frontend_core::permission::{AnyUnit, Maintain, Read, Repo};
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
@@ -94,7 +94,7 @@ pub(super) async fn list(
 )]
 pub(super) async fn replace(
     State(state): State<Arc<AppState>>,
-    repo: Repo<Administer>,
+    repo: Repo<Maintain>,
     Body(body): Body<TopicNames>,
 ) -> Result<StatusCode, ApiError> {
     let topics = TopicSet::new(body.topics.iter().map(String::as_str))?;
@@ -113,7 +113,7 @@ pub(super) async fn replace(
 )]
 pub(super) async fn add(
     State(state): State<Arc<AppState>>,
-    repo: Repo<Administer>,
+    repo: Repo<Maintain>,
     Path((_, _, topic)): Path<(String, String, String)>,
 ) -> Result<StatusCode, ApiError> {
     state.forge.repositories.add_topic(&repo, &topic).await?;
@@ -131,7 +131,7 @@ pub(super) async fn add(
 )]
 pub(super) async fn remove(
     State(state): State<Arc<AppState>>,
-    repo: Repo<Administer>,
+    repo: Repo<Maintain>,
     Path((_, _, topic)): Path<(String, String, String)>,
 ) -> Result<StatusCode, ApiError> {
     state.forge.repositories.remove_topic(&repo, &topic).await?;

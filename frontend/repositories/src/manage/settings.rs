@@ -20,6 +20,14 @@ pub async fn edit(
     repository: &Repository,
     edit: Edit<'_>,
 ) -> Result<Repository, FieldError> {
+    if edit.needs_administrator(repository) {
+        ApiError::require(domain::authorize(
+            viewer,
+            domain::Action::Administer,
+            Some(repository),
+        ))
+        .map_err(|error| FieldError { field: None, error })?;
+    }
     authorize_visibility(viewer, edit.visibility.unwrap_or(repository.visibility))?;
     let edit = Edit {
         viewer: Some(viewer),

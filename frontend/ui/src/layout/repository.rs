@@ -60,10 +60,16 @@ fn links(visitor: &Visitor, repository: &Repository, area: NavigationArea) -> Ve
 }
 
 fn settings_menu(visitor: &Visitor, repository: &Repository) -> Vec<Link> {
-    match authorize_unit(&visitor.viewer, Action::Administer, None, Some(repository)) {
-        Access::Granted => links(visitor, repository, NavigationArea::RepositorySettings),
-        _ => Vec::new(),
+    let may =
+        |action| authorize_unit(&visitor.viewer, action, None, Some(repository)) == Access::Granted;
+    if !may(Action::Maintain) {
+        return Vec::new();
     }
+    let mut menu = links(visitor, repository, NavigationArea::RepositorySettings);
+    if !may(Action::Administer) {
+        menu.retain(|it| it.href.ends_with("/settings") || it.href.ends_with("/settings/pulls"));
+    }
+    menu
 }
 
 async fn banner(

@@ -20,7 +20,10 @@ async fn teams_pass_their_repositories_on_to_their_children() {
             json!({ "name": "Dev", "permission": "push", "repo_names": ["acme/app"] }),
         ),
         (201, json!({ "name": "web", "parent_team_slug": "dev" })),
-        (422, json!({ "name": "ops", "privacy": "secret" })),
+        (
+            422,
+            json!({ "name": "ops", "privacy": "secret", "parent_team_slug": "dev" }),
+        ),
         (422, json!({ "name": "ops", "maintainers": ["bob"] })),
         (
             404,
@@ -84,7 +87,7 @@ async fn a_team_gains_and_loses_repositories_and_members() {
     let web = alice.under("/orgs/acme/teams/web");
     web.send(
         "PUT ~/repos/acme/app",
-        json!({ "permission": "admin" }),
+        json!({ "permission": "owner" }),
         422,
     )
     .await;
@@ -139,7 +142,7 @@ async fn a_job_learns_the_permission_of_a_commenter() {
     alice.by("carol").call("GET ~/bob/permission", 403).await;
     alice.by("carol").call("GET ~/carol/permission", 200).await;
     alice
-        .send("PUT ~/carol", json!({ "permission": "triage" }), 422)
+        .send("PUT ~/carol", json!({ "permission": "owner" }), 422)
         .await;
     alice.by("bob").call("DELETE ~/bob", 204).await;
     assert_eq!(logins(&alice, "~").await, "alice");

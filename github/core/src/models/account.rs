@@ -95,7 +95,8 @@ pub struct SimpleUser {
     /// Its id.
     pub id: i64,
     node_id: NodeId,
-    avatar_url: String,
+    /// The address of its picture.
+    pub avatar_url: String,
     gravatar_id: &'static str,
     html_url: String,
     #[serde(flatten)]

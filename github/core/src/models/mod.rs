@@ -1,6 +1,7 @@
 //! The JSON models of accounts, teams and repositories. Building one checks no permission.
 
 mod account;
+mod app;
 mod links;
 mod permissions;
 mod repository;
@@ -10,6 +11,7 @@ pub(crate) use account::BOT_SUFFIX;
 pub use account::{
     ACTIONS_LOGIN, AccountType, SimpleOrganization, SimpleUser, account_name, avatar_url, login,
 };
+pub use app::{app, installations};
 pub use links::Links;
 pub use permissions::Permissions;
 pub use repository::{License, Repository};

@@ -1,6 +1,6 @@
 //! Access levels in GitHub's terms.
 
-use domain::permissions::AccessLevel;
+use domain::permissions::{RepositoryRole, Rights};
 use serde::Serialize;
 
 /// The roles that an access level includes.
@@ -14,14 +14,16 @@ pub struct Permissions {
 }
 
 impl Permissions {
-    /// Returns the roles of a level.
-    pub fn of(level: AccessLevel) -> Self {
+    /// Describes the role that some rights give.
+    pub fn of(rights: Rights) -> Self {
+        let [pull, triage, push, maintain, admin] =
+            RepositoryRole::ALL.map(|it| rights.role() >= Some(it));
         Self {
-            admin: level >= AccessLevel::Admin,
-            maintain: level >= AccessLevel::Admin,
-            push: level >= AccessLevel::Write,
-            triage: level >= AccessLevel::Write,
-            pull: level >= AccessLevel::Read,
+            admin,
+            maintain,
+            push,
+            triage,
+            pull,
         }
     }
 }

@@ -1,8 +1,11 @@
 //! Repositories.
 
+use std::collections::BTreeMap;
 use std::slice::from_ref;
 
-use domain::permissions::{AccessLevel, authorize_unit};
+use domain::permissions::Rights;
+use domain::permissions::authorize_unit;
+use domain::repositories::MessagePart;
 use domain::repositories::{MergeMethod, MergeOption};
 use domain::{Access, Action, Unit};
 use frontend_core::api::repository::with_records;
@@ -136,6 +139,10 @@ pub struct Repository {
     parent: Option<Box<Repository>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     source: Option<Box<Repository>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    role_name: Option<&'static str>,
+    /// Always empty, because no property can be defined.
+    custom_properties: serde_json::Map<String, serde_json::Value>,
 }
 
 /// On GitHub, `watchers` counts stars, and `open_issues` includes pull requests.
@@ -188,6 +195,10 @@ struct Settings {
     allow_rebase_merge: bool,
     delete_branch_on_merge: bool,
     web_commit_signoff_required: bool,
+    allow_update_branch: bool,
+    use_squash_pr_title_as_default: bool,
+    #[serde(flatten)]
+    messages: BTreeMap<&'static str, &'static str>,
 }
 
 impl Settings {
@@ -198,11 +209,16 @@ impl Settings {
             has_pull_requests: row.has_unit(Unit::Pulls),
             has_projects: row.has_unit(Unit::Projects),
             has_wiki: row.has_unit(Unit::Wiki),
-            has_downloads: true,
+            has_downloads: merging.has(MergeOption::Downloads),
             has_pages: false,
             has_discussions: false,
             allow_forking: !row.forbids_forks,
-            allow_auto_merge: true,
+            allow_auto_merge: merging.has(MergeOption::AutoMerge),
+            allow_update_branch: merging.has(MergeOption::SuggestUpdate),
+            use_squash_pr_title_as_default: !merging.has(MergeOption::SquashCommitTitle),
+            messages: MessagePart::ALL
+                .map(|it| (it.name, it.chosen(merging)))
+                .into(),
             allow_merge_commit: merging.allows(MergeMethod::Merge),
             allow_squash_merge: merging.allows(MergeMethod::Squash),
             allow_rebase_merge: merging.allows(MergeMethod::Rebase),
@@ -289,18 +305,16 @@ impl Repository {
 
     /// Replaces the caller's permissions, for example by those of a team.
     #[must_use]
-    pub fn with_permissions(mut self, level: AccessLevel) -> Self {
-        self.permissions = Some(Permissions::of(level));
+    pub fn with_permissions(mut self, rights: Rights) -> Self {
+        self.permissions = Some(Permissions::of(rights));
+        self.role_name = rights.role().map(|it| it.as_str());
         self
     }
 
     fn new(cx: &Context, row: &domain::Repository, record: &StorageRecord, forks: u64) -> Self {
         let (urls, full_name) = (&cx.urls, row.full_name());
         let ssh = cx.state.ssh_base_url(urls.base());
-        let level = cx
-            .viewer
-            .user()
-            .map(|user| row.rights_of(user).level_on(Unit::Code));
+        let rights = cx.viewer.user().map(|user| row.rights_of(user));
         Self {
             id: row.key.0,
             node_id: NodeId::Repository(row.key),
@@ -329,7 +343,9 @@ impl Repository {
             pushed_at: row.pushed.unwrap_or(row.created).into(),
             counts: Counts::new(cx, row, forks),
             settings: Settings::new(row),
-            permissions: level.map(Permissions::of),
+            permissions: rights.map(Permissions::of),
+            role_name: None,
+            custom_properties: serde_json::Map::new(),
             organization: None,
             parent: None,
             source: None,

@@ -1,10 +1,9 @@
 //! Teams.
 
+use domain::Slice;
 use domain::accounts::Owner;
 use domain::limits::TEAMS_PER_ORGANIZATION;
 use domain::organizations::{self, TeamFilter};
-use domain::permissions::AccessLevel;
-use domain::{Slice, Unit};
 use serde::Serialize;
 
 use crate::models::{Links, Permissions, non_empty};
@@ -33,6 +32,7 @@ pub struct Team {
     r#type: &'static str,
     organization_id: i64,
     parent: Option<Box<Team>>,
+    notification_setting: &'static str,
 }
 
 impl Team {
@@ -40,20 +40,20 @@ impl Team {
     pub fn new(team: &organizations::Team, organization: &Owner, urls: &Urls) -> Self {
         let (settings, owner) = (&team.settings, &organization.name);
         let slug = settings.name.to_ascii_lowercase();
-        let level = settings.rights.level_on(Unit::Code);
+
         Self {
             id: team.id.0,
             node_id: NodeId::Team(team.organization, team.id),
-            name: settings.name.clone(),
+            name: settings.title().to_owned(),
             description: non_empty(&settings.description),
-            privacy: "closed",
-            permission: match level {
-                AccessLevel::None => "none",
-                AccessLevel::Read => "pull",
-                AccessLevel::Write => "push",
-                AccessLevel::Admin | AccessLevel::Owner => "admin",
+            privacy: if settings.is_secret {
+                "secret"
+            } else {
+                "closed"
             },
-            permissions: Permissions::of(level),
+            notification_setting: "notifications_enabled",
+            permission: settings.rights.role().map_or("none", |it| it.permission()),
+            permissions: Permissions::of(settings.rights),
             html_url: urls.html(format_args!("/org/{owner}/teams/{slug}")),
             links: Links::new(urls.api(format_args!("/orgs/{owner}/teams/{slug}")), LINKS),
             slug,

@@ -13,6 +13,8 @@ pub(crate) struct Error {
     pub(crate) kind: Option<&'static str>,
     pub(crate) message: Arc<str>,
     pub(super) position: Option<Pos>,
+    /// The type and the field, if the schema lacks that field.
+    pub(super) undefined: Option<Arc<[String; 2]>>,
 }
 
 impl Error {
@@ -21,6 +23,7 @@ impl Error {
             kind: Some(kind),
             message: message.as_ref().into(),
             position: None,
+            undefined: None,
         }
     }
 
@@ -48,7 +51,23 @@ impl Error {
             kind: None,
             message: message.as_ref().into(),
             position: None,
+            undefined: None,
         }
+    }
+
+    /// Returns the error for a field that this server does not have.
+    pub(super) fn undefined(parent: &str, field: &str) -> Self {
+        Self {
+            undefined: Some(Arc::new([parent.to_owned(), format!("{field:.100}")])),
+            ..Self::invalid(format!(
+                "Field '{field:.100}' doesn't exist on type '{parent}'"
+            ))
+        }
+    }
+
+    /// Returns `TYPE.FIELD` for such an error.
+    pub(crate) fn undefined_field(&self) -> Option<String> {
+        self.undefined.as_ref().map(|it| it.join("."))
     }
 
     /// Sets the place in the query, unless it is known.

@@ -25,7 +25,7 @@ pub(crate) async fn execute(cx: &Context, plan: &Plan, root: Shared) -> Vec<u8> 
     for mentions in group_by_key(ty, &selections) {
         let outputs = run_field(cx, ty, &roots, &mentions).await;
         let outputs = outputs.unwrap_or_else(|error| vec![Output::Leaf(error.into())]);
-        let (selection, ty) = (mentions[0], &definition(ty, mentions[0]).ty.node);
+        let (selection, ty) = (mentions[0], output_type(ty, mentions[0]));
         entries.extend(outputs.into_iter().map(|output| Entry {
             selection,
             ty,
@@ -38,6 +38,14 @@ pub(crate) async fn execute(cx: &Context, plan: &Plan, root: Shared) -> Vec<u8> 
 fn definition(ty: &'static NamedType, selection: &Selection) -> &'static FieldDefinition {
     let found = ty.fields.get(selection.name);
     found.unwrap_or_else(|| &SCHEMA.types["Query"].fields["__typename"])
+}
+
+/// Returns a field's type. One that the schema lacks is nullable, so that its error does not spread.
+fn output_type(ty: &'static NamedType, selection: &Selection) -> &'static Type {
+    match selection.error {
+        Some(_) => &SCHEMA.types["Repository"].fields["description"].ty.node,
+        None => &definition(ty, selection).ty.node,
+    }
 }
 
 /// Returns the selections that apply to a type, grouped by their name in the response.
@@ -78,7 +86,7 @@ async fn run_objects<'a>(
         cx.budget.hold(selections.len(), 0)?;
         for mentions in group_by_key(ty, selections) {
             let outputs = run_field(cx, ty, &objects, &mentions).await?;
-            let (selection, ty) = (mentions[0], &definition(ty, mentions[0]).ty.node);
+            let (selection, ty) = (mentions[0], output_type(ty, mentions[0]));
             for (index, output) in indexes.iter().zip(outputs) {
                 entries[*index].push(Entry {
                     selection,
@@ -126,6 +134,8 @@ async fn run_field<'a>(
             first.key
         );
         vec![Error::invalid(message).into(); objects.len()]
+    } else if let Some(error) = &first.error {
+        vec![error.clone().into(); objects.len()]
     } else if first.name == "__typename" {
         vec![ty.name.as_str().into(); objects.len()]
     } else if is_always_empty(definition) {

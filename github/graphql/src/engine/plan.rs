@@ -29,6 +29,8 @@ pub(crate) struct Plan {
     /// The number of items that its pages could hold.
     pub(crate) nodes: u64,
     pub(super) selections: Vec<Selection>,
+    /// The fields that the schema lacks. In a query, each fails alone.
+    pub(crate) undefined: Vec<Error>,
 }
 
 /// One mention of a field.
@@ -43,6 +45,8 @@ pub(super) struct Selection {
     pub(super) position: Pos,
     /// The size of its page, if it lists the items of a connection.
     page: Option<u64>,
+    /// Its value, if the schema lacks it.
+    pub(super) error: Option<Error>,
 }
 
 impl Plan {
@@ -69,10 +73,15 @@ impl Plan {
             variables: Variables::new(&operation.variable_definitions, request.variables)?,
             open_fragments: Vec::new(),
             count: 0,
+            undefined: Vec::new(),
         };
         let selections =
             planner.selections(&SCHEMA.types[root], &operation.selection_set.node, 0)?;
         let is_mutation = operation.ty == OperationType::Mutation;
+        // A client repeats a mutation after this error, so none may take effect.
+        if let Some(error) = planner.undefined.first().filter(|_| is_mutation) {
+            return Err(error.clone());
+        }
         if is_mutation && selections.len() > MUTATIONS {
             return Err(Error::invalid(format!(
                 "A request has at most {MUTATIONS} mutations."
@@ -86,11 +95,23 @@ impl Plan {
             return Err(Error::new("MAX_NODE_LIMIT_EXCEEDED", message));
         }
         Ok(Self {
+            undefined: planner.undefined,
             is_mutation,
             nodes,
             selections,
         })
     }
+}
+
+/// Returns whether a name is that of one of GitHub's types of which this server has no objects.
+fn is_never_returned(name: &str) -> bool {
+    let others = [
+        "DraftIssue",
+        "PullRequestCommitCommentThread",
+        "PullRequestRevisionMarker",
+        "SmimeSignature",
+    ];
+    name.ends_with("Event") || name.starts_with("Enterprise") || others.contains(&name)
 }
 
 fn count_nodes(selections: &[Selection]) -> u64 {
@@ -107,6 +128,7 @@ struct Planner<'a> {
     variables: Variables,
     open_fragments: Vec<&'a Name>,
     count: usize,
+    undefined: Vec<Error>,
 }
 
 impl<'a> Planner<'a> {
@@ -187,6 +209,9 @@ impl<'a> Planner<'a> {
         depth: usize,
     ) -> Result<Vec<Selection>> {
         let Some(condition) = SCHEMA.types.get(on) else {
+            if parent.possible.len() > 1 && is_never_returned(on) {
+                return Ok(Vec::new());
+            }
             return Err(Error::invalid(format!(
                 "No such type {on}, so it can't be a fragment condition"
             )));
@@ -217,13 +242,9 @@ impl<'a> Planner<'a> {
             parent
         };
         // `gh` matches this text to do without a field.
-        let unknown = || {
-            Error::invalid(format!(
-                "Field '{name}' doesn't exist on type '{}'",
-                parent.name
-            ))
+        let Some(definition) = owner.fields.get(name) else {
+            return Ok(self.undefined_field(parent, field));
         };
-        let definition = owner.fields.get(name).ok_or_else(unknown)?;
         let (ty, set) = (SCHEMA.named(&definition.ty.node), &field.selection_set.node);
         if ty.is_composite() == set.items.is_empty() {
             let rule = if ty.is_composite() { "must" } else { "cannot" };
@@ -249,9 +270,29 @@ impl<'a> Planner<'a> {
             }),
             arguments,
             conditions: Vec::new(),
+            error: None,
             children,
             position: field.response_key().pos,
         })
+    }
+
+    fn undefined_field(&mut self, parent: &NamedType, field: &ast::Field) -> Selection {
+        let Positioned {
+            node: key,
+            pos: position,
+        } = field.response_key().clone();
+        let error = Error::undefined(&parent.name, &field.name.node).at(position);
+        self.undefined.push(error.clone());
+        Selection {
+            key,
+            name: "",
+            arguments: Json::Null,
+            conditions: Vec::new(),
+            children: Vec::new(),
+            position,
+            page: None,
+            error: Some(error),
+        }
     }
 
     fn is_included(&mut self, directives: &[Positioned<ast::Directive>]) -> Result<bool> {

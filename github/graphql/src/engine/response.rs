@@ -67,6 +67,10 @@ fn describe(error: &Error, path: &[Step<'_>]) -> Json {
     if let Some(Pos { line, column }) = error.position {
         json["locations"] = json!([{ "line": line, "column": column }]);
     }
+    if let Some([parent, field]) = error.undefined.as_deref() {
+        json["extensions"] =
+            json!({ "code": "undefinedField", "typeName": parent, "fieldName": field });
+    }
     if !path.is_empty() {
         json["path"] = json!(path);
     }

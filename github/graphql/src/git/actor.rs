@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use frontend_content::{Accounts, truncate_lossy};
 use frontend_core::time::rfc3339_at;
 use git_pack::Signature;
+use github_core::models::SimpleUser;
 
 use crate::engine::{Field, Object, Result, Value};
 use crate::limits::PAGE;
@@ -74,7 +75,7 @@ impl Object for GitActor {
     }
 
     async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
-        if field.name != "user" {
+        if !matches!(field.name, "user" | "avatarUrl") {
             return Err(field.unknown());
         }
         let (cx, mut values) = (field.cx, Vec::new());
@@ -84,7 +85,16 @@ impl Object for GitActor {
             let accounts = Accounts::load(&cx.state, &cx.viewer, emails).await?;
             for item in items {
                 let user = accounts.get(&item.email);
-                values.push(user.map(|it| Value::Link(Link::User, it.id.0)).into());
+                values.push(match field.name {
+                    "user" => user.map(|it| Value::Link(Link::User, it.id.0)).into(),
+                    _ => user
+                        .map_or_else(
+                            || SimpleUser::ghost(&cx.urls),
+                            |it| SimpleUser::of(it, &cx.urls),
+                        )
+                        .avatar_url
+                        .into(),
+                });
             }
         }
         Ok(values)

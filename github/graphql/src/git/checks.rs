@@ -214,6 +214,8 @@ impl RepositoryObject for SuiteNode {
             "createdAt" => suite.created.into(),
             "updatedAt" => suite.updated.into(),
             "workflowRun" => self.workflow_run(repo),
+            "app" if matches!(self.workflow_run(repo), Value::Null) => Value::Null,
+            "app" => actions_app(field.cx, repo),
             _ => return None,
         })
     }
@@ -272,4 +274,22 @@ impl RepositoryObject for WorkflowRunNode {
             _ => return self.0.get(repo, field),
         })
     }
+}
+
+/// Returns the app under which clients expect the checks of workflows.
+fn actions_app(cx: &Context, repo: &Repo) -> Value {
+    let account = domain::User::new(
+        domain::tokens::ACTIONS_ACCOUNT,
+        domain::tokens::ACTIONS_NAME.to_owned(),
+        repo.created,
+    );
+    Record::new()
+        .with("name", "Actions")
+        .with("slug", "github-actions")
+        .with("url", cx.urls.repo_html(repo, "/actions"))
+        .with(
+            "logoUrl",
+            github_core::models::avatar_url(&(&account).into(), &cx.urls),
+        )
+        .into()
 }

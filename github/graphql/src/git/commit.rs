@@ -104,6 +104,7 @@ impl RepositoryObject for CommitNode {
         let ids: Vec<ObjectId> = items.iter().map(|it| it.id).collect();
         match name {
             "status" | "statusCheckRollup" => rollup::of_commits(&ids, repo, field).await,
+            "signature" => super::signature::load(cx, repo, &ids).await,
             "checkSuites" => checks::suites_of(&ids, repo, field).await,
             "associatedPullRequests" => pull::associated(&ids, repo, field).await,
             "history" => history::load(ids, repo, field).await,

@@ -12,6 +12,7 @@ mod pull;
 mod reference;
 mod release;
 mod rollup;
+mod signature;
 
 use domain::{Action, Unit};
 use git_pack::Kind;
@@ -19,7 +20,7 @@ use github_core::NodeId;
 
 pub(crate) use batch::Views;
 pub(crate) use commit::{commit, pull_commit};
-pub(crate) use pull::pull_field;
+pub(crate) use pull::{dated_commits, pull_field};
 pub(crate) use reference::reference;
 
 use crate::context::Context;

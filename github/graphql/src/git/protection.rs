@@ -71,6 +71,48 @@ pub(super) async fn of_branches(
     Ok(nodes.map(Value::from).collect())
 }
 
+/// Resolves `refUpdateRule`: the requirements that a pull request shows to every reader.
+pub(super) async fn update_rules(
+    cx: &Context,
+    repo: &Repo,
+    branches: &[&str],
+) -> Result<Vec<Value>> {
+    cx.budget.load(branches.len())?;
+    let person = cx.merger.protection.person(&cx.viewer, repo).await?;
+    let all = cx
+        .merger
+        .protection
+        .rules_of_branches(repo, branches)
+        .await?;
+    let describe = |rules: &[BranchRule]| {
+        let contexts = rules
+            .iter()
+            .filter(|it| it.enable_status_check)
+            .flat_map(|it| &it.status_check_contexts);
+        crate::engine::Record::new()
+            .with(
+                "requiredApprovingReviewCount",
+                rules.iter().map(|it| it.required_approvals).max(),
+            )
+            .with(
+                "requiredStatusCheckContexts",
+                Value::list(BTreeSet::from_iter(contexts)),
+            )
+            .with(
+                "requiresCodeOwnerReviews",
+                rules.iter().any(|it| it.require_code_owner_approval),
+            )
+            .with(
+                "viewerCanPush",
+                rules.iter().all(|it| it.may_merge(&person)),
+            )
+    };
+    Ok(all
+        .iter()
+        .map(|it| (!it.is_empty()).then(|| describe(it)).into())
+        .collect())
+}
+
 impl RepositoryObject for RuleNode {
     fn type_name(&self) -> &'static str {
         "BranchProtectionRule"

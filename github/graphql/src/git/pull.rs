@@ -15,7 +15,7 @@ use super::commit::{page, pull_commit};
 use super::reference::{first_of, reference};
 use super::rollup;
 use crate::context::Context;
-use crate::engine::{Field, Record, Result, Value};
+use crate::engine::{Field, Result, Value};
 use crate::limits::{GIT_NODE_BYTES, PAGE};
 use crate::links::Link;
 use crate::objects::{PullNode, by_repository};
@@ -85,14 +85,81 @@ async fn branches(pulls: &[&Pull], repo: &Repo, field: &Field<'_>) -> Result<Vec
 }
 
 fn commit_of(repo: &Repo, issue: IssueId, number: u64, id: ObjectId) -> Value {
-    Record::new()
-        .with(
-            "id",
-            NodeId::PullRequestCommit(repo.key, number, id.to_string()),
-        )
-        .with("commit", pull_commit(repo, id))
-        .with("pullRequest", Value::Link(Link::Issue, issue.0))
-        .into()
+    Value::object(PullCommit {
+        repo: Arc::clone(repo),
+        issue,
+        number,
+        id,
+    })
+}
+
+struct PullCommit {
+    repo: Repo,
+    issue: IssueId,
+    number: u64,
+    id: ObjectId,
+}
+
+impl crate::engine::Object for PullCommit {
+    fn type_name(&self) -> &'static str {
+        "PullRequestCommit"
+    }
+
+    fn get(&self, field: &Field<'_>) -> Option<Value> {
+        Some(match field.name {
+            "id" => {
+                NodeId::PullRequestCommit(self.repo.key, self.number, self.id.to_string()).into()
+            }
+            "commit" => pull_commit(&self.repo, self.id),
+            "pullRequest" => Value::Link(Link::Issue, self.issue.0),
+            "url" => field.cx.urls.commit_html(&self.repo, self.id).into(),
+            _ => return None,
+        })
+    }
+}
+
+/// Returns the latest commits of a pull request with their times, oldest first.
+#[boxed::future]
+pub(crate) async fn dated_commits(
+    cx: &Context,
+    node: &PullNode,
+) -> Result<Vec<(runtime::Timestamp, Value)>> {
+    cx.budget.load(1)?;
+    let (pull, analysis, view) = (
+        &node.pull,
+        node.pull.analysis.clone(),
+        view(cx, &node.repository).await?,
+    );
+    let read = view.run(move |services| {
+        let mut commits = Vec::new();
+        for id in analysis
+            .commit_ids(services)?
+            .into_iter()
+            .take(crate::limits::LONG_PAGE as usize)
+            .rev()
+        {
+            commits.extend(
+                services
+                    .objects
+                    .commit(&id)?
+                    .map(|it| (it.committer.time, id)),
+            );
+        }
+        Ok(commits)
+    });
+    let commits = read.await?;
+    cx.budget.hold(commits.len(), 0)?;
+    let time =
+        |seconds: i64| runtime::Timestamp(seconds.max(0).cast_unsigned().saturating_mul(1000));
+    Ok(commits
+        .into_iter()
+        .map(|(seconds, id)| {
+            (
+                time(seconds),
+                commit_of(&node.repository, pull.issue.id, pull.number(), id),
+            )
+        })
+        .collect())
 }
 
 async fn commits(pulls: &[&Pull], repo: &Repo, field: &Field<'_>) -> Result<Vec<Value>> {

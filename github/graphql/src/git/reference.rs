@@ -151,12 +151,15 @@ impl RepositoryObject for RefNode {
     async fn load(items: &[&Self], repo: &Repo, field: &Field<'_>) -> Result<Vec<Value>> {
         match field.name {
             "target" => targets(items, repo, field.cx).await,
-            "branchProtectionRule" => {
+            "branchProtectionRule" | "refUpdateRule" => {
                 let branches: Vec<&str> = items
                     .iter()
                     .map(|it| it.name.as_branch().unwrap_or_default())
                     .collect();
-                protection::of_branches(field.cx, repo, &branches).await
+                match field.name {
+                    "refUpdateRule" => protection::update_rules(field.cx, repo, &branches).await,
+                    _ => protection::of_branches(field.cx, repo, &branches).await,
+                }
             }
             "compare" => {
                 let mut values = Vec::new();

@@ -249,6 +249,20 @@ impl RepositoryObject for StatusNode {
     }
 
     async fn load(items: &[&Self], repo: &Repo, field: &Field<'_>) -> Result<Vec<Value>> {
+        if field.name == "avatarUrl" {
+            let accounts = field
+                .cx
+                .tracker()
+                .accounts(Vec::from_iter(
+                    items.iter().filter_map(|it| it.0.creator_id),
+                ))
+                .await?;
+            let avatar = |id| github_core::models::avatar_url(&accounts.get(id), &field.cx.urls);
+            return Ok(items
+                .iter()
+                .map(|it| it.0.creator_id.map(avatar).into())
+                .collect());
+        }
         if field.name != "isRequired" {
             return Err(field.unknown());
         }

@@ -203,7 +203,7 @@ pub(super) async fn set_sub_issue(
 pub(super) async fn find_writable(cx: &Context, id: &str) -> Result<Arc<IssueNode>> {
     let node = cx.issue(id).await?;
     node.issue
-        .authorize(&cx.viewer, &node.repository, Action::Write)?;
+        .authorize(&cx.viewer, &node.repository, Action::Triage)?;
     Ok(node)
 }
 

@@ -10,6 +10,7 @@ use super::pull::{find, pull_payload};
 use crate::context::Context;
 use crate::engine::{Error, Input, Record, Result};
 use crate::objects::PullNode;
+use crate::objects::merge_queue;
 
 fn prepare(cx: &Context, node: &PullNode, input: Input<'_>) -> Result<MergeRequest> {
     cx.require(&node.repository, Action::Write, Unit::Code)?;
@@ -111,4 +112,42 @@ pub(super) async fn revert(cx: &Context, input: Input<'_>) -> Result<Record> {
         .revert_with(&cx.viewer, &node.repository, number, title, body, is_draft)
         .await?;
     Ok(pull_payload(&node.pull).with("revertPullRequest", link(&revert.issue)))
+}
+
+#[boxed::future]
+pub(super) async fn enqueue(cx: &Context, input: Input<'_>) -> Result<Record> {
+    let node = find(cx, input).await?;
+    let request = MergeRequest {
+        options: MergeOptions::default(),
+        ..prepare(cx, &node, input)?
+    };
+    if !cx
+        .merger
+        .requirements(&cx.viewer, &node.repository, &node.pull)
+        .await?
+        .uses_queue()
+    {
+        return Err(Error::unprocessable("The base branch has no merge queue."));
+    }
+    cx.merger
+        .merge(&cx.viewer, &node.repository, node.pull.number(), request)
+        .await
+        .map_err(merge_error)?;
+    Ok(super::payload(
+        "mergeQueueEntry",
+        merge_queue::entry(cx, &node).await?,
+    ))
+}
+
+#[boxed::future]
+pub(super) async fn dequeue(cx: &Context, input: Input<'_>) -> Result<Record> {
+    let node = cx.node_as::<PullNode>(input.text("id")).await?;
+    cx.require(&node.repository, Action::Write, Unit::Code)?;
+    let entry = merge_queue::entry(cx, &node)
+        .await?
+        .ok_or_else(|| Error::unprocessable("The pull request is not queued."))?;
+    cx.merger
+        .cancel(&cx.viewer, &node.repository, node.pull.number())
+        .await?;
+    Ok(super::payload("mergeQueueEntry", entry))
 }

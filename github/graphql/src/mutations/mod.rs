@@ -80,6 +80,15 @@ async fn run(field: &Field<'_>) -> Result<Record> {
         "addLabelsToLabelable" => label::apply(cx, input, SetEdit::Add),
         "removeLabelsFromLabelable" => label::apply(cx, input, SetEdit::Remove),
         "clearLabelsFromLabelable" => label::apply(cx, input, SetEdit::Replace),
+        _ => run_on_pull(field),
+    };
+    mutation.await
+}
+
+#[boxed::future]
+async fn run_on_pull(field: &Field<'_>) -> Result<Record> {
+    let (cx, input) = (field.cx, field.args.get("input"));
+    let mutation = match field.name {
         "createPullRequest" => pull::create(cx, input),
         "updatePullRequest" => pull::update(cx, input),
         "closePullRequest" => pull::set_state(cx, input, State::Closed),
@@ -103,6 +112,11 @@ async fn run(field: &Field<'_>) -> Result<Record> {
         "deletePullRequestReviewComment" => review::delete_comment(cx, input),
         "resolveReviewThread" => review::resolve(cx, input, true),
         "unresolveReviewThread" => review::resolve(cx, input, false),
+        "enqueuePullRequest" => merge::enqueue(cx, input),
+        "dequeuePullRequest" => merge::dequeue(cx, input),
+        "addPullRequestReviewComment" => review::add_comment(cx, input),
+        "markFileAsViewed" => review::set_viewed(cx, input, true),
+        "unmarkFileAsViewed" => review::set_viewed(cx, input, false),
         _ => return Err(field.unknown()),
     };
     mutation.await

@@ -282,3 +282,60 @@ pub(super) async fn resolve(cx: &Context, input: Input<'_>, is_resolved: bool) -
         Value::Link(Link::Thread, node.thread.id.0),
     ))
 }
+
+/// Adds a reply, or a comment at a position of the diff, to the viewer's pending review.
+#[boxed::future]
+pub(super) async fn add_comment(cx: &Context, input: Input<'_>) -> Result<Record> {
+    let node = find_pull(cx, input).await?;
+    let (repository, pull) = (&node.repository, &node.pull);
+    let commit = pending(cx, &node, input)
+        .await?
+        .map(|it| it.commit)
+        .or(input.optional_oid("commitOID")?);
+    let targets = match input.str("inReplyTo") {
+        Some(id) => vec![Target::Reply(
+            cx.node_as::<ReviewCommentNode>(id).await?.comment.id,
+        )],
+        None => {
+            cx.reviews()
+                .targets_at(
+                    repository,
+                    pull,
+                    commit,
+                    vec![(input.text("path").to_owned(), line(input, "position")?)],
+                )
+                .await?
+        }
+    };
+    let review = ReviewInput {
+        commit,
+        comments: targets.into_iter().map(|it| comment(input, it)).collect(),
+        ..ReviewInput::default()
+    };
+    let (_, ids) = cx
+        .reviews()
+        .save(&cx.viewer, repository, pull, review)
+        .await?;
+    Ok(payload(
+        "comment",
+        ids.first().map(|id| Value::Link(Link::ReviewComment, id.0)),
+    ))
+}
+
+#[boxed::future]
+pub(super) async fn set_viewed(cx: &Context, input: Input<'_>, is_viewed: bool) -> Result<Record> {
+    let node = pull::find(cx, input).await?;
+    cx.reviews()
+        .participant(&cx.viewer, &node.repository, &node.pull)
+        .await?;
+    cx.reviews()
+        .set_viewed(
+            &cx.viewer,
+            &node.repository,
+            &node.pull,
+            (input.text("path"), None),
+            is_viewed,
+        )
+        .await?;
+    Ok(pull::pull_payload(&node.pull))
+}

@@ -224,6 +224,7 @@ impl Object for AccountNode {
 
     fn authorize(&self, field: &Field<'_>) -> Result<()> {
         field.cx.require_scope(match field.name {
+            "email" if self.account.is_organization => Category::Organization,
             "email" => Category::User,
             "repositories" => Category::Repository,
             "organizations"
@@ -261,6 +262,18 @@ impl Object for AccountNode {
     async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
         let ids = Vec::from_iter(items.iter().map(|it| it.account.id.0));
         match field.name {
+            "email" if items[0].account.is_organization => {
+                let rows: Vec<(i64, String)> = field
+                    .cx
+                    .rows(
+                        platform_db::sql!("SELECT id, email FROM users WHERE email <> '' AND id"),
+                        &ids,
+                    )
+                    .await?;
+                Ok(each(&ids, |id| {
+                    rows.iter().find(|it| it.0 == *id).map(|it| &it.1)
+                }))
+            }
             "email" => {
                 let users = visible_users(field.cx, &ids).await?;
                 let user = |id: i64| users.iter().find(|it| it.id.0 == id);

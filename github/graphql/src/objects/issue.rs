@@ -110,6 +110,13 @@ impl Object for IssueNode {
             "id" if issue.is_pull => NodeId::PullRequest(repository.key, issue.number).into(),
             "id" => NodeId::Issue(repository.key, issue.number).into(),
             "number" => issue.number.into(),
+            "titleHTML" => issue
+                .title
+                .replace('&', "&amp;")
+                .replace('<', "&lt;")
+                .replace('>', "&gt;")
+                .replace('"', "&quot;")
+                .into(),
             "title" => issue.title.as_str().into(),
             "url" | "resourcePath" | "permalink" => address(field, &self.url(field.cx)),
             "state" => if issue.is_closed { "CLOSED" } else { "OPEN" }.into(),
@@ -181,7 +188,7 @@ impl Object for IssueNode {
             }
             "labels" => label::of_issues(items, field),
             "milestone" => milestone::of_issues(items, cx),
-            "timelineItems" => timeline::load(items, Kind::Issue, field),
+            "timelineItems" => timeline::load(items, &[], field),
             "closedByPullRequestsReferences" => closing::pulls_of(items, field),
             "reactionGroups" | "reactions" => reaction::load(
                 items.iter().map(|it| Post::body(&it.issue)).collect(),
@@ -196,7 +203,7 @@ impl Object for IssueNode {
 fn listing(field: &Field<'_>) -> Option<(Listing<'static>, Link)> {
     Some(match field.name {
         "comments" => (comment::listing(field), Link::Comment),
-        "assignees" => {
+        "assignees" | "assignedActors" => {
             let from = format!(
                 "FROM issue_assignees a JOIN users u ON u.id = a.account_id WHERE {USER_IS_AUTHOR}"
             );

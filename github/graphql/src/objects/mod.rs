@@ -6,6 +6,7 @@ mod comment;
 mod issue;
 mod issue_list;
 mod label;
+pub(crate) mod merge_queue;
 mod milestone;
 mod numbered;
 mod pull;

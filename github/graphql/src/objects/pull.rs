@@ -7,7 +7,6 @@ use domain::repositories::MergeMethod;
 use domain::{Action, Repository, Unit};
 use review_merge::{Overview, auto_merges};
 use review_pulls::{Mergeability, Pull};
-use tracker_core::Kind;
 
 use super::account::actor;
 use super::{
@@ -110,7 +109,11 @@ impl Object for PullNode {
             }
             "reviewRequests" => review::requests(items, field),
             "reviewThreads" => thread::of_pulls(items, field),
-            "timelineItems" => timeline::load(&conversations, Kind::Pull, field),
+            "timelineItems" => timeline::load(&conversations, items, field),
+            "mergeQueueEntry"
+            | "suggestedReviewers"
+            | "viewerCanEnableAutoMerge"
+            | "viewerCanDisableAutoMerge" => load_each(items, field),
             _ if field.is_also_on("Issue") => IssueNode::load(&conversations, field),
             _ => return git::pull_field(items, field).await,
         };
@@ -207,4 +210,48 @@ async fn merge_messages(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Va
         );
     }
     Ok(values)
+}
+
+/// Resolves the fields that clients ask of one pull request at a time.
+#[boxed::future]
+async fn load_each(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Value>> {
+    let (cx, mut values) = (field.cx, Vec::new());
+    for node in items {
+        cx.budget.load(1)?;
+        let PullNode {
+            repository, pull, ..
+        } = node;
+        let may_merge = pull.is_open() && repository.allows(&cx.viewer, Action::Write, Unit::Code);
+        values.push(match field.name {
+            "mergeQueueEntry" => super::merge_queue::entry(cx, node).await?.into(),
+            "suggestedReviewers" if may_merge => suggested_reviewers(cx, node).await?,
+            "suggestedReviewers" => Value::List(Vec::new()),
+            _ if !may_merge => false.into(),
+            "viewerCanDisableAutoMerge" => {
+                cx.merger.pending(repository, pull).await?.is_some().into()
+            }
+            _ => {
+                let found = cx.merger.requirements(&cx.viewer, repository, pull).await?;
+                let is_allowed = repository
+                    .merge_settings
+                    .has(domain::repositories::MergeOption::AutoMerge);
+                (is_allowed && found.may_merge() && !found.is_ready() && !pull.issue.is_draft)
+                    .into()
+            }
+        });
+    }
+    Ok(values)
+}
+
+async fn suggested_reviewers(cx: &Context, node: &PullNode) -> Result<Value> {
+    let mut found = review_suggestions::Suggestions::new(cx.pulls())
+        .reviewers(&node.repository, &node.pull)
+        .await?;
+    found.retain(|it| domain::permissions::may_see_account(&cx.viewer, &(&it.user).into()));
+    Ok(Value::list(found.iter().map(|it| {
+        Record::new()
+            .with("reviewer", Value::Link(Link::User, it.user.id.0))
+            .with("isAuthor", it.has_committed)
+            .with("isCommenter", it.has_reviewed)
+    })))
 }

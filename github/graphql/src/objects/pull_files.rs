@@ -3,6 +3,7 @@
 use frontend_content::decode_path;
 use git_services::{FileChange, FileDiff, LineOptions, Services};
 use git_store::View;
+use review_reviews::{ViewedFiles, file_version};
 
 use super::{PullNode, by_repository};
 use crate::engine::{Field, Record, Result, Value};
@@ -17,6 +18,10 @@ pub(super) async fn load(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<V
         for index in indexes {
             cx.budget.load(1)?;
             let analysis = items[index].pull.analysis.clone();
+            let viewed = cx
+                .reviews()
+                .viewed_files(&cx.viewer, &items[index].pull)
+                .await?;
             let page = view.run(move |services| {
                 let counts_only = LineOptions {
                     most_bytes: 0,
@@ -25,7 +30,11 @@ pub(super) async fn load(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<V
                 let (changes, mut files) = (analysis.changes(services)?, Vec::new());
                 for offset in paging.range(changes.len() as u64) {
                     let change = &changes[offset as usize];
-                    files.push(file(change, &services.diff_file(change, &counts_only)?));
+                    files.push(file(
+                        change,
+                        &services.diff_file(change, &counts_only)?,
+                        &viewed,
+                    ));
                 }
                 Ok(paging.page(files, changes.len() as u64))
             });
@@ -36,14 +45,19 @@ pub(super) async fn load(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<V
     Ok(values)
 }
 
-fn file(change: &FileChange, diff: &FileDiff) -> Value {
+fn file(change: &FileChange, diff: &FileDiff, viewed: &ViewedFiles) -> Value {
     let kind = match (&change.before, &change.after) {
         (None, _) => "ADDED",
         (_, None) => "DELETED",
         _ if change.similarity.is_some() => "RENAMED",
         _ => "MODIFIED",
     };
+    let is_viewed = viewed.contains(&decode_path(change.path()), &file_version(change));
     Record::new()
+        .with(
+            "viewerViewedState",
+            if is_viewed { "VIEWED" } else { "UNVIEWED" },
+        )
         .with("path", decode_path(change.path()))
         .with("additions", diff.added)
         .with("deletions", diff.removed)

@@ -101,9 +101,11 @@ pub(super) async fn load(posts: Vec<Post<'_>>, field: &Field<'_>) -> Result<Vec<
         cases.join(" ")
     );
     let parents = posts.iter().map(|it| Some(post_id(*it))).collect();
-    let pages = listing(reaction_name(field.args.text("content")), &id)
-        .pages(field, parents)
-        .await?;
+    let listing = Listing {
+        is_descending: field.order().1,
+        ..listing(reaction_name(field.args.text("content")), &id)
+    };
+    let pages = listing.pages(field, parents).await?;
     Ok(pages.connections(&|index, row| {
         let created = Timestamp(row.sort_key.as_u64().unwrap_or(0));
         record(

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use domain::permissions::{AccessLevel, authorize_unit};
+use domain::repositories::MessagePart;
 use domain::repositories::{MergeMethod, MergeOption};
 use domain::social::Mark;
 use domain::tokens::Category;
@@ -104,7 +105,8 @@ impl RepositoryNode {
             "hasIssuesEnabled" => repository.has_unit(Unit::Issues),
             "hasProjectsEnabled" => repository.has_unit(Unit::Projects),
             "hasWikiEnabled" => repository.has_unit(Unit::Wiki),
-            "autoMergeAllowed" => true,
+            "autoMergeAllowed" => merging.has(MergeOption::AutoMerge),
+            "allowUpdateBranch" => merging.has(MergeOption::SuggestUpdate),
             "mergeCommitAllowed" => merging.allows(MergeMethod::Merge),
             "rebaseMergeAllowed" => merging.allows(MergeMethod::Rebase),
             "squashMergeAllowed" => merging.allows(MergeMethod::Squash),
@@ -129,7 +131,9 @@ impl RepositoryNode {
         match field.name {
             "forks" => repository_list::forks(repository, field).await,
             "milestone" => milestone::by_number(repository, field).await,
-            "assignableUsers" | "mentionableUsers" => {
+            "mergeQueue" => super::merge_queue::of_repository(repository, field).await,
+            "hasVulnerabilityAlertsEnabled" => Ok(cx.merger.is_scanned(repository).await?.into()),
+            "assignableUsers" | "mentionableUsers" | "suggestedActors" => {
                 repository_users::assignable(repository, field).await
             }
             "collaborators" => repository_users::collaborators(repository, field).await,
@@ -149,7 +153,8 @@ impl Object for RepositoryNode {
             "id" | "databaseId" | "name" | "nameWithOwner" | "owner" | "url" | "resourcePath"
             | "hasIssuesEnabled" | "viewerPermission" => Ok(()),
             "issues" | "pullRequests" | "issue" | "pullRequest" | "issueOrPullRequest"
-            | "label" | "labels" | "milestone" | "milestones" | "assignableUsers" => field
+            | "label" | "labels" | "milestone" | "milestones" | "assignableUsers"
+            | "suggestedActors" => field
                 .cx
                 .reads(&self.repository, issue_list::kind(field))
                 .map(drop),
@@ -197,11 +202,21 @@ impl Object for RepositoryNode {
                 .map(|it| Value::Link(Link::Repository, it.0))
                 .into(),
             "viewerCanAdminister" => (self.level(cx) >= Some(AccessLevel::Admin)).into(),
-            "viewerPermission" => self.level(cx).map(repository_users::permission).into(),
+            "viewerPermission" => cx
+                .viewer
+                .user()
+                .map(|it| repository_users::permission(self.repository.rights_of(it)))
+                .into(),
             "viewerDefaultMergeMethod" => {
                 merge_method(repository.merge_settings.default_method()).into()
             }
-            name => self.setting(name)?.into(),
+            name => match MessagePart::ALL
+                .iter()
+                .find(|it| it.name.replace('_', "").eq_ignore_ascii_case(name))
+            {
+                Some(part) => part.chosen(repository.merge_settings).into(),
+                None => self.setting(name)?.into(),
+            },
         })
     }
 
@@ -240,7 +255,14 @@ impl Object for RepositoryNode {
             }
             name if matches!(
                 name,
-                "forks" | "collaborators" | "milestone" | "assignableUsers" | "mentionableUsers"
+                "forks"
+                    | "mergeQueue"
+                    | "hasVulnerabilityAlertsEnabled"
+                    | "suggestedActors"
+                    | "collaborators"
+                    | "milestone"
+                    | "assignableUsers"
+                    | "mentionableUsers"
             ) || repository_files::FIELDS.contains(&name) =>
             {
                 for item in items {

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use domain::Repository;
 use domain::accounts::USER_IS_LISTED;
-use domain::permissions::{AccessLevel, visible_accounts};
+use domain::permissions::Rights;
+use domain::permissions::visible_accounts;
 use domain::repositories::GranteeFilter;
-use domain::{Repository, Unit};
 use frontend_orgs::Caller;
 use github_models::issues::find_login;
 use platform_db::sql;
@@ -17,12 +18,11 @@ use crate::links::Link;
 use crate::listing::{Listing, SortKey, matches_query};
 
 /// Returns the `RepositoryPermission` of somebody who sees the repository.
-pub(super) fn permission(level: AccessLevel) -> &'static str {
-    match level {
-        AccessLevel::Admin | AccessLevel::Owner => "ADMIN",
-        AccessLevel::Write => "WRITE",
-        AccessLevel::Read | AccessLevel::None => "READ",
-    }
+pub(super) fn permission(rights: Rights) -> String {
+    rights
+        .role()
+        .map_or("read", |it| it.as_str())
+        .to_ascii_uppercase()
 }
 
 /// Resolves `stargazers` or `watchers`.
@@ -72,7 +72,7 @@ pub(super) async fn collaborators(repository: &Repository, field: &Field<'_>) ->
     let (cx, args, paging) = (field.cx, field.args, field.paging()?);
     let mut filter = GranteeFilter {
         account: None,
-        level: AccessLevel::None,
+        role: None,
         only_direct: args.text("affiliation") == "DIRECT",
         only_outside: args.text("affiliation") == "OUTSIDE",
     };
@@ -91,7 +91,7 @@ pub(super) async fn collaborators(repository: &Repository, field: &Field<'_>) ->
         .fetch(|slice| repositories.grantees(repository, filter, slice))
         .await?;
     let edges = page.items.iter().map(|(user, rights)| {
-        let edge = Record::new().with("permission", permission(rights.level_on(Unit::Code)));
+        let edge = Record::new().with("permission", permission(*rights));
         (Value::Link(Link::User, user.id.0), edge)
     });
     Ok(paging.page_of_edges(edges.collect(), page.total).into())

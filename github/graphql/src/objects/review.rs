@@ -174,6 +174,9 @@ impl Object for ReviewNode {
     }
 
     async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
+        if field.name == "authorCanPushToRepository" {
+            return authors_may_push(items, field.cx).await;
+        }
         if field.name != "comments" {
             let texts = items.iter().map(|it| it.text()).collect();
             return text::load(texts, field).await;
@@ -189,4 +192,21 @@ impl Object for ReviewNode {
         let parents = items.iter().map(|it| Some(it.review.id.0)).collect();
         listing.links(field, parents, Link::ReviewComment).await
     }
+}
+
+async fn authors_may_push(items: &[&ReviewNode], cx: &Context) -> Result<Vec<Value>> {
+    let mut values = vec![Value::Null; items.len()];
+    let groups = super::by_repository(items.iter().map(|it| &it.parent.repository));
+    for (repository, indexes) in groups {
+        cx.budget.load(1)?;
+        let authors = Vec::from_iter(indexes.iter().map(|it| items[*it].review.author_id));
+        let people = cx.merger.protection.people(repository, &authors).await?;
+        for (index, author) in indexes.into_iter().zip(authors) {
+            values[index] = people
+                .get(&author)
+                .is_some_and(review_protection::Person::may_write)
+                .into();
+        }
+    }
+    Ok(values)
 }

@@ -5,6 +5,7 @@ use domain::accounts::Owner;
 use domain::limits::TEAMS_PER_ORGANIZATION;
 use domain::organizations::{Team, TeamFilter};
 use domain::permissions::Audience;
+use domain::permissions::visible_teams;
 use domain::tokens::Category;
 use domain::{AccountId, Slice};
 use github_core::NodeId;
@@ -41,6 +42,7 @@ impl TeamNode {
                 continue;
             };
             let filter = TeamFilter {
+                viewer: Some(&cx.viewer),
                 organization: Some(id),
                 ..TeamFilter::default()
             };
@@ -72,14 +74,21 @@ pub(super) async fn of_organization(id: AccountId, field: &Field<'_>) -> Result<
             .state
             .forge
             .organizations
-            .team_by_name(id, field.args.text("slug"))
+            .team_by_name_as(&field.cx.viewer, id, field.args.text("slug"))
             .await?;
         return Ok(team.map(|it| Value::Link(Link::Team, it.id.0)).into());
     }
     let mut from = vec![
-        sql!("FROM teams t WHERE 1 = 1"),
+        sql!("FROM teams t WHERE"),
+        visible_teams(&field.cx.viewer),
         matches_query(field, &["t.name_key"]),
     ];
+    from.extend(
+        field
+            .args
+            .str("privacy")
+            .map(|it| sql!("AND t.is_secret = $1", it == "SECRET")),
+    );
     if field.args.bool("rootTeamsOnly") == Some(true) {
         from.push(sql!("AND t.parent_id IS NULL"));
     }
@@ -114,12 +123,23 @@ impl Object for TeamNode {
         Some(match field.name {
             "id" => NodeId::Team(team.organization, team.id).into(),
             "databaseId" => team.id.0.into(),
-            "name" => name.into(),
+            "name" => team.settings.title().into(),
             "slug" => name.to_ascii_lowercase().into(),
             "combinedSlug" => {
                 format!("{}/{}", self.organization.name, name.to_ascii_lowercase()).into()
             }
             "description" => non_empty(&team.settings.description).into(),
+            "privacy" => if team.settings.is_secret {
+                "SECRET"
+            } else {
+                "VISIBLE"
+            }
+            .into(),
+            "url" => field
+                .cx
+                .urls
+                .html(format_args!("/org/{}/teams/{name}", self.organization.name))
+                .into(),
             "organization" => Value::Link(Link::Account, team.organization.0),
             "parentTeam" => team
                 .settings
@@ -131,10 +151,12 @@ impl Object for TeamNode {
     }
 
     async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
-        if field.name != "members" {
-            return Err(field.unknown());
-        }
         field.cx.require_scope(Category::Organization)?;
+        let parents = items.iter().map(|it| Some(it.team.id.0)).collect();
+        if field.name != "members" {
+            let (listing, link) = listing(field)?;
+            return listing.links(field, parents, link).await;
+        }
         let membership = match field.args.text("membership") {
             "IMMEDIATE" => "AND c.team_id = t.id",
             "CHILD_TEAM" => "AND c.team_id <> t.id",
@@ -145,9 +167,36 @@ impl Object for TeamNode {
              JOIN team_members m ON m.team_id = c.team_id WHERE c.ancestor_id = t.id {membership})"
         );
         let from = concat([sql!(from), matches_query(field, &["u.name_key"])]);
-        let parents = items.iter().map(|it| Some(it.team.id.0)).collect();
         Listing::of_users(from, "t.id")
             .links(field, parents, Link::User)
             .await
     }
+}
+
+/// Describes a team's `childTeams` or `repositories`.
+fn listing(field: &Field<'_>) -> Result<(Listing<'static>, Link)> {
+    let by_name = |from, parent| Listing {
+        from,
+        parent,
+        id: "r.id",
+        key: SortKey::Text("r.name_key"),
+        tie: "r.id",
+        is_descending: false,
+    };
+    if field.name == "childTeams" {
+        return Ok((
+            by_name(sql!("FROM teams r WHERE 1 = 1"), "r.parent_id"),
+            Link::Team,
+        ));
+    }
+    field.cx.require_scope(Category::Repository)?;
+    let from = "FROM teams t JOIN repositories r ON r.owner_id = t.organization_id JOIN users u ON u.id = r.owner_id \
+         WHERE r.state || '' = 'active' AND (t.all_repositories = 1 \
+         OR r.id IN (SELECT g.repository_id FROM team_repositories g WHERE g.team_id = t.id)) AND";
+    let from = concat([
+        sql!(from),
+        domain::permissions::visible_repositories(&field.cx.viewer),
+        matches_query(field, &["r.name_key"]),
+    ]);
+    Ok((by_name(from, "t.id"), Link::Repository))
 }

@@ -243,7 +243,37 @@ impl Object for ReviewCommentNode {
     }
 
     async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
+        if matches!(field.name, "position" | "originalPosition") {
+            return positions(items, field).await;
+        }
         let texts = items.iter().map(|it| it.text()).collect();
         text::load(texts, field).await
     }
+}
+
+/// Resolves the places of comments in the diff, once for each thread.
+async fn positions(items: &[&ReviewCommentNode], field: &Field<'_>) -> Result<Vec<Value>> {
+    let mut values = Vec::new();
+    for comments in items.chunk_by(|a, b| a.parent.thread.id == b.parent.thread.id) {
+        field.cx.budget.load(1)?;
+        let ThreadNode { parent, thread } = &*comments[0].parent;
+        let located = field
+            .cx
+            .reviews()
+            .locate_comment(
+                &parent.repository,
+                &parent.pull,
+                thread.clone(),
+                comments[0].comment.clone(),
+            )
+            .await?;
+        let position = match field.name {
+            "position" => located.diff_position,
+            _ => located
+                .original_diff_position
+                .or(Some(thread.hunk.matches('\n').count())),
+        };
+        values.extend(each(comments, |_| position));
+    }
+    Ok(values)
 }

@@ -33,6 +33,7 @@ struct Entry {
     actor: AccountId,
     created: Timestamp,
     change: Change,
+    number: u64,
 }
 
 struct Event {
@@ -98,7 +99,7 @@ async fn read(
          WHERE t.created >= $1 AND t.issue_id";
     let repositories: HashMap<_, _> = issues
         .iter()
-        .map(|it| (it.issue.id.0, &it.repository))
+        .map(|it| (it.issue.id.0, (&it.repository, it.issue.number)))
         .collect();
     let (ids, mut events) = (Vec::from_iter(repositories.keys()), Vec::new());
     for ids in ids.chunks(PAGE as usize) {
@@ -119,8 +120,9 @@ async fn read(
             for (issue, id, actor, created, change) in rows {
                 cx.budget.hold(1, change.len())?;
                 let change = serde_json::from_str(&change).unwrap_or(Change::Unknown);
-                let repository = Arc::clone(repositories[&issue]);
+                let repository = Arc::clone(repositories[&issue].0);
                 let entry = Arc::new(Entry {
+                    number: repositories[&issue].1,
                     repository,
                     issue,
                     id,
@@ -147,7 +149,7 @@ async fn read(
 #[boxed::future]
 pub(super) async fn load(
     issues: &[&IssueNode],
-    kind: Kind,
+    pulls: &[&super::PullNode],
     field: &Field<'_>,
 ) -> Result<Vec<Value>> {
     let (paging, since) = (
@@ -156,21 +158,56 @@ pub(super) async fn load(
     );
     let wanted = field.args.strings("itemTypes").unwrap_or_default();
     let wanted = distinct(wanted.iter().map(|it| it.replace('_', "")));
-    let mut timelines: HashMap<i64, Vec<Value>> = HashMap::new();
-    for event in read(field.cx, issues, kind, since).await? {
-        if wanted.is_empty()
-            || wanted
-                .iter()
-                .any(|it| it.eq_ignore_ascii_case(event.type_name))
-        {
+    let is_wanted =
+        |name: &str| wanted.is_empty() || wanted.iter().any(|it| it.eq_ignore_ascii_case(name));
+    let mut timelines: HashMap<i64, Vec<(Timestamp, Value)>> = HashMap::new();
+    for event in read(
+        field.cx,
+        issues,
+        if pulls.is_empty() {
+            Kind::Issue
+        } else {
+            Kind::Pull
+        },
+        since,
+    )
+    .await?
+    {
+        if is_wanted(event.type_name) {
             timelines
                 .entry(event.entry.issue)
                 .or_default()
-                .push(event.into_value());
+                .push((event.entry.created, event.into_value()));
+        }
+    }
+    for node in pulls {
+        if is_wanted("PullRequestCommit")
+            && node
+                .repository
+                .allows(&field.cx.viewer, Action::Read, Unit::Pulls)
+        {
+            let (commits, mut at) = (git::dated_commits(field.cx, node).await?, 0);
+            let timeline = timelines.entry(node.pull.issue.id.0).or_default();
+            // Both lists keep their order, whatever the committers' clocks said.
+            for commit in commits.into_iter().filter(|it| it.0 >= since) {
+                at += timeline[at..]
+                    .iter()
+                    .take_while(|it| it.0 < commit.0)
+                    .count();
+                timeline.insert(at, commit);
+                at += 1;
+            }
         }
     }
     Ok(each(issues, |it| {
-        paging.all(timelines.get(&it.issue.id.0).cloned().unwrap_or_default())
+        paging.all(
+            timelines
+                .get(&it.issue.id.0)
+                .into_iter()
+                .flatten()
+                .map(|it| it.1.clone())
+                .collect(),
+        )
     }))
 }
 
@@ -233,6 +270,15 @@ impl Object for Event {
             ("actor", _) => actor(entry.actor),
             ("createdAt", _) => entry.created.into(),
             ("target", _) => Value::Link(Link::Issue, entry.issue),
+            ("url", _) => field.cx.urls.pull_html(repository, entry.number).into(),
+            ("mergeRef", Change::Merged { base, .. }) => git_id::RefName::branch(base)
+                .ok()
+                .map(|it| git::reference(repository, it))
+                .into(),
+            ("user", change) => change
+                .account()
+                .map(|it| Value::Link(Link::User, it.0))
+                .into(),
             ("assignee", change) => change.account().map(actor).into(),
             ("label", Change::LabelsChanged { added, removed }) => {
                 LabelNode::value(repository, added.iter().chain(removed).nth(self.index)?)

@@ -87,8 +87,8 @@ async fn invalid_queries_are_refused() {
         ("{ viewer {", "Parse error"),
         ("{ user(login: 1e999) { id } }", "Parse error"),
         (
-            "{ viewer { nothing } }",
-            "Field 'nothing' doesn't exist on type 'User'",
+            "mutation { nothing }",
+            "Field 'nothing' doesn't exist on type 'Mutation'",
         ),
         ("{ viewer }", "must have selections"),
         ("{ viewer { id { id } } }", "cannot have selections"),
@@ -189,4 +189,23 @@ async fn a_response_that_multiplies_without_pages_is_cut_off() {
         &format!(r#"{{ __type(name: "Node") {{ {nested} }} }} => null RESOURCE_LIMITS_EXCEEDED"#),
     )
     .await;
+}
+
+#[tokio::test]
+async fn an_unknown_field_fails_alone_with_githubs_code() {
+    let query = "{ viewer { login status { message } other: nothing } }";
+    let site = Fixture::new().await;
+    let response = site.alice.graphql(query, Value::Null).await;
+    assert_eq!(
+        response["data"]["viewer"],
+        json!({"login": "alice", "status": null, "other": null})
+    );
+    assert_eq!(
+        github_testkit::pluck(&response["errors"], "extensions/fieldName"),
+        "status nothing"
+    );
+    assert_eq!(
+        response["errors"][0]["extensions"]["code"],
+        "undefinedField"
+    );
 }

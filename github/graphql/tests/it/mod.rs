@@ -1,12 +1,13 @@
 //! GitHub's GraphQL API, on a forge in memory.
 
 mod engine;
-mod fixture;
+pub(crate) mod fixture;
 mod git;
 mod lists;
 mod mutations;
 mod objects;
 mod pull_mutations;
+mod reviewing;
 mod sample;
 mod script;
 mod walk;

@@ -1,7 +1,6 @@
 //! GitHub's settings, applied to a rule. Settings that GitHub lacks keep their values.
 //!
-//! Statuses and reviews are checked only when a pull request is merged, so requiring either turns
-//! direct pushes off.
+//! Requiring statuses or reviews turns direct pushes off, except those that GitHub allows too.
 
 use std::collections::HashSet;
 
@@ -47,6 +46,7 @@ impl Protection {
     pub(super) async fn apply(self, editor: &mut BranchEditor) -> Result<()> {
         let settings = &mut editor.settings;
         settings.block_admin_merge_override = self.enforce_admins.unwrap_or_default();
+        settings.enable_admin_push = true;
         settings.require_linear_history = self.required_linear_history;
         settings.require_resolved_threads = self.required_conversation_resolution;
         settings.require_signed_commits = self
@@ -65,15 +65,7 @@ impl Protection {
             reviews.apply(editor).await?;
         }
         let list = match self.restrictions {
-            Some(people) => Some(
-                editor
-                    .resolve(
-                        &editor.settings.mergers,
-                        Some(people.users),
-                        Some(people.teams),
-                    )
-                    .await?,
-            ),
+            Some(people) => Some(people.resolve(editor, &editor.settings.mergers).await?),
             None => None,
         };
         restrict(&mut editor.settings, list);
@@ -86,13 +78,19 @@ impl Protection {
 struct People {
     users: Vec<String>,
     teams: Vec<String>,
-    #[serde(rename = "apps")]
-    _apps: Unsupported,
+    apps: Vec<String>,
 }
 
 impl People {
+    async fn resolve(mut self, editor: &BranchEditor, present: &Allowlist) -> Result<Allowlist> {
+        self.users.extend(editor.app_logins(&self.apps).await?);
+        Ok(editor
+            .resolve(present, Some(self.users), Some(self.teams))
+            .await?)
+    }
+
     fn is_empty(&self) -> bool {
-        self.users.is_empty() && self.teams.is_empty()
+        self.users.is_empty() && self.teams.is_empty() && self.apps.is_empty()
     }
 }
 
@@ -133,27 +131,20 @@ impl Checks {
         if self.contexts.is_some() || self.checks.is_some() {
             let mut names = self.contexts.unwrap_or_default();
             names.extend(self.checks.into_iter().flatten().map(|check| check.context));
-            set_contexts(settings, names)?;
+            set_contexts(settings, names);
         }
         Ok(())
     }
 }
 
-/// Replaces the required contexts. The first one is refused while anyone could bypass it.
-pub(super) fn set_contexts(settings: &mut BranchSettings, names: Vec<String>) -> Result<()> {
+/// Replaces the required contexts. As on GitHub, they also bind the bypass list.
+pub(super) fn set_contexts(settings: &mut BranchSettings, names: Vec<String>) {
     let before = settings.clone();
     replace_contexts(settings, names);
     choose_job_matching(settings, &before);
     let is_first = settings.enable_status_check && !before.enable_status_check;
-    match is_first && settings.enable_bypass_allowlist {
-        true => Err(bypass_conflict()),
-        false => Ok(()),
-    }
-}
-
-fn bypass_conflict() -> Error {
-    let message = "bypass_pull_request_allowances would also bypass the required status checks";
-    Error::custom("ProtectedBranch", message)
+    settings.bypass_allowlist_needs_checks |= is_first;
+    settings.enable_checked_push |= is_first;
 }
 
 /// Lets the names of CI jobs match, unless a job could then pass a check that was required before.
@@ -206,17 +197,10 @@ impl Reviews {
             return Err(Error::unsupported("dismissal_restrictions"));
         }
         if let Some(people) = self.bypass_pull_request_allowances {
-            if !people.is_empty() && editor.settings.enable_status_check {
-                return Err(bypass_conflict());
-            }
+            editor.settings.bypass_allowlist_pushes = true;
+            editor.settings.bypass_allowlist_needs_checks = true;
             editor.settings.enable_bypass_allowlist = !people.is_empty();
-            let list = editor
-                .resolve(
-                    &editor.settings.bypassers,
-                    Some(people.users),
-                    Some(people.teams),
-                )
-                .await?;
+            let list = people.resolve(editor, &editor.settings.bypassers).await?;
             editor.settings.bypassers = list;
         }
         let settings = &mut editor.settings;

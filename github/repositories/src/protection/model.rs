@@ -135,7 +135,21 @@ impl Rule {
             .iter()
             .map(|id| accounts.get(*id))
             .filter(|it| list.users.contains(&it.id));
-        let users = Vec::from_iter(existing.map(|it| SimpleUser::new(&it, &cx.urls)));
-        Ok(json!({ "users": users, "teams": teams, "apps": [] }))
+        let (mut users, mut apps, store) = (Vec::new(), Vec::new(), cx.state.forge.apps());
+        for account in Vec::from_iter(existing) {
+            let filter = domain::apps::InstallationFilter {
+                id: Some(account.id),
+                ..Default::default()
+            };
+            if account.is_service_account
+                && let Some(row) = store.installation(filter).await?
+                && let Some(app) = store.by_id(row.app_id).await?
+            {
+                apps.push(github_core::models::app(cx, &app).await?);
+            } else {
+                users.push(SimpleUser::new(&account, &cx.urls));
+            }
+        }
+        Ok(json!({ "users": users, "teams": teams, "apps": apps }))
     }
 }

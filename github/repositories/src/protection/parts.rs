@@ -152,7 +152,7 @@ fn combine<T: PartialEq, L: IntoIterator<Item = T> + FromIterator<T>>(
 async fn edit_contexts(Protected(mut rule): Protected, method: Method, request: Request) -> Result {
     let named = read_names(&rule, CONTEXTS, request).await?;
     let names = combine(&method, contexts(&rule.editor.settings), named);
-    set_contexts(&mut rule.editor.settings, names)?;
+    set_contexts(&mut rule.editor.settings, names);
     rule.editor.save().await?;
     Ok(ok(&contexts(&rule.editor.settings)))
 }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use domain::repositories::TopicSet;
 use frontend_content::{Accounts, TreeNode};
-use frontend_core::permission::{Administer, AnyUnit, Read, Repo};
+use frontend_core::permission::{AnyUnit, Maintain, Read, Repo};
 use frontend_repositories::Authors;
 use git_services::Services as _;
 use git_store::View;
@@ -32,7 +32,7 @@ async fn topics(cx: Context, repo: Repo<Read, AnyUnit>, paging: Paging) -> Resul
     Ok(paging.respond(&Topics { names }, total))
 }
 
-async fn replace_topics(cx: Context, repo: Repo<Administer>, Body(body): Body<Topics>) -> Result {
+async fn replace_topics(cx: Context, repo: Repo<Maintain>, Body(body): Body<Topics>) -> Result {
     let repositories = &cx.state.forge.repositories;
     let topics = TopicSet::new(body.names.iter().map(String::as_str))?;
     repositories.set_topics(&repo, &topics).await?;

@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use domain::TeamId;
-use frontend_core::permission::{Administer, AnyUnit, Deletion, Own, Read, Repo};
+use frontend_core::permission::{AnyUnit, Deletion, Maintain, Own, Read, Repo};
 use frontend_orgs::{Started, start_transfer};
 use github_core::models::Repository;
 use github_core::{Body, Context, Error, Patch, Result, Routes, json, no_content, ok};
@@ -22,7 +22,7 @@ async fn show(cx: Context, repo: Repo<Read, AnyUnit>) -> Result {
     Ok(ok(&Repository::load_full(&cx, &repo).await?))
 }
 
-async fn edit(cx: Context, repo: Repo<Administer>, Patch(body, nulls): Patch<Settings>) -> Result {
+async fn edit(cx: Context, repo: Repo<Maintain>, Patch(body, nulls): Patch<Settings>) -> Result {
     let mut edit = body.to_edit(repo.visibility)?;
     edit.description = edit
         .description

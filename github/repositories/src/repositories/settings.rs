@@ -3,6 +3,7 @@
 use axum::http::StatusCode;
 use domain::Unit;
 use domain::permissions::Units;
+use domain::repositories::MessagePart;
 use domain::repositories::{Edit, MergeMethod, MergeOption, RepositoryVisibility};
 use frontend_repositories::FieldError;
 use github_core::{Error, Result, Unsupported};
@@ -54,7 +55,13 @@ pub(super) struct Settings {
 impl Settings {
     /// Returns the changes to a repository of this visibility.
     pub(super) fn to_edit(&self, present: RepositoryVisibility) -> Result<Edit<'_>> {
-        self.check_fixed()?;
+        if self
+            .pull_request_creation_policy
+            .as_ref()
+            .is_some_and(|it| it != "all")
+        {
+            return Err(Error::unsupported("pull_request_creation_policy"));
+        }
         // `gh` sends `private: false` beside `visibility: internal`, so the latter decides.
         let visibility = match self.visibility.as_deref().filter(|name| !name.is_empty()) {
             Some(name) => Some(
@@ -71,6 +78,23 @@ impl Settings {
                 .filter(|private| *private != present.is_private())
                 .map(RepositoryVisibility::private_if),
         };
+        Ok(Edit {
+            name: self.name.as_deref(),
+            description: self.description.as_deref(),
+            website: self.homepage.as_deref(),
+            visibility,
+            default_branch: self.default_branch.as_deref(),
+            is_archived: self.archived,
+            is_template: self.is_template,
+            forbids_forks: self.allow_forking.map(|it| !it),
+            enable: self.units(true),
+            disable: self.units(false),
+            merge_options: self.merge_options()?,
+            ..Edit::default()
+        })
+    }
+
+    fn merge_options(&self) -> Result<Vec<(MergeOption, bool)>> {
         let method = MergeOption::Method;
         let options = [
             (method(MergeMethod::Merge), self.allow_merge_commit),
@@ -85,25 +109,37 @@ impl Settings {
                 method(MergeMethod::FastForward),
                 self.allow_rebase_merge.filter(|is_on| !is_on),
             ),
+            (MergeOption::AutoMerge, self.allow_auto_merge),
+            (MergeOption::SuggestUpdate, self.allow_update_branch),
+            (MergeOption::Downloads, self.has_downloads),
+            (
+                MergeOption::SquashCommitTitle,
+                self.use_squash_pr_title_as_default
+                    .filter(|_| self.squash_merge_commit_title.is_none())
+                    .map(|it| !it),
+            ),
             (MergeOption::DeleteBranch, self.delete_branch_on_merge),
         ];
-        Ok(Edit {
-            name: self.name.as_deref(),
-            description: self.description.as_deref(),
-            website: self.homepage.as_deref(),
-            visibility,
-            default_branch: self.default_branch.as_deref(),
-            is_archived: self.archived,
-            is_template: self.is_template,
-            forbids_forks: self.allow_forking.map(|it| !it),
-            enable: self.units(true),
-            disable: self.units(false),
-            merge_options: options
+        let mut options = Vec::from_iter(
+            options
                 .into_iter()
-                .filter_map(|(option, is_on)| Some((option, is_on?)))
-                .collect(),
-            ..Edit::default()
-        })
+                .filter_map(|(option, is_on)| Some((option, is_on?))),
+        );
+        let choices = [
+            &self.merge_commit_title,
+            &self.merge_commit_message,
+            &self.squash_merge_commit_title,
+            &self.squash_merge_commit_message,
+        ];
+        for (part, choice) in MessagePart::ALL.into_iter().zip(choices) {
+            if let Some(choice) = choice {
+                options.extend(
+                    part.options(choice)
+                        .ok_or_else(|| Error::unsupported(part.name))?,
+                );
+            }
+        }
+        Ok(options)
     }
 
     fn units(&self, value: bool) -> Units {
@@ -118,46 +154,6 @@ impl Settings {
             .filter(|(_, flag)| *flag == Some(value))
             .map(|(unit, _)| unit)
             .collect()
-    }
-
-    fn check_fixed(&self) -> Result<()> {
-        let is_not =
-            |text: &Option<String>, ours: &str| text.as_ref().is_some_and(|text| text != ours);
-        let differences = [
-            // On GitHub, turning this off leaves releases on.
-            ("has_downloads", self.has_downloads == Some(false)),
-            ("allow_auto_merge", self.allow_auto_merge == Some(false)),
-            (
-                "allow_update_branch",
-                self.allow_update_branch == Some(false),
-            ),
-            (
-                "use_squash_pr_title_as_default",
-                self.use_squash_pr_title_as_default == Some(false),
-            ),
-            (
-                "squash_merge_commit_title",
-                is_not(&self.squash_merge_commit_title, "PR_TITLE"),
-            ),
-            (
-                "merge_commit_title",
-                is_not(&self.merge_commit_title, "MERGE_MESSAGE"),
-            ),
-            (
-                "squash_merge_commit_message",
-                is_not(&self.squash_merge_commit_message, "COMMIT_MESSAGES"),
-            ),
-            (
-                "merge_commit_message",
-                is_not(&self.merge_commit_message, "PR_TITLE"),
-            ),
-            (
-                "pull_request_creation_policy",
-                is_not(&self.pull_request_creation_policy, "all"),
-            ),
-        ];
-        let found = differences.into_iter().find(|(_, differs)| *differs);
-        found.map_or(Ok(()), |(field, _)| Err(Error::unsupported(field)))
     }
 }
 

@@ -29,7 +29,7 @@ alice POST $rule/enforce_admins => 200; /enabled = true
 alice POST $rule/required_signatures => 200; /enabled = true
 alice DELETE $rule/required_signatures => 204
 alice GET $rule/required_signatures => 200; /enabled = false
-alice PATCH $rule/required_pull_request_reviews {"bypass_pull_request_allowances":{"users":["bob"]}} => 422
+alice PATCH $rule/required_pull_request_reviews {"bypass_pull_request_allowances":{"users":["bob"]}} => 200
 alice PATCH $rule/required_pull_request_reviews {"dismiss_stale_reviews":true} => 200; /required_approving_review_count = 2
 alice GET $rule/required_pull_request_reviews => 200; /dismiss_stale_reviews = true
 alice DELETE $rule/required_pull_request_reviews => 204
@@ -46,9 +46,7 @@ alice GET $rule/required_status_checks => 404
 bob PUT ~/contents/b $file => 201
 alice PATCH $rule/required_pull_request_reviews {"bypass_pull_request_allowances":{"users":["bob"]}}
   => 200; /bypass_pull_request_allowances/users/*/login = bob
-alice PATCH $rule/required_status_checks {"contexts":["a"]} => 422; body has bypass_pull_request_allowances
-alice POST $rule/required_status_checks/contexts ["a"] => 422
-alice GET $rule/required_status_checks => 404
+alice PATCH $rule/required_status_checks {"contexts":["a"]} => 200
 bob PUT ~/contents/c $file => 409
 alice DELETE $rule => 204
 bob PUT ~/contents/c $file => 201

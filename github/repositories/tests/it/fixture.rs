@@ -53,7 +53,10 @@ impl Fixture {
 
     /// Creates the project. `$root` is its first commit.
     pub(crate) async fn on(forge: TestForge) -> Self {
-        let project = Project::create(forge).await;
+        Self::of(Project::create(forge).await).await
+    }
+
+    pub(crate) async fn of(project: Project) -> Self {
         let variables = vec![(
             "$root".to_owned(),
             project.git(&["rev-parse", "HEAD"]).await,
@@ -85,9 +88,13 @@ impl Fixture {
             let (request, mut checks) = (self.expand(request), checks.split("; "));
             let words = Vec::from_iter(request.splitn(4, ' '));
             let (user, media) = words[0].split_once(':').unwrap_or((words[0], "v3"));
-            let client = self
-                .alice()
-                .by(user.trim_matches('-'))
+            // A caller whose name begins with `!` is a token.
+            let client = user
+                .strip_prefix('!')
+                .map_or_else(
+                    || self.alice().by(user.trim_matches('-')),
+                    |it| self.alice().token(it),
+                )
                 .accept(&format!("application/vnd.github.{media}"));
             let (target, status) = (
                 words[1..3].join(" "),

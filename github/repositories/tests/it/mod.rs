@@ -4,7 +4,7 @@ mod branches;
 mod code_search;
 mod commits;
 mod contents;
-mod fixture;
+pub(crate) mod fixture;
 mod git;
 mod releases;
 mod repositories;

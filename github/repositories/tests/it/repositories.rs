@@ -15,7 +15,7 @@ alice POST /user/repos {"name":"app","private":true,"homepage":"https://example.
 bob GET $app => 404
 alice GET $app/license => 200; /license/spdx_id = MIT; /path = LICENSE
 bob PATCH ~ {"description":"x"} => 403
-alice PATCH $app {"allow_auto_merge":false} => 422
+alice PATCH $app {"merge_commit_title":"OTHER"} => 422
 alice PATCH $app {"default_branch":"absent"} => 422
 alice PATCH $app {"visibility":"public","is_template":true,"homepage":null,"delete_branch_on_merge":true,"allow_auto_merge":true}
   => 200; /private = false; /homepage = null; /delete_branch_on_merge = true; /has_wiki = false

@@ -149,7 +149,7 @@ impl WebhooksModule {
             None if event == EventType::Fork && hook.is_fork_swapped => {
                 payload.with_fork_swapped().to_json(PAYLOAD_BYTES)
             }
-            None => payload.to_json(PAYLOAD_BYTES),
+            None => hook.with_installation(payload).to_json(PAYLOAD_BYTES),
         };
         let delay = if cause == Cause::Event {
             self.state.config.webhook_delay_seconds

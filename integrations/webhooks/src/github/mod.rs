@@ -30,13 +30,20 @@ pub struct Hooks(Context);
 #[derive(Deserialize)]
 struct Holder {
     org: Option<String>,
+    repo: Option<String>,
 }
 
 impl FromRequestParts<Arc<AppState>> for Hooks {
     type Rejection = Error;
 
     async fn from_request_parts(parts: &mut Parts, state: &Arc<AppState>) -> Result<Self> {
-        let Holder { org } = path_parameters(parts).await?;
+        let Holder { org, repo } = path_parameters(parts).await?;
+        if org.is_none() && repo.is_none() {
+            let app = github_core::SignedApp::from_request_parts(parts, state)
+                .await?
+                .0;
+            return Ok(Self(Box::pin(Context::of_app(parts, app)).await?));
+        }
         parts
             .extensions
             .insert(org.map_or(ScopeKind::Repository, |_| ScopeKind::Organization));
@@ -122,7 +129,25 @@ impl Hooks {
     /// Changes the hook. It keeps its format.
     #[boxed::future]
     pub async fn edit(&self, input: HookInput) -> Result<GithubHook> {
-        let (context, hook) = (&self.0, self.0.hook().await?);
+        let context = &self.0;
+        let hook = match (context.hook().await, &context.scope) {
+            // On GitHub, an app's hook always exists.
+            (Err(HookError::NotFound), crate::hook::Scope::App(_)) => {
+                let edit = HookEdit {
+                    is_active: Some(true),
+                    ..input.into_edit(&[crate::filter::EVERYTHING])
+                };
+                return self
+                    .model(
+                        context
+                            .create(Format::Github.as_str(), edit)
+                            .await
+                            .map_err(refusal)?,
+                    )
+                    .await;
+            }
+            (hook, _) => hook?,
+        };
         let edit = input.into_edit(&hook.event_names());
         let hook = context
             .webhooks

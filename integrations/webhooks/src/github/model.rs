@@ -59,6 +59,7 @@ impl GithubHook {
                 ("Organization", urls.api(format!("/orgs/{}", it.owner.name)))
             }
             Scope::User(_) => ("User", urls.html("/api/v1/user")),
+            Scope::App(it) => ("App", urls.html(it.path(""))),
             Scope::Instance => ("Global", urls.html("/api/v1/admin")),
         };
         let url = format!("{holder}/hooks/{}", hook.id);

@@ -109,6 +109,12 @@ pub(super) async fn show_new(
     context: Context,
 ) -> Result<Response, PageError> {
     let input = HookForm {
+        format: if matches!(context.scope, Scope::App(_)) {
+            "github"
+        } else {
+            ""
+        }
+        .to_owned(),
         events: vec!["push".to_owned()],
         limit_large_pushes: true,
         active: true,

@@ -31,6 +31,8 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         (ScopeKind::Repository, "/{owner}/{repo}/settings/hooks"),
         (ScopeKind::Organization, "/org/{org}/settings/hooks"),
         (ScopeKind::User, USER_PATH),
+        (ScopeKind::App, "/org/{org}/settings/apps/{app}/hooks"),
+        (ScopeKind::App, "/user/settings/apps/{app}/hooks"),
         (ScopeKind::Instance, INSTANCE_PATH),
     ] {
         let routes = [
@@ -69,6 +71,7 @@ impl Context {
         match &self.scope {
             Scope::Repository(repository) => format!("/{}{SETTINGS_PATH}", repository.full_name()),
             Scope::Organization(it) => format!("/org/{}{SETTINGS_PATH}", it.owner.name),
+            Scope::App(it) => it.path("/hooks"),
             Scope::User(_) => USER_PATH.to_owned(),
             Scope::Instance => INSTANCE_PATH.to_owned(),
         }
@@ -76,6 +79,9 @@ impl Context {
 
     /// Returns the path of the scope's automations, which is beside that of its hooks.
     fn automations_path(&self) -> String {
+        if let Scope::App(it) = &self.scope {
+            return it.0.settings_path("automations");
+        }
         format!("{}automations", self.root().trim_end_matches("hooks"))
     }
 
@@ -94,7 +100,10 @@ impl Context {
         Ok(match &self.scope {
             Scope::Repository(it) => page.in_repository_settings(visitor, it).await?,
             Scope::Organization(it) => page.in_organization_settings(visitor, it),
-            Scope::User(_) => page.in_user_settings(visitor),
+            Scope::App(it) if it.0.0.owner.is_organization => {
+                page.in_organization_settings(visitor, &it.0.0)
+            }
+            Scope::App(_) | Scope::User(_) => page.in_user_settings(visitor),
             Scope::Instance => page.in_administration(visitor),
         })
     }
@@ -114,6 +123,7 @@ async fn list(visitor: Visitor, _: CurrentUser, context: Context) -> Result<Resp
     let place = match context.scope {
         Scope::Repository(_) => "this repository",
         Scope::Organization(_) => "any repository of this organisation",
+        Scope::App(_) => "a repository where this app is installed",
         Scope::User(_) => "any repository that you own",
         Scope::Instance => "any repository on this site",
     };

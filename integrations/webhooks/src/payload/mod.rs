@@ -93,6 +93,8 @@ text_enum! {
         WorkflowJob = "workflow_job",
         PullRequestReview = "pull_request_review",
         Gollum = "gollum",
+        Installation = "installation",
+        InstallationRepositories = "installation_repositories",
     }
 }
 

@@ -317,6 +317,21 @@ async fn a_denial_of_known_content_too_is_a_failure_on_every_frontend() {
             "{kind}: {found}"
         );
     }
+    let as_released = platform_db::sql!("UPDATE registry_cache SET source_url = NULL");
+    scene
+        .h
+        .server
+        .registry
+        .db
+        .execute(as_released)
+        .await
+        .unwrap();
+    assert!(
+        scene
+            .read("other", &[("", "403 No", "")])
+            .await
+            .contains("denies access")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

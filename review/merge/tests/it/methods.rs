@@ -10,10 +10,14 @@ async fn each_method_makes_its_history_and_can_be_reverted() {
     let world = World::start().await;
     // The new first-parent commits, and the number of parents of the last one.
     for (style, subjects, parents) in [
-        ("merge", "Merge pull request #1 from merge", 2),
+        ("merge", "Merge pull request #1 from alice/merge", 2),
         ("squash", "Change squash (#3)", 1),
         ("rebase", "change rebase-2\nchange rebase", 1),
-        ("rebase-merge", "Merge pull request #7 from rebase-merge", 2),
+        (
+            "rebase-merge",
+            "Merge pull request #7 from alice/rebase-merge",
+            2,
+        ),
         (
             "fast-forward-only",
             "change fast-forward-only-2\nchange fast-forward-only",

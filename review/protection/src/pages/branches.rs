@@ -53,6 +53,7 @@ const FORM: &[Item] = &[
     Switch("block_on_critical_findings", "Block merging on critical security findings", "The scans must finish, and each critical finding must be fixed or dismissed.", &[]),
     Switch("enable_status_check", "Require status checks to pass", "", &[
         Lines("status_check_contexts", "Required checks", "One name or pattern per line, such as ci/*. Without any, all reported checks must pass."),
+        Switch("enable_checked_push", "Allow pushing a commit that has passed them", "This applies only while the rule requires no review, scan or queue.", &[]),
         Switch("status_check_job_names", "Match CI jobs by their name alone", "Then test also stands for CI / test (push). Switch it off if only an outside service may report these checks.", &[]),
     ]),
     Switch("block_on_outdated_branch", "Require the branch to be up to date", "", &[]),
@@ -68,8 +69,11 @@ const FORM: &[Item] = &[
         Number("merge_queue_timeout_minutes", "Minutes to wait for checks", "After this time an entry leaves the queue."),
     ]),
     Switch("block_admin_merge_override", "Hold administrators to these requirements", "Otherwise they may merge despite unmet requirements, which the timeline and the audit log record.", &[]),
+    Switch("enable_admin_push", "Those who are not held may also push directly", "", &[]),
     Switch("enable_bypass_allowlist", "Let chosen people merge despite unmet requirements", "", &[
         People("bypass_allowlist_usernames", "bypass_allowlist_teams"),
+        Switch("bypass_allowlist_pushes", "They may also push directly", "", &[]),
+        Switch("bypass_allowlist_needs_checks", "Required checks still apply to them", "", &[]),
     ]),
     Item::Heading("Commits and files"),
     Switch("require_signed_commits", "Require signed commits", "The server signs the commits that it makes for merges and web edits.", &[]),

@@ -2,8 +2,9 @@
 
 use axum::response::{IntoResponse, Response};
 use domain::Repository;
+use domain::repositories::MessagePart;
 use domain::repositories::{Edit, MergeMethod, MergeOption};
-use frontend_core::permission::{Administer, Repo};
+use frontend_core::permission::{Maintain, Repo};
 use frontend_ui::components::Heading;
 use frontend_ui::error::PageError;
 use frontend_ui::form::{CsrfForm, Errors, Field, Form};
@@ -17,7 +18,9 @@ use crate::scope::Scope;
 
 /// The name, option and label of each checkbox other than those of the methods.
 #[rustfmt::skip]
-const SWITCHES: [(&str, MergeOption, &str); 5] = [
+const SWITCHES: [(&str, MergeOption, &str); 7] = [
+    ("auto_merge", MergeOption::AutoMerge, "Allow auto-merge"),
+    ("suggest_update", MergeOption::SuggestUpdate, "Offer to update a branch that is behind, even if no rule needs it"),
     ("delete_branch", MergeOption::DeleteBranch, "Delete the branch after merging, by default"),
     ("rebase_update", MergeOption::RebaseUpdate, "Allow updating a branch by rebasing it"),
     ("maintainer_edit", MergeOption::MaintainerEdit, "Let maintainers push to branches in forks, by default"),
@@ -33,13 +36,14 @@ fn methods() -> [(&'static str, MergeOption, &'static str); 5] {
 pub(super) async fn show(
     visitor: Visitor,
     _: CurrentUser,
-    repo: Repo<Administer>,
+    repo: Repo<Maintain>,
 ) -> Result<Response, PageError> {
     let settings = repo.merge_settings;
     let switches = methods().into_iter().chain(SWITCHES);
     let checked = switches.filter(|(_, option, _)| settings.has(*option));
     let input = checked.map(|(name, ..)| (name, "true"));
     let input = input.chain([("default", settings.default_method().as_str())]);
+    let input = input.chain(MessagePart::ALL.map(|it| (it.name, it.chosen(settings))));
     let input = input.map(|(name, value)| (name.to_owned(), value.to_owned()));
     page(&visitor, &repo, &input.collect(), &Errors::new()).await
 }
@@ -48,13 +52,16 @@ pub(super) async fn show(
 pub(super) async fn save(
     visitor: Visitor,
     _: CurrentUser,
-    repo: Repo<Administer>,
+    repo: Repo<Maintain>,
     CsrfForm(input): CsrfForm<Input>,
 ) -> Result<Response, PageError> {
     let switches = methods().into_iter().chain(SWITCHES);
     let options = switches.map(|(name, option, _)| (option, input.contains_key(name)));
+    let messages = MessagePart::ALL
+        .into_iter()
+        .filter_map(|it| it.options(input.get(it.name)?));
     let edit = Edit {
-        merge_options: options.collect(),
+        merge_options: options.chain(messages.flatten()).collect(),
         merge_method: input.get("default").and_then(|it| MergeMethod::parse(it)),
         ..Edit::default()
     };
@@ -82,6 +89,11 @@ async fn page(
         .errors(errors);
     let form = form.markup(html! { h2.rule-section { "Allowed merge methods" } });
     let form = methods().into_iter().fold(form, checkbox).field(default);
+    let form = form.markup(html! { h2.rule-section { "Default messages" } });
+    let form = MessagePart::ALL.into_iter().fold(form, |form, part| {
+        let choices = part.choices.iter().map(|it| (it.0, it.1));
+        form.field(Field::select(part.name, part.label, choices).values(input.get(part.name)))
+    });
     let form = form.markup(html! { h2.rule-section { "Branches" } });
     let form = SWITCHES.into_iter().fold(form, checkbox).submit("Save");
     let description = html! {

@@ -13,7 +13,7 @@ use tracker_core::{ForbiddenTriage, IssueEdit, LabelId, MilestoneId, NewIssue, S
 use utoipa::ToSchema;
 
 use crate::api::{Context, InPull};
-use crate::edit::authorize_edit;
+use crate::edit::authorize_triage;
 use crate::{NewPull, PullEdit, PullRequest, UpdateStyle};
 
 /// Options for opening a pull request.
@@ -169,7 +169,7 @@ pub(super) async fn edit(
     InPull(context, pull): InPull,
     body: Result<Body<EditPullRequestOption>, ApiError>,
 ) -> Result<(StatusCode, Json<PullRequest>), ApiError> {
-    authorize_edit(&context.viewer, &context.repo, &pull)?;
+    authorize_triage(&context.viewer, &context.repo, &pull)?;
     let Body(body) = body?;
     require_one_of("state", &body.state, &["", "open", "closed"])?;
     let given = |text: String| Some(text).filter(|text| !text.is_empty());

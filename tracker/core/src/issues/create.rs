@@ -5,6 +5,7 @@ use git_store::View;
 use platform_db::{Batch, Counter, Guard, Statement, sql};
 
 use super::edit::Editor;
+use crate::access::may_triage;
 use crate::access::{authorize_participant, is_writer};
 use crate::error::Result;
 use crate::limits::{ATTEMPTS, BODY_CHARS, MIRRORED_NUMBER, TITLE_CHARS};
@@ -64,7 +65,7 @@ impl Tracker {
         new: NewIssue,
     ) -> Result<Issue> {
         let (issue, floor) = self.begin(viewer, repository, Kind::Issue, &new).await?;
-        let new = new.for_author(is_writer(viewer, repository, Kind::Issue));
+        let new = new.for_author(may_triage(viewer, repository, Kind::Issue));
         for _ in 0..ATTEMPTS {
             let mut batch = Batch::from(numbers(repository).increment_above(floor));
             Box::pin(self.insert(&mut batch, viewer, repository, &issue, &new)).await?;
@@ -90,7 +91,7 @@ impl Tracker {
         floor: u64,
     ) -> Result<PreparedPull> {
         let (mut issue, mirrored) = self.begin(viewer, repository, Kind::Pull, &new).await?;
-        let new = new.for_author(is_writer(viewer, repository, Kind::Pull));
+        let new = new.for_author(may_triage(viewer, repository, Kind::Pull));
         let current = numbers(repository).current();
         let last = concat([
             sql!("SELECT coalesce("),
@@ -207,6 +208,7 @@ impl Tracker {
             issue,
             actor,
             is_writer,
+            may_triage: may_triage(viewer, repository, issue.kind()),
             batch,
         };
         let mut labels = Vec::from_iter(new.labels.iter().copied().map(LabelKey::Id));

@@ -6,6 +6,7 @@ use platform_db::{Batch, Guard, ToValue, sql};
 
 use super::create::select_duplicates;
 use crate::access::is_writer;
+use crate::access::may_triage;
 use crate::error::Result;
 use crate::limits::{ATTEMPTS, BODY_CHARS, NAME_CHARS, TITLE_CHARS};
 use crate::query::exists;
@@ -20,6 +21,18 @@ pub fn has_draft_prefix(title: &str) -> bool {
             .is_some_and(|it| it.eq_ignore_ascii_case(prefix))
     };
     starts_with("WIP:") || starts_with("[WIP]")
+}
+
+impl IssueEdit {
+    /// Returns whether it changes only what the triage role may.
+    pub fn is_triage(&self) -> bool {
+        [&self.title, &self.body, &self.git_ref]
+            .iter()
+            .all(|it| it.is_none())
+            && self.detach.is_empty()
+            && self.uploads.is_empty()
+            && self.lock.is_none()
+    }
 }
 
 impl Tracker {
@@ -60,7 +73,10 @@ impl Tracker {
         issue: &Issue,
         edit: &IssueEdit,
     ) -> Result<usize> {
-        let actor = Post::body(issue).authorize_edit(viewer, repository)?;
+        let actor = match edit.is_triage() {
+            true => issue.authorize_triage(viewer, repository)?,
+            false => Post::body(issue).authorize_edit(viewer, repository)?,
+        };
         self.require_unblocked(viewer, repository, issue.kind(), actor)
             .await?;
         if edit
@@ -78,6 +94,7 @@ impl Tracker {
             issue,
             actor,
             is_writer,
+            may_triage: may_triage(viewer, repository, issue.kind()),
             batch,
         };
         Box::pin(editor.apply(viewer, edit)).await?;
@@ -94,6 +111,7 @@ pub(super) struct Editor<'a> {
     pub(super) actor: AccountId,
     pub(super) is_writer: bool,
     pub(super) batch: &'a mut Batch,
+    pub(super) may_triage: bool,
 }
 
 impl Editor<'_> {
@@ -106,6 +124,12 @@ impl Editor<'_> {
     pub(super) fn set(&mut self, column: &str, value: impl ToValue) {
         let update = format!("UPDATE issues SET {column} = $2 WHERE id = $1");
         self.batch.push(sql!(update, self.issue.id, value));
+    }
+
+    pub(super) fn require_triage(&self) -> Result<()> {
+        self.may_triage
+            .then_some(())
+            .ok_or(TrackerError::Forbidden(Reason::NotPermitted))
     }
 
     pub(super) fn require_writer(&self) -> Result<()> {

@@ -45,8 +45,8 @@ pub enum ForbiddenTriage {
 
 impl NewIssue {
     /// Applies [`Self::forbidden_triage`].
-    pub(super) fn for_author(mut self, is_writer: bool) -> Self {
-        if !is_writer && self.forbidden_triage == ForbiddenTriage::Ignore {
+    pub(super) fn for_author(mut self, may_triage: bool) -> Self {
+        if !may_triage && self.forbidden_triage == ForbiddenTriage::Ignore {
             self.labels.clear();
             self.label_keys.clear();
             self.assignees.clear();

@@ -116,6 +116,7 @@ impl Tracker {
             issue: &moved,
             actor,
             is_writer: true,
+            may_triage: true,
             batch: &mut batch,
         };
         editor.record(Change::Transferred {

@@ -74,7 +74,7 @@ impl Editor<'_> {
         let ids: Vec<LabelId> = current.iter().map(|label| label.id).collect();
         let (kept, named) = edit.split(&ids, "labels", LABELS_PER_ISSUE)?;
         if kept.len() != ids.len() || !named.is_empty() {
-            self.require_writer()?;
+            self.require_triage()?;
         }
         let room = LABELS_PER_ISSUE.saturating_sub(kept.len() + named.len());
         let wanted: Vec<LabelId> = optional.iter().take(room).chain(&named).copied().collect();
@@ -126,7 +126,7 @@ impl Editor<'_> {
         let current: Vec<AccountId> = current.into_iter().map(|(_, account)| account).collect();
         let (kept, mut added) = edit.split(&current, "assignees", ASSIGNEES)?;
         if kept.len() != current.len() || !added.is_empty() {
-            self.require_writer()?;
+            self.require_triage()?;
         }
         let optional = &optional[..optional.len().min(ASSIGNEES)];
         let select = concat([
@@ -184,7 +184,7 @@ impl Editor<'_> {
         if id == old {
             return Ok(());
         }
-        self.require_writer()?;
+        self.require_triage()?;
         let select = "SELECT id, title FROM milestones WHERE repository_id = $1 AND id";
         let query = is_in(sql!(select, self.repository.key), old.into_iter().chain(id));
         let found: Vec<MilestoneRef> = self.tracker.db.fetch_all(query).await?;
@@ -205,7 +205,7 @@ impl Editor<'_> {
         if new == old {
             return Ok(());
         }
-        self.require_writer()?;
+        self.require_triage()?;
         self.set("due", new);
         self.record(Change::DueChanged { old, new })
     }

@@ -1,5 +1,6 @@
 //! Records the mentions and references of a text that is saved.
 
+use domain::permissions::visible_teams;
 use domain::{AccountId, DbError, Repository, Viewer};
 use platform_db::{Batch, sql};
 
@@ -159,6 +160,8 @@ impl Tracker {
                 accounts,
             ),
             is_in(sql!(MEMBERS, repository.owner.id), teams),
+            sql!("AND"),
+            visible_teams(viewer),
             sql!(UNBLOCKED, viewer.account()),
             is_reader(repository, issue.kind()),
             sql!("ORDER BY u.id LIMIT $1", MENTIONED_ACCOUNTS),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use domain::accounts::USER_IS_LISTED;
 use domain::permissions::visible_accounts;
+use domain::permissions::visible_teams;
 use domain::{Action, DbError, Repository, Unit, Viewer};
 use frontend_markup::markdown::{self, BareUrl, WordLink};
 use git_store::View;
@@ -311,11 +312,12 @@ impl Tracker {
             let owner = &repository.owner;
             let query = is_in(
                 sql!(
-                    "SELECT name FROM teams WHERE organization_id = $1 AND name_key",
+                    "SELECT name FROM teams t WHERE organization_id = $1 AND name_key",
                     owner.id
                 ),
                 teams,
             );
+            let query = concat([query, sql!("AND"), visible_teams(viewer)]);
             for name in self.db.fetch_all::<String>(query).await? {
                 paths.insert(
                     format!("{}/{name}", owner.name).to_ascii_lowercase(),

@@ -45,13 +45,13 @@ async fn templates(context: &Context) -> Result<IssueTemplates> {
     Ok(IssueTemplates::load(&context.tracker.state.git, &context.repo).await?)
 }
 
-fn is_writer(context: &Context) -> bool {
-    authorize(context.viewer(), &context.repo, Kind::Issue, Action::Write).is_ok()
+fn may_triage(context: &Context) -> bool {
+    authorize(context.viewer(), &context.repo, Kind::Issue, Action::Triage).is_ok()
 }
 
 fn allows_blank(context: &Context, found: &IssueTemplates) -> bool {
     let has_alternative = !found.templates.is_empty() || !found.config.contact_links.is_empty();
-    found.config.blank_issues_enabled || !has_alternative || is_writer(context)
+    found.config.blank_issues_enabled || !has_alternative || may_triage(context)
 }
 
 /// Finds labels and accounts by name. Unknown ones are skipped.
@@ -204,7 +204,7 @@ async fn new_issue(
     draft: &Draft,
 ) -> Result<NewIssue, PageError> {
     // A writer's form had the template's labels and assignees selected, and they could be changed.
-    let implied = match is_writer(context) {
+    let implied = match may_triage(context) {
         true => Selection::default(),
         false => select(context, &template.labels, &template.assignees).await?,
     };

@@ -238,7 +238,7 @@ impl Conversation {
             .item(close("Close as not planned", "not_planned"))
             .item(close("Close as duplicate", "duplicate"));
         let state = html! {
-            @if !self.permissions.edit || issue.merged.is_some() {
+            @if !(self.permissions.edit || self.permissions.triage) || issue.merged.is_some() {
             } @else if issue.is_closed {
                 (Button::submit(format!("Reopen {}", self.noun())).value("reopen", "true"))
             } @else {

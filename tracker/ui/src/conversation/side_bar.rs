@@ -122,7 +122,7 @@ impl Conversation {
         let people = html! {
             @if !assignees.is_empty() {
                 ul.issue-files { @for account in assignees { li { (Avatar::from(account)) (user_link(account)) } } }
-            } @else if self.permissions.manage {
+            } @else if self.permissions.triage {
                 (self.form("assign-self").inline(html! { "No one" (Button::submit("Assign yourself").small()) }))
             } @else { "No one" }
         };
@@ -154,7 +154,7 @@ impl Conversation {
         let issue = self.issue();
         let form = self
             .permissions
-            .manage
+            .triage
             .then(|| self.due_form(&format_day(issue.due)).render());
         let date = issue
             .due

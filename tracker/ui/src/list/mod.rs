@@ -90,8 +90,8 @@ impl Context {
             Box::pin(tracker.pinned(self.viewer(), repo, kind))
         );
         let (options, pinned) = (options?, pinned?);
-        let is_writer = authorize(self.viewer(), repo, kind, Action::Write).is_ok();
-        let bulk = (is_writer && !list.items.is_empty()).then(|| bulk::menus(&options));
+        let may_triage = authorize(self.viewer(), repo, kind, Action::Triage).is_ok();
+        let bulk = (may_triage && !list.items.is_empty()).then(|| bulk::menus(&options));
         let card = list.card(&list.filters(&options), bulk.as_ref());
         let (title, new) = match kind {
             Kind::Issue => (

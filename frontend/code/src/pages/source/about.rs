@@ -63,7 +63,7 @@ pub(super) async fn render(
         aside.about aria-label="About" {
             div.row {
                 h2.grow { "About" }
-                @if repo.allows(viewer, Action::Administer, Unit::Code) { (settings.icon_only(icons::LuSettings).quiet().small()) }
+                @if repo.allows(viewer, Action::Maintain, Unit::Code) { (settings.icon_only(icons::LuSettings).quiet().small()) }
             }
             @if !repo.description.is_empty() {
                 p.about-description { (repo.description) }

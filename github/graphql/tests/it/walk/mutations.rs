@@ -12,7 +12,10 @@ use crate::github_graphql::fixture::{Fixture, data, in_project, leaves};
 use crate::github_graphql::sample::sample;
 
 /// The mutations open to every reader of a repository, as far as it concerns their own contributions.
-const OPEN_TO_READERS: [&str; 9] = [
+const OPEN_TO_READERS: [&str; 12] = [
+    "addPullRequestReviewComment",
+    "markFileAsViewed",
+    "unmarkFileAsViewed",
     "addComment",
     "addPullRequestReview",
     "addPullRequestReviewThread",
@@ -25,7 +28,7 @@ const OPEN_TO_READERS: [&str; 9] = [
 ];
 
 /// Optional inputs without which a mutation would have no target or no effect.
-const NEEDED: &str = "actorIds assigneeIds body description id labelIds line ownerId path pullRequestId subIssueId userIds";
+const NEEDED: &str = "actorIds assigneeIds body description id labelIds line ownerId path position pullRequestId subIssueId userIds";
 
 const TARGETS: &str = r#"
     id owner { id } label(name: "old") { id } ref(qualifiedName: "done") { id target { oid } }
@@ -50,7 +53,7 @@ fn target(mutation: &str, input: &str) -> &'static str {
         ("issueId" | "subjectId" | "lockableId" | "labelableId" | "assignableId", _)
         | ("id", "updateIssue") => "/issue/id",
         (_, "revertPullRequest") => "/merged/id",
-        ("pullRequestId", _) => "/pullRequest/id",
+        ("pullRequestId", _) | (_, "dequeuePullRequest") => "/pullRequest/id",
         (_, "deletePullRequestReview") => "/pullRequest/reviews/nodes/1/id",
         ("pullRequestReviewId", _) => "/pullRequest/reviews/nodes/0/id",
         ("threadId" | "pullRequestReviewThreadId", _) => "/pullRequest/reviewThreads/nodes/0/id",
@@ -115,10 +118,13 @@ const PERMISSIONS: [(&str, &[TokenPermission]); 5] = [
         &[TokenPermission::Administration],
     ),
     (
-        "Ref$ Branch$ merge Merge revert",
+        "Ref$ Branch$ merge Merge revert queue",
         &[TokenPermission::Contents],
     ),
-    ("PullRequest Review", &[TokenPermission::PullRequests]),
+    (
+        "PullRequest Review Viewed",
+        &[TokenPermission::PullRequests],
+    ),
     (
         "Label$",
         &[TokenPermission::Issues, TokenPermission::PullRequests],

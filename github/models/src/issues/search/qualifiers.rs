@@ -142,7 +142,9 @@ impl Translator<'_> {
         let Some(found) = found.filter(|it| it.includes(viewer, Audience::Members)) else {
             return Ok(Condition::never());
         };
-        let team = organizations.team_by_name(found.owner.id, name).await?;
+        let team = organizations
+            .team_by_name_as(viewer, found.owner.id, name)
+            .await?;
         Ok(team.map_or_else(Condition::never, |it| {
             Condition::team_review_requested(it.id)
         }))

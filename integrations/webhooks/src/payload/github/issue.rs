@@ -184,6 +184,7 @@ impl Context {
                 .map(|(action, it)| Activity::about(action, "label", model(it)))
                 .collect();
         }
+        super::state::restore(&mut body, &event.change);
         let shared = self.envelope.wrap(kind, body).body;
         Ok(Activities { shared, items })
     }

@@ -2,6 +2,7 @@
 
 mod git;
 mod issue;
+mod state;
 
 use ci_engine::{Run, RunChanged, Status, WorkflowRow, select_workflows};
 use frontend_releases::{ReleaseAction, ReleaseChanged};

@@ -1,0 +1,20 @@
+//! Lists of things that cannot exist here. Clients read them on their way to something else.
+
+use frontend_core::permission::{AnyUnit, Read, Repo};
+use github_core::{Context, Result, Routes, ok};
+
+pub(crate) fn routes() -> Routes {
+    let lists = ["autolinks", "comments", "invitations", "properties/values"];
+    let routes = Routes::new().get("/user/repository_invitations", of_user);
+    lists.iter().fold(routes, |all, list| {
+        all.get(&format!("/repos/{{owner}}/{{repo}}/{list}"), of_repository)
+    })
+}
+
+async fn of_repository(_: Repo<Read, AnyUnit>) -> Result {
+    Ok(ok(&[(); 0]))
+}
+
+async fn of_user(cx: Context) -> Result {
+    cx.user().map(|_| ok(&[(); 0]))
+}
