@@ -31,10 +31,10 @@ async function receiver(t) {
 }
 
 test('owners give access to apps and teams', NEEDS_BROWSER, async (t) => {
-  const { url, password, api } = await serve(t, { DEVFLOW_OUTBOUND__ALLOW: '127.0.0.1/32', DEVFLOW_SIGN_IN__REQUIRED: 'true' });
+  const { url, password, api } = await serve(t, { DEVFLOW_OUTBOUND__ALLOW: '127.0.0.1/32', DEVFLOW_FRONTEND__SIGN_IN__REQUIRED: 'true' });
   const { people: [{ page, submit }] } = await launch(t, url, 1);
   async function shows(text, name) {
-    await page.locator('main').filter({ hasText: text }).waitFor();
+    await page.locator('body').filter({ hasText: text }).waitFor();
     assert.deepEqual(await inspect(page, `apps-${name}`), []);
   }
   await page.goto('/login');

@@ -21,7 +21,7 @@ async function probot(t, site, repository) {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
   const url = `http://127.0.0.1:${server.address().port}/api/github/webhooks`;
-  await (await bot.auth()).rest.apps.updateWebhookConfigForApp({ url, secret: 'shared' });
+  await (await bot.auth()).rest.apps.updateWebhookConfigForApp({ data: { url, secret: 'shared' } });
   await repository.api('POST', '/issues', { title: 'Hello' });
   const comment = await eventually('the comment', async () => (await repository.get('/issues/1/comments'))[0], 60);
   assert.deepEqual([comment.user.login, comment.body], ['probot[bot]', 'Thanks']);

@@ -38,6 +38,11 @@ pub(crate) fn run() -> Result<(), String> {
         node.arg("e2e/github/payloads.js")
             .args([&recordings, &webhooks]),
     )?;
+    let mut node = Command::new("node");
+    tools::install(
+        node.arg("e2e/github/schema-coverage.js")
+            .args([&rest, &webhooks]),
+    )?;
     check_graphql()
 }
 

@@ -303,8 +303,8 @@ async fn one_batch_rewrites_a_team_of_fifty_thousand_grants() {
             .await
             .map(drop)
     };
-    fill("team_members", 1..201).await;
-    fill("team_repositories", 1..251).await;
+    fill("team_members (team_id, account_id)", 1..201).await;
+    fill("team_repositories (team_id, repository_id)", 1..251).await;
     for level in [AccessLevel::Write, AccessLevel::Admin] {
         set(level).await.unwrap();
     }
@@ -315,8 +315,8 @@ async fn one_batch_rewrites_a_team_of_fifty_thousand_grants() {
     if platform_postgres::testing::is_selected() {
         return;
     }
-    fill("team_members", 201..1001).await;
-    fill("team_repositories", 251..1001).await;
+    fill("team_members (team_id, account_id)", 201..1001).await;
+    fill("team_repositories (team_id, repository_id)", 251..1001).await;
     let result = set(AccessLevel::Read).await;
     assert_eq!(result, Err(OrganizationError::TooLarge));
     assert_eq!(count(&forge, &rows).await, 50_000);

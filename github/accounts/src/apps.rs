@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::Extension;
 use axum::extract::Path;
 use domain::apps::{App, AppPermissions, Installation, InstallationFilter};
-use domain::permissions::{Audience, Means};
+use domain::permissions::{Audience, Means, authorize_browsing};
+use domain::tokens::Category;
 use domain::{AccountId, RepositoryKey, Slice, Viewer};
 use frontend_core::permission::{Org, Owners};
 use github_core::{
@@ -121,13 +122,14 @@ async fn show(cx: Context, caller: Option<Extension<App>>, Path(slug): Path<Stri
         .organizations
         .namespace_by_id(&cx.viewer, app.owner_id)
         .await?;
+    let may_browse = Error::require(authorize_browsing(&cx.viewer, Category::Organization)).is_ok();
     let audience = if app.is_public {
         Audience::Anyone
     } else {
         Audience::Members
     };
     match caller.map_or(
-        owner.is_some_and(|it| it.includes(&cx.viewer, audience)),
+        (app.is_public || may_browse) && owner.is_some_and(|it| it.includes(&cx.viewer, audience)),
         |it| it.id == app.id,
     ) {
         true => Ok(ok(&models::app(&cx, &app).await?)),

@@ -1,7 +1,9 @@
 //! Lists of things that cannot exist here. Clients read them on their way to something else.
 
+use domain::permissions::authorize_browsing;
+use domain::tokens::Category;
 use frontend_core::permission::{AnyUnit, Read, Repo};
-use github_core::{Context, Result, Routes, ok};
+use github_core::{Context, Error, Result, Routes, ok};
 
 pub(crate) fn routes() -> Routes {
     let lists = ["autolinks", "comments", "invitations", "properties/values"];
@@ -16,5 +18,6 @@ async fn of_repository(_: Repo<Read, AnyUnit>) -> Result {
 }
 
 async fn of_user(cx: Context) -> Result {
+    Error::require(authorize_browsing(&cx.viewer, Category::User))?;
     cx.user().map(|_| ok(&[(); 0]))
 }

@@ -2,10 +2,11 @@
 
 use axum::extract::Path;
 use domain::{AccountId, Repository};
-use frontend_core::permission::{Read, Write};
+use frontend_core::permission::Read;
 use github_core::models::SimpleUser;
 use github_core::{Body, Error, Paging, Result, Routes, created, no_content, ok};
 use serde::Deserialize;
+use tracker_api::Triage;
 use tracker_api::{Context, Target};
 use tracker_core::{IssueEdit, Kind, SetEdit, Tracker};
 
@@ -79,7 +80,7 @@ async fn check_issue(api: Api, target: Target<Read>, Path(path): Path<AssigneePa
     check(&api, &target.repo, &path.assignee, &[target.issue().kind()]).await
 }
 
-async fn change(api: &Api, target: &Target<Write>, change: SetEdit<AccountId>) -> Result<Json> {
+async fn change(api: &Api, target: &Target<Triage>, change: SetEdit<AccountId>) -> Result<Json> {
     let edit = IssueEdit {
         assignees: Some(change),
         ..IssueEdit::default()
@@ -88,12 +89,12 @@ async fn change(api: &Api, target: &Target<Write>, change: SetEdit<AccountId>) -
     api.issue_json(&target.repo, issue).await
 }
 
-async fn add(api: Api, target: Target<Write>, Body(input): Body<AssigneesInput>) -> Result {
+async fn add(api: Api, target: Target<Triage>, Body(input): Body<AssigneesInput>) -> Result {
     let ids = api.assignee_ids(&target.repo, &input.assignees).await?;
     Ok(created(&change(&api, &target, SetEdit::Add(ids)).await?))
 }
 
-async fn remove(api: Api, target: Target<Write>, Body(input): Body<AssigneesInput>) -> Result {
+async fn remove(api: Api, target: Target<Triage>, Body(input): Body<AssigneesInput>) -> Result {
     let ids = api.assignee_ids(&target.repo, &input.assignees).await?;
     Ok(ok(&change(&api, &target, SetEdit::Remove(ids)).await?))
 }

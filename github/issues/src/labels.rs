@@ -7,6 +7,7 @@ use github_core::{Body, Error, Paging, Patch, Result, Routes, created, no_conten
 use github_models::issues as models;
 use http::StatusCode;
 use serde::Deserialize;
+use tracker_api::Triage;
 use tracker_api::{Context, Target};
 use tracker_core::{
     Issue, IssueEdit, Label, LabelEdit, LabelId, LabelKey, LabelOwner, MissingLabels, SetEdit,
@@ -176,7 +177,7 @@ async fn of_issue(api: Api, target: Target<Read>, paging: Paging) -> Result {
 }
 
 /// Changes the labels of an issue, and responds with those that it then has.
-async fn change(api: &Api, target: &Target<Write>, change: SetEdit<LabelKey>) -> Result {
+async fn change(api: &Api, target: &Target<Triage>, change: SetEdit<LabelKey>) -> Result {
     let edit = IssueEdit {
         label_keys: Some(change),
         missing_labels: MissingLabels::Create,
@@ -187,20 +188,20 @@ async fn change(api: &Api, target: &Target<Write>, change: SetEdit<LabelKey>) ->
     Ok(ok(&api.label_models(&target.repo, &labels)))
 }
 
-async fn add(api: Api, target: Target<Write>, Body(list): Body<LabelList>) -> Result {
+async fn add(api: Api, target: Target<Triage>, Body(list): Body<LabelList>) -> Result {
     change(&api, &target, SetEdit::Add(label_keys(list.names())?)).await
 }
 
-async fn replace(api: Api, target: Target<Write>, Body(list): Body<LabelList>) -> Result {
+async fn replace(api: Api, target: Target<Triage>, Body(list): Body<LabelList>) -> Result {
     change(&api, &target, SetEdit::Replace(label_keys(list.names())?)).await
 }
 
-async fn clear(api: Api, target: Target<Write>) -> Result {
+async fn clear(api: Api, target: Target<Triage>) -> Result {
     change(&api, &target, SetEdit::Replace(Vec::new())).await?;
     Ok(no_content())
 }
 
-async fn remove(api: Api, target: Target<Write>, Path(path): Path<LabelPath>) -> Result {
+async fn remove(api: Api, target: Target<Triage>, Path(path): Path<LabelPath>) -> Result {
     let mut labels = api.labels_of(&target.repo, target.issue()).await?;
     labels.retain(|label| name_key(&label.name) == name_key(&path.name));
     if labels.is_empty() {

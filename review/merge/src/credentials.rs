@@ -1,12 +1,18 @@
 //! The limits of a token on merges, and on the work that continues after its request.
 
+use domain::permissions::Means;
 use domain::tokens::{Level, TokenPermission};
 use domain::{DbError, User, Viewer};
+use domain::{Repository, TokenId, Tokens};
+use frontend_core::CommitWriter;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
+use git_store::PushOrigin;
+use platform_db::sql;
 use tracker_core::TrackerError;
 
 use crate::error::Result;
+use crate::limits::JOB_TOKEN_LIFE;
 use crate::merge::Candidate;
 use crate::pending::Pending;
 
@@ -61,4 +67,39 @@ fn workflows(objects: &Objects, commit: ObjectId) -> Result<Vec<(Vec<u8>, Object
         }
     }
     Ok(found)
+}
+
+impl crate::Merger {
+    /// Returns the writer of a merge. A push checks its credentials again, so a job that has ended gets a short
+    /// token whose secret nobody sees.
+    #[boxed::future]
+    pub(crate) async fn writer(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        origin: PushOrigin,
+    ) -> Result<CommitWriter> {
+        let (mut viewer, db) = (viewer.clone(), self.db());
+        if let Viewer::SignedIn(it) = &mut viewer
+            && let (Some(grant), Means::Password) = (it.user.job, it.means)
+        {
+            let id = db.new_id();
+            let (_, insert) =
+                self.state()
+                    .forge
+                    .tokens
+                    .create_for_job(id, grant, db.now().plus(JOB_TOKEN_LIFE));
+            let expired = sql!(
+                "SELECT id FROM tokens WHERE user_id = $1 AND expires < $2 LIMIT 100",
+                it.user.id,
+                db.now()
+            );
+            db.execute(Vec::from_iter(
+                insert.into_iter().chain([Tokens::revoke_for_jobs(expired)]),
+            ))
+            .await?;
+            it.means = Means::Token(TokenId(id));
+        }
+        Ok(self.state().writer_for(viewer, repository.clone(), origin))
+    }
 }

@@ -31,3 +31,5 @@ pub const RECHECK_INTERVAL: Duration = Duration::from_secs(120);
 
 /// The most base branches that a search with `review:required` covers.
 pub const BASE_BRANCHES: usize = 100;
+/// How long the push of a merge can take that a CI job has left behind.
+pub(crate) const JOB_TOKEN_LIFE: Duration = Duration::from_secs(600);

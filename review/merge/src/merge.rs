@@ -342,9 +342,7 @@ impl Merger {
                 via,
             );
         }
-        let writer = self
-            .state()
-            .writer_for(viewer.clone(), repository.clone(), PushOrigin::Merge);
+        let writer = self.writer(viewer, repository, PushOrigin::Merge).await?;
         self.carry_out(&writer, pull, (&intent, pack), source)
             .await?;
         Ok(Outcome::Merged(commit))

@@ -159,8 +159,8 @@ impl Merger {
             parent,
         };
         let writer = self
-            .state()
-            .writer_for(viewer, repository, PushOrigin::Server);
+            .writer(&viewer, &repository, PushOrigin::Server)
+            .await?;
         crate::queue_refs::set_branch(&writer, &candidate.view, &group, pack).await?;
 
         let (db, mut batch) = (self.db(), Batch::new());
@@ -249,9 +249,7 @@ impl Merger {
             .pack(&self.state().forge, &candidate.view)
             .await?
             .ok_or(MergeError::Busy)?;
-        let writer = self
-            .state()
-            .writer_for(viewer, repository, PushOrigin::Merge);
+        let writer = self.writer(&viewer, &repository, PushOrigin::Merge).await?;
         self.carry_out(&writer, &candidate.pull, (&intent, pack), Some(row))
             .await
     }

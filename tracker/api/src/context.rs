@@ -56,6 +56,14 @@ pub trait Need: Send + Sync {
     }
 }
 
+/// The right to label and assign.
+#[derive(Debug)]
+pub struct Triage;
+
+impl Permission for Triage {
+    const ACTION: Action = Action::Triage;
+}
+
 impl<P: Permission> Need for P {
     fn check(viewer: &Viewer, repository: &Repository, kind: Kind) -> Result<(), TrackerError> {
         authorize(viewer, repository, kind, P::ACTION)

@@ -23,7 +23,7 @@ use frontend_core::Module;
 use frontend_core::routing::{ApiRouter, extension};
 use tracker_core::Tracker;
 
-pub use context::{Caller, Context, Edit, Need, Participate, Target};
+pub use context::{Caller, Context, Edit, Need, Participate, Target, Triage};
 pub use input::{PeriodQuery, find_user};
 pub use routing::router;
 

@@ -16,6 +16,7 @@ use tracker_core::limits::PINS;
 use tracker_core::{Issue, IssueEdit, Kind, SetEdit, TrackerError, authorize, is_insider, models};
 use utoipa::ToSchema;
 
+use crate::Triage;
 use crate::context::{ApiResult, Context, Created, Target, created};
 use crate::input::{LabelKey, due_date, find_user, label_keys};
 
@@ -120,7 +121,7 @@ async fn list_labels(cx: Target<Read>) -> ApiResult<Labels> {
     post, path = "/repos/{owner}/{repo}/issues/{index}/labels", operation_id = "issueAddLabel",
     request_body = IssueLabelsOption, responses((status = 200, body = [models::Label])),
 )]
-async fn add_labels(cx: Target<Write>, Body(input): Body<IssueLabelsOption>) -> ApiResult<Labels> {
+async fn add_labels(cx: Target<Triage>, Body(input): Body<IssueLabelsOption>) -> ApiResult<Labels> {
     let edit = SetEdit::Add(label_keys(input.labels));
     cx.labels_of(cx.edit_labels(edit).await?).await
 }
@@ -131,7 +132,7 @@ async fn add_labels(cx: Target<Write>, Body(input): Body<IssueLabelsOption>) -> 
     request_body = IssueLabelsOption, responses((status = 200, body = [models::Label])),
 )]
 async fn replace_labels(
-    cx: Target<Write>,
+    cx: Target<Triage>,
     Body(input): Body<IssueLabelsOption>,
 ) -> ApiResult<Labels> {
     let edit = SetEdit::Replace(label_keys(input.labels));
@@ -143,7 +144,7 @@ async fn replace_labels(
     delete, path = "/repos/{owner}/{repo}/issues/{index}/labels", operation_id = "issueClearLabels",
     responses((status = 204)),
 )]
-async fn clear_labels(cx: Target<Write>) -> ApiResult<StatusCode> {
+async fn clear_labels(cx: Target<Triage>) -> ApiResult<StatusCode> {
     cx.edit_labels(SetEdit::Replace(Vec::new())).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -153,7 +154,10 @@ async fn clear_labels(cx: Target<Write>) -> ApiResult<StatusCode> {
     delete, path = "/repos/{owner}/{repo}/issues/{index}/labels/{label}", operation_id = "issueRemoveLabel",
     responses((status = 204), (status = 422, description = "The label does not exist")),
 )]
-async fn remove_label(cx: Target<Write>, Path((.., label)): Last<String>) -> ApiResult<StatusCode> {
+async fn remove_label(
+    cx: Target<Triage>,
+    Path((.., label)): Last<String>,
+) -> ApiResult<StatusCode> {
     let usable = cx.tracker.usable_labels(&cx.repo).await?;
     let by_id = usable.iter().find(|it| it.id.to_string() == label);
     let key = by_id.map_or(LabelKey::Name(label), |it| LabelKey::Id(it.id.0));
@@ -168,7 +172,7 @@ async fn remove_label(cx: Target<Write>, Path((.., label)): Last<String>) -> Api
     request_body = IssueAssigneesOption, responses((status = 201, body = models::Issue)),
 )]
 async fn add_assignees(
-    cx: Target<Write>,
+    cx: Target<Triage>,
     Body(input): Body<IssueAssigneesOption>,
 ) -> ApiResult<Created<models::Issue>> {
     let edit = SetEdit::Add(cx.assignee_ids(&input.assignees).await?);
@@ -181,7 +185,7 @@ async fn add_assignees(
     request_body = IssueAssigneesOption, responses((status = 200, body = models::Issue)),
 )]
 async fn remove_assignees(
-    cx: Target<Write>,
+    cx: Target<Triage>,
     Body(input): Body<IssueAssigneesOption>,
 ) -> ApiResult<Json<models::Issue>> {
     cx.edit_assignees(SetEdit::Remove(cx.assignee_ids(&input.assignees).await?))
@@ -233,7 +237,7 @@ impl<N, S> Context<N, S> {
     request_body = IssueDeadline, responses((status = 201, body = IssueDeadline)),
 )]
 async fn set_deadline(
-    cx: Target<Write>,
+    cx: Target<Triage>,
     Body(input): Body<IssueDeadline>,
 ) -> ApiResult<Created<IssueDeadline>> {
     let due = Some(due_date("due_date", &input.due_date.unwrap_or_default())?);

@@ -291,8 +291,7 @@ async fn a_client_written_for_github_gets_a_lasting_token_with_its_scopes() {
         form.contains("workflows") && !form.contains("refresh_token"),
         "{form}"
     );
-    world.clock.advance(std::time::Duration::from_secs(86_400));
-    let request = platform_testkit::Request::get("/api/v1/user")
-        .header("authorization", &format!("token {token}"));
+    world.clock.advance(Duration::from_secs(86_400));
+    let request = Request::get("/api/v1/user").header("authorization", &format!("token {token}"));
     assert_eq!(world.forge.send(request).await.status, 200);
 }

@@ -24,6 +24,12 @@ impl Field<'_> {
         self.children.iter().any(|child| child.name == name)
     }
 
+    /// Returns whether the query selects a field of the items of this connection.
+    pub(crate) fn selects_of_items(&self, name: &str) -> bool {
+        let mut below = self.children.iter().flat_map(|it| &it.children);
+        below.any(|it| it.name == name || it.children.iter().any(|it| it.name == name))
+    }
+
     /// Returns whether the query selects no other fields of this field's value.
     pub(crate) fn selects_only(&self, names: &[&str]) -> bool {
         self.children.iter().all(|it| names.contains(&it.name))

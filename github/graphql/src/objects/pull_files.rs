@@ -18,10 +18,14 @@ pub(super) async fn load(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<V
         for index in indexes {
             cx.budget.load(1)?;
             let analysis = items[index].pull.analysis.clone();
-            let viewed = cx
-                .reviews()
-                .viewed_files(&cx.viewer, &items[index].pull)
-                .await?;
+            let viewed = match field.selects_of_items("viewerViewedState") {
+                true => {
+                    cx.reviews()
+                        .viewed_files(&cx.viewer, &items[index].pull)
+                        .await?
+                }
+                false => ViewedFiles::default(),
+            };
             let page = view.run(move |services| {
                 let counts_only = LineOptions {
                     most_bytes: 0,

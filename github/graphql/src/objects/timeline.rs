@@ -273,6 +273,7 @@ impl Object for Event {
             ("url", _) => field.cx.urls.pull_html(repository, entry.number).into(),
             ("mergeRef", Change::Merged { base, .. }) => git_id::RefName::branch(base)
                 .ok()
+                .filter(|_| repository.allows(&field.cx.viewer, Action::Read, Unit::Pulls))
                 .map(|it| git::reference(repository, it))
                 .into(),
             ("user", change) => change

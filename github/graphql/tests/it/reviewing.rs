@@ -79,3 +79,63 @@ async fn a_job_cannot_queue_a_change_of_workflows() {
         .run("job enqueuePullRequest(pullRequestId: $pull) => !FORBIDDEN workflows")
         .await;
 }
+
+#[tokio::test]
+async fn a_job_merges_through_the_queue_and_its_reviewer_is_suggested_next_time() {
+    let (site, mut script) = with_pull().await;
+    site.rest(r#"alice POST ^/branch_protections {"rule_name":"main","enable_merge_queue":true,"merge_queue_method":"squash"}"#).await;
+    site.rest(r#"alice POST ~/pulls/1/reviews {"event":"APPROVE"}"#)
+        .await;
+    let grant = [JobPermission::Contents, JobPermission::PullRequests].map(|it| (it, Level::Write));
+    script.add_client(
+        "job",
+        site.job(&site.project.repository().await, &grant).await,
+    );
+    script.run("job enqueuePullRequest(pullRequestId: $pull) { mergeQueueEntry { mergeQueue { configuration { mergeMethod } } } } => SQUASH").await;
+    site.project.forge.run_jobs().await;
+    script
+        .run("alice ? pullRequest(number: 1) { state } => MERGED")
+        .await;
+    site.rest(r#"bob POST ^/contents/b {"content":"eA==","new_branch":"next"}"#)
+        .await;
+    site.project.open("bob", "next").await;
+    let lines = "
+        bob ? pullRequest(number: 2) { suggestedReviewers { reviewer { login } } } => alice
+        bob ? object(oid: $head) { ... on Commit { signature { state } } } => null";
+    script.run(lines).await;
+}
+
+#[tokio::test]
+async fn a_signature_that_does_not_verify_is_shown_with_its_kind() {
+    let (site, mut script) = with_pull().await;
+    let (project, file) = (&site.project, site.project.forge.path("commit"));
+    for (armor, expected) in [
+        ("PGP", "GpgSignature false MALFORMED_SIG"),
+        ("SSH", "SshSignature false MALFORMED_SIG"),
+        ("OTHER", "UnknownSignature false UNKNOWN_KEY"),
+    ] {
+        let text = project.git(&["cat-file", "commit", "HEAD"]).await;
+        std::fs::write(
+            &file,
+            text.replacen(
+                "\n\n",
+                &format!("\ngpgsig -----BEGIN {armor} SIGNATURE-----\n x\n\n"),
+                1,
+            ),
+        )
+        .unwrap();
+        let id = project
+            .git(&["hash-object", "-w", "-t", "commit", file.to_str().unwrap()])
+            .await;
+        project
+            .git(&[
+                "push",
+                "-q",
+                &project.url("alice"),
+                &format!("{id}:refs/heads/{armor}"),
+            ])
+            .await;
+        script.set("signed", &id);
+        script.run(&format!("bob ? object(oid: $signed) {{ ... on Commit {{ signature {{ __typename isValid state }} }} }} => {expected}")).await;
+    }
+}

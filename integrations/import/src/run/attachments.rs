@@ -202,6 +202,7 @@ impl Run<'_> {
             }
             if problem.is_some() {
                 self.incomplete.insert(post.number);
+                self.note_lost_item(post.number);
                 return Ok(None);
             }
         }

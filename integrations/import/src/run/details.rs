@@ -169,7 +169,7 @@ impl Run<'_> {
             .map(|it| it.1);
         let old = record.and_then(|it| it.stamp.as_ref());
         if original > MIRRORED_NUMBER {
-            self.omit_in(original, "These have a number above this forge's limit.", 1);
+            self.omit_counted(original, "These have a number above this forge's limit.");
             return Ok(false);
         }
         self.progress.highest_number = self.progress.highest_number.max(preferred);
@@ -181,7 +181,7 @@ impl Run<'_> {
                     let reason = "These have become confidential at the source, but every reader sees them here.";
                     self.progress.omit_gap(reason, format_args!("#{number}"));
                 }
-                None => self.omit_in(preferred, reason, 1),
+                None => self.omit_counted(preferred, reason),
             }
             return Ok(false);
         } else if here.is_none() && (record.is_some() || stored.is_some()) {
@@ -275,7 +275,7 @@ impl Run<'_> {
             _ if record.is_some() => self.count_unread(old),
             _ if is_selected => {
                 let reason = "Comments were left out because their issue is not here.";
-                self.omit_in(post.number, reason, 1);
+                self.omit_counted(post.number, reason);
             }
             _ => self.progress.tally(Kind::Comments).unselected += 1,
         }

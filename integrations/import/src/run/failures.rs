@@ -67,6 +67,21 @@ impl Run<'_> {
             .omit_many(reason, count, format_args!("#{number}"));
     }
 
+    /// Notes that an item which the report counts was left out.
+    pub(super) fn omit_counted(&mut self, number: u64, reason: &str) {
+        self.omit_in(number, reason, 1);
+        self.note_lost_item(number);
+    }
+
+    /// A run that reads only changes has no totals that would show a lost item, so it reports a gap.
+    pub(super) fn note_lost_item(&mut self, number: u64) {
+        if self.progress.changed_since.is_some() {
+            let reason =
+                "Parts of these were left out. Another update reads and counts everything.";
+            self.progress.omit_gap(reason, format_args!("#{number}"));
+        }
+    }
+
     /// Notes that the source did not serve something of an issue.
     pub(super) fn omit_gap_in(&mut self, number: u64, reason: &str, cause: &str) {
         self.incomplete.insert(number);

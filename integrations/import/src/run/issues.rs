@@ -297,7 +297,7 @@ impl Run<'_> {
         if comment.is_confidential {
             let reason =
                 "Internal comments were left out, because every reader would see them here.";
-            self.omit_in(number, reason, 1);
+            self.omit_counted(number, reason);
             return Ok(());
         }
         let (id, subject) = (self.comment_id(number, comment), self.subject(number));

@@ -229,13 +229,6 @@ impl Run<'_> {
             count += 1;
         }
         Box::pin(self.add_items(source, ready)).await?;
-        if self.progress.changed_since.is_some() {
-            for number in &self.incomplete {
-                let reason =
-                    "Parts of these were left out. Another update reads and counts everything.";
-                self.progress.omit_gap(reason, format_args!("#{number}"));
-            }
-        }
         Ok((count, error))
     }
 

@@ -54,7 +54,7 @@ impl Run<'_> {
             let Some(compared) = compared else {
                 let reason =
                     "Pull requests were left out because the repository has no commit for them.";
-                self.omit_in(issue.number, reason, 1);
+                self.omit_counted(issue.number, reason);
                 continue;
             };
             self.add_pull(issue, &tips.pull, &compared)?;

@@ -200,7 +200,7 @@ impl Run<'_> {
             self.progress.tally(Kind::ReviewComments).listed += 1;
             if conversation.comments >= COMMENTS || conversation.bytes >= COMMENT_BYTES {
                 let reason = "Inline comments beyond the limit of a pull request were left out.";
-                self.omit_in(number, reason, 1);
+                self.omit_counted(number, reason);
                 continue;
             }
             let comment = &inline.comment;

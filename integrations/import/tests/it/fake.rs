@@ -337,11 +337,8 @@ impl Fake {
             items.reverse();
         }
         let is_github = path.starts_with("/api/v3");
-        if is_github {
-            items.retain(|it| {
-                get("state").is_none_or(|state| state == "all" || it["state"] == state)
-            });
-        }
+        let state = get("state").filter(|it| is_github && *it != "all");
+        items.retain(|it| state.is_none_or(|state| it["state"] == state));
         let name = if get("pagelen").is_some() {
             "pagelen"
         } else {

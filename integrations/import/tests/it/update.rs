@@ -542,7 +542,8 @@ async fn an_update_of_a_large_repository_asks_only_for_changes() {
     );
     assert_eq!(
         (counts(&report), &report["counts_match"]),
-        (counts(&first), &json!(true))
+        (counts(&first), &json!(true)),
+        "{report}"
     );
     for path in ["/issues/50", "/pulls/22"] {
         assert_eq!(world.shown(path, "/title").await, "Renamed");

@@ -21,6 +21,7 @@ const PUBLIC: &[&str] = &[
 
 /// The routes on which a token of any scope reads public accounts.
 const PUBLIC_PROFILES: &[&str] = &[
+    "/apps/{app_slug}",
     "/user/{account_id}",
     "/users/{username}",
     "/users/{username}/keys",

@@ -23,6 +23,9 @@ const WITHOUT_INSTANCES: [&str; 4] = [
     "Mannequin",
 ];
 
+/// The sample lacks these, and `reviewing.rs` reads them.
+const TESTED_APART: [&str; 3] = ["MergeQueue", "Signature", "SuggestedReviewer"];
+
 /// All that a client can reach from the root and from some id.
 #[derive(Default)]
 struct Crawl {
@@ -171,6 +174,7 @@ async fn every_field_resolves_for_the_owner_and_shows_outsiders_nothing_private(
     let mut types = BTreeSet::new();
     schema.reachable("Query", &mut types);
     types.retain(|it| schema.0[*it]["kind"] == "OBJECT" && !WITHOUT_INSTANCES.contains(it));
+    types.retain(|it| !TESTED_APART.iter().any(|part| it.contains(part)));
     for ty in types {
         let fields = schema
             .fields(ty)

@@ -59,6 +59,7 @@ fn arguments(parent: &str, field: &Value) -> &'static str {
         (_, "compare") => r#"(headRef: "main")"#,
         (_, "file") => r#"(path: "README.md")"#,
         (_, "fieldValueByName") => r#"(name: "Status")"#,
+        (_, "suggestedActors") => "(capabilities: CAN_BE_ASSIGNED)",
         (_, "isRequired") => "(pullRequestNumber: 5)",
         (_, name) => {
             assert!(
