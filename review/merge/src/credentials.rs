@@ -4,10 +4,9 @@ use domain::permissions::Means;
 use domain::tokens::{Level, TokenPermission};
 use domain::{DbError, User, Viewer};
 use domain::{Repository, TokenId, Tokens};
-use frontend_core::CommitWriter;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
-use git_store::PushOrigin;
+use git_store::{CommitWriter, PushOrigin};
 use platform_db::sql;
 use tracker_core::TrackerError;
 

@@ -61,7 +61,7 @@ alice PUT $install {"repositories":["app"]} => 200; /login = helper[bot]; /id as
 
 #[tokio::test]
 async fn a_token_has_the_accepted_permissions_on_one_installation() {
-    let mut site = installed().await;
+    let mut site = Box::pin(installed()).await;
     let requests = r#"
 !$jwt GET /app => 200; /slug = helper; /installations_count = 1
 !$jwt GET /apps/helper => 200
@@ -114,7 +114,7 @@ alice POST /api/v1/orgs/acme/apps {"name":"second"} => 201; /id as $second
 
 #[tokio::test]
 async fn every_way_of_withdrawing_access_ends_the_tokens() {
-    let mut site = installed().await;
+    let mut site = Box::pin(installed()).await;
     let install = r#"alice PUT $install {"repositories":["app"]} => 200; /id = $one"#;
     #[rustfmt::skip]
     let ways = [
