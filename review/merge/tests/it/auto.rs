@@ -1,5 +1,7 @@
 //! Auto-merge.
 
+use platform_jobs::Role;
+use platform_testkit::TestForge;
 use review_merge::limits::RECHECK_INTERVAL;
 use serde_json::{Value, json};
 
@@ -39,15 +41,18 @@ async fn it_follows_pushes_of_writers_and_merges_when_the_checks_pass() {
 
 #[tokio::test]
 async fn it_ends_if_the_pushes_cannot_be_attributed() {
-    let world = start().await;
+    let mut world = Box::pin(World::start_as(TestForge::builder(), Role::Scans)).await;
+    let rule = json!({"enable_status_check": true, "status_check_contexts": ["ci"]});
+    world.protect(rule).await;
     let (number, _) = world.propose("a").await;
     world.merge("bob", number, auto(), 201).await;
-    // No job runs between the pushes, so they become one revision.
+    // This frontend runs only scans until it restarts, so the pushes become one revision.
     for user in ["bob", "alice"] {
         world.commit_here(&[]).await;
         let url = world.forge.url(user, "alice/project.git");
         world.git(&["push", "-q", &url, "HEAD:a"]).await;
     }
+    world.project.forge.restart("all-jobs").await;
     let head = world.git(&["rev-parse", "HEAD"]).await;
     world.wait_for_head(number, &head).await;
     assert_eq!(

@@ -18,7 +18,7 @@ use std::sync::{Arc, Mutex};
 
 use frontend_core::{AppState, Module};
 use frontend_orgs::OrgsModule;
-use platform_jobs::{JobError, Progress, Registry};
+use platform_jobs::{JobError, Progress, Registry, Role};
 use platform_testkit::forge::Builder;
 use platform_testkit::pulls::Project;
 use platform_testkit::{Response, TestForge, manual_clock};
@@ -76,6 +76,10 @@ impl World {
     }
 
     async fn start_on(builder: Builder) -> Self {
+        Self::start_as(builder, Role::All).await
+    }
+
+    async fn start_as(builder: Builder, role: Role) -> Self {
         let ((runtime, clock), events) = (manual_clock(), Events::default());
         let recorder = events.clone();
         let builder = builder.runtime(runtime);
@@ -91,7 +95,8 @@ impl World {
                 Box::new(recorder.clone()),
             ]
         });
-        let project = Project::create(Box::pin(builder.start()).await).await;
+        let forge = builder.start_with(move |config| config.job_role = role);
+        let project = Project::create(Box::pin(forge).await).await;
         Self {
             project,
             clock,
