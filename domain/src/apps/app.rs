@@ -28,9 +28,9 @@ pub struct App {
     pub owner_id: AccountId,
     /// Its name, which never changes.
     pub slug: String,
-    /// What it does.
+    /// Its description.
     pub description: String,
-    /// What it asks for.
+    /// The permissions that it requests.
     pub permissions: AppPermissions,
     /// Whether other accounts can install it.
     pub is_public: bool,

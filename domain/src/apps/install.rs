@@ -37,7 +37,7 @@ pub struct InstallationChanged {
     pub action: String,
     /// The repositories that it gained or lost.
     pub repositories: Vec<RepositoryKey>,
-    /// Who made the change.
+    /// The account that made the change.
     pub actor: Option<AccountId>,
 }
 

@@ -28,9 +28,9 @@ pub struct Installation {
     pub slug: String,
     /// The account that has installed the app.
     pub owner_id: AccountId,
-    /// What the owner has accepted.
+    /// The permissions that the owner has accepted.
     pub accepted: AppPermissions,
-    /// What the app asks for at present.
+    /// The permissions that the app currently requests.
     pub requested: AppPermissions,
     /// Whether it has all of the owner's repositories, including future ones.
     pub all_repositories: bool,

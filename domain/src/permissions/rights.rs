@@ -76,9 +76,9 @@ impl Rights {
     pub(super) const WRITE_DEPLOYMENTS: Self = Self(1 << 42);
     pub(super) const READ_STATUSES: Self = Self(1 << 43);
     pub(super) const READ_FINDINGS: Self = Self(1 << 44);
-    /// What the triage role adds to reading.
+    /// The rights that the triage role adds to reading.
     pub(crate) const TRIAGE: Self = Self(1 << 45);
-    /// What the maintain role adds to writing.
+    /// The rights that the maintain role adds to writing.
     pub(crate) const MAINTAIN: Self = Self(1 << 46);
     /// Every right, including those of later releases.
     pub const ALL: Self = Self((1 << 53) - 1);

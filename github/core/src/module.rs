@@ -98,7 +98,7 @@ impl Module for GithubModule {
     }
 }
 
-/// What happens to a request before it is routed.
+/// The processing of a request before it is routed.
 struct Entry {
     state: Arc<AppState>,
     router: Router,

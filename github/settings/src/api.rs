@@ -103,7 +103,7 @@ struct InstallOption {
     all_repositories: bool,
     /// Otherwise, the names of its repositories.
     repositories: Vec<String>,
-    /// What you accept, which must cover what the app asks for. It is optional for your own app.
+    /// The accepted permissions, which must cover the requested ones. They are optional for your own app.
     permissions: Option<BTreeMap<String, String>>,
 }
 
