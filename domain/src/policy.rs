@@ -23,7 +23,7 @@ pub struct Policy {
     pub forbid_private_forks: bool,
     /// Lower levels may only tighten the security settings.
     pub lock_security_settings: bool,
-    /// The longest life of an access token, or 0. An organisation's limit applies to its service accounts.
+    /// The longest life of an access token, or 0. An organisation refuses older ones.
     pub max_token_days: u16,
 }
 

@@ -4,6 +4,7 @@
 
 use platform_db::{SqlBuilder, Statement, sql};
 
+use crate::tokens::accepting_owners;
 use crate::permissions::authorize::privileged_user;
 use crate::permissions::{ACCESS_IN_EFFECT, Rights, Unit};
 use crate::tokens::{Category, Level, TokenPermission};
@@ -74,14 +75,14 @@ pub fn visible_accounts(viewer: &Viewer) -> Statement {
 /// Returns the condition that a member of its organisation sees the team `t`. Only its own members and the owners
 /// see a secret team.
 pub fn visible_teams(viewer: &Viewer) -> Statement {
-    match privileged_user(viewer) {
+    let accepted = accepting_owners(viewer, "t.organization_id"); match privileged_user(viewer) {
         None => sql!("t.is_secret = 0"),
-        Some(user) if user.is_admin => sql!("1 = 1"),
+        Some(user) if user.is_admin => sql!(accepted),
         Some(user) => {
             let belongs =
                 "t.id IN (SELECT vt.team_id FROM team_members vt WHERE vt.account_id = $1)";
             let owns = on_owner("t.organization_id", Rights::OWN);
-            sql!(format!("(t.is_secret = 0 OR {belongs} OR {owns})"), user.id)
+            sql!(format!("(t.is_secret = 0 OR {belongs} OR {owns}) AND {accepted}"), user.id)
         }
     }
 }
@@ -111,18 +112,20 @@ pub fn readable_repositories(viewer: &Viewer, unit: Unit) -> Statement {
 /// chosen repositories gets only those.
 pub fn notifying_repositories(viewer: &Viewer, unit: Unit) -> Statement {
     let mut condition = SqlBuilder::new(with_unit(viewer, unit));
-    if let Some(chosen) = chosen_repositories(viewer, "r.id") {
+    if let Some(chosen) = chosen_repositories(viewer) {
         condition.push(sql!(format!("AND {chosen}")));
     }
     condition.build()
 }
 
-/// Returns the condition that `column` is one of the repositories of the viewer's token, if it names
-/// some. The ids are written out, because a query may repeat them beyond the limit of parameters.
-pub fn chosen_repositories(viewer: &Viewer, column: &str) -> Option<String> {
-    let keys = viewer.user()?.chosen_repositories.as_ref()?;
+/// Returns the condition that the viewer's token reaches the repository `r`, unless it reaches all. The ids are written
+/// out, because a query may repeat them beyond the limit of parameters.
+pub fn chosen_repositories(viewer: &Viewer) -> Option<String> {
+    let user = viewer.user()?;
+    let accepted = || accepting_owners(viewer, "r.owner_id");
+    let Some(keys) = &user.chosen_repositories else { return user.aged_token.is_some().then(accepted); };
     let ids: Vec<_> = keys.iter().map(ToString::to_string).collect();
-    Some(format!("{column} IN ({})", ids.join(",")))
+    Some(format!("(r.id IN ({}) AND {})", ids.join(","), accepted()))
 }
 
 fn with_unit(viewer: &Viewer, unit: Unit) -> Statement {
@@ -134,7 +137,7 @@ fn with_unit(viewer: &Viewer, unit: Unit) -> Statement {
 
 fn repositories_with(viewer: &Viewer, rights: Rights) -> Statement {
     let of_account = account_repositories_with(viewer, rights);
-    match chosen_repositories(viewer, "r.id") {
+    match chosen_repositories(viewer) {
         Some(chosen) => SqlBuilder::new(of_account)
             .push(sql!(format!("AND (({IS_PUBLIC}) OR {chosen})")))
             .build(),

@@ -47,7 +47,7 @@ impl Namespace {
     /// Returns a user's rights throughout the namespace, whatever the scopes of the credentials.
     pub fn rights_of(&self, user: &User) -> Rights {
         match user.is_admin || user.id == self.owner.id {
-            _ if user.job.is_some() => Rights::NONE,
+            _ if user.job.is_some() || user.is_token_too_old_for(self.owner.id) => Rights::NONE,
             // A service account owns nothing.
             true if user.service_of.is_some() => Rights::NONE,
             true => Rights::ALL,
@@ -66,15 +66,11 @@ impl Namespace {
         may_see_account(viewer, &self.owner) || privileged_user(viewer).is_some_and(belongs)
     }
 
-    /// Makes a decision, and names two-factor authentication if that is the cause of a refusal.
-    fn decide(&self, decide: impl Fn(&Self) -> Access) -> Access {
-        decide(self).explain_withheld(self.grant, |grant| {
-            decide(&Self {
-                owner: self.owner.clone(),
-                grant,
-            })
-        })
-    }
+/// Makes a decision, and names two-factor authentication or the token's age if that is the cause of a refusal.
+fn decide(&self, viewer: &Viewer, decide: impl Fn(&Viewer, &Self) -> Access) -> Access {
+ decide(viewer, self).explain_token_age(viewer, self.owner.id, |viewer| decide(viewer, self))
+ .explain_withheld(self.grant, |grant| decide(viewer, &Self { owner: self.owner.clone(), grant }))
+}
 
     /// Returns whether the viewer is in an audience, for example to show or hide a link. A
     /// `public-only` token is in none but [`Audience::Anyone`].
@@ -107,7 +103,7 @@ pub fn authorize_organization_part(
     permission: Option<TokenPermission>,
     organization: &Namespace,
 ) -> Access {
-    organization.decide(|it| decide_audience(viewer, audience, level, permission, it))
+    organization.decide(viewer, |viewer, it| decide_audience(viewer, audience, level, permission, it))
 }
 
 fn decide_audience(
@@ -143,7 +139,7 @@ fn decide_audience(
 
 /// Decides whether a viewer may create repositories in a namespace.
 pub fn authorize_namespace(viewer: &Viewer, namespace: &Namespace) -> Access {
-    namespace.decide(|it| decide_creation(viewer, it))
+    namespace.decide(viewer, |viewer, it| decide_creation(viewer, it))
 }
 
 fn decide_creation(viewer: &Viewer, namespace: &Namespace) -> Access {

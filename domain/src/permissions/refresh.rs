@@ -1,6 +1,7 @@
 use platform_db::DbError;
 use storage_node_api::{ReadPoint, Timestamp};
 
+use crate::tokens::{AGE_LIMITS, AgedToken};
 use crate::accounts::{USER_COLUMNS, read_user};
 use crate::automations::pause_of;
 use crate::keys::{DEPLOY_COLUMNS, read_deploy_key};
@@ -133,7 +134,7 @@ impl Forge {
         let db = &self.accounts.db;
         // The time is no parameter, so that the result can be cached.
         let sql = format!(
-            "SELECT {USER_COLUMNS}, t.scopes, t.expires, t.created, t.kind \
+            "SELECT {USER_COLUMNS}, t.scopes, t.expires, t.created, t.kind, {AGE_LIMITS} \
              FROM tokens t JOIN users u ON u.id = t.user_id \
              WHERE t.id = $1 AND (u.is_active = 1 OR t.kind = 'job')"
         );
@@ -149,7 +150,7 @@ impl Forge {
         if expires.is_some_and(|at| at <= db.now()) {
             return Ok(None);
         }
-        Ok(Some((scopes.holder(user), scopes)))
+        let aged_token = AgedToken::read(&mut row, created, db.now())?; Ok(Some((User { aged_token, ..scopes.holder(user) }, scopes)))
     }
 }
 

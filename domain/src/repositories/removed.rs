@@ -92,7 +92,7 @@ impl Repositories {
             let owned = granted_owners(owner, "r.owner_id", Rights::OWN);
             condition.push(sql!("AND")).push(owned);
         }
-        if let Some(chosen) = chosen_repositories(viewer, "r.id") {
+        if let Some(chosen) = chosen_repositories(viewer) {
             condition.push(sql!(format!("AND {chosen}")));
         }
         if someone.scopes.public_only() {

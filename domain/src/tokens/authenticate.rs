@@ -1,6 +1,7 @@
 use platform_db::DbError;
 use storage_node_api::Timestamp;
 
+use crate::tokens::{AGE_LIMITS, AgedToken};
 use crate::Failure;
 use crate::accounts::{USER_COLUMNS, User, read_user};
 use crate::tokens::delegated::DELEGATED;
@@ -71,7 +72,7 @@ impl Tokens {
         kind: &str,
     ) -> Result<Authenticated, AuthenticateError> {
         let sql = format!(
-            "SELECT {USER_COLUMNS}, {TOKEN_COLUMNS}, t.kind \
+            "SELECT {USER_COLUMNS}, {TOKEN_COLUMNS}, t.kind, {AGE_LIMITS} \
              FROM tokens t JOIN users u ON u.id = t.user_id \
              WHERE t.hash = $1 AND ((t.kind IN ($2, $3) AND u.is_active = 1) OR t.kind = $4)"
         );
@@ -96,7 +97,7 @@ impl Tokens {
                 .get()
                 .token_expiry(token.created, token.expires);
         }
-        let user = token.scopes.holder(user);
+        let mut user = token.scopes.holder(user); user.aged_token = AgedToken::read(&mut row, token.created, self.db.now())?;
         let found = Authenticated { user, token };
         match found.token.expires {
             Some(at) if at <= self.db.now() => Err(AuthenticateError::Expired {

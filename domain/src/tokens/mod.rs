@@ -6,6 +6,7 @@
 //!
 //! Not here: what a scope allows (`permissions`).
 
+mod age;
 mod authenticate;
 mod create;
 mod delegated;
@@ -24,6 +25,8 @@ mod service_account;
 mod session;
 mod token;
 
+pub(crate) use age::AGE_LIMITS;
+pub use age::{AgedToken, accepting_owners};
 pub use authenticate::{AuthenticateError, Authenticated};
 pub use create::{CreateTokenError, NewToken};
 pub use expiry::{ExpiringToken, ExpiryWarning};

@@ -7,7 +7,6 @@ use std::time::{Duration, SystemTime};
 
 use lettre::message::Mailbox;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
-use lettre::transport::smtp::AsyncSmtpTransportBuilder;
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
 use lettre::transport::smtp::client::{Certificate, Tls, TlsParameters};
 use lettre::transport::smtp::extension::ClientId;
@@ -46,6 +45,9 @@ pub enum SendError {
     /// The attempt exceeded `mail.timeout`.
     #[error("the mail server did not accept the mail within {0:?}")]
     Timeout(Duration),
+/// The server has no address that is allowed and responds.
+#[error("reach the mail server: {0}")]
+Address(std::io::Error),
     /// The connection failed or the server refused.
     #[error("send mail: {0}")]
     Smtp(lettre::transport::smtp::Error),
@@ -64,7 +66,7 @@ impl SendError {
     pub fn is_undeliverable(&self) -> bool {
         match self {
             Self::Recipient(_) | Self::Message(_) => true,
-            Self::Timeout(_) | Self::Token(_) | Self::TokenRefused(_) => false,
+            Self::Address(_) | Self::Timeout(_) | Self::Token(_) | Self::TokenRefused(_) => false,
             // RFC 3463: 5.1.1 to 5.1.3 mean a bad mailbox, system or syntax of the destination.
             Self::Smtp(error) => {
                 let text = error.to_string();
@@ -78,7 +80,7 @@ impl SendError {
 /// A client of the configured SMTP server. It opens one connection per mail. Cheap to clone.
 #[derive(Clone)]
 pub struct Mailer {
-    transport: AsyncSmtpTransportBuilder,
+host: String, port: u16, allow: Option<crate::Networks>, tls: Tls, credentials: Option<Credentials>,
     /// The user name and the source of its tokens, if OAuth takes the place of a password.
     oauth: Option<(String, Arc<TokenSource>)>,
     from: Mailbox,
@@ -107,27 +109,15 @@ impl Mailer {
             Encryption::StartTls => Tls::Required(tls_parameters(config, host)?),
             Encryption::None => Tls::None,
         };
-        let builder = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(host)
-            .port(config.port.unwrap_or(config.encryption.default_port()))
-            .hello_name(ClientId::Domain(from.email.domain().to_owned()))
-            .timeout(Some(config.timeout))
-            .tls(tls);
-        let (transport, oauth) = match (&config.user, &config.password, &config.oauth) {
-            (None, None, None) => (builder, None),
-            (Some(user), Some(password), None) => {
-                let credentials = Credentials::new(user.clone(), password.0.clone());
-                (builder.credentials(credentials), None)
-            }
-            (Some(user), None, Some(oauth)) => (
-                builder.authentication(vec![Mechanism::Xoauth2]),
-                Some((user.trim().to_owned(), Arc::new(TokenSource::new(oauth)?))),
+        let (credentials, oauth) = match (&config.user, &config.password, &config.oauth) {
+(None, None, None) => (None, None),
+(Some(user), Some(password), None) => (Some(Credentials::new(user.clone(), password.0.clone())), None),
+(Some(user), None, Some(oauth)) => (None, Some((user.trim().to_owned(), Arc::new(TokenSource::new(oauth)?))),
             ),
             (_, _, Some(_)) => return Err(MailConfigError::OauthUser),
             _ => return Err(MailConfigError::Credentials),
         };
-        Ok(Some(Self {
-            transport,
-            oauth,
+        Ok(Some(Self { host: host.to_owned(), port: config.port.unwrap_or(config.encryption.default_port()), allow: config.allow.clone(), tls, credentials, oauth,
             from,
             timeout: config.timeout,
         }))
@@ -144,12 +134,26 @@ impl Mailer {
         }
     }
 
+/// Returns the host, or an allowed address of it. TLS verifies the host's name in either case.
+async fn server(&self) -> std::io::Result<String> {
+    let Some(allow) = &self.allow else { return Ok(self.host.clone()); };
+    let address = match allow.resolve(&self.host, self.port).await?.as_slice() {
+        [only] => *only,
+        // The transport takes one address, so this finds one that responds.
+        several => tokio::net::TcpStream::connect(several).await?.peer_addr()?,
+    };
+    Ok(address.ip().to_string())
+}
+
     async fn deliver(&self, runtime: &Runtime, message: Message) -> Result<(), SendError> {
-        let mut builder = self.transport.clone();
+        let server = self.server().await.map_err(SendError::Address)?;
+let mut builder = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(server).port(self.port)
+.hello_name(ClientId::Domain(self.from.email.domain().to_owned())).timeout(Some(self.timeout)).tls(self.tls.clone());
+if let Some(credentials) = &self.credentials { builder = builder.credentials(credentials.clone()); }
         if let Some((user, tokens)) = &self.oauth {
             let token = tokens.token(&*runtime.clock).await;
             let token = token.map_err(SendError::Token)?;
-            builder = builder.credentials(Credentials::new(user.clone(), token));
+            builder = builder.authentication(vec![Mechanism::Xoauth2]).credentials(Credentials::new(user.clone(), token));
         }
         let transport = builder.build::<Tokio1Executor>();
         let Err(error) = transport.send(message).await else {

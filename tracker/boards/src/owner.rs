@@ -52,7 +52,7 @@ impl Scope {
     ) -> Result<Self> {
         let mut rights = Rights::NONE;
         if let Some(user) = privileged_user(viewer).filter(|user| user.job.is_none())
-            && !namespace.grant.is_withheld()
+            && !namespace.grant.is_withheld() && !user.is_token_too_old_for(namespace.owner.id)
         {
             let select = "SELECT DISTINCT t.repository_rights FROM team_members m \
                  JOIN team_ancestors c ON c.team_id = m.team_id JOIN teams t ON t.id = c.ancestor_id \

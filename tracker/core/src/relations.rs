@@ -153,7 +153,7 @@ impl Tracker {
     pub async fn open_blockers(&self, viewer: &Viewer, issue: &Issue) -> Result<u64, DbError> {
         // A token's scopes limit what it shows, not which rules apply to its account.
         let account = viewer.user().cloned().map(|mut user| {
-            user.chosen_repositories = None;
+            (user.chosen_repositories, user.aged_token) = (None, None);
             Viewer::with_password(user)
         });
         let others = readable_others(

@@ -1,0 +1,1 @@
+CREATE INDEX organizations_token_limit ON organizations (max_token_days, id)
