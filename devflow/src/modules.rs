@@ -119,11 +119,13 @@ pub(crate) fn features(
     let sso = SsoModule::new(state, config.read_sso()?, &http).map_err(anyhow::Error::msg)?;
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
     let integrations = integrations(&engine, &reviews, &findings, &registry, config, &http)?;
-    let webhooks = WebhooksModule::new(&reviews, http.clone());
+    let webhooks = WebhooksModule::new(&reviews, http.clone()).with_engine(&engine);
     let links = review_pages::cross_links(&pulls);
     let releases = ReleasesModule::new(state).with_links(&links);
     let search = CodeSearch::new(state, config.search.clone());
-    let github = github(state, &merger, &ci, &webhooks, &releases, &search);
+    let github = github(
+        state, &merger, &ci, &webhooks, &releases, &search, &registry,
+    );
     let documents = documents(state);
     let mut modules: Modules = vec![
         Box::new(CodeModule.with_services(&links, documents.clone())),
@@ -262,6 +264,7 @@ fn github(
     webhooks: &WebhooksModule,
     releases: &ReleasesModule,
     search: &CodeSearch,
+    registry: &Arc<Registry>,
 ) -> GithubModule {
     let routes = github_accounts::routes()
         .merge(github_accounts::hook_routes(webhooks))
@@ -270,6 +273,7 @@ fn github(
             &merger.protection,
         ))
         .merge(github_repositories::code_search_routes(search))
+        .merge(github_bridge::routes(&merger.protection, registry))
         .merge(github_issues::routes(merger))
         .merge(github_graphql::routes(merger, &Checks::new(&ci.engine)))
         .merge(github_actions::routes(ci))

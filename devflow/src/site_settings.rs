@@ -38,11 +38,7 @@ struct Candidate {
 
 impl Site {
     fn candidate(&self, stored: &BTreeMap<String, Value>) -> anyhow::Result<Candidate> {
-        let mut config = self.given.over(stored)?;
-// Only the operator's file may name a server in any network.
-let allow = |key: &str| stored.contains_key(key).then(|| config.outbound.allow.clone());
-config.mail.allow = allow("mail.host");
-for (name, provider) in &mut config.sso { provider.allow = allow(&format!("sso.{name}.url")); }
+        let config = self.given.over(stored)?;
         let frontend = frontend::Config {
             mail: config.read_mail()?,
             cache_directory: self.state.config.cache_directory.clone(),

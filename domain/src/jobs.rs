@@ -20,7 +20,7 @@ impl Job for Reconcile {
     const NAME: &'static str = "repository.reconcile";
 }
 
-/// Deletes expired browser sessions, and the service accounts of deleted organisations.
+/// Deletes expired browser sessions, and the service accounts of deleted organisations. It also repairs teams' roles.
 #[derive(Default, Serialize, Deserialize)]
 struct SweepSessions;
 
@@ -64,7 +64,8 @@ impl Forge {
                 let has_more = forge
                     .organizations
                     .delete_orphaned_service_accounts()
-                    .await?;
+                    .await?
+                    | forge.organizations.repair_team_roles().await?;
                 Ok(if has_more { Progress::More } else { sessions })
             },
         );

@@ -46,6 +46,7 @@ pub(crate) fn build(
     let pages = pages.layer(from_fn(frontend_accounts::serve_public_keys));
     let navigation = modules.iter().flat_map(|module| module.navigation());
     let assets = modules.iter().flat_map(|module| module.assets());
+    let protocols = protocols.layer(extension(frontend_core::api::InternalApi::new(api.clone())));
     let former_names = from_fn_with_state(Arc::clone(state), redirect_former_name);
     let (api, pages) = (api.layer(former_names.clone()), pages.layer(former_names));
     let setups = modules

@@ -31,6 +31,18 @@ pub(crate) fn run() -> Result<(), String> {
         .args(["test", "-p", "integrations-webhooks"])
         .args(REST_CRATES.iter().flat_map(|name| ["-p", name]));
     tools::install(tests.env("GITHUB_API_RECORD", &recordings))?;
+    let mut server = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
+    tools::install(
+        server
+            .args([
+                "test",
+                "-p",
+                "devflow",
+                "github::features",
+                "github::changes",
+            ])
+            .env("GITHUB_API_RECORD", &recordings),
+    )?;
     script("check")?;
     let webhooks = octokit_file("openapi-webhooks", "12.1.0", "generated/ghes-3.17.json")?;
     let mut node = Command::new("node");

@@ -1,9 +1,11 @@
 //! Creating and updating check runs, together with the statuses that mirror them.
 
+use domain::ObjectChanged;
 use domain::statuses::{NewStatus, SetStatusError, StatusSource, Statuses};
 use domain::{Repository, Viewer};
 use git_id::ObjectId;
 use platform_db::{Batch, Guard, Statement, sql};
+use serde_json::json;
 
 use crate::edit::cut;
 use crate::limits::{ANNOTATIONS_PER_RUN, ATTEMPTS, LINE_BYTES, OUTPUT_BYTES};
@@ -99,6 +101,16 @@ impl Checks {
         };
         if !old.has_report {
             change.batch.push(insert(scope, &run));
+        }
+        let is_completed = run.status == CheckStatus::Completed && old.status != run.status;
+        for (action, has_happened) in [("created", !old.has_report), ("completed", is_completed)] {
+            if has_happened && !run.is_job() {
+                let details =
+                    json!({ "id": run.id, "status": run.status, "conclusion": run.conclusion });
+                ObjectChanged::new("check_run", action, details)
+                    .of(repository)
+                    .add_unchecked(&self.db, &mut change.batch)?;
+            }
         }
         // Changes of the output alone are not guarded, so annotations can be added concurrently.
         if !run.is_job() && run != *old {

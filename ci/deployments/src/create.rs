@@ -176,7 +176,14 @@ impl Deployments {
             ("wait_timer", rules.wait_minutes > 0),
             (
                 "branch_policy",
-                !rules.allows(deployment.git_ref.as_deref().unwrap_or_default()),
+                !self
+                    .engine
+                    .may_deploy(
+                        repository,
+                        &rules,
+                        deployment.git_ref.as_deref().unwrap_or_default(),
+                    )
+                    .await?,
             ),
             ("findings", rules.block_on_findings.is_some()),
         ];

@@ -1,11 +1,13 @@
 //! Environments, their rules, and the review of deployments.
 
 use ci_workflow::filter::Filter;
+use domain::ObjectChanged;
 use domain::permissions::Admitted;
 use domain::{AccountId, Repository, RepositoryKey, TeamId, Unit, Viewer};
 use platform_db::{Batch, DbError, Guard, id_type, sql};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::limits::message;
 use crate::{Engine, Error, Job, Json, Result, Review, Run, RunId, Status};
@@ -60,9 +62,18 @@ pub struct EnvironmentRules {
     /// The least severity of the security findings that refuse a deployment, such as `high`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub block_on_findings: Option<String>,
+    /// Whether protected branches may deploy, besides those that the patterns admit.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub protected_branches: bool,
+    /// Whether the repository's administrators may review in place of the reviewers.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub admins_may_review: bool,
 }
 
 impl EnvironmentRules {
+    /// A pattern that matches no branch, because git forbids its first character. Without any pattern, every ref may deploy.
+    pub const NO_BRANCH: &str = "~NONE";
+
     /// Returns whether a job needs approval.
     pub fn has_reviewers(&self) -> bool {
         !self.users.is_empty() || !self.teams.is_empty()
@@ -106,6 +117,31 @@ impl Engine {
         self.db
             .fetch_optional(sql!(query, repository, name.to_lowercase()))
             .await
+    }
+
+    /// Returns whether an environment admits a ref of a repository.
+    #[boxed::future]
+    pub async fn may_deploy(
+        &self,
+        repository: &Repository,
+        rules: &EnvironmentRules,
+        git_ref: &str,
+    ) -> Result<bool, DbError> {
+        let branch = git_ref
+            .strip_prefix("refs/heads/")
+            .filter(|_| rules.protected_branches);
+        Ok(rules.allows(git_ref)
+            || match branch {
+                Some(branch) => self
+                    .state
+                    .forge
+                    .protected_branches
+                    .describe(&Viewer::Anonymous, repository, &[branch])
+                    .await?
+                    .iter()
+                    .any(Option::is_some),
+                None => false,
+            })
     }
 
     /// Returns the reviewers of an environment who still count.
@@ -154,6 +190,17 @@ impl Engine {
         let Some(repository) = forge.repositories.by_key(run.repository_id).await? else {
             return Ok(false);
         };
+        if rules.admins_may_review
+            && let Some(person) = person
+            && forge
+                .repositories
+                .visible(viewer, &[repository.key])
+                .await?
+                .iter()
+                .any(|it| it.rights_of(person).level() >= domain::permissions::AccessLevel::Admin)
+        {
+            return Ok(true);
+        }
         // The members of a child team do not review for its parent.
         let mut teams = Vec::new();
         for team in &rules.teams {
@@ -240,6 +287,13 @@ impl Engine {
             .owner(repository.ok_or_else(conflict)?.owner.id)
             .repository(run.repository_id);
         batch.push(audit.detail("run", run.id).statement(&self.db));
+        ObjectChanged::new(
+            "deployment_review",
+            if is_approved { "approved" } else { "rejected" },
+            json!({ "run": run.id, "comment": message(comment) }),
+        )
+        .of_key(run.repository_id)
+        .add_unchecked(&self.db, &mut batch)?;
         self.wake(run.id, &mut batch)?;
         self.try_execute(batch)
             .await?

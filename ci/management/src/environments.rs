@@ -142,11 +142,18 @@ impl ScopeSettings {
         &self,
         old: Option<&Environment>,
         name: &str,
-        rules: EnvironmentRules,
+        mut rules: EnvironmentRules,
     ) -> Result<Environment> {
+        if rules.protected_branches && rules.branches.is_empty() {
+            rules.branches.push(EnvironmentRules::NO_BRANCH.to_owned());
+        }
         check(name, &rules)?;
         let (db, repository, rules) = (&self.engine.db, self.repository()?.key, Json(rules));
         let (name, now) = (old.map_or(name, |old| &old.name), db.now());
+        // Each change has a later time, so that the next one can detect it.
+        let now = old.map_or(now, |old| {
+            now.max(old.updated.plus(std::time::Duration::from_millis(1)))
+        });
         let (id, created) = old.map_or((EnvironmentId(db.new_id()), now), |old| {
             (old.id, old.created)
         });
@@ -160,6 +167,16 @@ impl ScopeSettings {
             created,
             updated: now,
         };
+        if let Some(old) = old {
+            batch.push(
+                sql!(
+                    "SELECT id FROM ci_environments WHERE id = $1 AND updated = $2",
+                    id,
+                    old.updated
+                )
+                .guarded(Guard::Rows(1)),
+            );
+        }
         let write = batch.push(match old {
             Some(_) => settings::update_environment(&environment),
             None => settings::insert_environment(repository, &environment),
@@ -176,13 +193,41 @@ impl ScopeSettings {
         }
         .enqueue(db, &mut batch)?;
         on_guard(db.execute(batch).await, |index| match old {
-            _ if index != write => Error::Invalid(format!(
+            _ if index > write => Error::Invalid(format!(
                 "there are already {ENVIRONMENTS} environments here; delete one first"
             )),
-            Some(_) => Error::NotFound("environment"),
+            Some(_) => Error::Conflict(
+                "the environment was changed or deleted meanwhile; try again".to_owned(),
+            ),
             None => Error::Conflict(format!("there is already an environment named “{name}”")),
         })?;
         Ok(environment)
+    }
+
+    /// Changes the rules of the request's environment, and keeps what others change at the same time.
+    #[boxed::future]
+    pub async fn change_rules(
+        &self,
+        change: &(dyn Fn(&mut EnvironmentRules) + Sync),
+    ) -> Result<()> {
+        const ATTEMPTS: usize = 32;
+        let mut result = Ok(());
+        for _ in 0..ATTEMPTS {
+            let old = self
+                .find_environment()
+                .await?
+                .ok_or(Error::NotFound("environment"))?;
+            let mut rules = old.rules.0.clone();
+            change(&mut rules);
+            result = self
+                .save_environment(Some(&old), &old.name, rules)
+                .await
+                .map(drop);
+            if !matches!(result, Err(Error::Conflict(_))) {
+                break;
+            }
+        }
+        result
     }
 
     /// Deletes an environment with its secrets and variables. The jobs that wait for it are rejected,

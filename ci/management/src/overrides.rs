@@ -12,7 +12,8 @@ const WAITING_RUNS: u64 = 1000;
 
 /// Returns the names of the rules that are easier to meet in `new`.
 fn relaxed(old: &EnvironmentRules, new: &EnvironmentRules) -> Vec<&'static str> {
-    let has_new_reviewer = new.users.iter().any(|it| !old.users.contains(it))
+    let has_new_reviewer = new.admins_may_review && !old.admins_may_review
+        || new.users.iter().any(|it| !old.users.contains(it))
         || new.teams.iter().any(|it| !old.teams.contains(it));
     let [old_gate, new_gate] =
         [old, new].map(|it| it.block_on_findings.as_deref().and_then(Severity::parse));

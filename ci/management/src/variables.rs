@@ -43,11 +43,12 @@ fn stored_name(name: &str) -> String {
     name.trim().to_ascii_uppercase().replace('\0', " ")
 }
 
+const SELECT: &str = "SELECT id, name, content, description, visibility, created, updated FROM ci_variables \
+     WHERE holder_id = $1 AND kind = $2";
+
 impl ScopeSettings {
     fn select_variables(&self, kind: VariableKind, rest: Statement) -> Result<Statement> {
-        let query = "SELECT id, name, content, description, visibility, created, updated FROM ci_variables \
-                     WHERE holder_id = $1 AND kind = $2";
-        Ok(SqlBuilder::new(sql!(query, self.holder()?.holder(), kind))
+        Ok(SqlBuilder::new(sql!(SELECT, self.holder()?.holder(), kind))
             .push(rest)
             .build())
     }
@@ -57,6 +58,20 @@ impl ScopeSettings {
     pub async fn variables(&self, kind: VariableKind, slice: Slice) -> Result<Page<Variable>> {
         let query = self.select_variables(kind, sql!("ORDER BY name"))?;
         Ok(self.engine.db.fetch_page(query, slice).await?)
+    }
+
+    /// Lists the organisation's secrets or variables that the repository's jobs get.
+    #[boxed::future]
+    pub async fn inherited_variables(&self, kind: VariableKind) -> Result<Vec<Variable>> {
+        let repository = self.repository()?;
+        let query = sql!(
+            format!("{SELECT} ORDER BY name"),
+            ci_engine::Scope::Owner(repository.owner.id).holder(),
+            kind
+        );
+        let mut all: Vec<Variable> = self.engine.db.fetch_all(query).await?;
+        all.retain(|it| repository.owner.is_organization && it.visibility.includes(repository));
+        Ok(all)
     }
 
     /// Finds the secret or variable that the path names.

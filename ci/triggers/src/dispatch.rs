@@ -2,6 +2,7 @@
 
 use ci_engine::{JobId, NewRun, Run, WorkflowRow};
 use ci_workflow::{Contexts, Trigger};
+use domain::ObjectChanged;
 use domain::permissions::Means;
 use domain::tokens::ACTIONS_ACCOUNT;
 use domain::{Repository, Viewer};
@@ -132,12 +133,15 @@ impl Triggers {
                 .map(|(name, value)| (name.clone(), json!(value.to_text()))),
         );
         let fields = json!({ "inputs": texts, "ref": source.git_ref, "workflow": workflow.path });
+        let event = ObjectChanged::new("workflow_dispatch", "", fields.clone()).of(repository);
         let payload = self.payload(repository, run.actor_id, fields).await?;
         let run = self
             .start(repository, source, &[file], payload, run)
             .await?
             .pop();
-        run.ok_or_else(|| Error::forbidden("the workflow is disabled"))
+        let run = run.ok_or_else(|| Error::forbidden("the workflow is disabled"))?;
+        event.record(&self.engine.db).await?;
+        Ok(run)
     }
 
     /// Starts the workflows of the default branch that accept an event of this type.
@@ -164,6 +168,10 @@ impl Triggers {
                 "`client_payload` may have at most {CLIENT_PAYLOAD_BYTES} bytes and {CLIENT_PAYLOAD_DEPTH} levels"
             )));
         }
+        ObjectChanged::new(EVENT, action, json!({ "client_payload": data }))
+            .of(repository)
+            .record(&self.engine.db)
+            .await?;
         if let Some(source) = self.default_source(repository, EVENT).await? {
             let files = source
                 .select(&Query {

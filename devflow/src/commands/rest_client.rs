@@ -41,6 +41,7 @@ pub(super) fn read_token(path: &Path) -> anyhow::Result<String> {
     Ok(text.trim().to_owned())
 }
 
+#[derive(Clone)]
 pub(super) struct Client {
     http: HttpClient,
     api: Url,
@@ -69,6 +70,14 @@ impl Client {
             http,
             api: api.context("--url must start with https:// or http://")?,
             authorization: authorization.context("the token file must have one line")?,
+        })
+    }
+
+    /// Returns a client of another API with the same token. `api` may be relative to `/api/v1/`.
+    pub(super) fn at(&self, api: &str) -> anyhow::Result<Self> {
+        Ok(Self {
+            api: self.api.join(api)?,
+            ..self.clone()
         })
     }
 
@@ -103,7 +112,10 @@ impl Client {
         let status = response.status();
         let bytes = response.bytes().await.map_err(|it| unreachable(&it))?;
         let json: Value = serde_json::from_slice(&bytes).unwrap_or_default();
-        let message = match json["message"].as_str() {
+        let message = match json["errors"][0]["message"]
+            .as_str()
+            .or(json["message"].as_str())
+        {
             Some(message) if status == StatusCode::UNAUTHORIZED => {
                 format!("--token-file: {message}")
             }

@@ -34,7 +34,18 @@ impl GivenValues {
                 .unwrap_or_default();
             figment = figment.merge(Layer::new(metadata, table)?);
         }
-        choice::extract(figment.merge(Serialized::defaults(&self.0)))
+        let mut config: Config = choice::extract(figment.merge(Serialized::defaults(&self.0)))?;
+        // Only the operator's file may name a server in any network.
+        let allow = |key: &str| {
+            stored
+                .contains_key(key)
+                .then(|| config.outbound.allow.clone())
+        };
+        config.mail.allow = allow("mail.host");
+        for (name, provider) in &mut config.sso {
+            provider.allow = allow(&format!("sso.{name}.url"));
+        }
+        Ok(config)
     }
 }
 

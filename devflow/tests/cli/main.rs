@@ -13,6 +13,7 @@ mod demo;
 mod doctor;
 mod documents;
 mod formation;
+mod github;
 mod import;
 mod manuals;
 mod monitoring;

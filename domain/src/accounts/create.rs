@@ -1,8 +1,10 @@
 use platform_db::ShortId;
 use platform_db::{Constraint, DbError, sql};
 use platform_jobs::Job;
+use serde_json::json;
 use storage_node_api::metadata::ExecuteError;
 
+use crate::ObjectChanged;
 use crate::accounts::emails::verified_by_other;
 use crate::accounts::password::PasswordError;
 use crate::accounts::{AccountMail, Accounts, User, UserNameError, Visibility};
@@ -174,6 +176,13 @@ impl Accounts {
             now,
             user.login_name,
         ));
+        ObjectChanged::new(
+            "user",
+            "created",
+            json!({ "account": id, "login": user.name }),
+        )
+        .add_to(&self.db, &mut change.batch)
+        .await?;
         change.batch.push(creation_event(&user).statement(&self.db));
         if new.send_mail {
             let (account, email) = (id, user.email.clone());

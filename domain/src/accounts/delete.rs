@@ -6,7 +6,9 @@
 use std::sync::PoisonError;
 
 use platform_db::{Batch, DbError, Guard, Statement, sql};
+use serde_json::json;
 
+use crate::ObjectChanged;
 use crate::accounts::edit::{an_administrator_remains, is_administrator};
 use crate::accounts::{Accounts, User};
 use crate::audit::{Actor, Event};
@@ -164,6 +166,7 @@ impl Accounts {
             true => "organization.delete",
             false => "user.delete",
         };
+        deletion_event(user).add_to(&self.db, &mut batch).await?;
         let event = Event::new(action, &user.name).detail("purge", purge);
         batch.push(event.owner(user.id).statement(&self.db));
         if let Some(organization) = user.service_of {
@@ -199,4 +202,17 @@ impl Accounts {
             failed.map_or(error.into(), |(_, refusal)| refusal)
         })
     }
+}
+
+fn deletion_event(account: &User) -> ObjectChanged {
+    let kind = if account.is_organization {
+        "organization"
+    } else {
+        "user"
+    };
+    ObjectChanged::new(
+        kind,
+        "deleted",
+        json!({ "account": account.id, "login": account.name }),
+    )
 }

@@ -197,7 +197,7 @@ impl Accounts {
             ..new
         };
         let (user, mut change) = self.plan_create(&new).await?;
-        self.plan_accept(invitation, &user, &mut change);
+        self.plan_accept(invitation, &user, &mut change).await?;
         self.commit_create(user, change).await
     }
 
@@ -209,18 +209,21 @@ impl Accounts {
         user: &User,
     ) -> Result<(), CreateUserError> {
         let mut change = Change::new();
-        self.plan_accept(invitation, user, &mut change);
+        self.plan_accept(invitation, user, &mut change).await?;
         change.execute(&self.db, None).await
     }
 
-    fn plan_accept(
+    async fn plan_accept(
         &self,
         invitation: &Invitation,
         user: &User,
         change: &mut Change<CreateUserError>,
-    ) {
+    ) -> Result<(), DbError> {
         self.consume_invitation(invitation, change);
         if let Some(organization) = invitation.organization_id {
+            crate::organizations::events::member_added(organization, user.id, Role::Member)
+                .add_to(&self.db, &mut change.batch)
+                .await?;
             let is_blocked = social::is_blocked(organization, user.id);
             change.forbid(is_blocked, CreateUserError::InvalidInvitation);
             change
@@ -240,6 +243,7 @@ impl Accounts {
                     .statement(&self.db),
             );
         }
+        Ok(())
     }
 
     fn consume_invitation(&self, invitation: &Invitation, change: &mut Change<CreateUserError>) {

@@ -2,7 +2,9 @@
 //! takes it, which a reservation prevents (`former_names`).
 
 use platform_db::sql;
+use serde_json::json;
 
+use crate::ObjectChanged;
 use crate::accounts::former_names::remember_name;
 use crate::accounts::{Accounts, CreateUserError, Owner};
 use crate::audit::Event;
@@ -47,6 +49,19 @@ impl Accounts {
             true => "organization.rename",
             false => "user.rename",
         };
+        let kind = if account.is_organization {
+            "organization"
+        } else {
+            "installation_target"
+        };
+        ObjectChanged::new(
+            kind,
+            "renamed",
+            json!({ "account": account.id, "changes": { "login": { "from": account.name } } }),
+        )
+        .of_owner(account.id)
+        .add_to(&self.db, &mut change.batch)
+        .await?;
         let event = Event::new(action, name).detail("from", &account.name);
         change
             .batch

@@ -81,8 +81,8 @@ pub struct User {
     pub job: Option<JobGrant>,
     /// The only repositories in which the account has its rights, if its token names some.
     pub chosen_repositories: Option<std::sync::Arc<[crate::RepositoryKey]>>,
-/// The organisations in which it has no rights, if its token is too old for some.
-pub aged_token: Option<std::sync::Arc<crate::tokens::AgedToken>>,
+    /// The organisations in which it has no rights, if its token is too old for some.
+    pub aged_token: Option<std::sync::Arc<crate::tokens::AgedToken>>,
     /// The organisation that it belongs to, if it is a service account. This never changes.
     pub service_of: Option<AccountId>,
     /// Whether it is refused because the site requires two-factor authentication and it has none.
@@ -117,7 +117,8 @@ impl User {
             max_repositories: -1,
             may_create_organizations: true,
             job: None,
-            chosen_repositories: None, aged_token: None,
+            chosen_repositories: None,
+            aged_token: None,
             service_of: None,
             must_enroll_two_factor: false,
         }
@@ -280,6 +281,7 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
         login_name: row.text()?,
         must_enroll_two_factor: row.boolean()?,
         job: None,
-        chosen_repositories: None, aged_token: None,
+        chosen_repositories: None,
+        aged_token: None,
     })
 }

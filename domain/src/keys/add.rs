@@ -110,7 +110,10 @@ impl Keys {
         }
         let release = self.release_from_deleted(&key).await?;
         let offset = release.len();
-        match self.db.execute_raw([release, statements].concat()).await {
+        let batch = self
+            .with_event([release, statements].concat(), &key, "created")
+            .await?;
+        match self.db.execute_raw(batch).await {
             Ok(_) => Ok(key),
             Err(ExecuteError::Guard { statement, .. }) if statement == offset + TITLE_GUARD => {
                 Err(AddKeyError::TitleTaken(key.title))

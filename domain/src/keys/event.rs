@@ -1,6 +1,8 @@
 use platform_db::{DbError, Statement, sql};
+use serde_json::json;
 
 use crate::AccountId;
+use crate::ObjectChanged;
 use crate::audit::Event;
 use crate::keys::{Key, KeyOwner, Keys};
 
@@ -43,5 +45,23 @@ impl Keys {
             .detail("credential", format!("{kind} {}", key.id))
             .detail("fingerprint", &key.fingerprint)
             .statement(&self.db))
+    }
+
+    /// Returns a batch of the statements of a change, with its event if the key is a deploy key.
+    pub(super) async fn with_event(
+        &self,
+        statements: Vec<Statement>,
+        key: &Key,
+        action: &str,
+    ) -> Result<platform_db::Batch, DbError> {
+        let mut batch = statements.into();
+        if let KeyOwner::Repository { repository, .. } = key.owner {
+            let details = json!({ "id": key.id, "key": key.content, "title": key.title, "read_only": key.read_only, "created_at": key.created });
+            ObjectChanged::new("deploy_key", action, details)
+                .of_key(repository)
+                .add_to(&self.db, &mut batch)
+                .await?;
+        }
+        Ok(batch)
     }
 }

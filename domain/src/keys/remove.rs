@@ -39,7 +39,8 @@ impl Keys {
             Automations::forget(id.0),
             self.audit(&key, Change::Delete).await?,
         ];
-        let was_found = try_execute(&self.db, batch).await?;
+        let was_found =
+            try_execute(&self.db, self.with_event(batch, &key, "deleted").await?).await?;
         was_found.then_some(()).ok_or(RemoveKeyError::NotFound)
     }
 }

@@ -9,6 +9,7 @@ use platform_jobs::Job;
 use serde::{Deserialize, Serialize};
 use storage_node_api::Timestamp;
 
+use super::events;
 use crate::audit::Event;
 use crate::limits::INVITATION_LIFE;
 use crate::organizations::members::apply_role;
@@ -233,6 +234,21 @@ impl Organizations {
             .push(sql!("AND i.role = $1", invitation.role))
             .build();
         change.require(is_unchanged, MISSING);
+        events::member_added(organization.id, user.id, invitation.role)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
+        let offered = sql!(
+            "SELECT team_id FROM member_invitation_teams WHERE organization_id = $1 AND account_id = $2",
+            organization.id,
+            user.id
+        );
+        for team in self.db.fetch_all(offered).await? {
+            if let Some(team) = self.team(team).await? {
+                events::team_membership(&team, user.id, true)
+                    .add_to(&self.db, &mut change.batch)
+                    .await?;
+            }
+        }
         let joined = change.set_role(&organization, user, invitation.role)?;
         change.batch.push(joined.statement(&self.db));
         let join = "INSERT INTO team_members (team_id, account_id) SELECT t.id, o.account_id \

@@ -2,6 +2,7 @@
 
 use platform_db::{Columns, DbError, Guard, SqlBuilder, Statement, sql, text_enum};
 
+use super::events;
 use crate::accounts::{Owner, USER_COLUMNS, read_user};
 use crate::audit::Event;
 use crate::organizations::admission::set_unconfirmed;
@@ -147,6 +148,9 @@ impl Organizations {
         role: Role,
     ) -> Result<(), OrganizationError> {
         let mut change = Change::in_organization(organization.id);
+        events::member_added(organization.id, user.id, role)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         let event = change.set_role(organization, user, role)?;
         change.commit(&self.db, event).await
     }
@@ -180,6 +184,13 @@ impl Organizations {
              UNION SELECT email_key FROM user_emails WHERE user_id = $2)";
         change.batch.push(sql!(revoke, id, account));
         change.batch.extend(forget_invitation(id, account));
+        let role = self
+            .member(id, account)
+            .await?
+            .map_or(Role::Member, |it| it.role);
+        events::member_changed("member_removed", id, account, role)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         let event = member_event("member.remove", organization, user);
         change.commit(&self.db, event).await
     }

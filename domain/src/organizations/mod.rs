@@ -14,7 +14,10 @@
 mod admission;
 mod change;
 mod error;
+pub(crate) mod events;
 mod invitations;
+#[cfg(test)]
+mod limit_tests;
 mod members;
 mod memberships;
 mod namespaces;
@@ -22,6 +25,7 @@ mod organization;
 mod service_accounts;
 mod settings;
 mod team;
+mod team_floor;
 mod team_grants;
 mod team_roles;
 mod team_tree;
@@ -43,6 +47,7 @@ pub(crate) use service_accounts::is_no_service_account;
 pub use service_accounts::{ServiceAccount, ServiceAccountEdit};
 pub use settings::{NewOrganization, OrganizationEdit};
 pub use team::{Team, TeamFilter, TeamSettings};
+pub use team_floor::team_rights;
 pub(crate) use team_grants::{grant_repository, is_team};
 pub use team_roles::TeamRoles;
 

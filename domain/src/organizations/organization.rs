@@ -84,7 +84,14 @@ impl Organizations {
             let sees_concealed = match privileged_user(viewer) {
                 None => sql!("1 = 0"),
                 Some(user) if user.is_admin || user.id == member => sql!("1 = 1"),
-                Some(user) => SqlBuilder::new(granted_owners(user.id, "m.organization_id", Rights::MEMBER)).push(sql!(format!("AND {}", crate::tokens::accepting_owners(viewer, "m.organization_id")))).build(),
+                Some(user) => {
+                    SqlBuilder::new(granted_owners(user.id, "m.organization_id", Rights::MEMBER))
+                        .push(sql!(format!(
+                            "AND {}",
+                            crate::tokens::accepting_owners(viewer, "m.organization_id")
+                        )))
+                        .build()
+                }
             };
             let memberships = "AND u.id IN (SELECT m.organization_id FROM organization_members m \
                  WHERE m.account_id = $1 AND (m.is_public = 1 OR";

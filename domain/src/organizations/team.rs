@@ -146,14 +146,17 @@ pub struct TeamFilter<'a> {
     pub viewer: Option<&'a Viewer>,
 }
 
-const SELECT: &str = "SELECT t.id, t.organization_id, t.parent_id, t.name, t.description, \
-     t.display_name, t.is_secret, t.is_owners, t.all_repositories, t.repository_rights, t.organization_rights, \
+const COLUMNS_AND_TABLE: &str = "t.id, t.organization_id, t.parent_id, t.name, t.description, \
+     t.display_name, t.is_secret, t.is_owners, t.all_repositories, t.organization_rights, \
      (SELECT count(*) FROM team_members m WHERE m.team_id = t.id) AS member_count, \
      (SELECT count(*) FROM team_repositories g JOIN repositories r ON r.id = g.repository_id \
      WHERE g.team_id = t.id AND r.state || '' = 'active') AS repository_count FROM teams t WHERE";
 
 fn select(condition: Statement) -> SqlBuilder {
-    let mut query = SqlBuilder::new(sql!(SELECT));
+    let mut query = SqlBuilder::new(sql!(format!(
+        "SELECT {} AS repository_rights, {COLUMNS_AND_TABLE}",
+        super::team_rights("t")
+    )));
     query.push(condition);
     query
 }

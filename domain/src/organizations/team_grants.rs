@@ -2,6 +2,7 @@
 
 use platform_db::{Statement, sql};
 
+use super::events;
 use crate::accounts::Owner;
 use crate::audit::Event;
 use crate::organizations::invitations::withdraw_team;
@@ -43,6 +44,12 @@ impl Organizations {
         );
         let join = "INSERT INTO team_members (team_id, account_id) VALUES ($1, $2) \
              ON CONFLICT (team_id, account_id) DO NOTHING";
+        events::member_added(id, account, Role::Member)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
+        events::team_membership(team, account, true)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         change.batch.push(insert_member(id, account, Role::Member));
         change.batch.push(sql!(join, team.id, account));
         change.batch.extend(apply_role(id, account));
@@ -64,6 +71,9 @@ impl Organizations {
         let (id, account) = (organization.id, user.id);
         let mut change = Change::new();
         change.require_team(id, team.id);
+        events::team_membership(team, account, false)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         let leave = "DELETE FROM team_members WHERE team_id = $1 AND account_id = $2";
         change.batch.push(sql!(leave, team.id, account));
         change.batch.push(withdraw_team(team, account));
@@ -94,6 +104,9 @@ impl Organizations {
             is_unmoved(repository),
             OrganizationError::NotFound("repository"),
         );
+        events::team_grant(team, repository, true)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         change.batch.extend(grant_repository(owner, team.id, key));
         let event = Event::for_repository("team.add_repository", repository);
         change
@@ -117,6 +130,9 @@ impl Organizations {
         );
         let refusal = "this team has all repositories: change its settings to choose single ones";
         change.forbid(has_all, OrganizationError::Refused(refusal));
+        events::team_grant(team, repository, false)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         let delete = "DELETE FROM team_repositories WHERE team_id = $1 AND repository_id = $2";
         change.batch.push(sql!(delete, team.id, key));
         change

@@ -68,6 +68,9 @@ impl Organizations {
             is_unmoved(repository),
             OrganizationError::NotFound("repository"),
         );
+        super::events::team_grant(team, repository, true)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         let upsert = "INSERT INTO team_repositories (team_id, repository_id, rights) \
              SELECT id, $2, CAST($3 AS BIGINT) FROM teams WHERE id = $1 AND all_repositories = 0 \
              ON CONFLICT (team_id, repository_id) DO UPDATE SET rights = excluded.rights";
@@ -77,6 +80,7 @@ impl Organizations {
             Some(_) => change.require(upsert, OrganizationError::Refused(refusal)),
             None => _ = change.batch.push(upsert),
         }
+        change.batch.push(super::team_floor::update_floor(team.id));
         change
             .batch
             .extend(sync_teams(owner, TeamRows::Repository(team.id, key)));

@@ -3,6 +3,7 @@
 use platform_db::ShortId;
 use platform_db::{Db, SqlBuilder, Statement, sql};
 
+use super::events::team_changed;
 use crate::accounts::Owner;
 use crate::audit::Event;
 use crate::limits::{ORGANIZATION_TEXT, TEAM_DEPTH, TEAM_NAME, TEAMS_PER_ORGANIZATION};
@@ -142,6 +143,9 @@ impl Organizations {
             );
         }
         change.forbid_nested_secret(id);
+        team_changed("created", organization.id, id, &settings)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         let event = settings.event("team.create", organization);
         change.commit(&self.db, event).await?;
         Ok(Team {
@@ -163,23 +167,15 @@ impl Organizations {
         team: &Team,
         settings: TeamSettings,
     ) -> Result<Team, OrganizationError> {
-        settings.validate()?;
+        validate_edit(team, &settings)?;
         let (id, old) = (team.id, &team.settings);
-        let description = settings.description.clone();
-        if !team.is_owners {
-            settings.validate_rights()?;
-        } else if settings
-            != (TeamSettings {
-                description,
-                ..old.clone()
-            })
-        {
-            return Err(OWNERS_ARE_FIXED);
-        }
         let mut change = Change::new();
         let is_unchanged = sql!(
-            "SELECT id FROM teams WHERE id = $1 AND organization_id = $2 AND all_repositories = $3 \
-             AND repository_rights = $4 AND organization_rights = $5",
+            format!(
+                "SELECT id FROM teams WHERE id = $1 AND organization_id = $2 AND all_repositories = $3 \
+             AND {} = $4 AND organization_rights = $5",
+                super::team_rights("teams")
+            ),
             id,
             organization.id,
             old.all_repositories,
@@ -192,7 +188,7 @@ impl Organizations {
             .extend(record_rename(&self.db, team, &settings.name));
         let update = sql!(
             "UPDATE teams SET name = $2, name_key = $3, description = $4, all_repositories = $5, \
-             repository_rights = $6, organization_rights = $7, display_name = $8, is_secret = $9 WHERE id = $1",
+             floor_rights = NULL, repository_rights = $6, organization_rights = $7, display_name = $8, is_secret = $9 WHERE id = $1",
             id,
             settings.name,
             settings.name.to_ascii_lowercase(),
@@ -211,6 +207,7 @@ impl Organizations {
             let chosen = sql!("DELETE FROM team_repositories WHERE team_id = $1", id);
             change.batch.push(chosen);
         }
+        change.batch.push(super::team_floor::update_floor(id));
         let grants =
             |it: &TeamSettings| (it.rights, it.all_repositories, it.can_create_repositories);
         if settings.parent != old.parent {
@@ -224,6 +221,11 @@ impl Organizations {
                 .extend(sync_teams(organization.id, TeamRows::Team(id)));
         }
         change.forbid_nested_secret(id);
+        team_changed("edited", organization.id, id, &settings)
+            .changed("name", old.title(), settings.title())
+            .changed("description", &old.description, &settings.description)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         let event = settings.event("team.edit", organization);
         change.commit(&self.db, event).await?;
         self.team(id)
@@ -263,6 +265,9 @@ impl Organizations {
             ]
             .map(of_team),
         );
+        team_changed("deleted", organization.id, team.id, &team.settings)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         let event = team_event("team.delete", organization, &team.settings.name);
         change.commit(&self.db, event).await
     }
@@ -368,4 +373,16 @@ fn insert(id: TeamId, organization: AccountId, settings: &TeamSettings) -> [Stat
             id
         ),
     ]
+}
+
+fn validate_edit(team: &Team, settings: &TeamSettings) -> Result<(), OrganizationError> {
+    settings.validate()?;
+    if !team.is_owners {
+        return settings.validate_rights();
+    }
+    let allowed = TeamSettings {
+        description: settings.description.clone(),
+        ..team.settings.clone()
+    };
+    (*settings == allowed).then_some(()).ok_or(OWNERS_ARE_FIXED)
 }

@@ -70,16 +70,26 @@ impl Access {
         }
     }
 
-/// Turns a refusal into [`Reason::TokenAge`] if a new token would pass. `decide` repeats the decision with one.
-pub fn explain_token_age(self, viewer: &Viewer, owner: crate::AccountId, decide: impl FnOnce(&Viewer) -> Self) -> Self {
-    let Some(someone) = viewer.signed_in().filter(|it| self != Self::Granted && it.user.is_token_too_old_for(owner)) else { return self; };
-    let mut renewed = Box::new(someone.clone());
-    renewed.user.aged_token = None;
-    match decide(&Viewer::SignedIn(renewed)) {
-        Self::Granted => Self::Forbidden(Reason::TokenAge),
-        _ => self,
+    /// Turns a refusal into [`Reason::TokenAge`] if a new token would pass. `decide` repeats the decision with one.
+    pub fn explain_token_age(
+        self,
+        viewer: &Viewer,
+        owner: crate::AccountId,
+        decide: impl FnOnce(&Viewer) -> Self,
+    ) -> Self {
+        let Some(someone) = viewer
+            .signed_in()
+            .filter(|it| self != Self::Granted && it.user.is_token_too_old_for(owner))
+        else {
+            return self;
+        };
+        let mut renewed = Box::new(someone.clone());
+        renewed.user.aged_token = None;
+        match decide(&Viewer::SignedIn(renewed)) {
+            Self::Granted => Self::Forbidden(Reason::TokenAge),
+            _ => self,
+        }
     }
-}
 }
 
 /// The reason for [`Access::Forbidden`].
@@ -122,9 +132,9 @@ pub enum Reason {
     /// The token is limited to some repositories.
     #[error("the access token is limited to chosen repositories, and this goes beyond them")]
     ChosenRepositories,
-/// The token is older than an organisation allows. The viewer may know that the resource exists.
-#[error("the access token is older than the organisation's policy allows: create a new one")]
-TokenAge,
+    /// The token is older than an organisation allows. The viewer may know that the resource exists.
+    #[error("the access token is older than the organisation's policy allows: create a new one")]
+    TokenAge,
     /// A CI job lacks a permission in its own repository. It may not see the resource.
     #[error("{advice}", advice = permission.advice(*level))]
     JobPermission {
@@ -194,7 +204,9 @@ pub fn authorize_as(
 ) -> Access {
     let grant = repository.grant;
     let access = decide(viewer, action, unit, needed, repository, grant);
-let access = access.explain_token_age(viewer, repository.owner.id, |viewer| decide(viewer, action, unit, needed, repository, grant));
+    let access = access.explain_token_age(viewer, repository.owner.id, |viewer| {
+        decide(viewer, action, unit, needed, repository, grant)
+    });
     let access = unit.map_or(access, |unit| {
         super::job::explain(access, viewer, action, unit, repository)
     });
@@ -265,9 +277,11 @@ impl Repository {
 
     /// Returns false if the user acts with a token for other repositories, or with one that is too old here.
     pub fn is_chosen_by(&self, user: &User) -> bool {
-        !user.is_token_too_old_for(self.owner.id) && user.chosen_repositories
-            .as_ref()
-            .is_none_or(|keys| keys.contains(&self.key))
+        !user.is_token_too_old_for(self.owner.id)
+            && user
+                .chosen_repositories
+                .as_ref()
+                .is_none_or(|keys| keys.contains(&self.key))
     }
 
     /// Returns a user's rights. A token's choice of repositories counts, but its permissions do not.

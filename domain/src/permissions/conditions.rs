@@ -4,9 +4,9 @@
 
 use platform_db::{SqlBuilder, Statement, sql};
 
-use crate::tokens::accepting_owners;
 use crate::permissions::authorize::privileged_user;
 use crate::permissions::{ACCESS_IN_EFFECT, Rights, Unit};
+use crate::tokens::accepting_owners;
 use crate::tokens::{Category, Level, TokenPermission};
 use crate::{AccountId, Viewer};
 
@@ -75,14 +75,18 @@ pub fn visible_accounts(viewer: &Viewer) -> Statement {
 /// Returns the condition that a member of its organisation sees the team `t`. Only its own members and the owners
 /// see a secret team.
 pub fn visible_teams(viewer: &Viewer) -> Statement {
-    let accepted = accepting_owners(viewer, "t.organization_id"); match privileged_user(viewer) {
+    let accepted = accepting_owners(viewer, "t.organization_id");
+    match privileged_user(viewer) {
         None => sql!("t.is_secret = 0"),
         Some(user) if user.is_admin => sql!(accepted),
         Some(user) => {
             let belongs =
                 "t.id IN (SELECT vt.team_id FROM team_members vt WHERE vt.account_id = $1)";
             let owns = on_owner("t.organization_id", Rights::OWN);
-            sql!(format!("(t.is_secret = 0 OR {belongs} OR {owns}) AND {accepted}"), user.id)
+            sql!(
+                format!("(t.is_secret = 0 OR {belongs} OR {owns}) AND {accepted}"),
+                user.id
+            )
         }
     }
 }
@@ -123,7 +127,9 @@ pub fn notifying_repositories(viewer: &Viewer, unit: Unit) -> Statement {
 pub fn chosen_repositories(viewer: &Viewer) -> Option<String> {
     let user = viewer.user()?;
     let accepted = || accepting_owners(viewer, "r.owner_id");
-    let Some(keys) = &user.chosen_repositories else { return user.aged_token.is_some().then(accepted); };
+    let Some(keys) = &user.chosen_repositories else {
+        return user.aged_token.is_some().then(accepted);
+    };
     let ids: Vec<_> = keys.iter().map(ToString::to_string).collect();
     Some(format!("(r.id IN ({}) AND {})", ids.join(","), accepted()))
 }

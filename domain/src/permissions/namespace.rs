@@ -66,11 +66,20 @@ impl Namespace {
         may_see_account(viewer, &self.owner) || privileged_user(viewer).is_some_and(belongs)
     }
 
-/// Makes a decision, and names two-factor authentication or the token's age if that is the cause of a refusal.
-fn decide(&self, viewer: &Viewer, decide: impl Fn(&Viewer, &Self) -> Access) -> Access {
- decide(viewer, self).explain_token_age(viewer, self.owner.id, |viewer| decide(viewer, self))
- .explain_withheld(self.grant, |grant| decide(viewer, &Self { owner: self.owner.clone(), grant }))
-}
+    /// Makes a decision, and names two-factor authentication or the token's age if that is the cause of a refusal.
+    fn decide(&self, viewer: &Viewer, decide: impl Fn(&Viewer, &Self) -> Access) -> Access {
+        decide(viewer, self)
+            .explain_token_age(viewer, self.owner.id, |viewer| decide(viewer, self))
+            .explain_withheld(self.grant, |grant| {
+                decide(
+                    viewer,
+                    &Self {
+                        owner: self.owner.clone(),
+                        grant,
+                    },
+                )
+            })
+    }
 
     /// Returns whether the viewer is in an audience, for example to show or hide a link. A
     /// `public-only` token is in none but [`Audience::Anyone`].
@@ -103,7 +112,9 @@ pub fn authorize_organization_part(
     permission: Option<TokenPermission>,
     organization: &Namespace,
 ) -> Access {
-    organization.decide(viewer, |viewer, it| decide_audience(viewer, audience, level, permission, it))
+    organization.decide(viewer, |viewer, it| {
+        decide_audience(viewer, audience, level, permission, it)
+    })
 }
 
 fn decide_audience(
@@ -139,7 +150,7 @@ fn decide_audience(
 
 /// Decides whether a viewer may create repositories in a namespace.
 pub fn authorize_namespace(viewer: &Viewer, namespace: &Namespace) -> Access {
-    namespace.decide(viewer, |viewer, it| decide_creation(viewer, it))
+    namespace.decide(viewer, decide_creation)
 }
 
 fn decide_creation(viewer: &Viewer, namespace: &Namespace) -> Access {

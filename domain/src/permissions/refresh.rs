@@ -1,12 +1,12 @@
 use platform_db::DbError;
 use storage_node_api::{ReadPoint, Timestamp};
 
-use crate::tokens::{AGE_LIMITS, AgedToken};
 use crate::accounts::{USER_COLUMNS, read_user};
 use crate::automations::pause_of;
 use crate::keys::{DEPLOY_COLUMNS, read_deploy_key};
 use crate::permissions::{Means, SignedIn, Viewer};
 use crate::tokens::Scopes;
+use crate::tokens::{AGE_LIMITS, AgedToken};
 use crate::{AccountId, Forge, KeyId, Repository, RepositoryKey, TokenId, User};
 
 impl Forge {
@@ -150,7 +150,14 @@ impl Forge {
         if expires.is_some_and(|at| at <= db.now()) {
             return Ok(None);
         }
-        let aged_token = AgedToken::read(&mut row, created, db.now())?; Ok(Some((User { aged_token, ..scopes.holder(user) }, scopes)))
+        let aged_token = AgedToken::read(&mut row, created, db.now())?;
+        Ok(Some((
+            User {
+                aged_token,
+                ..scopes.holder(user)
+            },
+            scopes,
+        )))
     }
 }
 

@@ -85,9 +85,10 @@ pub(crate) fn sync_teams(organization: AccountId, rows: TeamRows) -> Vec<Stateme
     };
     // `+ 0` keeps a deletion by account on the primary key.
     let delete = "DELETE FROM access WHERE owner_id = $1 AND source_id + 0 > 0".to_owned();
+    let rights = crate::organizations::team_rights("t");
     let on_repositories = format!(
         "{INSERT} SELECT DISTINCT m.account_id, t.organization_id, g.repository_id, t.id, \
-         COALESCE(g.rights, t.repository_rights) {JOIN} JOIN team_repositories g ON g.team_id = t.id \
+         COALESCE(g.rights, {rights}) {JOIN} JOIN team_repositories g ON g.team_id = t.id \
          WHERE t.organization_id + 0 = $1"
     );
     let on_organization = format!(

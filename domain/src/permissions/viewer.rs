@@ -117,7 +117,12 @@ impl Viewer {
             false => admin.scopes.clone(),
         };
         Some(Self::SignedIn(Box::new(SignedIn {
-            user: User { aged_token: admin.user.aged_token.clone(), ..user }, scopes, means: admin.means,
+            user: User {
+                aged_token: admin.user.aged_token.clone(),
+                ..user
+            },
+            scopes,
+            means: admin.means,
             sudo_by: Some(Box::new(admin.user.clone())),
         })))
     }

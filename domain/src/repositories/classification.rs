@@ -14,6 +14,8 @@ pub struct Classification {
     pub topics: Vec<String>,
     /// The SPDX identifiers of the licences last detected on its default branch.
     pub licenses: Vec<String>,
+    /// The language with the most bytes on its default branch.
+    pub language: Option<String>,
 }
 
 impl Repositories {
@@ -23,22 +25,27 @@ impl Repositories {
         &self,
         keys: &[RepositoryKey],
     ) -> Result<HashMap<RepositoryKey, Classification>, DbError> {
-        let topics = "SELECT repository_id, 1 AS is_topic, topic AS name FROM repository_topics";
+        let topics = "SELECT repository_id, 1 AS kind, topic AS name FROM repository_topics";
         let query = SqlBuilder::new(sql!(topics))
             .push_in("WHERE repository_id", keys)
             .push(sql!(
                 "UNION ALL SELECT repository_id, 0, license FROM repository_licenses"
             ))
             .push_in("WHERE repository_id", keys)
+            .push_in(
+                "UNION ALL SELECT id, 2, language FROM repositories WHERE language <> '' AND id",
+                keys,
+            )
             .build();
-        let mut rows: Vec<(RepositoryKey, bool, String)> = self.db.fetch_all(query).await?;
+        let mut rows: Vec<(RepositoryKey, i64, String)> = self.db.fetch_all(query).await?;
         rows.sort_unstable();
         let mut all: HashMap<_, Classification> = HashMap::new();
-        for (key, is_topic, name) in rows {
+        for (key, kind, name) in rows {
             let entry = all.entry(key).or_default();
-            match is_topic {
-                true => entry.topics.push(name),
-                false => entry.licenses.push(name),
+            match kind {
+                0 => entry.licenses.push(name),
+                1 => entry.topics.push(name),
+                _ => entry.language = Some(name),
             }
         }
         Ok(all)
@@ -66,5 +73,25 @@ impl Repositories {
                       SELECT id, $2 FROM repositories WHERE id = $1 AND state <> 'deleting'";
         batch.extend(licenses.iter().map(|license| sql!(insert, key, license)));
         self.db.execute(batch).await.map(drop)
+    }
+
+    /// Stores a repository's main language, or none if it is empty. It writes only a change.
+    #[boxed::future]
+    pub async fn set_language(&self, key: RepositoryKey, language: &str) -> Result<(), DbError> {
+        let differs = sql!(
+            "SELECT id FROM repositories WHERE id = $1 AND language <> $2",
+            key,
+            language
+        );
+        if self.db.fetch_optional::<i64>(differs).await?.is_some() {
+            self.db
+                .execute(sql!(
+                    "UPDATE repositories SET language = $2 WHERE id = $1",
+                    key,
+                    language
+                ))
+                .await?;
+        }
+        Ok(())
     }
 }

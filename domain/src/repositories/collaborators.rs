@@ -1,7 +1,9 @@
 //! Collaborators: users who have a level on one repository.
 
 use platform_db::{Columns, DbError, sql};
+use serde_json::json;
 
+use crate::ObjectChanged;
 use crate::accounts::{USER_COLUMNS, read_user};
 use crate::audit::Event;
 use crate::organizations::{Change, OrganizationError, is_user, page_of_accounts};
@@ -78,6 +80,20 @@ impl Repositories {
             is_unmoved(repository),
             OrganizationError::NotFound("repository"),
         );
+        let select = sql!(
+            "SELECT rights FROM access WHERE account_id = $1 AND repository_id = $2 AND source_id = $3",
+            user.id,
+            key,
+            table::COLLABORATION
+        );
+        let old = self.db.fetch_optional(select).await?.and_then(Rights::role);
+        if old != Some(role) {
+            let details = json!({ "account": user.id, "changes": { "permission": { "from": old.map(|it| it.level().as_str()), "to": role.level().as_str() } } });
+            ObjectChanged::new("member", old.map_or("added", |_| "edited"), details)
+                .of(repository)
+                .add_to(&self.db, &mut change.batch)
+                .await?;
+        }
         change
             .batch
             .extend(table::put_collaborator(key, user.id, role));
@@ -106,6 +122,10 @@ impl Repositories {
         change
             .batch
             .extend(table::remove_collaborators(repository.key, Some(user.id)));
+        ObjectChanged::new("member", "removed", json!({ "account": user.id }))
+            .of(repository)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
         let event = Event::for_repository("collaborator.remove", repository);
         change
             .commit(&self.db, event.detail("user", &user.name))

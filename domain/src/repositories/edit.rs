@@ -1,8 +1,10 @@
 use git_id::{RefName, RefNameError};
 use platform_db::{Batch, DbError, Guard, sql};
+use serde_json::json;
 use storage_node_api::order::Command;
 
 use crate::CommitError;
+use crate::ObjectChanged;
 use crate::audit::Event;
 use crate::limits::{DESCRIPTION, WEBSITE};
 use crate::permissions::{Unit, Units};
@@ -356,6 +358,16 @@ impl Repositories {
         let Some(head) = self.new_head(repository, branch).await? else {
             return Ok(());
         };
+        let (old, mut batch) = (self.record(repository).await?.head, Batch::new());
+        ObjectChanged::new("repository", "edited", json!({}))
+            .of(repository)
+            .changed(
+                "default_branch",
+                old.as_branch().unwrap_or_default(),
+                branch,
+            )
+            .add_to(&self.db, &mut batch)
+            .await?;
         let command = Command::SetHead {
             repository: repository.storage,
             head,
@@ -365,8 +377,9 @@ impl Repositories {
         let event = event.detail("default_branch", branch).statement(&self.db);
         let update = "UPDATE repositories SET updated = $1 WHERE id = $2";
         let update = sql!(update, self.db.now(), repository.key);
+        batch.extend([update, event]);
         // HEAD has moved, so no edit form may refuse the event.
-        platform_db::ReadSet::outside(self.db.execute(vec![update, event])).await?;
+        platform_db::ReadSet::outside(self.db.execute(batch)).await?;
         Ok(())
     }
 
@@ -425,6 +438,9 @@ impl Repositories {
         batch.push(update.guarded(Guard::Rows(1)));
         if edit.has_mirror_settings() {
             batch.push(update_mirror(repository, edit));
+        }
+        for event in super::events::of_edit(repository, edit) {
+            event.add_to(&self.db, &mut batch).await?;
         }
         let events = edit.events(repository).into_iter().chain(overridden);
         batch.extend(events.map(|event| event.statement(&self.db)));

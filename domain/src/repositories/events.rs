@@ -1,11 +1,13 @@
-//! The events of a repository's creation and deletion.
+//! The events of a repository's creation, changes and deletion.
 
 use platform_db::{Batch, DbError, Statement, sql};
 use platform_jobs::Event;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use storage_node_api::RepositoryId;
 
+use crate::ObjectChanged;
 use crate::audit::Actor;
 use crate::repositories::{Repositories, Repository};
 use crate::{AccountId, RepositoryKey};
@@ -87,4 +89,37 @@ impl Repositories {
         }
         Ok(batch)
     }
+}
+
+/// Returns the events of an edit, except that of the default branch.
+pub(super) fn of_edit(old: &Repository, edit: &super::Edit<'_>) -> Vec<ObjectChanged> {
+    let event = |action, details| ObjectChanged::new("repository", action, details).of(old);
+    let edited = event("edited", json!({}))
+        .changed(
+            "description",
+            &old.description,
+            edit.description.unwrap_or(&old.description),
+        )
+        .changed(
+            "homepage",
+            &old.website,
+            edit.website.unwrap_or(&old.website),
+        );
+    let events = [
+        edit.name.filter(|it| *it != old.name).map(|_| {
+            event(
+                "renamed",
+                json!({ "changes": { "repository": { "name": { "from": old.name } } } }),
+            )
+        }),
+        edit.visibility
+            .map(|it| it.is_private())
+            .filter(|it| *it != old.is_private())
+            .map(|it| event(if it { "privatized" } else { "publicized" }, json!({}))),
+        edit.is_archived
+            .filter(|it| *it != old.archived.is_some())
+            .map(|it| event(if it { "archived" } else { "unarchived" }, json!({}))),
+        edited.details.get("changes").is_some().then_some(edited),
+    ];
+    events.into_iter().flatten().collect()
 }

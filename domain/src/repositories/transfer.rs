@@ -5,8 +5,10 @@
 
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 use serde::Deserialize;
+use serde_json::json;
 use storage_node_api::Timestamp;
 
+use crate::ObjectChanged;
 use crate::accounts::{Owner, Visibility};
 use crate::audit::Event;
 use crate::limits::TRANSFER_TEAMS;
@@ -242,6 +244,14 @@ impl Repositories {
         let sent =
             Event::for_repository("repository.transfer", repository).detail("to", &to.owner.name);
         let received = sent.clone().owner(to.owner.id);
+        ObjectChanged::new(
+            "repository",
+            "transferred",
+            json!({ "account": repository.owner.id }),
+        )
+        .of(repository)
+        .add_to(&self.db, &mut change.batch)
+        .await?;
         // The new owner's policy counts its periods from here.
         let touch = "UPDATE repositories SET updated = $2 WHERE id = $1";
         change

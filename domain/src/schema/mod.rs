@@ -51,7 +51,10 @@ const STEPS: &[(&str, &str)] = &[
     ("usage_measurements", include_str!("usage_measurements.sql")),
     ("policies", include_str!("policies.sql")),
     ("roles", include_str!("roles.sql")),
-    ("apps", include_str!("apps.sql")),("token limits", include_str!("token_limits.sql")),("team floor", include_str!("team_floor.sql")),
+    ("apps", include_str!("apps.sql")),
+    ("token limits", include_str!("token_limits.sql")),
+    ("team floor", include_str!("team_floor.sql")),
+    ("languages", include_str!("languages.sql")),
 ];
 
 /// All migrations, in order.

@@ -4,7 +4,9 @@ use std::collections::HashMap;
 
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
+use serde_json::json;
 
+use crate::ObjectChanged;
 use crate::accounts::{Owner, USER_IS_LISTED};
 use crate::organizations::Change;
 use crate::permissions::visible_repositories;
@@ -106,6 +108,22 @@ impl Social {
             key
         );
         change.require(is_active, SocialError::NotFound);
+        if mark == Mark::Star {
+            let is_starred = sql!(
+                "SELECT 1 FROM stars WHERE account_id = $1 AND repository_id = $2",
+                account,
+                key
+            );
+            ObjectChanged::new(
+                "star",
+                if is_set { "created" } else { "deleted" },
+                json!({}),
+            )
+            .of(repository)
+            .if_exists(!is_set, is_starred)
+            .add_to(&self.db, &mut change.batch)
+            .await?;
+        }
         if is_set {
             change.require(exists(account), SocialError::NotFound);
             change.forbid(

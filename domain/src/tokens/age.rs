@@ -23,10 +23,17 @@ pub struct AgedToken {
 
 impl AgedToken {
     /// Reads [`AGE_LIMITS`].
-    pub(crate) fn read(row: &mut Columns, created: Timestamp, now: Timestamp) -> Result<Option<Arc<Self>>, DbError> {
+    pub(crate) fn read(
+        row: &mut Columns,
+        created: Timestamp,
+        now: Timestamp,
+    ) -> Result<Option<Arc<Self>>, DbError> {
         let days = now.millis().saturating_sub(created.millis()) / 86_400_000;
         row.parsed(|limits| {
-            let mut aged = Self { days, ..Self::default() };
+            let mut aged = Self {
+                days,
+                ..Self::default()
+            };
             for limit in limits.split_terminator(',') {
                 let mut fields = limit.split(':');
                 let organization = AccountId(fields.next()?.parse().ok()?);
@@ -43,14 +50,19 @@ impl AgedToken {
 impl User {
     /// Returns whether the user acts with a token that is older than an owner allows.
     pub fn is_token_too_old_for(&self, owner: AccountId) -> bool {
-        self.aged_token.as_ref().is_some_and(|it| it.organizations.contains(&owner))
+        self.aged_token
+            .as_ref()
+            .is_some_and(|it| it.organizations.contains(&owner))
     }
 }
 
 /// Returns the condition that the owner with the id `column` accepts the age of the viewer's token.
 pub fn accepting_owners(viewer: &Viewer, column: &str) -> String {
     match viewer.user().and_then(|it| it.aged_token.as_ref()) {
-        Some(token) => format!("{column} NOT IN (SELECT tl.id FROM organizations tl WHERE tl.max_token_days BETWEEN 1 AND {})", token.days),
+        Some(token) => format!(
+            "{column} NOT IN (SELECT tl.id FROM organizations tl WHERE tl.max_token_days BETWEEN 1 AND {})",
+            token.days
+        ),
         None => "1 = 1".to_owned(),
     }
 }

@@ -1,12 +1,12 @@
 use platform_db::DbError;
 use storage_node_api::Timestamp;
 
-use crate::tokens::{AGE_LIMITS, AgedToken};
 use crate::Failure;
 use crate::accounts::{USER_COLUMNS, User, read_user};
 use crate::tokens::delegated::DELEGATED;
 use crate::tokens::job::JOB;
 use crate::tokens::token::{ACCESS, SESSION, TOKEN_COLUMNS, read_token};
+use crate::tokens::{AGE_LIMITS, AgedToken};
 use crate::tokens::{Token, TokenSecret, Tokens};
 
 /// Whose a secret is.
@@ -97,7 +97,8 @@ impl Tokens {
                 .get()
                 .token_expiry(token.created, token.expires);
         }
-        let mut user = token.scopes.holder(user); user.aged_token = AgedToken::read(&mut row, token.created, self.db.now())?;
+        let mut user = token.scopes.holder(user);
+        user.aged_token = AgedToken::read(&mut row, token.created, self.db.now())?;
         let found = Authenticated { user, token };
         match found.token.expires {
             Some(at) if at <= self.db.now() => Err(AuthenticateError::Expired {

@@ -17,10 +17,14 @@ pub fn profile_reader(viewer: &Viewer) -> &Viewer {
 
 /// Fails unless the viewer's credentials may add an SSH key to an account.
 pub fn authorize_new_key(viewer: &Viewer) -> Result<(), ApiError> {
-// The key would reach what the token no longer does.
-if viewer.user().is_some_and(|user| user.aged_token.as_ref().is_some_and(|it| it.withholds_grants || user.is_admin)) {
- return Err(ApiError::forbidden(domain::permissions::Reason::TokenAge));
-}
+    // The key would reach what the token no longer does.
+    if viewer.user().is_some_and(|user| {
+        user.aged_token
+            .as_ref()
+            .is_some_and(|it| it.withholds_grants || user.is_admin)
+    }) {
+        return Err(ApiError::forbidden(domain::permissions::Reason::TokenAge));
+    }
     if viewer.signed_in().is_some_and(|it| it.scopes.is_all()) {
         return Ok(());
     }

@@ -65,9 +65,9 @@ pub struct ProviderConfig {
     pub label: Option<String>,
     /// The issuer, the server, the SAML metadata or the directory.
     pub url: Option<String>,
-/// The private networks in which a directory may be. It is set for a `url` that comes from the stored settings.
-#[serde(skip)]
-pub allow: Option<platform_outbound::Networks>,
+    /// The private networks in which a directory may be. It is set for a `url` that comes from the stored settings.
+    #[serde(skip)]
+    pub allow: Option<platform_outbound::Networks>,
 
     /// Whether a first sign-in creates an account.
     pub create_accounts: Option<bool>,

@@ -8,7 +8,11 @@ use integrations_webhooks::github::{ConfigInput, DeliveryQuery, HookInput, Hooks
 /// Returns the routes of webhooks.
 pub fn hook_routes(webhooks: &WebhooksModule) -> Routes {
     let mut routes = Routes::new().post("/repos/{owner}/{repo}/hooks/{hook_id}/tests", send_test);
-    for hooks in ["/repos/{owner}/{repo}/hooks", "/orgs/{org}/hooks"] {
+    for hooks in [
+        "/repos/{owner}/{repo}/hooks",
+        "/orgs/{org}/hooks",
+        "/admin/hooks",
+    ] {
         let hook = |rest: &str| format!("{hooks}/{{hook_id}}{rest}");
         routes = routes
             .get(hooks, list)

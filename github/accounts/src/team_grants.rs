@@ -26,6 +26,14 @@ pub(crate) fn routes() -> Routes {
             "/orgs/{org}/teams/{team_slug}/members/{username}",
             check_member,
         )
+        .put(
+            "/orgs/{org}/teams/{team_slug}/members/{username}",
+            add_member_as_before,
+        )
+        .delete(
+            "/orgs/{org}/teams/{team_slug}/members/{username}",
+            remove_member,
+        )
         .get(membership, show_membership)
         .put(membership, add_member)
         .delete(membership, remove_member)
@@ -34,6 +42,23 @@ pub(crate) fn routes() -> Routes {
         .get(repository, check_repository)
         .put(repository, add_repository)
         .delete(repository, remove_repository)
+}
+
+/// The older route, which has no body either way.
+async fn add_member_as_before(api: github_core::Internal) -> Result {
+    let (team, user) = api
+        .parts
+        .uri
+        .path()
+        .rsplit_once("/members/")
+        .ok_or_else(Error::not_found)?;
+    api.v3(
+        http::Method::PUT,
+        &format!("{team}/memberships/{user}"),
+        &serde_json::json!({}),
+    )
+    .await?;
+    Ok(no_content())
 }
 
 async fn list_members(

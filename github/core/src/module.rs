@@ -75,6 +75,10 @@ impl Module for GithubModule {
     fn protocol_routes(&self) -> Router<Arc<AppState>> {
         let state = &self.state;
         let (router, templates) = self.routes.clone().into_parts();
+        let own = crate::internal::OwnRoutes(
+            frontend_core::api::InternalApi::new(router.clone()),
+            templates.into(),
+        );
         let router = router
             .layer(from_fn_with_state(Arc::clone(state), redirect_former_name))
             .layer(from_fn(annotate));
@@ -84,7 +88,7 @@ impl Module for GithubModule {
         let entry = Arc::new(Entry {
             state: Arc::clone(state),
             router,
-            templates,
+            own,
             unserved: Arc::clone(&self.unserved),
         });
         let service = service_fn(move |request| Box::pin(Arc::clone(&entry).respond(request)));
@@ -102,7 +106,7 @@ impl Module for GithubModule {
 struct Entry {
     state: Arc<AppState>,
     router: Router,
-    templates: Vec<(Method, Template)>,
+    own: crate::internal::OwnRoutes,
     unserved: Arc<unserved::Counts>,
 }
 
@@ -118,8 +122,12 @@ impl Entry {
                 Ok(uri) => *request.uri_mut() = uri.unwrap_or_else(|| given.clone()),
                 Err(error) => return Ok(error.into_response()),
             }
+        } else if let Err(error) = crate::signed_url::authenticate(&self.state, &mut request).await
+        {
+            return Ok(error.into_response());
         }
-        request = resolve(&self.templates, request);
+        request.extensions_mut().insert(self.own.clone());
+        request = resolve(&self.own.1, request);
         match request.extensions().get::<MatchedRoute>().is_some() {
             true => apps::authenticate(&self.state, &mut request).await,
             // The error repeats the path, which must not name a team.
@@ -150,7 +158,7 @@ fn only_uploads(mut request: Request) -> Request {
 }
 
 /// Finds a request's route, and rewrites the path so that each parameter is one segment.
-fn resolve(templates: &[(Method, Template)], mut request: Request) -> Request {
+pub(crate) fn resolve(templates: &[(Method, Template)], mut request: Request) -> Request {
     let uri = request.uri().clone();
     let path = if uri.path() == GRAPHQL_PATH {
         "/graphql"

@@ -135,6 +135,16 @@ impl NodeId {
         }
     }
 
+    /// Returns the field that names the object within its repository.
+    pub fn last_field(&self) -> String {
+        self.to_fields()
+            .1
+            .rsplit(':')
+            .next()
+            .unwrap_or_default()
+            .to_owned()
+    }
+
     /// Parses an id.
     pub fn parse(text: &str) -> Option<Self> {
         let (prefix, encoded) = text.split_once('_')?;

@@ -143,6 +143,14 @@ impl Paging {
         with_links(ok(body), next.as_slice())
     }
 
+    /// Responds with a page of a list that continues `after` a position.
+    pub fn respond_after(&self, body: &serde_json::Value, after: Option<&str>) -> Response {
+        with_links(
+            ok(body),
+            after.map(|it| self.link("next", "after", it)).as_slice(),
+        )
+    }
+
     fn link_pages(&self, response: Response, has_more: bool, last: Option<u64>) -> Response {
         let previous = (self.page - 1).min(last.unwrap_or(u64::MAX));
         let pages = [

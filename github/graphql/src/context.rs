@@ -27,6 +27,7 @@ pub(crate) struct Context {
     pub(crate) merger: Merger,
     pub(crate) checks: Checks,
     pub(crate) committer: Committer,
+    pub(crate) rest: github_core::Internal,
     pub(crate) budget: Budget,
     pub(crate) cache: Cache,
     pub(crate) views: Views,

@@ -34,6 +34,7 @@ pub fn routes(merger: &Merger, checks: &Checks) -> Routes {
 async fn respond(
     github: github_core::Context,
     committer: Committer,
+    rest: github_core::Internal,
     Extension(merger): Extension<Merger>,
     Extension(checks): Extension<Checks>,
     request: axum::extract::Request,
@@ -49,6 +50,7 @@ async fn respond(
         github,
         checks,
         committer,
+        rest,
     };
     let plan = Plan::new(request);
     let errors = plan

@@ -21,6 +21,9 @@ pub use endpoint::routes;
 
 const SCHEMA_FILES: &[&str] = &[
     include_str!("../schema/accounts.graphql"),
+    include_str!("../schema/derived.graphql"),
+    include_str!("../schema/protection.graphql"),
+    include_str!("../schema/rest.graphql"),
     include_str!("../schema/checks.graphql"),
     include_str!("../schema/empty.graphql"),
     include_str!("../schema/git.graphql"),

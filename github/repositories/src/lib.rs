@@ -15,6 +15,7 @@ use github_core::Routes;
 use review_protection::Protection;
 use review_pulls::Pulls;
 
+pub use protection::{apply_protection, requires_reviews};
 pub use releases::release_routes;
 pub use search::code_search_routes;
 

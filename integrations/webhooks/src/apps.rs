@@ -32,6 +32,9 @@ impl Hook {
 
     /// Returns false if an app's installation may not read what an event is about.
     pub(crate) fn may_receive(&self, event: Event) -> bool {
+        if event == Event::InstallationTarget {
+            return self.scope == ScopeKind::App;
+        }
         self.may_read(match event {
             Event::Repository => Permission::Metadata,
             Event::Push
@@ -50,6 +53,25 @@ impl Hook {
             }
             Event::WorkflowRun | Event::WorkflowJob => Permission::Actions,
             Event::SecurityFindings => Permission::SecurityEvents,
+            Event::BranchProtectionRule | Event::SecurityAndAnalysis | Event::DeployKey => {
+                Permission::Administration
+            }
+            Event::CheckRun | Event::CheckSuite => Permission::Checks,
+            Event::CodeScanningAlert | Event::DependabotAlert | Event::SecretScanningAlert => {
+                Permission::SecurityEvents
+            }
+            Event::Deployment | Event::DeploymentStatus => Permission::Deployments,
+            Event::DeploymentReview | Event::WorkflowDispatch => Permission::Actions,
+            Event::Label | Event::Public | Event::Star | Event::Watch => Permission::Metadata,
+            Event::Member
+            | Event::Membership
+            | Event::Organization
+            | Event::Team
+            | Event::TeamAdd => Permission::Members,
+            Event::Milestone => Permission::Issues,
+            Event::PullRequestReviewThread => Permission::PullRequests,
+            Event::RegistryPackage => Permission::Packages,
+            Event::RepositoryDispatch => Permission::Contents,
             _ => return self.scope != ScopeKind::App,
         })
     }

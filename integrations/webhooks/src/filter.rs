@@ -16,7 +16,12 @@ const FINDINGS: &str = "security_findings";
 fn opt_in_choices(dialect: Dialect) -> &'static [&'static str] {
     match dialect {
         Dialect::Gitea => &["workflow_run", "workflow_job", FINDINGS],
-        Dialect::Github => &[FINDINGS],
+        Dialect::Github => &[
+            FINDINGS,
+            "code_scanning_alert",
+            "dependabot_alert",
+            "secret_scanning_alert",
+        ],
     }
 }
 
@@ -56,13 +61,13 @@ const CHOICES: [(&str, &str, &str); 29] = [
 
 /// The same for a hook in GitHub's format.
 #[rustfmt::skip]
-const GITHUB_CHOICES: [(&str, &str, &str); 19] = [
-    (EVERYTHING, "Everything", "Also future kinds, but no security findings"),
+const GITHUB_CHOICES: [(&str, &str, &str); 47] = [
+    (EVERYTHING, "Everything", "Also future kinds, but no security findings or alerts"),
     ("push", "Pushes", "To a branch or tag"),
     ("create", "Branch or tag created", ""),
     ("delete", "Branch or tag deleted", ""),
     ("fork", "Forks", ""),
-    ("repository", "Repositories", "Created or deleted"),
+    ("repository", "Repositories", "Created, changed or deleted"),
     ("release", "Releases", "Published, edited or deleted"),
     ("package", "Packages", "A version published"),
     ("gollum", "Wiki pages", "Created or edited"),
@@ -76,7 +81,41 @@ const GITHUB_CHOICES: [(&str, &str, &str); 19] = [
     ("workflow_run", "Workflow runs", "Requested, started or completed"),
     ("workflow_job", "Workflow jobs", "Waiting, queued, started or completed"),
     (FINDINGS, "Security findings", "New ones on the default branch"),
+    ("branch_protection_rule", "Branch rules", ""),
+    ("check_run", "Check runs", ""),
+    ("check_suite", "Check suites", ""),
+    ("code_scanning_alert", "Alerts about code", ""),
+    ("dependabot_alert", "Alerts about dependencies", ""),
+    ("secret_scanning_alert", "Alerts about secrets", ""),
+    ("security_and_analysis", "Security settings", ""),
+    ("deploy_key", "Deploy keys", ""),
+    ("deployment", "Deployments", ""),
+    ("deployment_status", "Statuses of deployments", ""),
+    ("deployment_review", "Reviews of deployments", ""),
+    ("installation_target", "Renamed owners of installations", ""),
+    ("label", "Labels", ""),
+    ("member", "Collaborators", ""),
+    ("membership", "Members of teams", ""),
+    ("milestone", "Milestones", ""),
+    ("organization", "Organisation and its members", ""),
+    ("public", "Repositories made public", ""),
+    ("pull_request_review_thread", "Resolved threads", ""),
+    ("registry_package", "Packages, in the older form", ""),
+    ("repository_dispatch", "Dispatched events", ""),
+    ("repository_ruleset", "Rules of the organisation", ""),
+    ("star", "Stars", ""),
+    ("watch", "New stars, in the older form", ""),
+    ("team", "Teams", ""),
+    ("team_add", "Repositories given to teams", ""),
+    ("user", "Accounts of the site", ""),
+    ("workflow_dispatch", "Dispatched workflows", ""),
 ];
+
+/// GitHub's events that never occur here. A hook may name them, because tools register a fixed list.
+const GITHUB_SILENT: &str = "branch_protection_configuration commit_comment custom_property custom_property_values \
+    deployment_protection_rule discussion discussion_comment meta org_block page_build project project_card project_column \
+    projects_v2 projects_v2_item repository_advisory repository_import repository_vulnerability_alert \
+    secret_scanning_alert_location secret_scanning_scan security_advisory";
 
 pub(crate) fn described_choices(
     dialect: Dialect,
@@ -88,7 +127,14 @@ pub(crate) fn described_choices(
 }
 
 fn choices(dialect: Dialect) -> impl Iterator<Item = &'static str> {
-    described_choices(dialect).iter().map(|(name, ..)| *name)
+    described_choices(dialect)
+        .iter()
+        .map(|(name, ..)| *name)
+        .chain(
+            GITHUB_SILENT
+                .split(' ')
+                .filter(move |_| dialect == Dialect::Github),
+        )
 }
 
 /// Returns GitHub's events that include one of Gitea's choices.

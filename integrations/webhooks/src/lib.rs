@@ -13,6 +13,7 @@ mod delivery;
 mod error;
 mod filter;
 pub mod github;
+mod github_events;
 mod hook;
 mod limits;
 mod metrics;
@@ -46,6 +47,8 @@ pub struct WebhooksModule {
     state: Arc<AppState>,
     db: Db,
     reviews: Reviews,
+    /// The source of checks and deployments.
+    engine: Option<ci_engine::Engine>,
     client: HttpClient,
     /// One permit for each hook whose target this process is calling.
     senders: Slots,
@@ -60,9 +63,19 @@ impl WebhooksModule {
             state: Arc::clone(state),
             db: state.forge.db.clone(),
             reviews: reviews.clone(),
+            engine: None,
             client,
             senders: state.slots("webhook", CONCURRENT_HOOKS),
             metrics: Metrics::new(),
+        }
+    }
+
+    /// Adds the events of checks and deployments.
+    #[must_use]
+    pub fn with_engine(self, engine: &ci_engine::Engine) -> Self {
+        Self {
+            engine: Some(engine.clone()),
+            ..self
         }
     }
 }
@@ -83,6 +96,7 @@ impl Module for WebhooksModule {
     fn register_jobs(&self, registry: &mut Registry) {
         registry.urgent(|registry| {
             subscribers::register(self, registry);
+            github_events::register(self, registry);
             registry.register(self.clone(), delivery::deliver);
         });
         let sweeps = Schedule::every(SWEEP_INTERVAL);

@@ -53,7 +53,7 @@ struct Audience {
     hooks: Vec<Hook>,
 }
 
-fn by_key(repository: RepositoryKey) -> Statement {
+pub(crate) fn by_key(repository: RepositoryKey) -> Statement {
     sql!(format!("{ACTIVE} id = $1"), repository)
 }
 
@@ -70,7 +70,7 @@ impl WebhooksModule {
         self.group(hooks, repository, actor).await
     }
 
-    fn by_shape(&self, hooks: Vec<Hook>) -> Vec<(BaseUrl, Dialect, Vec<Hook>)> {
+    pub(crate) fn by_shape(&self, hooks: Vec<Hook>) -> Vec<(BaseUrl, Dialect, Vec<Hook>)> {
         let mut groups = BTreeMap::new();
         for hook in hooks {
             let base = self.base_url(&hook);
@@ -100,7 +100,7 @@ impl WebhooksModule {
     }
 
     /// Stores the deliveries of a payload. `occurrence` tells events of one type apart.
-    async fn publish(
+    pub(crate) async fn publish(
         &self,
         hooks: &[Hook],
         payload: &Payload,
@@ -129,6 +129,9 @@ async fn on_push(webhooks: WebhooksModule, mut push: RefsPushed) -> JobResult {
     let repositories = &webhooks.state.forge.repositories;
     let actor = Some(AccountId(push.actor.cast_signed()));
     if let Some(repository) = repositories.by_storage(push.repository).await? {
+        webhooks
+            .request_suites(&hooks, repository.key, &push)
+            .await?;
         let events = [EventType::Push, EventType::Create, EventType::Delete];
         hooks.retain(|hook| events.iter().any(|event| hook.wants(*event)));
         let part = PushPart {
@@ -237,7 +240,10 @@ async fn on_package(webhooks: WebhooksModule, change: PackageChanged) -> JobResu
     let mut hooks = webhooks
         .active_hooks(sql!(row, repository, event.owner))
         .await?;
-    hooks.retain(|hook| hook.wants(EventType::Package));
+    hooks.retain(|hook| {
+        hook.wants(EventType::Package)
+            || hook.dialect() == Dialect::Github && hook.wants(EventType::RegistryPackage)
+    });
     for (base, dialect, hooks) in webhooks.by_shape(hooks) {
         let versions = event.versions(&webhooks.db).await?;
         for (version, payload) in event
@@ -245,7 +251,22 @@ async fn on_package(webhooks: WebhooksModule, change: PackageChanged) -> JobResu
             .await?
         {
             let occurrence = format!("{} {version}", change.id);
-            webhooks.publish(&hooks, &payload, &occurrence).await?;
+            let older = (dialect == Dialect::Github).then(|| {
+                let mut body = payload.body.clone();
+                body["registry_package"] = body
+                    .as_object_mut()
+                    .and_then(|it| it.remove("package"))
+                    .into();
+                Payload {
+                    event: EventType::RegistryPackage,
+                    body,
+                }
+            });
+            for payload in [payload].into_iter().chain(older) {
+                let hooks =
+                    Vec::from_iter(hooks.iter().filter(|it| it.wants(payload.event)).cloned());
+                webhooks.publish(&hooks, &payload, &occurrence).await?;
+            }
         }
     }
     Ok(Progress::Done)
@@ -324,6 +345,7 @@ fn reports(hook: &Hook, status: Status) -> bool {
 
 async fn on_run(webhooks: WebhooksModule, event: RunChanged) -> JobResult {
     let mut hooks = webhooks.active_hooks(by_key(event.repository)).await?;
+    webhooks.complete_suite(&hooks, &event).await?;
     hooks.retain(|hook| hook.wants(EventType::WorkflowRun) && reports(hook, event.status));
     let query = select_runs(sql!("WHERE id = $1", event.run));
     if !hooks.is_empty()
@@ -347,6 +369,7 @@ async fn on_run(webhooks: WebhooksModule, event: RunChanged) -> JobResult {
 
 async fn on_jobs(webhooks: WebhooksModule, event: JobsChanged) -> JobResult {
     let mut hooks = webhooks.active_hooks(by_key(event.repository)).await?;
+    webhooks.report_jobs(&hooks, &event).await?;
     hooks.retain(|hook| hook.wants(EventType::WorkflowJob));
     let query = select_runs(sql!("WHERE id = $1", event.run));
     if hooks.is_empty() {
@@ -387,6 +410,7 @@ async fn on_merge_group(webhooks: WebhooksModule, event: MergeGroupChanged) -> J
 }
 
 async fn on_findings(webhooks: WebhooksModule, event: FindingsOpened) -> JobResult {
+    webhooks.report_new_alerts(&event).await?;
     let occurrence = format!("{} {}", event.repository, event.number);
     let slice = Slice {
         limit: PAYLOAD_FINDINGS,

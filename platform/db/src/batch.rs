@@ -36,6 +36,11 @@ impl Batch {
         other.topics.iter().for_each(|topic| self.notify(topic));
     }
 
+    /// Returns its statements without its topics, whose watchers then wait for their next poll.
+    pub fn into_statements(self) -> Vec<Statement> {
+        self.statements
+    }
+
     /// Returns the number of statements.
     pub fn len(&self) -> usize {
         self.statements.len()

@@ -41,6 +41,11 @@ pub trait Event: Serialize + DeserializeOwned + Send + 'static {
         false
     }
 
+    /// Returns an SQL condition without which nothing is delivered, such as that the change has an effect.
+    fn condition(&self) -> Option<Statement> {
+        None
+    }
+
     /// Adds a statement to `batch` that enqueues a delivery for each subscriber.
     fn publish(&self, db: &Db, batch: &mut Batch) -> Result<(), DbError> {
         batch.push(Encoded::new(self)?.deliveries(db));
@@ -56,6 +61,7 @@ pub(crate) struct Encoded {
     skipped: Vec<&'static str>,
     is_bulk: bool,
     coalesces: bool,
+    condition: Option<Statement>,
     pub(crate) owner: Option<Statement>,
     pub(crate) requester: i64,
 }
@@ -68,6 +74,7 @@ impl Encoded {
             skipped: event.skipped_subscribers(),
             is_bulk: E::HAS_BULK && event.is_bulk(),
             coalesces: E::COALESCES,
+            condition: event.condition(),
             owner: event.owner(),
             requester: Work::current_tenant().0,
         })
@@ -86,6 +93,9 @@ impl Encoded {
         let mut insert = SqlBuilder::new(sql!(insert, db.new_id(), db.now(), self.payload));
         insert.push(tenant_values(self.owner, self.requester));
         insert.push(sql!("FROM event_subscriptions WHERE event = $1", name));
+        if let Some(condition) = self.condition {
+            insert.push(sql!("AND")).push(condition);
+        }
         if !self.skipped.is_empty() {
             let skipped = self.skipped.iter().map(|it| format!("{name}/{it}"));
             insert.push_in("AND job NOT", skipped);

@@ -33,9 +33,9 @@ pub struct MailConfig {
     /// The time limit of one delivery attempt.
     #[serde(with = "humantime_serde")]
     pub timeout: Duration,
-/// The private networks in which the server may be. It is set for a host that comes from the stored settings.
-#[serde(skip)]
-pub allow: Option<crate::Networks>,
+    /// The private networks in which the server may be. It is set for a host that comes from the stored settings.
+    #[serde(skip)]
+    pub allow: Option<crate::Networks>,
 }
 
 impl Default for MailConfig {
@@ -50,7 +50,8 @@ impl Default for MailConfig {
             password_file: None,
             oauth: None,
             from: None,
-            timeout: Duration::from_secs(30),allow: None,
+            timeout: Duration::from_secs(30),
+            allow: None,
         }
     }
 }

@@ -45,9 +45,9 @@ pub enum SendError {
     /// The attempt exceeded `mail.timeout`.
     #[error("the mail server did not accept the mail within {0:?}")]
     Timeout(Duration),
-/// The server has no address that is allowed and responds.
-#[error("reach the mail server: {0}")]
-Address(std::io::Error),
+    /// The server has no address that is allowed and responds.
+    #[error("reach the mail server: {0}")]
+    Address(std::io::Error),
     /// The connection failed or the server refused.
     #[error("send mail: {0}")]
     Smtp(lettre::transport::smtp::Error),
@@ -80,7 +80,11 @@ impl SendError {
 /// A client of the configured SMTP server. It opens one connection per mail. Cheap to clone.
 #[derive(Clone)]
 pub struct Mailer {
-host: String, port: u16, allow: Option<crate::Networks>, tls: Tls, credentials: Option<Credentials>,
+    host: String,
+    port: u16,
+    allow: Option<crate::Networks>,
+    tls: Tls,
+    credentials: Option<Credentials>,
     /// The user name and the source of its tokens, if OAuth takes the place of a password.
     oauth: Option<(String, Arc<TokenSource>)>,
     from: Mailbox,
@@ -110,14 +114,25 @@ impl Mailer {
             Encryption::None => Tls::None,
         };
         let (credentials, oauth) = match (&config.user, &config.password, &config.oauth) {
-(None, None, None) => (None, None),
-(Some(user), Some(password), None) => (Some(Credentials::new(user.clone(), password.0.clone())), None),
-(Some(user), None, Some(oauth)) => (None, Some((user.trim().to_owned(), Arc::new(TokenSource::new(oauth)?))),
+            (None, None, None) => (None, None),
+            (Some(user), Some(password), None) => (
+                Some(Credentials::new(user.clone(), password.0.clone())),
+                None,
+            ),
+            (Some(user), None, Some(oauth)) => (
+                None,
+                Some((user.trim().to_owned(), Arc::new(TokenSource::new(oauth)?))),
             ),
             (_, _, Some(_)) => return Err(MailConfigError::OauthUser),
             _ => return Err(MailConfigError::Credentials),
         };
-        Ok(Some(Self { host: host.to_owned(), port: config.port.unwrap_or(config.encryption.default_port()), allow: config.allow.clone(), tls, credentials, oauth,
+        Ok(Some(Self {
+            host: host.to_owned(),
+            port: config.port.unwrap_or(config.encryption.default_port()),
+            allow: config.allow.clone(),
+            tls,
+            credentials,
+            oauth,
             from,
             timeout: config.timeout,
         }))
@@ -134,26 +149,35 @@ impl Mailer {
         }
     }
 
-/// Returns the host, or an allowed address of it. TLS verifies the host's name in either case.
-async fn server(&self) -> std::io::Result<String> {
-    let Some(allow) = &self.allow else { return Ok(self.host.clone()); };
-    let address = match allow.resolve(&self.host, self.port).await?.as_slice() {
-        [only] => *only,
-        // The transport takes one address, so this finds one that responds.
-        several => tokio::net::TcpStream::connect(several).await?.peer_addr()?,
-    };
-    Ok(address.ip().to_string())
-}
+    /// Returns the host, or an allowed address of it. TLS verifies the host's name in either case.
+    async fn server(&self) -> std::io::Result<String> {
+        let Some(allow) = &self.allow else {
+            return Ok(self.host.clone());
+        };
+        let address = match allow.resolve(&self.host, self.port).await?.as_slice() {
+            [only] => *only,
+            // The transport takes one address, so this finds one that responds.
+            several => tokio::net::TcpStream::connect(several).await?.peer_addr()?,
+        };
+        Ok(address.ip().to_string())
+    }
 
     async fn deliver(&self, runtime: &Runtime, message: Message) -> Result<(), SendError> {
         let server = self.server().await.map_err(SendError::Address)?;
-let mut builder = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(server).port(self.port)
-.hello_name(ClientId::Domain(self.from.email.domain().to_owned())).timeout(Some(self.timeout)).tls(self.tls.clone());
-if let Some(credentials) = &self.credentials { builder = builder.credentials(credentials.clone()); }
+        let mut builder = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(server)
+            .port(self.port)
+            .hello_name(ClientId::Domain(self.from.email.domain().to_owned()))
+            .timeout(Some(self.timeout))
+            .tls(self.tls.clone());
+        if let Some(credentials) = &self.credentials {
+            builder = builder.credentials(credentials.clone());
+        }
         if let Some((user, tokens)) = &self.oauth {
             let token = tokens.token(&*runtime.clock).await;
             let token = token.map_err(SendError::Token)?;
-            builder = builder.authentication(vec![Mechanism::Xoauth2]).credentials(Credentials::new(user.clone(), token));
+            builder = builder
+                .authentication(vec![Mechanism::Xoauth2])
+                .credentials(Credentials::new(user.clone(), token));
         }
         let transport = builder.build::<Tokio1Executor>();
         let Err(error) = transport.send(message).await else {

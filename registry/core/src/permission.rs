@@ -58,8 +58,10 @@ impl Protection {
                 false => AccessLevel::None,
             };
         }
-        if user.is_token_too_old_for(self.owner) { return AccessLevel::None; }
-let rights = self.grant.rights_of(user.id);
+        if user.is_token_too_old_for(self.owner) {
+            return AccessLevel::None;
+        }
+        let rights = self.grant.rights_of(user.id);
         let is_linked = self.repository.is_some();
         let on_repository = |unit, level| is_linked && rights.level_on(unit) >= level;
         let is_owner = user.id == self.owner && user.service_of.is_none();
@@ -86,13 +88,20 @@ let rights = self.grant.rights_of(user.id);
 /// also needs the scope `write:user`: if a token that only publishes leaks, it cannot lift
 /// immutability or reveal a package.
 pub(crate) fn authorize(viewer: &Viewer, action: Action, package: &Protection) -> Access {
-    decide(viewer, action, package).explain_token_age(viewer, package.owner, |viewer| decide(viewer, action, package)).explain_withheld(package.grant, |grant| {
-        decide(viewer, action, &Protection { grant, ..*package })
-    })
+    decide(viewer, action, package)
+        .explain_token_age(viewer, package.owner, |viewer| {
+            decide(viewer, action, package)
+        })
+        .explain_withheld(package.grant, |grant| {
+            decide(viewer, action, &Protection { grant, ..*package })
+        })
 }
 
 fn decide(viewer: &Viewer, action: Action, package: &Protection) -> Access {
-    let is_in_scope = package.is_in_scope && !viewer.user().is_some_and(|it| it.is_token_too_old_for(package.owner))
+    let is_in_scope = package.is_in_scope
+        && !viewer
+            .user()
+            .is_some_and(|it| it.is_token_too_old_for(package.owner))
         && limiting_repositories(viewer)
             .is_none_or(|keys| package.repository.is_some_and(|it| keys.contains(&it)));
     let is_visible = package.visibility == Visibility::Public
@@ -160,9 +169,16 @@ fn limiting_repositories(viewer: &Viewer) -> Option<&[RepositoryKey]> {
 
 /// Returns the condition that the viewer sees the package `p`, whose owner is `o`.
 pub fn visible_packages(viewer: &Viewer) -> Statement {
- if viewer.user().is_none_or(|it| it.aged_token.is_none()) { return visible_in_scope(viewer); }
- let accepted = domain::tokens::accepting_owners(viewer, "p.owner_id");
- SqlBuilder::new(sql!(format!("(({VISIBILITY} = 'public' OR {accepted}) AND"))).push(visible_in_scope(viewer)).push(sql!(")")).build()
+    if viewer.user().is_none_or(|it| it.aged_token.is_none()) {
+        return visible_in_scope(viewer);
+    }
+    let accepted = domain::tokens::accepting_owners(viewer, "p.owner_id");
+    SqlBuilder::new(sql!(format!(
+        "(({VISIBILITY} = 'public' OR {accepted}) AND"
+    )))
+    .push(visible_in_scope(viewer))
+    .push(sql!(")"))
+    .build()
 }
 
 fn visible_in_scope(viewer: &Viewer) -> Statement {

@@ -194,6 +194,10 @@ impl Context {
         let owned = "WHERE r.owner_id = $1 AND r.state || '' = 'active' AND";
         let mut clause = SqlBuilder::new(sql!(owned, self.namespace.owner.id));
         clause.push(readable_repositories(&self.viewer, Unit::Code));
+        clause.push(sql!(format!(
+            "AND {}",
+            domain::tokens::accepting_owners(&self.viewer, "r.owner_id")
+        )));
         clause.push(sql!("AND")).push(match self.user() {
             Ok(user) if user.is_admin => sql!("1 = 1"),
             Ok(user) => granted_repositories(user.id, Rights::to_write(Unit::Code)),

@@ -21,6 +21,7 @@ use frontend_ui::error::PageError;
 use frontend_ui::format::plural;
 use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
+use git_services::Services as _;
 use git_store::View;
 use http::request::Parts;
 use http::{StatusCode, header};
@@ -60,7 +61,10 @@ pub(crate) struct Graph {
     unchecked: Vec<Skipped>,
 }
 
-impl FromRequestParts<Arc<AppState>> for Graph {
+/// A repository whose security data the viewer may read.
+pub(crate) struct Reader(Advisories, Repository);
+
+impl FromRequestParts<Arc<AppState>> for Reader {
     type Rejection = ApiError;
 
     async fn from_request_parts(
@@ -84,6 +88,18 @@ impl FromRequestParts<Arc<AppState>> for Graph {
             .get()
             .cloned()
             .ok_or_else(ApiError::not_found)?;
+        Ok(Self(advisories, repository))
+    }
+}
+
+impl FromRequestParts<Arc<AppState>> for Graph {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(
+        parts: &mut Parts,
+        state: &Arc<AppState>,
+    ) -> Result<Self, ApiError> {
+        let Reader(advisories, repository) = Reader::from_request_parts(parts, state).await?;
         let view = Box::pin(View::open(&state.git, &repository)).await?;
         let (commit, mut all) = (view.refs().head_id(), Inventory::default());
         if let Some(commit) = commit {
@@ -290,6 +306,89 @@ pub(crate) async fn list(
 ) -> Result<Response, ApiError> {
     let (rows, total) = paging.cut(graph.rows(filter.q).await?);
     Ok(paging.respond(&rows, total))
+}
+
+#[derive(Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct Revisions {
+    /// The revision to start from; by default the default branch. Its merge base with `head` counts.
+    #[serde(default)]
+    base: String,
+    /// The revision with the changes.
+    #[serde(default)]
+    head: String,
+}
+
+/// The packages that differ between two revisions.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct DependencyChanges {
+    added: Vec<Row>,
+    removed: Vec<Row>,
+    /// The files that could not be read or checked, each with the reason.
+    not_checked: Vec<String>,
+}
+
+/// Compares the dependencies of two revisions.
+#[utoipa::path(
+    get, path = "/repos/{owner}/{repo}/dependency-graph/compare", operation_id = "repoCompareDependencies",
+    tag = "repository", params(Revisions), responses((status = 200, body = DependencyChanges)),
+)]
+pub(crate) async fn compare(
+    Reader(advisories, repository): Reader,
+    Query(query): Query<Revisions>,
+) -> Result<axum::Json<DependencyChanges>, ApiError> {
+    let view = View::open(&advisories.findings.state.git, &repository).await?;
+    let (base, head) = (
+        frontend_content::resolve_commit(&view, &query.base).await?,
+        frontend_content::resolve_commit(&view, &query.head).await?,
+    );
+    let base = view
+        .run(move |services| services.merge_bases(&base, &head))
+        .await?
+        .pop()
+        .unwrap_or(base);
+    let read = advisories.inventory(&repository, &view, (Some(base), head), POM_LIMITS);
+    let Inventory {
+        mut new,
+        mut old,
+        walk,
+        ..
+    } = Box::pin(read)
+        .await
+        .map_err(InventoryError::into_cause::<ApiError>)?;
+    let key = |it: &Item| (it.path.to_string(), it.dependency.package.purl());
+    let (before, after): (HashSet<_>, HashSet<_>) =
+        (old.iter().map(key).collect(), new.iter().map(key).collect());
+    new.retain(|it| !before.contains(&key(it)));
+    old.retain(|it| !after.contains(&key(it)));
+    Box::pin(advisories.enrich(&mut new, true, Duration::ZERO)).await?;
+    let unchecked = Box::pin(advisories.unchecked_files(&new)).await?;
+    let not_checked = walk
+        .skipped
+        .iter()
+        .chain(&unchecked)
+        .map(ToString::to_string)
+        .collect();
+    let graph = Graph {
+        advisories,
+        repository,
+        commit: head.to_string(),
+        items: new,
+        skipped: walk.skipped,
+        unchecked,
+    };
+    let added = graph.rows(None).await?;
+    let removed = Graph {
+        items: old,
+        ..graph
+    }
+    .rows(None)
+    .await?;
+    Ok(axum::Json(DependencyChanges {
+        added,
+        removed,
+        not_checked,
+    }))
 }
 
 /// Exports the dependencies of the default branch in CycloneDX 1.6.

@@ -92,6 +92,7 @@ impl Module for Advisories {
         ApiRouter::new()
             .routes(routes!(admin::status, admin::import, admin::edit))
             .routes(routes!(graph::list))
+            .routes(routes!(graph::compare))
             .routes(routes!(graph::sbom))
             .routes(routes!(sboms::api::list))
             .routes(routes!(sboms::api::upload, sboms::api::delete))

@@ -1,17 +1,65 @@
-//! Code-scanning alerts: the weaknesses in code, and all findings of uploaded tools.
+//! Findings as alerts about code, dependencies or secrets.
 
 use domain::{DbError, Page, RepositoryKey, Slice};
 use platform_db::{SqlBuilder, Statement, sql};
+use scan_core::Category;
 use scan_core::Severity;
 
-use crate::{FindingId, Findings, STATE, Scope, State, StoredFinding};
+use crate::{Findings, STATE, Scope, State, StoredFinding};
 
 /// The start of the name of an uploaded source, which continues with `TOOL` or `TOOL/CATEGORY`.
 pub const UPLOAD_PREFIX: &str = "sarif:";
 
+/// A kind of alert.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AlertKind {
+    /// A weakness in code, or any finding of an uploaded tool.
+    Code,
+    /// An advisory for a dependency.
+    Dependency,
+    /// A committed secret.
+    Secret,
+}
+
+impl AlertKind {
+    /// Returns whether a finding is an alert of this kind.
+    pub fn includes(self, finding: &StoredFinding) -> bool {
+        let is_upload = |source: &String| source.starts_with(UPLOAD_PREFIX);
+        match self {
+            Self::Code => {
+                finding.category == Category::Code || finding.sources.iter().any(is_upload)
+            }
+            Self::Dependency => {
+                finding.category == Category::Dependency
+                    && finding.advisory.is_some()
+                    && !finding.sources.first().is_some_and(is_upload)
+            }
+            Self::Secret => finding.category == Category::Secret,
+        }
+    }
+
+    fn condition(self) -> Statement {
+        match self {
+            Self::Code => sql!(
+                "(f.category = 'code' OR f.sources LIKE $1)",
+                format!("%\"{UPLOAD_PREFIX}%")
+            ),
+            Self::Dependency => sql!(
+                "f.category = 'dependency' AND f.cve_id IS NOT NULL AND f.sources NOT LIKE $1",
+                format!("[\"{UPLOAD_PREFIX}%")
+            ),
+            Self::Secret => sql!("f.category = 'secret'"),
+        }
+    }
+}
+
 /// The alerts to list. An empty list or `None` accepts all.
 #[derive(Clone, Debug)]
 pub struct AlertFilter<'a> {
+    /// Their kind.
+    pub kind: AlertKind,
+    /// Further conditions on the finding `f` and its dismissal `d`, each beginning with `AND`.
+    pub conditions: Statement,
     /// Their scope.
     pub scope: Scope,
     /// Their states.
@@ -44,10 +92,10 @@ pub fn tool_of(source: &str) -> (&str, &str) {
 }
 
 fn select(repository: RepositoryKey, condition: Statement) -> SqlBuilder {
-    let is_alert = "WHERE f.repository_id = $1 AND (f.category = 'code' OR f.sources LIKE $2)";
     let mut query = StoredFinding::select();
     query
-        .push(sql!(is_alert, repository, format!("%\"{UPLOAD_PREFIX}%")))
+        .push(sql!("WHERE f.repository_id = $1 AND", repository))
+        .push(AlertKind::Code.condition())
         .push(condition);
     query
 }
@@ -69,26 +117,21 @@ fn has_tool(tool: &str) -> Statement {
 }
 
 impl Findings {
-    /// Finds an alert of any scope.
-    #[boxed::future]
-    pub async fn alert(
-        &self,
-        repository: RepositoryKey,
-        id: FindingId,
-    ) -> Result<Option<StoredFinding>, DbError> {
-        let query = select(repository, sql!("AND f.id = $1", id)).build();
-        self.db.fetch_optional(query).await
-    }
-
-    /// Lists alerts.
+    /// Lists the alerts of the repositories whose ids a query selects.
     #[boxed::future]
     pub async fn alerts(
         &self,
-        repository: RepositoryKey,
+        repositories: Statement,
         filter: &AlertFilter<'_>,
         slice: Slice,
     ) -> Result<Page<StoredFinding>, DbError> {
-        let mut query = select(repository, sql!("AND f.pull_number = $1", filter.scope));
+        let mut query = StoredFinding::select();
+        query
+            .push(sql!("WHERE f.repository_id IN"))
+            .push_subquery(repositories)
+            .push(sql!("AND f.pull_number = $1 AND", filter.scope))
+            .push(filter.kind.condition())
+            .push(filter.conditions.clone());
         if !filter.states.is_empty() {
             query.push_in(&format!("AND {STATE}"), filter.states);
         }

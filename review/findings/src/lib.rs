@@ -33,7 +33,7 @@ use frontend_core::AppState;
 use platform_db::Db;
 
 pub use access::{authorize_alerts, may_read, require_person};
-pub use alerts::{AlertFilter, AlertOrder, UPLOAD_PREFIX, tool_of};
+pub use alerts::{AlertFilter, AlertKind, AlertOrder, UPLOAD_PREFIX, tool_of};
 pub use announce::FindingsOpened;
 pub use config::{Config, PushProtection};
 pub use files::{FileWalk, Selection, read_file, walk_changes};

@@ -1,11 +1,13 @@
 //! Reading and dismissing findings.
 
+use domain::ObjectChanged;
 use domain::audit::Event as AuditEvent;
 use domain::{AccountId, DbError, Page, Repository, RepositoryKey, Slice, Viewer};
 use frontend_core::api::ApiError;
 use platform_db::{Batch, SqlBuilder, Statement, sql};
 use platform_jobs::Event;
 use scan_core::{Category, Severity, excerpt};
+use serde_json::json;
 
 use crate::limits::TEXT_CHARS;
 use crate::{
@@ -191,6 +193,13 @@ impl Findings {
                 .detail("severity", finding.severity)
                 .statement(&self.db),
         );
+        ObjectChanged::new(
+            "finding",
+            dismissal.map_or("reopened", |_| "dismissed"),
+            json!({ "ids": [finding.id] }),
+        )
+        .of(repository)
+        .add_unchecked(&self.db, &mut batch)?;
         let scopes = format!(
             "SELECT pull_number FROM security_findings {same} ORDER BY pull_number DESC LIMIT $3"
         );

@@ -307,7 +307,25 @@ impl Findings {
                 sql!(update, self.db.now(), commit.to_string(), stored.id),
             ])
         };
-        fixed.iter().enumerate().map(resolve).collect()
+        let mut changes: Vec<Vec<Statement>> = fixed
+            .iter()
+            .enumerate()
+            .map(resolve)
+            .collect::<Result<_, JobError>>()?;
+        let announced = Vec::from_iter(
+            fixed
+                .iter()
+                .filter(|it| it.scope == Scope::DefaultBranch && it.category.is_security())
+                .map(|it| it.id),
+        );
+        for ids in announced.chunks(100) {
+            let mut batch = Batch::new();
+            domain::ObjectChanged::new("finding", "fixed", serde_json::json!({ "ids": ids }))
+                .of(&target.repository)
+                .add_unchecked(&self.db, &mut batch)?;
+            changes.push(batch.into_statements());
+        }
+        Ok(changes)
     }
 
     fn insert(

@@ -251,6 +251,13 @@ impl Findings {
         match holder {
             Holder::Owner(owner) => self.request_sweep(&mut batch, Some(owner))?,
             Holder::Repository(key) => {
+                domain::ObjectChanged::new(
+                    "security_and_analysis",
+                    "",
+                    serde_json::json!({ "changes": {} }),
+                )
+                .of_key(key)
+                .add_unchecked(&self.db, &mut batch)?;
                 self.request_scan(&mut batch, key, crate::Scope::DefaultBranch)?
             }
         }

@@ -27,6 +27,7 @@ impl BranchEditor {
     #[boxed::future]
     pub async fn load(
         state: &AppState,
+        viewer: &domain::Viewer,
         repo: &Repo<Administer>,
         branch: &str,
     ) -> Result<Self, DbError> {
@@ -41,10 +42,81 @@ impl BranchEditor {
             repository: Repository::clone(repo),
             editor: Editor {
                 scope: Scope::of(repo),
+                viewer: viewer.clone(),
                 rules,
                 store,
             },
         })
+    }
+
+    /// Loads a rule by its id, or starts a new one. The viewer must administer the repository.
+    #[boxed::future]
+    pub async fn of_rule(
+        state: &AppState,
+        viewer: &domain::Viewer,
+        repository: &Repository,
+        id: Option<crate::RuleId>,
+    ) -> Result<Self, ProtectionError> {
+        let store = RuleStore::new(&state.forge);
+        let rules = store.own(repository).await?;
+        let rule = id
+            .map(|id| crate::edit::by_id(&rules.branches, id))
+            .transpose()?;
+        Ok(Self {
+            settings: rule.map(|it| it.settings.clone()).unwrap_or_default(),
+            branch: rule.map(|it| it.pattern.clone()).unwrap_or_default(),
+            repository: repository.clone(),
+            editor: Editor {
+                scope: Scope::of(repository),
+                viewer: viewer.clone(),
+                rules,
+                store,
+            },
+        })
+    }
+
+    /// Stores the rule of [`Self::of_rule`]. A rule for one branch goes before the patterns.
+    #[boxed::future]
+    pub async fn save_rule(
+        mut self,
+        pattern: Option<String>,
+    ) -> Result<BranchRule, ProtectionError> {
+        self.editor.check_writable()?;
+        self.settings.normalize()?;
+        let rules = &self.editor.rules.branches;
+        let old = rules.iter().find(|it| it.pattern == self.branch);
+        let mut rule = old.cloned().unwrap_or_else(|| self.editor.blank(rules));
+        set_pattern(&mut rule, pattern)?;
+        rule.settings = self.settings;
+        let rule = self.editor.save(old, rule).await?;
+        self.editor.rules = self.editor.store.own(&self.repository).await?;
+        if matches!(rule.compiled, Pattern::Name(_))
+            && self
+                .editor
+                .rules
+                .branches
+                .iter()
+                .find(|it| it.covers(&rule.pattern, None))
+                .is_some_and(|it| it.id != rule.id)
+        {
+            self.editor.reorder(&[rule.id]).await?;
+        }
+        Ok(rule)
+    }
+
+    /// Deletes the rule of [`Self::of_rule`].
+    #[boxed::future]
+    pub async fn delete_rule(self) -> Result<(), ProtectionError> {
+        self.editor
+            .delete(
+                self.editor
+                    .rules
+                    .branches
+                    .iter()
+                    .find(|it| it.pattern == self.branch)
+                    .ok_or(ProtectionError::NotFound)?,
+            )
+            .await
     }
 
     /// Returns whether a rule of the repository applies to the branch.
@@ -82,6 +154,19 @@ impl BranchEditor {
             .ok_or_else(|| ProtectionError::invalid("apps", "name only installed apps"))
     }
 
+    /// Returns the accounts of all apps that the repository's owner has installed.
+    #[boxed::future]
+    pub async fn app_accounts(&self) -> Result<Vec<domain::AccountId>, DbError> {
+        self.editor
+            .store
+            .db
+            .fetch_all(platform_db::sql!(
+                "SELECT id FROM app_installations WHERE owner_id = $1",
+                self.repository.owner.id
+            ))
+            .await
+    }
+
     /// Returns a list with its users or teams replaced by those of these names.
     #[boxed::future]
     pub async fn resolve(
@@ -98,7 +183,7 @@ impl BranchEditor {
         };
         self.editor
             .store
-            .change_list(&self.editor.scope, change)
+            .change_list(&self.editor.viewer, &self.editor.scope, change)
             .await?;
         Ok(list)
     }

@@ -62,6 +62,7 @@ struct HolderPath {
 /// administrator of the former, or an owner of the latter.
 pub(crate) struct Editor {
     pub(crate) scope: Scope,
+    pub(crate) viewer: domain::Viewer,
     pub(crate) rules: Rules,
     pub(crate) store: RuleStore,
 }
@@ -90,6 +91,11 @@ impl FromRequestParts<Arc<AppState>> for Editor {
         };
         Ok(Self {
             scope,
+            viewer: parts
+                .extensions
+                .get()
+                .cloned()
+                .unwrap_or(domain::Viewer::Anonymous),
             rules,
             store,
         })
@@ -163,7 +169,9 @@ impl Editor {
         }
         rule.priority = (options.priority.filter(|it| *it > 0)).unwrap_or(rule.priority);
         for change in options.apply(&mut rule.settings) {
-            self.store.change_list(&self.scope, change).await?;
+            self.store
+                .change_list(&self.viewer, &self.scope, change)
+                .await?;
         }
         rule.settings.normalize()?;
         self.save(old, rule).await
@@ -186,7 +194,9 @@ impl Editor {
             users: ("whitelist_usernames", options.whitelist_usernames),
             teams: ("whitelist_teams", options.whitelist_teams),
         };
-        self.store.change_list(&self.scope, change).await?;
+        self.store
+            .change_list(&self.viewer, &self.scope, change)
+            .await?;
         self.save(old, rule).await
     }
 
@@ -205,6 +215,7 @@ impl Editor {
             .event(action, &rule)
             .detail("changes", changes(old, &rule));
         batch.push(event.statement(db));
+        self.announce(old.map_or("created", |_| "edited"), &rule, &mut batch)?;
         match db.execute(batch).await {
             Ok(_) => Ok(rule),
             Err(error) if error.failed_guard() == Some(excess) => {
@@ -225,7 +236,9 @@ impl Editor {
             Scope::Organization(_) => sql!("DELETE FROM organization_rules WHERE id = $1", rule.id),
         };
         let event = self.event(S::ACTIONS[2], rule).statement(&self.store.db);
-        self.store.db.execute(vec![delete, event]).await?;
+        let mut batch = Batch::from(vec![delete, event]);
+        self.announce("deleted", rule, &mut batch)?;
+        self.store.db.execute(batch).await?;
         Ok(())
     }
 
@@ -260,6 +273,24 @@ impl Editor {
             Some(_) => Err(ProtectionError::Archived),
             None => Ok(()),
         }
+    }
+
+    fn announce<S: Settings>(
+        &self,
+        action: &str,
+        rule: &Rule<S>,
+        batch: &mut Batch,
+    ) -> Result<(), DbError> {
+        let event =
+            |kind| domain::ObjectChanged::new(kind, action, json!(crate::RuleSummary::of(rule)));
+        match self.scope.repository() {
+            None => event("repository_ruleset").of_owner(self.scope.owner().id),
+            Some(repository) if S::KIND == crate::BranchSettings::KIND => {
+                event("branch_protection_rule").of(repository)
+            }
+            Some(_) => return Ok(()),
+        }
+        .add_unchecked(&self.store.db, batch)
     }
 
     fn event<S>(&self, action: &'static str, rule: &Rule<S>) -> Event {

@@ -29,6 +29,7 @@ mod selection;
 mod settings;
 mod source;
 mod store;
+mod summary;
 
 use std::sync::Arc;
 
@@ -52,6 +53,7 @@ pub use people::{Allowlist, Person};
 pub use rename::RuleMove;
 pub use rule::{BranchRule, Rule, RuleId};
 pub use settings::BranchSettings;
+pub use summary::RuleSummary;
 
 use crate::store::RuleStore;
 

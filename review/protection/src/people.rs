@@ -273,6 +273,7 @@ impl RuleStore {
     /// Looks up the new names of a list.
     pub(crate) async fn change_list(
         &self,
+        viewer: &Viewer,
         scope: &Scope,
         change: ListChange<'_>,
     ) -> Result<(), ProtectionError> {
@@ -295,8 +296,16 @@ impl RuleStore {
         }
         if let (field, Some(names)) = change.teams {
             let owner = scope.owner();
-            let query = "SELECT name_key, id FROM teams WHERE organization_id = $1 AND name_key";
-            let found = self.look_up::<TeamId>(field, names, sql!(query, owner.id));
+            // A secret team is added only by someone who sees it.
+            let query = SqlBuilder::new(sql!(
+                "SELECT name_key, id FROM teams t WHERE organization_id = $1 AND (",
+                owner.id
+            ))
+            .push(domain::permissions::visible_teams(viewer))
+            .push_in("OR id", &change.list.teams)
+            .push(sql!(") AND name_key"))
+            .build();
+            let found = self.look_up::<TeamId>(field, names, query);
             let teams = found.await?.into_iter().map(|(name, id)| {
                 let message = format!("{} has no team {name:?}", owner.name);
                 id.ok_or(ProtectionError::invalid(field, message))

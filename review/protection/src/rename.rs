@@ -77,6 +77,7 @@ impl Protection {
     ) -> Result<(), ProtectionError> {
         let editor = Editor {
             scope: Scope::of(repository),
+            viewer: Viewer::Anonymous,
             rules: self.store.own(repository).await?,
             store: self.store.clone(),
         };

@@ -161,6 +161,10 @@ pub(crate) trait Settings: Default + Serialize + DeserializeOwned {
     const ACTIONS: [&'static str; 3];
 
     fn compile(pattern: &str) -> Result<Pattern, String>;
+
+    fn of_branch(&self) -> Option<&BranchSettings> {
+        None
+    }
 }
 
 impl Settings for BranchSettings {
@@ -174,6 +178,10 @@ impl Settings for BranchSettings {
 
     fn compile(pattern: &str) -> Result<Pattern, String> {
         Pattern::branch(pattern)
+    }
+
+    fn of_branch(&self) -> Option<&BranchSettings> {
+        Some(self)
     }
 }
 

@@ -89,7 +89,7 @@ struct Row {
 
 impl Row {
     fn decode<S: Settings>(self) -> Result<Rule<S>, DbError> {
-        let settings = serde_json::from_str(&self.settings);
+        let settings = decode(&self.settings).and_then(serde_json::from_value);
         let selection = (!self.selection.is_empty()).then(|| serde_json::from_str(&self.selection));
         Ok(Rule {
             id: self.id,
@@ -105,6 +105,25 @@ impl Row {
                 .map_err(|error| DbError::Decode(error.to_string()))?,
         })
     }
+}
+
+/// The setting that turns a bypass list on, and its stored name while required checks bind the list. Release 1.0 would
+/// exempt the list from them, so it must read the list as turned off.
+const BYPASS_NAMES: (&str, &str) = ("enable_bypass_allowlist", "enable_checked_bypass");
+
+fn encode(mut settings: serde_json::Value) -> String {
+    if settings["bypass_allowlist_needs_checks"] == true && settings[BYPASS_NAMES.0] == true {
+        (settings[BYPASS_NAMES.0], settings[BYPASS_NAMES.1]) = (false.into(), true.into());
+    }
+    settings.to_string()
+}
+
+fn decode(stored: &str) -> serde_json::Result<serde_json::Value> {
+    let mut settings: serde_json::Value = serde_json::from_str(stored)?;
+    if settings[BYPASS_NAMES.1] == true {
+        settings[BYPASS_NAMES.0] = true.into();
+    }
+    Ok(settings)
 }
 
 /// Returns no rows while a cluster upgrade delays the table.
@@ -211,7 +230,7 @@ impl RuleStore {
             S::KIND,
             rule.pattern,
             rule.priority,
-            json!(rule.settings).to_string(),
+            encode(json!(rule.settings)),
             self.db.now()
         )
     }
@@ -219,7 +238,7 @@ impl RuleStore {
     /// Returns the statement that adds a new rule, or replaces the revision that was loaded.
     pub(crate) fn save<S: Settings>(&self, scope: &Scope, rule: &Rule<S>) -> Statement {
         let (settings, selection) = (
-            json!(rule.settings).to_string(),
+            encode(json!(rule.settings)),
             json!(rule.selection).to_string(),
         );
         let update = match (scope, rule.revision) {
@@ -298,5 +317,25 @@ impl PurgeStep for Purge {
             self.0.execute(sql!(delete, repository.key)).await?;
         }
         Ok(Progress::Done)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_bypass_list_that_needs_checks_is_off_for_an_older_frontend() {
+        for needs_checks in [false, true] {
+            let stored = super::encode(
+                serde_json::json!({ "enable_bypass_allowlist": true, "bypass_allowlist_needs_checks": needs_checks }),
+            );
+            assert_eq!(
+                stored.contains(r#""enable_bypass_allowlist":false"#),
+                needs_checks
+            );
+            assert_eq!(
+                super::decode(&stored).unwrap()["enable_bypass_allowlist"],
+                true
+            );
+        }
     }
 }

@@ -255,8 +255,10 @@ impl Pulls {
         repository: &Repository,
         ids: &[TeamId],
     ) -> Result<HashMap<TeamId, ReviewerTeam>, DbError> {
-        let select = "SELECT id, name, description, all_repositories, repository_rights FROM teams \
-            WHERE organization_id = $1";
+        let rights = domain::organizations::team_rights("t");
+        let select = &format!(
+            "SELECT id, name, description, all_repositories, {rights} AS repository_rights FROM teams t WHERE organization_id = $1"
+        );
         let mut found = HashMap::new();
         for ids in ids.chunks(CHUNK) {
             let select = SqlBuilder::new(sql!(select, repository.owner.id))

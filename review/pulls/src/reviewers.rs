@@ -326,12 +326,15 @@ impl Pulls {
 
 /// Returns a query for the ids of the teams `t` that have or inherit any of `rights`.
 pub(crate) fn teams_with(repository: &Repository, rights: Rights) -> SqlBuilder {
-    let select = "SELECT t.id FROM teams t WHERE t.organization_id = $1 AND EXISTS \
+    let own = domain::organizations::team_rights("g");
+    let select = format!(
+        "SELECT t.id FROM teams t WHERE t.organization_id = $1 AND EXISTS \
         (SELECT 1 FROM teams g WHERE g.organization_id = $1 AND (COALESCE((SELECT o.rights FROM team_repositories o \
-         WHERE o.team_id = g.id AND o.repository_id = $2), g.repository_rights) & $3) <> 0 \
+         WHERE o.team_id = g.id AND o.repository_id = $2), {own}) & $3) <> 0 \
         AND (g.id = t.id OR g.id IN (SELECT a.ancestor_id FROM team_ancestors a WHERE a.team_id = t.id)) \
         AND (g.all_repositories = 1 OR g.id IN \
-        (SELECT r.team_id FROM team_repositories r WHERE r.repository_id = $2)))";
+        (SELECT r.team_id FROM team_repositories r WHERE r.repository_id = $2)))"
+    );
     SqlBuilder::new(sql!(select, repository.owner.id, repository.key, rights))
 }
 

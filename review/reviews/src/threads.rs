@@ -2,9 +2,11 @@
 
 use std::collections::HashMap;
 
+use domain::ObjectChanged;
 use domain::{AccountId, Action, Repository, Viewer};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use review_pulls::Pull;
+use serde_json::json;
 use tracker_core::{Change, Kind, authorize};
 
 use crate::anchor::Locator;
@@ -183,7 +185,22 @@ impl Reviews {
             thread.id,
             resolver
         );
-        self.commit_change(update.into(), pull).await
+        let mut batch = update.into();
+        if thread.resolver_id.is_some() != is_resolved {
+            let action = if is_resolved {
+                "resolved"
+            } else {
+                "unresolved"
+            };
+            ObjectChanged::new(
+                "pull_request_review_thread",
+                action,
+                json!({ "number": pull.issue.number, "comment": id }),
+            )
+            .of(repository)
+            .add_unchecked(self.db(), &mut batch)?;
+        }
+        self.commit_change(batch, pull).await
     }
 
     /// Replaces the text of a comment.

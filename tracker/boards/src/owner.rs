@@ -52,11 +52,15 @@ impl Scope {
     ) -> Result<Self> {
         let mut rights = Rights::NONE;
         if let Some(user) = privileged_user(viewer).filter(|user| user.job.is_none())
-            && !namespace.grant.is_withheld() && !user.is_token_too_old_for(namespace.owner.id)
+            && !namespace.grant.is_withheld()
+            && !user.is_token_too_old_for(namespace.owner.id)
         {
-            let select = "SELECT DISTINCT t.repository_rights FROM team_members m \
+            let select = format!(
+                "SELECT DISTINCT {} FROM team_members m \
                  JOIN team_ancestors c ON c.team_id = m.team_id JOIN teams t ON t.id = c.ancestor_id \
-                 WHERE m.account_id = $1 AND t.organization_id + 0 = $2";
+                 WHERE m.account_id = $1 AND t.organization_id + 0 = $2",
+                domain::organizations::team_rights("t")
+            );
             let query = sql!(select, user.id, namespace.owner.id);
             let granted: Vec<Rights> = tracker.db.fetch_all(query).await?;
             rights = namespace.rights_of(user) | Rights::from_iter(granted);

@@ -3,12 +3,14 @@
 use std::collections::HashMap;
 
 use async_trait::async_trait;
+use domain::ObjectChanged;
 use domain::permissions::{Audience, authorize_organization};
 use domain::tokens::Level;
 use domain::{Action, DbError, Page, Repository, Slice, Viewer};
 use frontend_core::api::ApiError;
 use frontend_core::setup::{RepositorySetup, SettingsKind};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, ToValue, sql};
+use serde_json::json;
 
 use crate::access::{authorize_any, require};
 use crate::cleanup::CleanUp;
@@ -297,7 +299,12 @@ impl Tracker {
             .await?
         {
             0 => Err(label.name_is_taken()),
-            _ => Ok(label),
+            _ => {
+                if let Some(event) = event("created", owner, &label) {
+                    event.record(&self.db).await?;
+                }
+                Ok(label)
+            }
         }
     }
 
@@ -359,7 +366,8 @@ impl Tracker {
         edit: LabelEdit,
     ) -> Result<Label> {
         owner.authorize(viewer, Action::Write)?;
-        let label = self.label(viewer, owner, id).await?.apply(edit)?;
+        let old = self.label(viewer, owner, id).await?;
+        let label = old.clone().apply(edit)?;
         let update = sql!(
             "UPDATE labels SET name = $2, name_key = $3, color = $4, description = $5, is_exclusive = $6, \
              is_archived = $7 WHERE id = $1",
@@ -371,7 +379,15 @@ impl Tracker {
             label.is_exclusive,
             label.is_archived,
         );
-        match self.commit(update.guarded(Guard::Rows(1))).await {
+        let mut batch = Batch::from(update.guarded(Guard::Rows(1)));
+        if let Some(event) = event("edited", owner, &label) {
+            event
+                .changed("name", &old.name, &label.name)
+                .changed("color", &old.color, &label.color)
+                .changed("description", &old.description, &label.description)
+                .add_unchecked(&self.db, &mut batch)?;
+        }
+        match self.commit(batch).await {
             Err(TrackerError::Db(error)) if error.failed_constraint().is_some() => {
                 Err(label.name_is_taken())
             }
@@ -393,6 +409,9 @@ impl Tracker {
             owner.condition(),
         ]);
         let mut batch = Batch::from(delete.guarded(Guard::Rows(1)));
+        if let Some(event) = event("deleted", owner, &self.label(viewer, owner, id).await?) {
+            event.add_unchecked(&self.db, &mut batch)?;
+        }
         self.start_clean_up(&mut batch, CleanUp::Label(id))?;
         self.commit(batch).await
     }
@@ -417,4 +436,12 @@ impl RepositorySetup for Tracker {
             .add_label_set(LabelOwner::Repository(repository), name)
             .await?)
     }
+}
+
+/// Returns the event of a repository's label. An organisation's labels have none.
+fn event(action: &str, owner: LabelOwner<'_>, label: &Label) -> Option<ObjectChanged> {
+    let LabelOwner::Repository(repository) = owner else {
+        return None;
+    };
+    Some(ObjectChanged::new("label", action, json!({ "label": label })).of(repository))
 }

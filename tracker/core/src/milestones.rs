@@ -1,7 +1,9 @@
 //! Milestones.
 
+use domain::ObjectChanged;
 use domain::{Action, DbError, Page, Repository, RepositoryKey, Slice, Viewer};
 use platform_db::{Batch, Guard, Statement, sql};
+use serde_json::json;
 
 use crate::access::{authorize, authorize_any};
 use crate::cleanup::CleanUp;
@@ -200,7 +202,7 @@ impl Tracker {
         id: MilestoneId,
         edit: MilestoneEdit,
     ) -> Result<Milestone> {
-        let now = self.db.now();
+        let (now, old) = (self.db.now(), self.milestones_by_ids(&[id]).await?.pop());
         let mut parts: Vec<Statement> = vec![sql!("UPDATE milestones SET updated = $1", now)];
         if let Some(title) = &edit.title {
             let title = input::required("title", title, TITLE_CHARS)?;
@@ -234,10 +236,25 @@ impl Tracker {
             }
             result => result?,
         }
-        self.milestones_by_ids(&[id])
+        let saved = self
+            .milestones_by_ids(&[id])
             .await?
             .pop()
-            .ok_or(TrackerError::NotFound)
+            .ok_or(TrackerError::NotFound)?;
+        let event = |action| {
+            ObjectChanged::new("milestone", action, json!({ "milestone": saved })).of(repository)
+        };
+        let event = match old {
+            None => event("created"),
+            Some(old) if old.state() != saved.state() => {
+                event(saved.closed.map_or("opened", |_| "closed"))
+            }
+            Some(old) => event("edited")
+                .changed("title", &old.title, &saved.title)
+                .changed("description", &old.description, &saved.description),
+        };
+        platform_db::ReadSet::outside(event.record(&self.db)).await?;
+        Ok(saved)
     }
 
     /// Deletes a milestone. Its issues stay.
@@ -256,6 +273,10 @@ impl Tracker {
             repository.key
         );
         let mut batch = Batch::from(delete.guarded(Guard::Rows(1)));
+        let old = self.milestones_by_ids(&[id]).await?.pop();
+        ObjectChanged::new("milestone", "deleted", json!({ "milestone": old }))
+            .of(repository)
+            .add_unchecked(&self.db, &mut batch)?;
         self.start_clean_up(&mut batch, CleanUp::Milestone(id))?;
         self.commit(batch).await
     }

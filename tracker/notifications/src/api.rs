@@ -81,6 +81,8 @@ enum SubjectType {
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 struct ListQuery {
+    /// Whether to leave out those that come only from watching a repository.
+    participating: Option<bool>,
     /// Whether to list those of any status.
     all: Option<bool>,
     /// The statuses; unread and pinned by default.
@@ -290,6 +292,7 @@ async fn list(
             .subjects
             .map(|all| all.into_iter().filter_map(is_pull).collect()),
         repository: cx.repository,
+        is_participating: query.participating == Some(true),
         updated: Period {
             since: parse_time("since", query.since.as_deref(), 0)?,
             before: parse_time("before", query.before.as_deref(), 999)?,

@@ -77,6 +77,8 @@ impl Notification {
 pub(crate) struct Filter {
     pub(crate) ids: Option<Vec<i64>>,
     pub(crate) reason: Option<Reason>,
+    /// Whether to leave out those that come only from watching a repository.
+    pub(crate) is_participating: bool,
     pub(crate) statuses: Option<Vec<Status>>,
     /// The values of `is_pull`. `None` stands for subjects other than issues and pull requests.
     pub(crate) kinds: Option<Vec<Option<bool>>>,
@@ -152,7 +154,10 @@ impl Inbox<'_> {
                 kinds.iter().map(|it| it.map_or(-1, i64::from)),
             );
         }
-        let conditions: [Option<Statement>; 6] = [
+        let conditions: [Option<Statement>; 7] = [
+            filter
+                .is_participating
+                .then(|| sql!("AND n.reason <> $1", Reason::Watching)),
             filter.is_mail_due.then(|| sql!("AND n.is_mail_due = 1")),
             filter.reason.map(|it| sql!("AND n.reason = $1", it)),
             filter

@@ -193,6 +193,16 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "integrations-webhooks",
         ],
     ),
+    (
+        "github-bridge",
+        &[
+            "github-ci-models",
+            "github-core",
+            "github-models",
+            "registry-core",
+            "review-protection",
+        ],
+    ),
     ("github-core", &[]),
     ("github-settings", &["github-core"]),
     (

@@ -36,6 +36,10 @@ pub(super) const RULES: Rules = Rules {
     reads: &[
         ("ci/web", &["pulls"]),
         ("frontend/site", &["sso_grants"]),
+        (
+            "github/bridge",
+            &["ci_archives", "issues", "milestones", "pulls", "webhooks"],
+        ),
         ("github/ci-models", &["issues", "pulls"]),
         ("github/core", &["webhooks"]),
         ("registry/upstream", &["ci_jobs", "ci_runs"]),

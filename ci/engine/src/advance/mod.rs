@@ -156,15 +156,22 @@ impl<'a> Step<'a> {
             engine.variables(&scopes),
             engine
                 .db
-                .fetch_all::<(String, Json<_>)>(sql!(environments, repository.key)),
+                .fetch_all::<(String, Json<EnvironmentRules>)>(sql!(environments, repository.key)),
             engine.policy(repository),
             engine.used_minutes(repository.owner.id)
         )?;
         step.contexts = engine.run_contexts(repository, &step.run, &step.definition, &variables);
-        step.environments = environments
-            .into_iter()
-            .map(|(name, rules)| (name, rules.0))
-            .collect();
+        for (name, Json(mut rules)) in environments {
+            // The transitions do no I/O, so the protection of this run's branch is looked up here.
+            if rules.protected_branches
+                && engine
+                    .may_deploy(repository, &rules, &step.run.git_ref)
+                    .await?
+            {
+                (rules.branches, rules.tags) = Default::default();
+            }
+            step.environments.insert(name, rules);
+        }
         (step.policy, step.used_minutes) = (policy, used_minutes);
         step.load_verdicts(repository).await?;
         step.load_rules(repository).await?;

@@ -158,7 +158,7 @@ async fn model(context: &Context, environment: Environment) -> Result<Environmen
     ];
     let (base, branches, tags) = (context.base.as_str(), rules.0.branches, rules.0.tags);
     let policy = EnvironmentBranchPolicy {
-        protected_branches: false,
+        protected_branches: rules.0.protected_branches,
         custom_branch_policies: Some(true),
         branches,
         tags,
@@ -246,16 +246,16 @@ async fn put(
         .or(is_null("deployment_branch_policy").then(Default::default))
     {
         let has_patterns = !policy.branches.is_empty() || !policy.tags.is_empty();
-        if policy.protected_branches
-            || policy
-                .custom_branch_policies
-                .is_some_and(|it| it != has_patterns)
+        if policy
+            .custom_branch_policies
+            .is_some_and(|it| it != has_patterns)
         {
             return Err(ApiError::invalid(
                 "invalid field `deployment_branch_policy`: put patterns in its `branches` or `tags`; \
-                 `custom_branch_policies` says whether there are any, and `protected_branches` is not supported",
+                 `custom_branch_policies` says whether there are any",
             ));
         }
+        rules.protected_branches = policy.protected_branches;
         (rules.branches, rules.tags) = (policy.branches, policy.tags);
     }
     let environment = context

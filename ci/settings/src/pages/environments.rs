@@ -43,6 +43,8 @@ struct RulesForm {
     users: String,
     teams: String,
     prevent_self_review: bool,
+    admins_may_review: bool,
+    protected_branches: bool,
     wait_minutes: String,
     branches: String,
     tags: String,
@@ -117,6 +119,8 @@ async fn show(page: PageContext) -> PageResult {
         users: join(names.users),
         teams: join(names.teams),
         prevent_self_review: rules.prevent_self_review,
+        admins_may_review: rules.admins_may_review,
+        protected_branches: rules.protected_branches,
         wait_minutes: rules.wait_minutes.to_string(),
         branches: rules.branches.join("\n"),
         tags: rules.tags.join("\n"),
@@ -144,6 +148,8 @@ fn names(text: &str) -> impl Iterator<Item = &str> {
 async fn store(page: &PageContext, form: &RulesForm) -> Result<()> {
     let mut rules = EnvironmentRules {
         prevent_self_review: form.prevent_self_review,
+        admins_may_review: form.admins_may_review,
+        protected_branches: form.protected_branches,
         wait_minutes: wait_minutes(number("the wait timer", &form.wait_minutes)?)?.unwrap_or(0),
         branches: lines(&form.branches).map(str::to_owned).collect(),
         tags: lines(&form.tags).map(str::to_owned).collect(),
@@ -221,6 +227,16 @@ async fn render_rules(
                 .value(input.wait_minutes)
                 .hint("The minutes that a job waits before it starts."),
         )
+        .field(Field::checkbox(
+            "admins_may_review",
+            "Administrators of the repository may approve too",
+            input.admins_may_review,
+        ))
+        .field(Field::checkbox(
+            "protected_branches",
+            "Admit only protected branches and the patterns below",
+            input.protected_branches,
+        ))
         .field(
             branches
                 .rows(3)

@@ -37,7 +37,7 @@ pub(super) struct Report {
     pub(super) id: i64,
     pub(super) full_name: String,
     pub(super) state: String,
-    source: String,
+    pub(super) source: String,
     stage: String,
     percent: usize,
     message: String,

@@ -1,6 +1,7 @@
 //! `devflow import`: starts imports on a forge through its REST API, and follows them.
 
 mod display;
+mod organization;
 mod registry;
 
 use std::path::PathBuf;
@@ -72,6 +73,12 @@ pub(crate) struct ImportArguments {
     /// Also import the source owner's packages that belong to no repository, as private ones
     #[arg(long)]
     owner_packages: bool,
+    /// Also copy a GitHub organisation's teams, grants, rules, variables and webhooks into --owner
+    #[arg(long, requires_all = ["owner", "source_token_file"])]
+    organization: bool,
+    /// File with lines such as `octocat,alice`: a GitHub login, and the account that gets its access
+    #[arg(long, value_name = "FILE", requires = "organization")]
+    accounts: Option<PathBuf>,
     /// Update the repositories that were imported before, with what has changed or was left out
     #[arg(long)]
     update: bool,
@@ -147,7 +154,14 @@ async fn import(arguments: &ImportArguments) -> anyhow::Result<()> {
         arguments.visibility.is_none(),
         "--visibility needs the --service of a registry"
     );
-    import_repositories(client, arguments).await
+    if !arguments.organization {
+        return import_repositories(client, arguments).await;
+    }
+    let copy = organization::Migration::prepare(&client, arguments).await?;
+    // The repositories that did arrive need their rules, whatever became of the others.
+    let imported = import_repositories(client.clone(), arguments).await;
+    let copied = Box::pin(copy.run(&finished_imports(&client).await?, arguments)).await;
+    imported.and(copied)
 }
 
 async fn import_repositories(client: Client, arguments: &ImportArguments) -> anyhow::Result<()> {

@@ -47,7 +47,10 @@ async fn identify(
     next: Next,
 ) -> Response {
     let peer = Peer::of(request.extensions());
-    let viewer = caller::viewer(&state, request.uri(), request.headers(), peer).await;
+    let viewer = match request.extensions_mut().remove() {
+        Some(super::SignedViewer(viewer)) => Ok(viewer),
+        None => caller::viewer(&state, request.uri(), request.headers(), peer).await,
+    };
     let tenant =
         Tenant::of(viewer.as_ref().unwrap_or(&Viewer::Anonymous), peer).named(request.headers());
     let rate = match request.uri().path() {

@@ -6,6 +6,7 @@
 pub mod caller;
 mod description;
 mod error;
+mod internal;
 pub mod json;
 pub mod keys;
 mod lenient;
@@ -20,6 +21,7 @@ pub mod user;
 
 pub use description::ApiDescription;
 pub use error::{ApiError, ErrorBody};
+pub use internal::{InternalApi, SignedViewer};
 pub use middleware::with_middleware;
 pub use query::Query;
 pub use site_admin::SiteAdmin;

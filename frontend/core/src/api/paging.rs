@@ -42,6 +42,14 @@ impl<S: Send + Sync> FromRequestParts<S> for Paging {
         let Query(query) = Query::<PageQuery>::parse(&parts.uri)?;
         let limit = match query.limit {
             None | Some(0) => PAGE_DEFAULT,
+            Some(limit)
+                if parts
+                    .extensions
+                    .get::<super::internal::Internal>()
+                    .is_some() =>
+            {
+                u32::try_from(limit).unwrap_or(PAGE_MAX)
+            }
             Some(limit) => u32::try_from(limit).unwrap_or(PAGE_MAX).min(PAGE_MAX),
         };
         let base = BaseUrl::from_parts(parts);

@@ -2,12 +2,15 @@
 //! (RFC 7009).
 
 use axum::extract::Request;
+use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use domain::User;
 use domain::tokens::{AuthenticateError, TokenSecret};
 use frontend_core::auth::presented_token;
 use frontend_core::request::BaseUrl;
+use frontend_core::time::rfc3339;
 use http::HeaderMap;
+use http::{Method, StatusCode};
 use platform_db::{DbError, ReadPoint};
 use runtime::Timestamp;
 use serde_json::{Value, json};
@@ -132,4 +135,50 @@ pub(super) async fn revoke(
             "the token was issued to another client",
         )),
     }
+}
+
+/// Serves GitHub's routes with which a client checks one of its tokens, revokes it, or revokes its whole grant.
+pub(super) async fn manage(
+    Extension(module): Extension<OauthModule>,
+    mut request: Request,
+) -> Result<Response, ProtocolError> {
+    let (method, is_grant) = (
+        request.method().clone(),
+        request.uri().path().ends_with("/grant"),
+    );
+    request.headers_mut().insert(
+        http::header::CONTENT_TYPE,
+        http::HeaderValue::from_static("application/json"),
+    );
+    let (client, parameters) = caller::read(&module, request).await?;
+    let secret = parameters.require("access_token")?;
+    let token = module.active_token(secret).await?;
+    let Some(token) =
+        token.filter(|it| client.is_confidential() && it.authorization.client_id == client.id)
+    else {
+        return Ok((
+            StatusCode::NOT_FOUND,
+            Json(json!({ "message": "Not Found" })),
+        )
+            .into_response());
+    };
+    if method == Method::POST {
+        return Ok(Json(json!({
+            "token": secret, "scopes": Vec::from_iter(token.scope.to_string().split_whitespace()), "expires_at": token.expires.map(rfc3339),
+            "app": { "client_id": client.id, "name": client.name }, "user": { "id": token.user.id, "login": token.user.name },
+        })).into_response());
+    }
+    module
+        .revoke(&token.authorization, &client, "requested by the client")
+        .await?;
+    if is_grant
+        && let Some(grant) = module
+            .grants(&token.user)
+            .await?
+            .into_iter()
+            .find(|it| it.client_id == client.id)
+    {
+        module.revoke_grants(&token.user, &grant).await?;
+    }
+    Ok(StatusCode::NO_CONTENT.into_response())
 }

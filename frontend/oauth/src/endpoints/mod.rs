@@ -18,6 +18,7 @@ use domain::tokens::{Category, TokenPermission};
 use frontend_core::AppState;
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
+use frontend_core::routing::delete;
 use frontend_core::routing::{get, post};
 use http::{HeaderValue, Method, StatusCode, header};
 use serde_json::{Value, json};
@@ -48,6 +49,14 @@ pub(crate) fn routes(state: &Arc<AppState>) -> Router<Arc<AppState>> {
             get(inspect::userinfo).merge(post(inspect::userinfo)),
         )
         .route(INTROSPECT_PATH, post(inspect::introspect))
+        .route(
+            "/api/v3/applications/{client_id}/token",
+            post(inspect::manage).merge(delete(inspect::manage)),
+        )
+        .route(
+            "/api/v3/applications/{client_id}/grant",
+            delete(inspect::manage),
+        )
         .route(REVOKE_PATH, post(inspect::revoke))
         .layer(from_fn_with_state(Arc::clone(state), admit))
         .layer(from_fn(allow_any_origin))

@@ -20,7 +20,7 @@ use maud::{Markup, html};
 use super::components::ROLES;
 use crate::automations::pages::Dependents;
 use crate::pages::components::{
-    NameForm, actions, add_form, form_errors, level_form, remove_button, report, team_entry,
+    NameForm, actions, add_form, form_errors, level_form, remove_button, report, team_entry_as,
     unknown_user, user_field, with_status,
 };
 use crate::rules::{all_teams, find_collaborator_candidate, may_change_teams, rights};
@@ -132,7 +132,7 @@ async fn teams(visitor: &Visitor, repo: &Repository) -> Result<Markup, PageError
             ul.list {
                 @for team in &present {
                     li {
-                        (team_entry(owner, team, html! {
+                        (team_entry_as(owner, team, roles.own(team, repo.key), html! {
                             @let role = roles.own(team, repo.key).map_or("", RepositoryRole::as_str);
                     @if may_change && !team.settings.all_repositories {
                         (actions(html! {

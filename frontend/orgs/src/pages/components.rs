@@ -170,12 +170,23 @@ pub(super) fn level_badge(team: &Team) -> Markup {
 
 /// Renders a team's name, level and counts, with `action` on the right.
 pub(super) fn team_entry(organization: &Owner, team: &Team, action: impl Render) -> Markup {
+    team_entry_as(organization, team, None, action)
+}
+
+/// Like [`team_entry`], with the team's role on one repository in place of its level.
+pub(super) fn team_entry_as(
+    organization: &Owner,
+    team: &Team,
+    role: Option<RepositoryRole>,
+    action: impl Render,
+) -> Markup {
+    let level = role.map_or_else(|| level_badge(team), |it| badge(Tone::Neutral, it.as_str()));
     html! {
         div.entry {
             span.entry-icon { (icon(icons::LuUsers)) }
             div.grow {
                 div.row {
-                    a.name href=(team_path(organization, team)) { (team.settings.title()) } (level_badge(team)) @if team.settings.is_secret { (badge(Tone::Neutral, "secret")) }
+                    a.name href=(team_path(organization, team)) { (team.settings.title()) } (level) @if team.settings.is_secret { (badge(Tone::Neutral, "secret")) }
                 }
                 @if !team.settings.description.is_empty() { p { (team.settings.description) } }
                 div.meta {

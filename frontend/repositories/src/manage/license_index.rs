@@ -1,10 +1,11 @@
-//! Keeps the stored licences of repositories current, for the repository's REST model.
+//! Keeps the stored licences and main languages of repositories current, for the repository's REST model.
 
 use std::sync::Arc;
 
 use domain::Failure;
 use domain::repositories::ContentError;
 use frontend_core::{AppState, Module};
+use git_services::Services as _;
 use git_store::View;
 use platform_jobs::{
     JobError, Progress, RefsPushed, Registry, RepositoryChange, RepositoryChanged,
@@ -74,6 +75,23 @@ async fn update(
     let mut ids = Vec::new();
     if let Some(tip) = tip {
         ids.extend(detect(&view, tip).await?.iter().map(|license| license.id));
+        let sizes = view.run(move |services| {
+            frontend_content::TreeNode::root(services.objects, &tip)?
+                .map(|root| services.languages(&root.id))
+                .transpose()
+        });
+        // A tree that is too large to measure keeps its last language.
+        if let Ok(Some(sizes)) = sizes.await {
+            repositories
+                .set_language(
+                    repository.key,
+                    sizes
+                        .iter()
+                        .max_by_key(|it| it.bytes)
+                        .map_or("", |it| &it.language),
+                )
+                .await?;
+        }
     }
     repositories.set_licenses(repository.key, &ids).await?;
     // The job of a later push may have finished first, and its result was just overwritten.

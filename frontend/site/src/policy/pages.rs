@@ -84,12 +84,14 @@ async fn page(visitor: &Visitor, level: Level<'_>) -> Result<Page<'static>, Page
     let days = Field::input(
         "number",
         "max_token_days",
-        "Longest life of a service account's token, in days",
+        "Longest life of an access token, in days",
     )
     .value(own.max_token_days.to_string());
     let hint = match locked.max_token_days {
-        0 => "0 adds no limit. Existing tokens are shortened.".to_owned(),
-        days => format!("0 keeps the site's limit of {days} days. Existing tokens are shortened."),
+        0 => "0 adds no limit. Older tokens stop working here at once.".to_owned(),
+        days => format!(
+            "0 keeps the site's limit of {days} days. Older tokens stop working here at once."
+        ),
     };
     let form = Form::post(visitor, visitor.path())
         .edit()

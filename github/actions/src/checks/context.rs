@@ -80,6 +80,15 @@ impl FromRequestParts<Arc<AppState>> for CheckContext {
 }
 
 impl CheckContext {
+    pub(super) fn models(&self) -> github_ci_models::CheckModels<'_> {
+        github_ci_models::CheckModels {
+            cx: &self.cx,
+            repo: &self.repo,
+            checks: &self.checks,
+            scope: self.scope,
+        }
+    }
+
     pub(super) async fn run(&self, id: i64) -> Result<CheckRun> {
         self.checks
             .run(self.scope, id)

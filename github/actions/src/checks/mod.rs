@@ -2,7 +2,6 @@
 
 mod context;
 mod input;
-mod model;
 mod runs;
 mod statuses;
 mod suites;

@@ -8,8 +8,8 @@ use serde::Deserialize;
 
 use super::context::{CheckContext, find_commit};
 use super::input::{BODY_BYTES, CheckInput};
-use super::model::APP_ID;
 use super::{IdPath, RefPath};
+use github_ci_models::APP_ID;
 
 #[derive(Deserialize)]
 pub(super) struct RunQuery {
@@ -54,7 +54,7 @@ pub(super) async fn create(api: CheckContext, Body(input): Body<CheckInput, BODY
     let edit = input.into_edit();
     let run = api.checks.create(&api.cx.viewer, &api.repo, &commit, &edit);
     let run = run.await.map_err(translate)?;
-    Ok(created(&api.run_models(vec![run]).await?.first()))
+    Ok(created(&api.models().run_models(vec![run]).await?.first()))
 }
 
 pub(super) async fn update(
@@ -65,12 +65,12 @@ pub(super) async fn update(
     let edit = input.into_edit();
     let run = api.checks.update(&api.cx.viewer, &api.repo, id, &edit);
     let run = run.await.map_err(translate)?;
-    Ok(ok(&api.run_models(vec![run]).await?.first()))
+    Ok(ok(&api.models().run_models(vec![run]).await?.first()))
 }
 
 pub(super) async fn show(api: CheckContext, Path((_, _, id)): IdPath) -> Result {
     let run = api.run(id).await?;
-    Ok(ok(&api.run_models(vec![run]).await?.first()))
+    Ok(ok(&api.models().run_models(vec![run]).await?.first()))
 }
 
 pub(super) async fn annotations(
@@ -83,7 +83,7 @@ pub(super) async fn annotations(
     let models = page
         .items
         .into_iter()
-        .map(|it| api.annotation_model(&run, it));
+        .map(|it| api.models().annotation_model(&run, it));
     Ok(paging.respond(&Vec::from_iter(models), page.total))
 }
 
@@ -123,6 +123,6 @@ async fn list(api: &CheckContext, parent: Parent, query: RunQuery, paging: &Pagi
         .checks
         .runs(api.scope, parent, &filter, paging.slice())
         .await?;
-    let models = api.run_models(page.items).await?;
+    let models = api.models().run_models(page.items).await?;
     Ok(paging.respond_counted("check_runs", &models, page.total))
 }

@@ -27,13 +27,13 @@ pub(super) async fn create(api: CheckContext, Body(input): Body<SuiteInput>) -> 
         .checks
         .ensure_suite(&api.cx.viewer, &api.repo, &commit)
         .await?;
-    let model = api.suite_models(vec![suite]).await?.pop();
+    let model = api.models().suite_models(vec![suite]).await?.pop();
     Ok(if is_new { created(&model) } else { ok(&model) })
 }
 
 pub(super) async fn show(api: CheckContext, Path((_, _, id)): IdPath) -> Result {
     let suite = api.suite(id).await?;
-    Ok(ok(&api.suite_models(vec![suite]).await?.pop()))
+    Ok(ok(&api.models().suite_models(vec![suite]).await?.pop()))
 }
 
 pub(super) async fn rerequest(api: CheckContext, Path((_, _, id)): IdPath) -> Result {
@@ -55,6 +55,6 @@ pub(super) async fn list(
         .checks
         .suites(api.scope, &commit, &filter, paging.slice())
         .await?;
-    let models = api.suite_models(page.items).await?;
+    let models = api.models().suite_models(page.items).await?;
     Ok(paging.respond_counted("check_suites", &models, page.total))
 }

@@ -1,19 +1,18 @@
-//! Lists, shows and dismisses alerts.
+//! Shows and dismisses alerts.
 
+use axum::Extension;
 use github_ci_models::Users;
 use github_core::models::Repository;
-use github_core::{Body, Direction, Error, Paging, Query, Result, Unsupported, ok};
-use review_findings::{
-    AlertFilter, AlertOrder, DismissReason, FindingId, Scope, State, StoredFinding, require_person,
-};
-use scan_core::Severity;
+use github_core::{Body, Error, Paging, Query, Result, Unsupported, ok};
+use github_models::alerts::{Instance, model, reason_name};
+use review_findings::{AlertKind, DismissReason, FindingId, Scope, StoredFinding, require_person};
 use serde::Deserialize;
+use serde_json::json;
 
-use super::model::{Alert, Instance, levels};
 use super::readable;
 use crate::request::{ReadAlerts, Request, WriteAlerts};
 
-const RESOURCE: &str = "Alert";
+pub(super) const RESOURCE: &str = "Alert";
 
 #[derive(Deserialize)]
 pub(super) struct ScopeQuery {
@@ -21,44 +20,8 @@ pub(super) struct ScopeQuery {
     pr: Option<u64>,
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum StateName {
-    Open,
-    Closed,
-    Dismissed,
-    Fixed,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-pub(super) struct Filter {
-    tool_name: Option<String>,
-    state: Option<StateName>,
-    severity: Option<String>,
-    sort: AlertOrder,
-    direction: Option<Direction>,
-    #[serde(rename = "tool_guid")]
-    _tool_guid: Unsupported,
-    #[serde(rename = "assignees")]
-    _assignees: Unsupported,
-    #[serde(rename = "before")]
-    _before: Unsupported,
-    #[serde(rename = "after")]
-    _after: Unsupported,
-}
-
-#[derive(Deserialize)]
-pub(super) struct Change {
-    state: State,
-    dismissed_reason: Option<DismissReason>,
-    dismissed_comment: Option<String>,
-    #[serde(default, rename = "assignees")]
-    _assignees: Unsupported,
-}
-
 impl ScopeQuery {
-    fn resolve(&self, request: &Request, default_branch: &str) -> Result<Option<Scope>> {
+    pub(super) fn resolve(&self, request: &Request, default_branch: &str) -> Result<Option<Scope>> {
         let of_number = self.pr.map(Scope::from);
         let Some(name) = &self.r#ref else {
             return readable(request, of_number);
@@ -76,91 +39,23 @@ impl ScopeQuery {
     }
 }
 
-/// Returns the severities that have a level of either kind.
-fn severities(name: &str) -> Result<Vec<Severity>> {
-    use Severity::{Critical, High, Info, Low, Medium};
-    let mut all = vec![Critical, High, Medium, Low, Info];
-    all.retain(|it| levels(*it).0 == name || levels(*it).1 == Some(name));
-    match all.is_empty() {
-        true => Err(Error::invalid(RESOURCE, "severity", "the level is unknown")),
-        false => Ok(all),
-    }
-}
-
-async fn default_branch(request: &Request) -> Result<String> {
+pub(super) async fn default_branch(request: &Request) -> Result<String> {
     Ok(Repository::load(&request.cx, &request.repo)
         .await?
         .default_branch)
 }
 
-async fn find(request: &Request) -> Result<StoredFinding> {
+async fn find(request: &Request, kind: AlertKind) -> Result<StoredFinding> {
     let id = FindingId(request.id("alert_number")?);
-    let alert = request.sarif.findings.alert(request.repo.key, id).await?;
+    let alert = request
+        .sarif
+        .findings
+        .get(request.repo.key, id)
+        .await?
+        .filter(|it| kind.includes(it));
     let alert = alert.ok_or_else(Error::not_found)?;
     readable(request, Some(alert.scope))?;
     Ok(alert)
-}
-
-pub(super) async fn list(
-    ReadAlerts(request): ReadAlerts,
-    Query(scope): Query<ScopeQuery>,
-    Query(query): Query<Filter>,
-    paging: Paging,
-) -> Result {
-    let branch = default_branch(&request).await?;
-    let severities = query.severity.as_deref().map(severities).transpose()?;
-    let filter = AlertFilter {
-        scope: scope
-            .resolve(&request, &branch)?
-            .unwrap_or(Scope::DefaultBranch),
-        states: match query.state {
-            None => &[],
-            Some(StateName::Open) => &[State::Open],
-            Some(StateName::Closed) => &[State::Dismissed, State::Fixed],
-            Some(StateName::Dismissed) => &[State::Dismissed],
-            Some(StateName::Fixed) => &[State::Fixed],
-        },
-        severities: severities.as_deref().unwrap_or_default(),
-        tool: query.tool_name.as_deref(),
-        order: query.sort,
-        is_ascending: query.direction == Some(Direction::Asc),
-    };
-    let (findings, key) = (&request.sarif.findings, request.repo.key);
-    let page = findings.alerts(key, &filter, paging.slice()).await?;
-    let ids = Vec::from_iter(page.items.iter().filter_map(|it| it.dismissed_by));
-    let users = Users::load(&request.cx, ids).await?;
-    let models = page
-        .items
-        .iter()
-        .map(|it| Alert::new(&request, it, &users, &branch));
-    Ok(paging.respond(&Vec::from_iter(models), page.total))
-}
-
-pub(super) async fn show(ReadAlerts(request): ReadAlerts) -> Result {
-    let (alert, branch) = (find(&request).await?, default_branch(&request).await?);
-    let users = Users::load(&request.cx, Vec::from_iter(alert.dismissed_by)).await?;
-    Ok(ok(&Alert::new(&request, &alert, &users, &branch)))
-}
-
-pub(super) async fn edit(WriteAlerts(request): WriteAlerts, Body(body): Body<Change>) -> Result {
-    require_person(request.viewer())?;
-    let (alert, comment) = (
-        find(&request).await?,
-        body.dismissed_comment.unwrap_or_default(),
-    );
-    let dismissal = match (body.state, body.dismissed_reason) {
-        (State::Dismissed, Some(reason)) => Some((reason, comment.trim())),
-        (State::Open, None) if comment.is_empty() => None,
-        _ => {
-            let problem = "send `dismissed` with a `dismissed_reason`, or `open` alone";
-            return Err(Error::invalid(RESOURCE, "state", problem));
-        }
-    };
-    let findings = &request.sarif.findings;
-    findings
-        .triage(request.viewer(), &request.repo, &[alert], dismissal)
-        .await?;
-    show(ReadAlerts(request)).await
 }
 
 pub(super) async fn instances(
@@ -168,9 +63,99 @@ pub(super) async fn instances(
     Query(scope): Query<ScopeQuery>,
     paging: Paging,
 ) -> Result {
-    let (alert, branch) = (find(&request).await?, default_branch(&request).await?);
+    let (alert, branch) = (
+        find(&request, AlertKind::Code).await?,
+        default_branch(&request).await?,
+    );
     let (findings, scope) = (&request.sarif.findings, scope.resolve(&request, &branch)?);
     let page = findings.instances(&alert, scope, paging.slice()).await?;
     let models = Vec::from_iter(page.items.iter().map(|it| Instance::new(it, &branch)));
     Ok(paging.respond(&models, page.total))
+}
+
+#[derive(Deserialize)]
+pub(super) struct Change {
+    state: String,
+    #[serde(alias = "resolution")]
+    dismissed_reason: Option<String>,
+    #[serde(alias = "resolution_comment")]
+    dismissed_comment: Option<String>,
+    #[serde(default, rename = "assignees")]
+    _assignees: Unsupported,
+}
+
+pub(super) fn parse_reason(kind: AlertKind, name: &str) -> Result<DismissReason> {
+    use DismissReason::{FalsePositive, Revoked, UsedInTests, WontFix};
+    let found = [FalsePositive, WontFix, UsedInTests, Revoked]
+        .into_iter()
+        .find(|it| reason_name(kind, *it).eq_ignore_ascii_case(name));
+    let names = [FalsePositive, WontFix, UsedInTests]
+        .map(|it| reason_name(kind, it))
+        .join(", ");
+    found.ok_or_else(|| {
+        Error::invalid(
+            RESOURCE,
+            "dismissed_reason",
+            format!("use a reason such as {names}"),
+        )
+    })
+}
+
+pub(super) async fn show(
+    ReadAlerts(request): ReadAlerts,
+    Extension(kind): Extension<AlertKind>,
+) -> Result {
+    let (alert, branch) = (find(&request, kind).await?, default_branch(&request).await?);
+    let users = Users::load(&request.cx, Vec::from_iter(alert.dismissed_by)).await?;
+    Ok(ok(&model(
+        kind,
+        &request.cx.urls,
+        (&request.repo, &branch),
+        &alert,
+        alert.dismissed_by.map(|id| users.get(Some(id))),
+    )))
+}
+
+pub(super) async fn edit(
+    WriteAlerts(request): WriteAlerts,
+    kind: Extension<AlertKind>,
+    Body(body): Body<Change>,
+) -> Result {
+    require_person(request.viewer())?;
+    let (alert, comment) = (
+        find(&request, *kind).await?,
+        body.dismissed_comment.unwrap_or_default(),
+    );
+    let dismissal = match (
+        body.state.to_ascii_lowercase().as_str(),
+        body.dismissed_reason,
+    ) {
+        ("dismissed" | "resolved", Some(reason)) => {
+            Some((parse_reason(*kind, &reason)?, comment.trim()))
+        }
+        ("open", None) if comment.is_empty() => None,
+        _ => {
+            return Err(Error::invalid(
+                RESOURCE,
+                "state",
+                "send `dismissed` or `resolved` with a reason, or `open` alone",
+            ));
+        }
+    };
+    request
+        .sarif
+        .findings
+        .triage(request.viewer(), &request.repo, &[alert], dismissal)
+        .await?;
+    show(ReadAlerts(request), kind).await
+}
+
+pub(super) async fn locations(ReadAlerts(request): ReadAlerts, paging: Paging) -> Result {
+    let it = find(&request, AlertKind::Secret).await?;
+    let details = json!({
+        "path": it.path, "start_line": it.line, "end_line": it.end_line.max(it.line),
+        "commit_sha": it.commit_sha, "commit_url": request.url(format!("/git/commits/{}", it.commit_sha)),
+    });
+    let (page, total) = paging.cut(vec![json!({ "type": "commit", "details": details })]);
+    Ok(paging.respond(&page, total))
 }

@@ -6,9 +6,9 @@ use review_findings::{Scope, tool_of};
 use review_sarif::{AnalysisFilter, RecordedAnalysis};
 use serde::{Deserialize, Serialize};
 
-use super::model::Tool;
 use super::readable;
 use crate::request::{ReadAlerts, Request};
+use github_models::alerts::Tool;
 
 #[derive(Serialize)]
 struct Analysis<'a> {

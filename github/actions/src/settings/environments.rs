@@ -58,8 +58,8 @@ impl BranchPolicy {
     fn of(rules: &EnvironmentRules) -> Option<Self> {
         let has_patterns = !rules.branches.is_empty() || !rules.tags.is_empty();
         has_patterns.then_some(Self {
-            protected_branches: false,
-            custom_branch_policies: true,
+            protected_branches: rules.protected_branches,
+            custom_branch_policies: !rules.protected_branches,
         })
     }
 }
@@ -67,6 +67,7 @@ impl BranchPolicy {
 #[derive(Deserialize)]
 struct Change {
     wait_timer: Option<i64>,
+    can_admins_bypass: Option<bool>,
     prevent_self_review: Option<bool>,
     reviewers: Option<Vec<ReviewerId>>,
     deployment_branch_policy: Option<BranchPolicy>,
@@ -108,7 +109,7 @@ async fn describe(
         };
         Environment {
             summary: EnvironmentSummary::new(&cx.urls, repo, row),
-            can_admins_bypass: false,
+            can_admins_bypass: rules.admins_may_review,
             protection_rules: conditions.into_iter().flatten().map(rule).collect(),
             deployment_branch_policy: BranchPolicy::of(rules),
         }
@@ -155,12 +156,22 @@ async fn save(
         }));
         settings.set_reviewers(&mut rules, &reviewers).await?;
     }
-    let policy = body.deployment_branch_policy;
+    rules.admins_may_review = body.can_admins_bypass.unwrap_or(rules.admins_may_review);
     if nulls.contains(POLICY) {
-        (rules.branches, rules.tags) = Default::default();
-    } else if policy.is_some() && policy != BranchPolicy::of(&rules) {
-        let advice = "set the patterns of branches and tags in the settings or through /api/v1";
-        return Err(Error::invalid("Environment", POLICY, advice));
+        (rules.branches, rules.tags, rules.protected_branches) = Default::default();
+    } else if let Some(policy) = body
+        .deployment_branch_policy
+        .filter(|it| Some(it) != BranchPolicy::of(&rules).as_ref())
+    {
+        if policy.protected_branches == policy.custom_branch_policies {
+            return Err(Error::invalid(
+                "Environment",
+                POLICY,
+                "choose either `protected_branches` or `custom_branch_policies`",
+            ));
+        }
+        rules.protected_branches = policy.protected_branches;
+        (rules.branches, rules.tags) = (vec![EnvironmentRules::NO_BRANCH.to_owned()], Vec::new());
     }
     let name = &settings.parameters.environment_name;
     let row = settings.save_environment(old.as_ref(), name, rules).await?;

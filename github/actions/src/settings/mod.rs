@@ -1,6 +1,8 @@
 //! Secrets, variables, runners and environments. Most handlers serve several kinds of scope.
 
+mod branch_policies;
 mod environments;
+mod groups;
 mod runners;
 mod selection;
 mod variables;
@@ -15,6 +17,7 @@ use http::request::Parts;
 
 use crate::Services;
 
+const SITE: &str = "/enterprises/{enterprise}/actions";
 const ORGANIZATION: &str = "/orgs/{org}/actions";
 const REPOSITORY: &str = "/repos/{owner}/{repo}/actions";
 const ENVIRONMENT: &str = "/repos/{owner}/{repo}/environments/{environment_name}";
@@ -25,11 +28,21 @@ pub(crate) fn routes() -> Routes {
             .with(TokenPermission::Secrets)
             .merge(runners::routes(prefix).with(TokenPermission::OrganizationRunners))
     };
-    let of_organization = shared(ORGANIZATION).merge(selection::routes());
-    let of_repository = shared(REPOSITORY).merge(environments::routes());
+    let of_organization = shared(ORGANIZATION)
+        .merge(selection::routes())
+        .merge(groups::routes(ORGANIZATION).with(TokenPermission::OrganizationRunners));
+    let of_repository = shared(REPOSITORY)
+        .merge(environments::routes())
+        .merge(variables::inherited_routes().with(TokenPermission::Secrets));
     variables::routes(ENVIRONMENT)
         .with(TokenPermission::Secrets)
+        .merge(branch_policies::routes())
         .with(ScopeKind::Environment)
+        .merge(
+            runners::routes(SITE)
+                .merge(groups::routes(SITE))
+                .with(ScopeKind::Site),
+        )
         .merge(of_organization.with(ScopeKind::Organization))
         .merge(of_repository.with(ScopeKind::Repository))
 }

@@ -38,7 +38,7 @@ struct Label {
 }
 
 #[derive(Deserialize)]
-struct Filter {
+pub(super) struct Filter {
     name: Option<String>,
 }
 
@@ -64,7 +64,7 @@ impl Runner {
     }
 }
 
-async fn list(
+pub(super) async fn list(
     Administer(settings): Administer,
     Query(query): Query<Filter>,
     paging: Paging,
@@ -72,6 +72,10 @@ async fn list(
     let filter = RunnerFilter {
         scopes: Some(vec![settings.runner_scope()]),
         name: query.name,
+        group: match settings.parameters.runner_group_id.is_empty() {
+            true => None,
+            false => Some(settings.group().await?.id),
+        },
         ..RunnerFilter::default()
     };
     let page = settings.runners.list(&filter, paging.slice()).await?;

@@ -191,3 +191,25 @@ async fn edit_variable(Administer(settings): Administer, Body(body): Body<Change
         .await?;
     Ok(no_content())
 }
+
+pub(super) fn inherited_routes() -> Routes {
+    let route = |kind: VariableKind| {
+        Routes::new()
+            .get(
+                &format!("{}/organization-{}s", super::REPOSITORY, kind.as_str()),
+                list_inherited,
+            )
+            .with(kind)
+    };
+    route(VariableKind::Secret).merge(route(VariableKind::Variable))
+}
+
+async fn list_inherited(
+    Administer(settings): Administer,
+    Extension(kind): Kind,
+    paging: Paging,
+) -> Result {
+    let (page, total) = paging.cut(settings.inherited_variables(kind).await?);
+    let models = Vec::from_iter(page.into_iter().map(|it| Model::new(&settings, kind, it)));
+    Ok(paging.respond_counted(&format!("{}s", kind.as_str()), &models, total))
+}

@@ -288,12 +288,37 @@ impl Repository {
             if let Some(class) = classes.get(&row.key) {
                 model.topics.clone_from(&class.topics);
                 if row.allows(viewer, Action::Read, Unit::Code) {
+                    model.language.clone_from(&class.language);
                     model.license = class.licenses.first().map(|id| License::new(id));
                 }
             }
             model
         });
         Ok(models.collect())
+    }
+
+    /// Loads those of some repositories that the caller may see, each with its model.
+    #[boxed::future]
+    pub async fn by_keys(
+        cx: &Context,
+        mut keys: Vec<domain::RepositoryKey>,
+    ) -> Result<std::collections::HashMap<domain::RepositoryKey, (domain::Repository, Self)>> {
+        keys.sort_unstable();
+        keys.dedup();
+        let rows = cx
+            .state
+            .forge
+            .repositories
+            .visible(&cx.viewer, &keys)
+            .await?;
+        let models = Self::load_all(cx, &rows).await?.into_iter();
+        Ok(models
+            .filter_map(|model| {
+                rows.iter()
+                    .find(|it| it.key.0 == model.id)
+                    .map(|row| (row.key, (row.clone(), model)))
+            })
+            .collect())
     }
 
     /// Leaves out the caller's permissions, for a payload that others read.

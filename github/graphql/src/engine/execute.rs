@@ -8,6 +8,7 @@ use std::sync::Arc;
 use async_graphql_parser::types::{BaseType, FieldDefinition, Type};
 use indexmap::IndexMap;
 
+use super::derived;
 use super::plan::Selection;
 use super::response::{Entry, Output, serialize};
 use super::schema::{Kind, NamedType, SCHEMA, is_always_empty, is_connection};
@@ -140,6 +141,18 @@ async fn run_field<'a>(
         vec![ty.name.as_str().into(); objects.len()]
     } else if is_always_empty(definition) {
         vec![empty(definition, &field); objects.len()]
+    } else if let Some(name) = derived::argument(definition, "same", "as") {
+        resolve(objects, &Field { name, ..field }).await?
+    } else if derived::is_derived(definition) {
+        let mut values = Vec::new();
+        for object in objects {
+            let value = Box::pin(derived::resolve(&**object, definition, &field))
+                .await
+                .into();
+            charge(cx, &value)?;
+            values.push(value);
+        }
+        values
     } else {
         resolve(objects, &field).await?
     };

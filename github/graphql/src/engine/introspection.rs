@@ -123,6 +123,9 @@ impl Object for &'static FieldDefinition {
     fn get(&self, field: &Field<'_>) -> Option<Value> {
         Some(match field.name {
             "name" => self.name.node.as_str().into(),
+            "description" if super::derived::argument(self, "rest", "call").is_some() => {
+                "Resolved through REST.".into()
+            }
             "description" if is_always_empty(self) => "Always empty on this server.".into(),
             "description" => self.description.as_ref().map(|it| &it.node).into(),
             "args" => inputs(&self.arguments),

@@ -8,6 +8,7 @@
 
 mod budget;
 mod coerce;
+mod derived;
 mod error;
 mod execute;
 mod field;

@@ -286,6 +286,8 @@ fn actions_app(cx: &Context, repo: &Repo) -> Value {
     Record::new()
         .with("name", "Actions")
         .with("slug", "github-actions")
+        .with("id", NodeId::Bot(domain::tokens::ACTIONS_ACCOUNT))
+        .with("databaseId", domain::tokens::ACTIONS_ACCOUNT.0)
         .with("url", cx.urls.repo_html(repo, "/actions"))
         .with(
             "logoUrl",

@@ -66,6 +66,25 @@ pub(super) fn page(paging: Paging, ids: &[ObjectId], node: &dyn Fn(ObjectId) -> 
         .into()
 }
 
+fn blame(services: &dyn Services, repo: &Repo, id: &ObjectId, path: &str) -> (Value, usize) {
+    use crate::engine::Record;
+    let range = |it: &git_services::BlamedLines| {
+        Record::new()
+            .with("startingLine", it.lines.start + 1)
+            .with("endingLine", it.lines.end)
+            .with("commit", commit(repo, it.commit))
+    };
+    match services.blame(id, path.as_bytes(), None) {
+        Ok(ranges) => (
+            Record::new()
+                .with("ranges", Value::list(ranges.iter().map(range)))
+                .into(),
+            ranges.len() * crate::limits::GIT_NODE_BYTES,
+        ),
+        Err(error) => (Error::unprocessable(error.to_string()).into(), 0),
+    }
+}
+
 fn missing(id: &ObjectId) -> Value {
     Error::not_found(format!("a Commit with the oid '{id}'")).into()
 }
@@ -82,7 +101,9 @@ impl RepositoryObject for CommitNode {
             | "repository" => Ok(()),
             // Checks have a permission of their own.
             "status" | "statusCheckRollup" | "checkSuites" => Ok(()),
-            name if self.is_of_pull && !matches!(name, "tree" | "file" | "history") => Ok(()),
+            name if self.is_of_pull && !matches!(name, "tree" | "file" | "history" | "blame") => {
+                Ok(())
+            }
             _ => field.cx.require(repo, Action::Read, Unit::Code),
         }
     }
@@ -107,6 +128,13 @@ impl RepositoryObject for CommitNode {
             "signature" => super::signature::load(cx, repo, &ids).await,
             "checkSuites" => checks::suites_of(&ids, repo, field).await,
             "associatedPullRequests" => pull::associated(&ids, repo, field).await,
+            "blame" => {
+                let path = field.args.text("path").to_owned();
+                read_each(cx, repo, ids, move |services, repo, id| {
+                    Ok(blame(services, repo, id, &path))
+                })
+                .await
+            }
             "history" => history::load(ids, repo, field).await,
             "file" => object::files(ids, repo, field).await,
             "additions" | "deletions" | "changedFiles" | "changedFilesIfAvailable" => {

@@ -10,7 +10,9 @@ use review_protection::{BranchRule, BranchSettings};
 
 use super::batch::{Repo, RepositoryObject};
 use crate::context::Context;
+use crate::engine::Record;
 use crate::engine::{Field, Result, Value};
+use crate::links::Link;
 
 /// The combined effect of one or more rules, under the id and pattern of the last.
 struct RuleNode(Vec<BranchRule>);
@@ -89,7 +91,17 @@ pub(super) async fn update_rules(
             .iter()
             .filter(|it| it.enable_status_check)
             .flat_map(|it| &it.status_check_contexts);
-        crate::engine::Record::new()
+        let any = |test: fn(&BranchRule) -> bool| rules.iter().any(test);
+        Record::new()
+            .with("pattern", rules.last().map(|it| &it.pattern))
+            .with("allowsDeletions", !any(|it| !it.enable_deletion))
+            .with("allowsForcePushes", !any(|it| !it.enable_force_push))
+            .with(
+                "requiresConversationResolution",
+                any(|it| it.require_resolved_threads),
+            )
+            .with("requiresLinearHistory", any(|it| it.require_linear_history))
+            .with("requiresSignatures", any(|it| it.require_signed_commits))
             .with(
                 "requiredApprovingReviewCount",
                 rules.iter().map(|it| it.required_approvals).max(),
@@ -141,15 +153,52 @@ impl RepositoryObject for RuleNode {
                     enabled.flat_map(|it| &it.status_check_contexts),
                 ))
             }
-            "requiresApprovingReviews" => any(|it| it.required_approvals > 0),
+            "requiresApprovingReviews" => {
+                any(|it| it.required_approvals > 0 || it.block_on_rejected_reviews)
+            }
             "requiresCodeOwnerReviews" => any(|it| it.require_code_owner_approval),
             "requiresCommitSignatures" => any(|it| it.require_signed_commits),
             "requiresConversationResolution" => any(|it| it.require_resolved_threads),
             "requiresLinearHistory" => any(|it| it.require_linear_history),
-            "requiresStatusChecks" => any(|it| it.enable_status_check),
+            "requiresStatusChecks" => {
+                any(|it| it.enable_status_check || it.block_on_outdated_branch)
+            }
             "requiresStrictStatusChecks" => any(|it| it.block_on_outdated_branch),
+            "requiredStatusChecks" => Value::list(
+                rules
+                    .iter()
+                    .filter(|it| it.enable_status_check)
+                    .flat_map(|it| &it.status_check_contexts)
+                    .map(|it| Record::new().with("context", it)),
+            ),
+            "pushAllowances" => allowances(field, last.enable_push_whitelist, &last.pushers),
+            "bypassPullRequestAllowances" => {
+                allowances(field, last.enable_bypass_allowlist, &last.bypassers)
+            }
+            "bypassForcePushAllowances" => {
+                allowances(field, last.enable_force_push_allowlist, &last.force_pushers)
+            }
             "restrictsPushes" => any(|it| it.enable_push_whitelist || it.enable_merge_whitelist),
             _ => return None,
         })
     }
+}
+
+fn allowances(field: &Field<'_>, is_on: bool, list: &review_protection::Allowlist) -> Value {
+    let actors = list
+        .users
+        .iter()
+        .map(|it| Value::Link(Link::User, it.0))
+        .chain(list.teams.iter().map(|it| Value::Link(Link::Team, it.0)));
+    field
+        .paging()
+        .map(|it| {
+            it.all(
+                actors
+                    .filter(|_| is_on)
+                    .map(|actor| Record::new().with("actor", actor).into())
+                    .collect(),
+            )
+        })
+        .into()
 }

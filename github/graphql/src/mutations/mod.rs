@@ -5,6 +5,7 @@ mod input;
 mod issue;
 mod label;
 mod merge;
+mod protection;
 mod pull;
 mod reference;
 mod repository;
@@ -46,6 +47,8 @@ async fn run(field: &Field<'_>) -> Result<Record> {
         "updateRepository" => repository::update(cx, input, None),
         "archiveRepository" => repository::update(cx, input, Some(true)),
         "unarchiveRepository" => repository::update(cx, input, Some(false)),
+        "createBranchProtectionRule" | "updateBranchProtectionRule" => protection::save(cx, input),
+        "deleteBranchProtectionRule" => protection::delete(cx, input),
         "createRef" => reference::create(cx, input),
         "updateRef" => reference::update(cx, input),
         "deleteRef" => reference::delete(cx, input),

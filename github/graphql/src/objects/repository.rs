@@ -104,6 +104,7 @@ impl RepositoryNode {
             "usesCustomOpenGraphImage" => repository.avatar.is_some(),
             "hasIssuesEnabled" => repository.has_unit(Unit::Issues),
             "hasProjectsEnabled" => repository.has_unit(Unit::Projects),
+            "hasPullRequestsEnabled" => repository.has_unit(Unit::Pulls),
             "hasWikiEnabled" => repository.has_unit(Unit::Wiki),
             "autoMergeAllowed" => merging.has(MergeOption::AutoMerge),
             "allowUpdateBranch" => merging.has(MergeOption::SuggestUpdate),

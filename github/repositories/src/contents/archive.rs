@@ -1,4 +1,4 @@
-//! Archives of a revision.
+//! Downloads of archives and of single files.
 
 use axum::http::Extensions;
 use domain::Repository;
@@ -8,14 +8,28 @@ use frontend_core::request::Peer;
 use git_services::Format;
 use git_store::View;
 use github_core::{Context, Error, Query, Result, Routes, encode_path, found};
+use github_core::{Internal, UrlSigner};
 use serde::Deserialize;
 
 use crate::request::{Param, find_commit};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
+        .get("/repos/{owner}/{repo}/media/{*path}", file)
         .get("/repos/{owner}/{repo}/tarball/{*ref?}", tarball)
         .get("/repos/{owner}/{repo}/zipball/{*ref?}", zipball)
+}
+
+/// Serves the `download_url` of a private file. GitHub has another host for that.
+async fn file(repo: Repo<Read>, Param(path): Param, api: Internal) -> Result {
+    let target = format!(
+        "/repos/{}/media/{}?{}",
+        repo.full_name(),
+        encode_path(&path),
+        api.parts.uri.query().unwrap_or_default()
+    );
+    api.forward(http::Method::GET, &target, &serde_json::Value::Null)
+        .await
 }
 
 #[derive(Deserialize)]
@@ -72,7 +86,12 @@ async fn respond(
             "tarball"
         };
         let path = format!("/{route}/{}?download=true", encode_path(&revision.name));
-        return Ok(found(&cx.urls.repo_api(repo, path)));
+        let signed = UrlSigner::new(cx, repo)
+            .await?
+            .map(|it| it.sign(repo, &path));
+        return Ok(found(
+            &signed.unwrap_or_else(|| cx.urls.repo_api(repo, path)),
+        ));
     }
     let directory = format!(
         "{}-{}-{}",

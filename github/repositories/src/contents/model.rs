@@ -61,6 +61,7 @@ pub(super) enum Details {
 /// A commit of a repository, and the name by which addresses refer to it.
 pub(super) struct Source {
     pub(super) urls: Urls,
+    pub(super) signer: Option<github_core::UrlSigner>,
     pub(super) repo: Repository,
     pub(super) revision: String,
     pub(super) commit: ObjectId,
@@ -113,6 +114,12 @@ impl Source {
                 0
             },
             download_url: match node.mode.is_file() && read_pointer(objects, &node.id)?.is_some() {
+                _ if is_blob && self.signer.is_some() => self.signer.as_ref().map(|it| {
+                    it.sign(
+                        repo,
+                        &format!("/media/{}?ref={}", encode_path(&path), self.commit),
+                    )
+                }),
                 true => Some(urls.media(repo, revision, &path)),
                 false => is_blob.then(|| urls.raw(repo, revision, &path)),
             },

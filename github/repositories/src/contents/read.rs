@@ -53,6 +53,7 @@ async fn open(cx: &Context, repo: Repository, query: &RefQuery) -> Result<(View,
         view,
         Source {
             urls: cx.urls.clone(),
+            signer: github_core::UrlSigner::new(cx, &repo).await?,
             repo,
             revision: revision.name,
             commit: revision.tip,

@@ -129,6 +129,7 @@ async fn commit(
     let revision = unambiguous_name(view.refs(), &update.name).to_owned();
     let source = Source {
         urls: cx.urls.clone(),
+        signer: github_core::UrlSigner::new(cx, &repo).await?,
         repo,
         revision,
         commit: tip,

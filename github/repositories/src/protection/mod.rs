@@ -16,6 +16,7 @@ use github_core::{Context, Error, Patch, Result, Routes, no_content, ok};
 use review_protection::BranchEditor;
 use review_pulls::Pulls;
 
+pub use model::requires_reviews;
 pub(crate) use model::summary;
 
 use crate::branches::{branch_url, find_tip};
@@ -48,7 +49,13 @@ impl Rule {
         let Param(branch) = Param::from_request_parts(parts, state).await?;
         find_tip(&View::open(&state.git, &repo).await?, &branch)?;
         Ok(Box::new(Self {
-            editor: BranchEditor::load(state, &repo, &branch).await?,
+            editor: BranchEditor::load(
+                state,
+                parts.extensions.get().unwrap_or(&domain::Viewer::Anonymous),
+                &repo,
+                &branch,
+            )
+            .await?,
             pulls: parts
                 .extensions
                 .get()
@@ -104,4 +111,15 @@ async fn replace(
 async fn delete(Protected(rule): Protected) -> Result {
     rule.editor.delete().await?;
     Ok(no_content())
+}
+
+/// Applies settings in the form of the REST API to a rule, without saving it.
+#[boxed::future]
+pub async fn apply_protection(
+    editor: &mut BranchEditor,
+    settings: &serde_json::Value,
+) -> Result<()> {
+    let settings: input::Protection =
+        frontend_core::api::json::parse(settings.to_string().as_bytes())?;
+    settings.apply(editor).await
 }

@@ -15,7 +15,7 @@ pub(super) const REVIEWS: &str = "required_pull_request_reviews";
 pub(super) const RESTRICTIONS: &str = "restrictions";
 
 /// Returns whether the rule asks for reviews, or for a pull request as such.
-pub(super) fn requires_reviews(settings: &BranchSettings) -> bool {
+pub fn requires_reviews(settings: &BranchSettings) -> bool {
     settings.required_approvals > 0
         || settings.block_on_rejected_reviews
         || settings.require_code_owner_approval

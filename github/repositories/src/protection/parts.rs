@@ -1,5 +1,6 @@
 //! The routes below a branch's protection, each for one part of it.
 
+use std::collections::BTreeSet;
 use std::collections::HashMap;
 
 use axum::Extension;
@@ -48,11 +49,10 @@ pub(super) fn routes() -> Routes {
                 .post(path, edit_contexts)
                 .put(path, edit_contexts)
                 .delete(path, edit_contexts),
-            USERS | TEAMS => routes
+            _ => routes
                 .post(path, edit_people)
                 .put(path, edit_people)
                 .delete(path, edit_people),
-            _ => routes,
         };
         all = all.merge(routes.with(Part(name)));
     }
@@ -163,19 +163,31 @@ async fn edit_people(
     method: Method,
     request: Request,
 ) -> Result {
-    let names = Some(read_names(&rule, name, request).await?);
+    let names = read_names(&rule, name, request).await?;
+    let names = Some(if name == APPS {
+        rule.editor.app_logins(&names).await?
+    } else {
+        names
+    });
     let present = restriction(&rule.editor.settings).ok_or_else(|| not_enabled(name))?;
-    let (users, teams) = if name == USERS {
+    let (users, teams) = if name != TEAMS {
         (names, None)
     } else {
         (None, names)
     };
     let named = rule.editor.resolve(present, users, teams).await?;
+    let apps = rule.editor.app_accounts().await?;
     // A rule that was made elsewhere may have different lists for pushes and merges.
     let settings = &mut rule.editor.settings;
     for Allowlist { users, teams } in [&mut settings.pushers, &mut settings.mergers] {
         match name {
-            USERS => *users = combine(&method, users.clone(), named.users.clone()),
+            USERS | APPS => {
+                // Apps are listed as their accounts, and each route leaves the other kind alone.
+                let (own, other): (BTreeSet<_>, BTreeSet<_>) = users
+                    .iter()
+                    .partition(|id| apps.contains(id) == (name == APPS));
+                *users = &other | &combine(&method, own, named.users.clone());
+            }
             _ => *teams = combine(&method, teams.clone(), named.teams.clone()),
         }
     }

@@ -241,10 +241,24 @@ impl Platform {
             .engine
             .environment(row.repository_id, &row.environment)
             .await?;
-        let reason = match environment.as_ref().map(|it| &it.rules) {
-            Some(rules) if !rules.allows(&row.git_ref) => {
-                "the environment does not admit this branch or tag"
+        let is_admitted = match (
+            &environment,
+            self.engine
+                .state
+                .forge
+                .repositories
+                .by_key(row.repository_id)
+                .await?,
+        ) {
+            (Some(it), Some(repository)) => {
+                self.engine
+                    .may_deploy(&repository, &it.rules, &row.git_ref)
+                    .await?
             }
+            _ => false,
+        };
+        let reason = match environment.as_ref().map(|it| &it.rules) {
+            Some(_) if !is_admitted => "the environment does not admit this branch or tag",
             Some(rules) if rules.has_reviewers() || rules.wait_minutes > 0 => {
                 "the environment has reviewers or a wait timer, so deploy from a job with devflow/runtime-deploy"
             }

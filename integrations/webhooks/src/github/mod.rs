@@ -38,15 +38,18 @@ impl FromRequestParts<Arc<AppState>> for Hooks {
 
     async fn from_request_parts(parts: &mut Parts, state: &Arc<AppState>) -> Result<Self> {
         let Holder { org, repo } = path_parameters(parts).await?;
-        if org.is_none() && repo.is_none() {
+        let is_global = parts.uri.path().starts_with("/admin/");
+        if org.is_none() && repo.is_none() && !is_global {
             let app = github_core::SignedApp::from_request_parts(parts, state)
                 .await?
                 .0;
             return Ok(Self(Box::pin(Context::of_app(parts, app)).await?));
         }
-        parts
-            .extensions
-            .insert(org.map_or(ScopeKind::Repository, |_| ScopeKind::Organization));
+        parts.extensions.insert(match org {
+            _ if is_global => ScopeKind::Instance,
+            Some(_) => ScopeKind::Organization,
+            None => ScopeKind::Repository,
+        });
         Ok(Self(
             Box::pin(Context::from_request_parts(parts, state)).await?,
         ))
@@ -88,7 +91,10 @@ impl Hooks {
     /// Creates a hook in GitHub's format and with its defaults.
     #[boxed::future]
     pub async fn create(&self, input: HookInput) -> Result<GithubHook> {
-        let mut edit = input.into_edit(&["push"]);
+        let mut edit = input.into_edit(match self.0.scope {
+            crate::hook::Scope::Instance => &["user", "organization"],
+            _ => &["push"],
+        });
         edit.is_active.get_or_insert(true);
         edit.content_type
             .get_or_insert_with(|| ContentType::Form.as_str().to_owned());

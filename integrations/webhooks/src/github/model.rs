@@ -60,7 +60,7 @@ impl GithubHook {
             }
             Scope::User(_) => ("User", urls.html("/api/v1/user")),
             Scope::App(it) => ("App", urls.html(it.path(""))),
-            Scope::Instance => ("Global", urls.html("/api/v1/admin")),
+            Scope::Instance => ("Global", urls.api("/admin")),
         };
         let url = format!("{holder}/hooks/{}", hook.id);
         Self {

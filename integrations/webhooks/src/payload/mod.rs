@@ -59,7 +59,7 @@ impl Dialect {
 
 text_enum! {
     /// A kind of event, by the name in `X-Gitea-Event-Type` or, in GitHub's dialect, `X-GitHub-Event`.
-    /// Only GitHub has the last two.
+    /// Only GitHub has those from `pull_request_review` on.
     #[expect(missing_docs, reason = "the names are Gitea's, and docs/webhooks.md explains them")]
     pub enum EventType {
         Ping = "ping",
@@ -95,6 +95,34 @@ text_enum! {
         Gollum = "gollum",
         Installation = "installation",
         InstallationRepositories = "installation_repositories",
+        BranchProtectionRule = "branch_protection_rule",
+        CheckRun = "check_run",
+        CheckSuite = "check_suite",
+        CodeScanningAlert = "code_scanning_alert",
+        DependabotAlert = "dependabot_alert",
+        SecretScanningAlert = "secret_scanning_alert",
+        SecurityAndAnalysis = "security_and_analysis",
+        DeployKey = "deploy_key",
+        Deployment = "deployment",
+        DeploymentStatus = "deployment_status",
+        DeploymentReview = "deployment_review",
+        InstallationTarget = "installation_target",
+        Label = "label",
+        Member = "member",
+        Membership = "membership",
+        Milestone = "milestone",
+        Organization = "organization",
+        Public = "public",
+        PullRequestReviewThread = "pull_request_review_thread",
+        RegistryPackage = "registry_package",
+        RepositoryDispatch = "repository_dispatch",
+        RepositoryRuleset = "repository_ruleset",
+        Star = "star",
+        Watch = "watch",
+        Team = "team",
+        TeamAdd = "team_add",
+        User = "user",
+        WorkflowDispatch = "workflow_dispatch",
     }
 }
 
@@ -170,7 +198,10 @@ fn ghost() -> User {
 }
 
 /// Loads an account, without its profile unless that is public.
-async fn load_account(state: &AppState, id: Option<AccountId>) -> Result<Owner, DbError> {
+pub(crate) async fn load_account(
+    state: &AppState,
+    id: Option<AccountId>,
+) -> Result<Owner, DbError> {
     let query = format!("SELECT {OWNER_COLUMNS} FROM users u WHERE u.id = $1 AND u.is_deleted = 0");
     let id = id.unwrap_or(AccountId(-1));
     let Some(mut row) = state.forge.db.query(&query, [id.into()]).await?.pop() else {
@@ -192,7 +223,7 @@ async fn load_account(state: &AppState, id: Option<AccountId>) -> Result<Owner, 
 
 /// The fields that all payloads share: `sender`, and `organization` and `repository` if they apply.
 #[derive(Clone, Debug)]
-pub struct Envelope(Map<String, Value>);
+pub struct Envelope(pub(crate) Map<String, Value>);
 
 impl Envelope {
     /// Describes the actor, and the owner if that is an organisation.
@@ -233,7 +264,7 @@ pub struct Context {
     /// The dialect of its payloads.
     pub dialect: Dialect,
     state: Arc<AppState>,
-    repository: Repository,
+    pub(crate) repository: Repository,
     /// A viewer who may read all of this repository, and no other private one.
     viewer: Viewer,
     base: BaseUrl,

@@ -113,16 +113,18 @@ impl Networks {
         }
     }
 
-/// Returns the addresses of a host that pass the check, and fails if none does. Connect to exactly these.
-#[boxed::future]
-pub async fn resolve(&self, host: &str, port: u16) -> std::io::Result<Vec<SocketAddr>> {
-    let (accepted, refused): (Vec<SocketAddr>, Vec<SocketAddr>) =
-        tokio::net::lookup_host((host.trim_matches(['[', ']']), port)).await?.partition(|address| self.check(address.ip()).is_ok());
-    match refused.first().filter(|_| accepted.is_empty()) {
-        Some(address) => Err(std::io::Error::other(RefusedAddress(address.ip()))),
-        None => Ok(accepted),
+    /// Returns the addresses of a host that pass the check, and fails if none does. Connect to exactly these.
+    #[boxed::future]
+    pub async fn resolve(&self, host: &str, port: u16) -> std::io::Result<Vec<SocketAddr>> {
+        let (accepted, refused): (Vec<SocketAddr>, Vec<SocketAddr>) =
+            tokio::net::lookup_host((host.trim_matches(['[', ']']), port))
+                .await?
+                .partition(|address| self.check(address.ip()).is_ok());
+        match refused.first().filter(|_| accepted.is_empty()) {
+            Some(address) => Err(std::io::Error::other(RefusedAddress(address.ip()))),
+            None => Ok(accepted),
+        }
     }
-}
 }
 
 /// Resolves a name to those of its addresses that pass the check. The connection uses exactly
@@ -132,9 +134,13 @@ pub(super) struct GuardedResolver(pub(super) Networks);
 impl Resolve for GuardedResolver {
     fn resolve(&self, name: Name) -> Resolving {
         let allowed = self.0.clone();
-        Box::pin(async move { match allowed.resolve(name.as_str(), 0).await {
- Ok(accepted) => Ok(Box::new(accepted.into_iter()) as Addrs),
- Err(error) => Err(error.downcast::<RefusedAddress>().map_or_else(Into::into, Into::into)),
-}})
+        Box::pin(async move {
+            match allowed.resolve(name.as_str(), 0).await {
+                Ok(accepted) => Ok(Box::new(accepted.into_iter()) as Addrs),
+                Err(error) => Err(error
+                    .downcast::<RefusedAddress>()
+                    .map_or_else(Into::into, Into::into)),
+            }
+        })
     }
 }

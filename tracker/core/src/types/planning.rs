@@ -58,7 +58,7 @@ pub struct LabelEdit {
 }
 
 /// A milestone.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Milestone {
     /// Its id.
     pub id: MilestoneId,

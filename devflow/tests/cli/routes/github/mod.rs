@@ -25,6 +25,7 @@ const PUBLIC_PROFILES: &[&str] = &[
     "/user/{account_id}",
     "/users/{username}",
     "/users/{username}/keys",
+    "/users/{username}/ssh_signing_keys",
 ];
 
 /// The routes that change nothing, whatever their method.
@@ -35,6 +36,7 @@ const PARTICIPATION: &[&str] = &[
     "/user/memberships/orgs/{org}",
     "/user/starred/*",
     "~/subscription",
+    "~/notifications",
     "POST ~/actions/runs/{run_id}/pending_deployments",
     "POST ~/forks",
     "POST ~/generate",

@@ -138,11 +138,22 @@ impl Ldap {
         .await
     }
 
-async fn connect_within(&self, allow: &platform_outbound::Networks) -> std::io::Result<std::net::TcpStream> {
- let port = self.url.port().unwrap_or(if self.url.scheme() == "ldaps" { 636 } else { 389 });
- let addresses = allow.resolve(self.url.host_str().unwrap_or_default(), port).await?;
- tokio::net::TcpStream::connect(addresses.as_slice()).await?.into_std()
-}
+    async fn connect_within(
+        &self,
+        allow: &platform_outbound::Networks,
+    ) -> std::io::Result<std::net::TcpStream> {
+        let port = self.url.port().unwrap_or(if self.url.scheme() == "ldaps" {
+            636
+        } else {
+            389
+        });
+        let addresses = allow
+            .resolve(self.url.host_str().unwrap_or_default(), port)
+            .await?;
+        tokio::net::TcpStream::connect(addresses.as_slice())
+            .await?
+            .into_std()
+    }
 
     /// Runs `work` within the time limit, on a new connection that is bound as the search account.
     async fn with_session<'a, T, F: Future<Output = Result<T, SsoError>>>(
@@ -157,10 +168,13 @@ async fn connect_within(&self, allow: &platform_outbound::Networks) -> std::io::
         }
         let exchange = Box::pin(async {
             if let Some(allow) = &self.config.allow {
-let stream = self.connect_within(allow).await.map_err(|error| SsoError::Provider(format!("connect: {error}")))?;
-settings = settings.set_std_stream(ldap3::StdStream::Tcp(stream));
-}
-let connected = LdapConnAsync::from_url_with_settings(settings, &self.url).await;
+                let stream = self
+                    .connect_within(allow)
+                    .await
+                    .map_err(|error| SsoError::Provider(format!("connect: {error}")))?;
+                settings = settings.set_std_stream(ldap3::StdStream::Tcp(stream));
+            }
+            let connected = LdapConnAsync::from_url_with_settings(settings, &self.url).await;
             let (connection, mut ldap) = connected.map_err(failed("connect"))?;
             let requests = async {
                 if let (Some(dn), Some(password)) =

@@ -23,8 +23,8 @@ const WITHOUT_INSTANCES: [&str; 4] = [
     "Mannequin",
 ];
 
-/// The sample lacks these, and `reviewing.rs` reads them.
-const TESTED_APART: [&str; 3] = ["MergeQueue", "Signature", "SuggestedReviewer"];
+/// The sample lacks these, and `reviewing.rs` or the binary's tests read them.
+const TESTED_APART: [&str; 4] = ["Allowance", "MergeQueue", "Signature", "SuggestedReviewer"];
 
 /// All that a client can reach from the root and from some id.
 #[derive(Default)]

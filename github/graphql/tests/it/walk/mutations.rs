@@ -31,7 +31,7 @@ const OPEN_TO_READERS: [&str; 12] = [
 const NEEDED: &str = "actorIds assigneeIds body description id labelIds line ownerId path position pullRequestId subIssueId userIds";
 
 const TARGETS: &str = r#"
-    id owner { id } label(name: "old") { id } ref(qualifiedName: "done") { id target { oid } }
+    id branchProtectionRules { nodes { id } } owner { id } label(name: "old") { id } ref(qualifiedName: "done") { id target { oid } }
     issue(number: 1) { id comments { nodes { id } } } other: issue(number: 2) { id } merged: pullRequest(number: 3) { id }
     pullRequest(number: 5) { id headRefOid reviews { nodes { id } } reviewThreads { nodes { id comments { nodes { id } } } } }
 "#;
@@ -40,6 +40,7 @@ const TARGETS: &str = r#"
 fn target(mutation: &str, input: &str) -> &'static str {
     match (input, mutation) {
         ("repositoryId", _) => "/id",
+        ("branchProtectionRuleId", _) => "/branchProtectionRules/nodes/0/id",
         ("ownerId" | "actorIds" | "assigneeIds" | "userIds", _) => "/owner/id",
         ("labelIds", _) | ("id", "updateLabel" | "deleteLabel") => "/label/id",
         ("refId", _) | ("id", "createCommitOnBranch") => "/ref/id",
@@ -114,7 +115,7 @@ const READ: [JobPermission; 3] = [
 /// Parts of the names of mutations, and the permissions of which a token needs one. The first match counts.
 const PERMISSIONS: [(&str, &[TokenPermission]); 5] = [
     (
-        "Repository deleteIssue$",
+        "Repository deleteIssue$ ProtectionRule",
         &[TokenPermission::Administration],
     ),
     (

@@ -57,7 +57,7 @@ fn arguments(parent: &str, field: &Value) -> &'static str {
         ("Repository", "release") => r#"(tagName: "v1")"#,
         (_, "team") => r#"(slug: "secret-team")"#,
         (_, "compare") => r#"(headRef: "main")"#,
-        (_, "file") => r#"(path: "README.md")"#,
+        (_, "file" | "blame") => r#"(path: "README.md")"#,
         (_, "fieldValueByName") => r#"(name: "Status")"#,
         (_, "suggestedActors") => "(capabilities: CAN_BE_ASSIGNED)",
         (_, "isRequired") => "(pullRequestNumber: 5)",
@@ -73,7 +73,16 @@ fn arguments(parent: &str, field: &Value) -> &'static str {
 
 impl Schema {
     pub(super) async fn read(client: &Client) -> Self {
-        let found = data(client, INTROSPECTION, Value::Null).await;
+        let mut found = data(client, INTROSPECTION, Value::Null).await;
+        // This forge lacks most REST routes. The binary's tests walk those routes, and read these fields.
+        for fields in found["__schema"]["types"]
+            .as_array_mut()
+            .unwrap()
+            .iter_mut()
+            .filter_map(|it| it["fields"].as_array_mut())
+        {
+            fields.retain(|it| it["description"] != "Resolved through REST.");
+        }
         Self(
             items(&found["__schema"]["types"])
                 .iter()

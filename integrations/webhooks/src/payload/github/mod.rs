@@ -41,7 +41,7 @@ pub fn release_actions(event: &ReleaseChanged, payload: &Value) -> &'static [&'s
 
 impl Context {
     /// Returns the context of the REST models.
-    fn models(&self) -> github_core::Context {
+    pub(crate) fn models(&self) -> github_core::Context {
         github_core::Context {
             state: self.state.clone(),
             viewer: self.viewer.clone(),

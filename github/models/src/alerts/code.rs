@@ -1,15 +1,14 @@
-//! The models of alerts.
+//! The models of code-scanning alerts.
 
-use github_ci_models::Users;
+use domain::Repository;
 use github_core::Time;
+use github_core::Urls;
 use github_core::models::SimpleUser;
 use review_findings::{DismissReason, Scope, State, StoredFinding, tool_of};
 use scan_core::Severity;
 use serde::Serialize;
 
-use crate::request::Request;
-
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 pub(super) struct Alert<'a> {
     number: i64,
     state: State,
@@ -28,7 +27,7 @@ pub(super) struct Alert<'a> {
     instances_url: String,
 }
 
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 struct Rule<'a> {
     id: &'a str,
     name: &'a str,
@@ -40,15 +39,17 @@ struct Rule<'a> {
     help_uri: Option<&'a str>,
 }
 
-#[derive(Serialize)]
-pub(super) struct Tool<'a> {
+/// The program that reported an alert.
+#[derive(Debug, Serialize)]
+pub struct Tool<'a> {
     name: &'a str,
     version: Option<&'a str>,
     guid: Option<&'a str>,
 }
 
-#[derive(Serialize)]
-pub(super) struct Instance<'a> {
+/// An alert on one ref.
+#[derive(Debug, Serialize)]
+pub struct Instance<'a> {
     r#ref: String,
     analysis_key: &'a str,
     category: &'a str,
@@ -58,12 +59,12 @@ pub(super) struct Instance<'a> {
     location: Location<'a>,
 }
 
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 struct Message {
     text: String,
 }
 
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 struct Location<'a> {
     path: &'a str,
     start_line: u32,
@@ -71,7 +72,7 @@ struct Location<'a> {
 }
 
 /// Returns a severity as SARIF's level, and as GitHub's level of security.
-pub(super) fn levels(severity: Severity) -> (&'static str, Option<&'static str>) {
+pub fn levels(severity: Severity) -> (&'static str, Option<&'static str>) {
     match severity {
         Severity::Critical | Severity::High => ("error", Some(severity.as_str())),
         Severity::Medium => ("warning", Some("medium")),
@@ -85,7 +86,8 @@ fn source(finding: &StoredFinding) -> &str {
 }
 
 impl<'a> Tool<'a> {
-    pub(super) fn of(source: &'a str) -> Self {
+    /// Describes a source of findings.
+    pub fn of(source: &'a str) -> Self {
         Self {
             name: tool_of(source).0,
             version: None,
@@ -95,7 +97,8 @@ impl<'a> Tool<'a> {
 }
 
 impl<'a> Instance<'a> {
-    pub(super) fn new(finding: &'a StoredFinding, default_branch: &str) -> Self {
+    /// Builds the model.
+    pub fn new(finding: &'a StoredFinding, default_branch: &str) -> Self {
         let text = format!("{}\n{}", finding.title, finding.description);
         Self {
             r#ref: match finding.scope {
@@ -120,13 +123,14 @@ impl<'a> Instance<'a> {
 
 impl<'a> Alert<'a> {
     pub(super) fn new(
-        request: &Request,
+        urls: &Urls,
+        repository: &Repository,
         finding: &'a StoredFinding,
-        users: &Users,
+        dismissed_by: Option<SimpleUser>,
         default_branch: &str,
     ) -> Self {
         let (severity, security_severity_level) = levels(finding.severity);
-        let url = request.url(format!("/code-scanning/alerts/{}", finding.id));
+        let url = urls.repo_api(repository, format!("/code-scanning/alerts/{}", finding.id));
         let changed = finding.resolved_at.or(finding.dismissed_at);
         let cwe = finding.cwe.map(|cwe| format!("external/cwe/cwe-{cwe:03}"));
         Self {
@@ -135,7 +139,7 @@ impl<'a> Alert<'a> {
             created_at: finding.created_at.into(),
             updated_at: changed.unwrap_or(finding.created_at).into(),
             fixed_at: finding.resolved_at.map(Time::from),
-            dismissed_by: finding.dismissed_by.map(|id| users.get(Some(id))),
+            dismissed_by,
             dismissed_at: finding.dismissed_at.map(Time::from),
             dismissed_reason: finding.dismissed_reason.map(|reason| match reason {
                 DismissReason::Revoked => "mitigated",
@@ -157,7 +161,7 @@ impl<'a> Alert<'a> {
             },
             tool: Tool::of(source(finding)),
             most_recent_instance: Instance::new(finding, default_branch),
-            html_url: request.cx.urls.html(finding.page(&request.repo)),
+            html_url: urls.html(finding.page(repository)),
             instances_url: format!("{url}/instances"),
             url,
         }

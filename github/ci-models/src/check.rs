@@ -2,21 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use crate::{MinimalPull, SimpleCommit};
 use ci_checks::{Annotation, AnnotationLevel, CheckConclusion, CheckRun, CheckStatus, CheckSuite};
 use domain::tokens::ACTIONS_ACCOUNT;
 use git_id::ObjectId;
-use github_ci_models::{MinimalPull, SimpleCommit};
 use github_core::models::{ACTIONS_LOGIN, Repository, SimpleUser, non_empty};
 use github_core::{NodeId, Result, Time};
 use serde::Serialize;
 
-use super::context::CheckContext;
-
 /// The id of the only app, which stands for CI.
-pub(super) const APP_ID: i64 = ACTIONS_ACCOUNT.0;
+pub const APP_ID: i64 = ACTIONS_ACCOUNT.0;
 
 /// The app of CI. Bots recognise its checks by the slug.
-#[derive(Clone, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 struct App {
     id: i64,
     slug: &'static str,
@@ -32,8 +30,9 @@ struct App {
     events: [&'static str; 0],
 }
 
-#[derive(Serialize)]
-pub(super) struct RunModel {
+/// A check run.
+#[derive(Debug, Serialize)]
+pub struct RunModel {
     id: i64,
     node_id: NodeId,
     name: String,
@@ -52,7 +51,7 @@ pub(super) struct RunModel {
     pull_requests: Vec<MinimalPull>,
 }
 
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 struct OutputModel {
     title: Option<String>,
     summary: Option<String>,
@@ -61,13 +60,14 @@ struct OutputModel {
     annotations_url: String,
 }
 
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 struct SuiteReference {
     id: i64,
 }
 
-#[derive(Serialize)]
-pub(super) struct SuiteModel {
+/// A check suite.
+#[derive(Debug, Serialize)]
+pub struct SuiteModel {
     id: i64,
     node_id: NodeId,
     head_branch: Option<String>,
@@ -90,8 +90,9 @@ pub(super) struct SuiteModel {
     repository: Repository,
 }
 
-#[derive(Serialize)]
-pub(super) struct AnnotationModel {
+/// An annotation of a check run.
+#[derive(Debug, Serialize)]
+pub struct AnnotationModel {
     path: String,
     blob_href: String,
     start_line: u32,
@@ -104,7 +105,20 @@ pub(super) struct AnnotationModel {
     raw_details: String,
 }
 
-impl CheckContext {
+/// Builds the models of a repository's checks.
+#[derive(Debug)]
+pub struct CheckModels<'a> {
+    /// The reader and the addresses.
+    pub cx: &'a github_core::Context,
+    /// The repository.
+    pub repo: &'a domain::Repository,
+    /// The store.
+    pub checks: &'a ci_checks::Checks,
+    /// The checks that the reader may see.
+    pub scope: ci_checks::Scope,
+}
+
+impl CheckModels<'_> {
     async fn app(&self) -> Result<Option<App>> {
         let (account, urls) = (self.cx.find_account(ACTIONS_LOGIN).await?, &self.cx.urls);
         Ok(account.map(|account| App {
@@ -115,7 +129,7 @@ impl CheckContext {
             name: "Actions",
             description: None,
             external_url: urls.html("/"),
-            html_url: urls.repo_html(&self.repo, "/actions"),
+            html_url: urls.repo_html(self.repo, "/actions"),
             created_at: account.created.into(),
             updated_at: account.created.into(),
             permissions: BTreeMap::from([("checks", "write")]),
@@ -125,17 +139,17 @@ impl CheckContext {
 
     /// Builds the models of check runs of one commit.
     #[boxed::future]
-    pub(super) async fn run_models(&self, runs: Vec<CheckRun>) -> Result<Vec<RunModel>> {
+    pub async fn run_models(&self, runs: Vec<CheckRun>) -> Result<Vec<RunModel>> {
         let Some(commit) = runs
             .first()
             .and_then(|it| it.head_sha.parse::<ObjectId>().ok())
         else {
             return Ok(Vec::new());
         };
-        let (urls, repo) = (&self.cx.urls, &self.repo);
+        let (urls, repo) = (&self.cx.urls, self.repo);
         let ids = Vec::from_iter(runs.iter().filter(|it| it.has_report).map(|it| it.id));
         let mut outputs = self.checks.outputs(self.scope, &ids).await?;
-        let pulls = MinimalPull::by_head(&self.cx, repo, &commit).await?;
+        let pulls = MinimalPull::by_head(self.cx, repo, &commit).await?;
         let app = self.app().await?;
         let models = runs.into_iter().map(|run| {
             let url = urls.repo_api(repo, format_args!("/check-runs/{}", run.id));
@@ -171,14 +185,14 @@ impl CheckContext {
 
     /// Builds the models of suites of one commit.
     #[boxed::future]
-    pub(super) async fn suite_models(&self, suites: Vec<CheckSuite>) -> Result<Vec<SuiteModel>> {
+    pub async fn suite_models(&self, suites: Vec<CheckSuite>) -> Result<Vec<SuiteModel>> {
         let Some(commit) = suites
             .first()
             .and_then(|it| it.head_sha.parse::<ObjectId>().ok())
         else {
             return Ok(Vec::new());
         };
-        let (cx, repo) = (&self.cx, &self.repo);
+        let (cx, repo) = (self.cx, self.repo);
         let head_commit = SimpleCommit::load(cx, repo, &[commit])
             .await?
             .remove(&commit);
@@ -213,12 +227,9 @@ impl CheckContext {
         Ok(models.collect())
     }
 
-    pub(super) fn annotation_model(
-        &self,
-        run: &CheckRun,
-        annotation: Annotation,
-    ) -> AnnotationModel {
-        let (urls, repo) = (&self.cx.urls, &self.repo);
+    /// Builds the model of an annotation.
+    pub fn annotation_model(&self, run: &CheckRun, annotation: Annotation) -> AnnotationModel {
+        let (urls, repo) = (&self.cx.urls, self.repo);
         AnnotationModel {
             blob_href: match annotation.is_in_repository() {
                 true => urls.blob_html(repo, &run.head_sha, &annotation.path),

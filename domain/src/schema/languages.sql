@@ -1,0 +1,1 @@
+ALTER TABLE repositories ADD COLUMN language TEXT NOT NULL DEFAULT ''

@@ -1,0 +1,123 @@
+//! An organisation's rules as rulesets, and a repository's rules as the payloads of events show them.
+
+use domain::RepositoryKey;
+use domain::accounts::Owner;
+use github_core::Time;
+use review_protection::{BranchSettings, RuleSummary};
+use serde_json::{Value, json};
+
+/// Returns the rules of a ruleset, for the settings of a branch rule or for a tag rule.
+pub fn rules(branch: Option<&BranchSettings>) -> Vec<Value> {
+    let Some(it) = branch else {
+        return ["creation", "update", "deletion"]
+            .map(|kind| json!({ "type": kind }))
+            .into();
+    };
+    let plain = [
+        ("deletion", !it.enable_deletion),
+        ("non_fast_forward", !it.enable_force_push),
+        (
+            "update",
+            it.enable_merge_whitelist && (it.enable_push_whitelist || !it.enable_push),
+        ),
+        ("required_linear_history", it.require_linear_history),
+        ("required_signatures", it.require_signed_commits),
+    ];
+    let mut rules = Vec::from_iter(
+        plain
+            .iter()
+            .filter(|it| it.1)
+            .map(|it| json!({ "type": it.0 })),
+    );
+    if !it.enable_push || it.required_approvals > 0 {
+        rules.push(json!({ "type": "pull_request", "parameters": {
+            "dismiss_stale_reviews_on_push": it.dismiss_stale_approvals, "require_code_owner_review": it.require_code_owner_approval,
+            "require_last_push_approval": it.require_last_push_approval, "required_approving_review_count": it.required_approvals,
+            "required_review_thread_resolution": it.require_resolved_threads,
+        } }));
+    }
+    if it.enable_status_check {
+        rules.push(json!({ "type": "required_status_checks", "parameters": {
+            "required_status_checks": Vec::from_iter(it.status_check_contexts.iter().map(|it| json!({ "context": it }))),
+            "strict_required_status_checks_policy": it.block_on_outdated_branch,
+        } }));
+    }
+    rules
+}
+
+/// Builds the ruleset of an organisation's rule. Its name is its pattern.
+pub fn ruleset(rule: &RuleSummary, organization: &Owner) -> Value {
+    let (target, prefix) = if rule.branch.is_some() {
+        ("branch", "refs/heads/")
+    } else {
+        ("tag", "refs/tags/")
+    };
+    let pattern = [
+        if rule.pattern.starts_with('~') {
+            ""
+        } else {
+            prefix
+        },
+        &rule.pattern,
+    ]
+    .concat();
+    let mut conditions = json!({ "ref_name": { "include": [pattern], "exclude": [] } });
+    if let Some((include, exclude)) = &rule.repositories {
+        conditions["repository_name"] = json!({ "include": include, "exclude": exclude });
+    }
+    json!({
+        "id": rule.id, "name": rule.pattern, "target": target, "source_type": "Organization", "source": organization.name,
+        "enforcement": "active", "conditions": conditions, "rules": rules(rule.branch.as_ref()),
+        "created_at": Time::from(rule.created), "updated_at": Time::from(rule.updated),
+    })
+}
+
+/// Builds the `rule` of the event `branch_protection_rule`. `pushers` names the users who alone may push.
+pub fn protection_rule(rule: &RuleSummary, repository: RepositoryKey, pushers: &[String]) -> Value {
+    let it = rule.branch.clone().unwrap_or_default();
+    let mut model = json!({
+        "id": rule.id, "repository_id": repository, "name": rule.pattern, "admin_enforced": it.block_admin_merge_override,
+        "created_at": Time::from(rule.created), "updated_at": Time::from(rule.updated),
+        "authorized_actor_names": pushers, "authorized_actors_only": it.enable_push_whitelist, "authorized_dismissal_actors_only": false,
+        "dismiss_stale_reviews_on_push": it.dismiss_stale_approvals, "ignore_approvals_from_contributors": false,
+        "require_code_owner_review": it.require_code_owner_approval, "required_approving_review_count": it.required_approvals,
+        "required_status_checks": it.status_check_contexts, "strict_required_status_checks_policy": it.block_on_outdated_branch,
+    });
+    let bound = if it.block_admin_merge_override {
+        "everyone"
+    } else {
+        "non_admins"
+    };
+    for (name, is_on) in [
+        ("allow_deletions_enforcement", it.enable_deletion),
+        ("allow_force_pushes_enforcement", it.enable_force_push),
+        (
+            "linear_history_requirement_enforcement",
+            it.require_linear_history,
+        ),
+        ("lock_branch_enforcement", false),
+        ("merge_queue_enforcement", it.enable_merge_queue),
+        (
+            "pull_request_reviews_enforcement",
+            !it.enable_push || it.required_approvals > 0,
+        ),
+        (
+            "required_conversation_resolution",
+            it.require_resolved_threads,
+        ),
+        ("required_deployments_enforcement", false),
+        ("required_status_checks_enforcement", it.enable_status_check),
+        (
+            "signature_requirement_enforcement",
+            it.require_signed_commits,
+        ),
+    ] {
+        let level = if name.starts_with("allow") {
+            "everyone"
+        } else {
+            bound
+        };
+        model[format!("{name}_level")] = json!(if is_on { level } else { "off" });
+    }
+    model
+}
