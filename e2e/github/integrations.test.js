@@ -56,6 +56,11 @@ async function terraform(t, site) {
     branch_protection_v3: { repository, branch: 'main', required_pull_request_reviews: { required_approving_review_count: 1 } },
     repository_webhook: { repository, events: ['push'], configuration: { url: 'http://127.0.0.1:9/hook', content_type: 'json' }, active: false },
     actions_variable: { repository, variable_name: 'STAGE', value: 'test' },
+    branch_protection: { repository_id: '${github_repository.it.node_id}', pattern: 'release/*', required_status_checks: { strict: true, contexts: ['test'] } },
+    repository_environment: { repository, environment: 'live', deployment_branch_policy: { protected_branches: false, custom_branch_policies: true } },
+    repository_environment_deployment_policy: { repository, environment: '${github_repository_environment.it.environment}', branch_pattern: 'main' },
+    actions_repository_permissions: { repository, allowed_actions: 'selected', allowed_actions_config: { github_owned_allowed: true, patterns_allowed: ['tools/*'] } },
+    actions_runner_group: { name: 'large', visibility: 'all', allows_public_repositories: true },
     issue_label: { repository, name: 'infra', color: '112233' },
   };
   for (const username of ['member', 'outsider']) {
@@ -95,9 +100,56 @@ async function jenkins(t, site) {
   assert.equal(printed, 'true admin SUCCESS true');
 }
 
+/** Merges a pull request after the tag v1.0.0, and runs a tool in a clone. */
+async function afterMerge(t, site, repository, script) {
+  await repository.api('POST', '/tags', { tag_name: 'v1.0.0', target: 'main' });
+  await repository.api('POST', '/branches', { new_branch_name: 'stable' });
+  await repository.merge((await repository.propose('fix: a fault', { 'a.txt': 'a' })).number);
+  const work = workspace(t);
+  work.write({
+    '.gitconfig': `[http]\nsslCAInfo = ${site.authority}\n[user]\nname = admin\nemail = admin@example.org\n`,
+    '.netrc': `machine ${new URL(site.url).host} login admin password ${site.token}\n`,
+  });
+  return work.run(`export NODE_EXTRA_CA_CERTS=${site.authority} SSL_CERT_FILE=${site.authority} PATH=$PATH:${TOOLS}/node_modules/.bin
+    export GITHUB_TOKEN=${site.token} GH_TOKEN=${site.token} HOST=${new URL(site.url).host} API=${site.url}/api/v3
+    git clone -q ${site.url}/${(await repository.get('')).full_name}.git clone; cd clone; ${script}`);
+}
+
+async function auto(t, site, repository) {
+  const config = { owner: 'acme', repo: 'auto', plugins: ['git-tag'], githubApi: `${site.url}/api/v3`, githubGraphqlApi: `${site.url}/api` };
+  await afterMerge(t, site, repository, `echo '${JSON.stringify(config)}' > .autorc
+    auto create-labels; auto comment --pr 1 --message Hello; auto release --from v1.0.0 --use-version v1.0.1`);
+  assert.match((await repository.get('/releases/tags/v1.0.1')).body, /a fault.*#1/);
+}
+
+async function backport(t, site, repository) {
+  await afterMerge(t, site, repository, `backport --repo acme/backport --pr 1 --branch stable --no-fork --non-interactive \\
+    --access-token $GH_TOKEN --git-hostname $HOST --github-api-base-url-v3 $API --github-api-base-url-v4 ${site.url}/api/graphql | tee out
+    grep -q pullRequestUrl out`);
+  assert.equal((await repository.get('/pulls/2')).base.ref, 'stable');
+}
+
+async function cliff(t, site, repository) {
+  const printed = await afterMerge(t, site, repository, `GITHUB_API_URL=$API git-cliff --use-native-tls --github-repo acme/cliff --unreleased --strip all \\
+    --body '{% for commit in commits %}{{ commit.remote.username }} {{ commit.remote.pr_number }}{% endfor %}'`);
+  assert.equal(printed, 'admin 1');
+}
+
+async function labels(t, site, repository) {
+  await repository.api('POST', '/labels', { name: 'old', color: '112233' });
+  await afterMerge(t, site, repository, `echo '[{"name": "type: bug", "color": "ff0000", "aliases": ["old"]}]' > labels.json
+    github-label-sync --access-token $GH_TOKEN --endpoint $HOST/api/v3 acme/labels`);
+  assert.deepEqual((await repository.get('/labels')).map((it) => it.name), ['type: bug']);
+}
+
+async function release(t, site, repository) {
+  await afterMerge(t, site, repository, 'release-it patch --ci --no-npm --github.release --github.autoGenerate --github.assets=a.txt');
+  assert.equal((await repository.get('/releases/tags/v1.0.1')).assets[0].name, 'a.txt');
+}
+
 test('integrations work unchanged', async (t) => {
   const site = await startSite(t, { secure: true });
-  for (const client of [probot, renovate, terraform, jenkins]) {
+  for (const client of [probot, renovate, terraform, jenkins, auto, backport, cliff, labels, release]) {
     await t.test(client.name, async (own) => client(own, site, await site.repository(client.name)));
   }
 });

@@ -14,7 +14,15 @@ const INTEGRATIONS_CONDA: &[&str] = &[
     "terraform-provider-github=5.45.0",
     "maven=3.9.16",
 ];
-const INTEGRATIONS_NPM: [&str; 2] = ["probot@14.3.2", "renovate@44.121.2"];
+const INTEGRATIONS_NPM: [&str; 7] = [
+    "auto@11.3.6",
+    "backport@10.2.0",
+    "git-cliff@2.14.2",
+    "github-label-sync@3.0.0",
+    "probot@14.3.2",
+    "release-it@21.2.0",
+    "renovate@44.121.2",
+];
 const DEBIAN: &[(&str, &str)] = &[
     ("bubblewrap", "/usr/bin/bwrap"),
     ("chromium", "/usr/bin/chromium"),
@@ -51,7 +59,7 @@ pub(crate) fn bots(arguments: &[String]) -> Result<(), String> {
     tools::install(test.env("E2E_ACTIONS", actions))
 }
 
-/// Runs Probot, Renovate, Terraform's provider and the library that Jenkins uses.
+/// Runs Probot, Renovate, Terraform's provider, the library that Jenkins uses, and tools for releases.
 pub(crate) fn integrations() -> Result<(), String> {
     let (mut test, prefix) = (
         test_command("integrations")?,
@@ -69,7 +77,7 @@ pub(crate) fn integrations() -> Result<(), String> {
         "-q",
         "-f",
         "e2e/github/pom.xml",
-        "dependency:copy-dependencies",
+        "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies",
     ]))?;
     tools::install(test.env("E2E_TOOLS", prefix))
 }

@@ -153,7 +153,10 @@ async fn a_frontend_without_roles_never_widens_one_and_a_job_restores_it() {
         // Release 1.0 rewrites the rows like this.
         let rewrite = "UPDATE access SET rights = (SELECT repository_rights FROM teams WHERE id = $1) WHERE source_id = $1 AND repository_id <> 0";
         forge.db.execute(sql!(rewrite, team.id)).await.unwrap();
-        assert!(role.rights().contains(rights().await.unwrap()), "{role:?}");
+        assert!(
+            (role.rights() | Rights(super::team_floor::LOWERED)).contains(rights().await.unwrap()),
+            "{role:?}"
+        );
         organizations.repair_team_roles().await.unwrap();
         assert_eq!(rights().await.unwrap(), role.rights());
     }

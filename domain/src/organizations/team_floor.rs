@@ -9,6 +9,9 @@ use crate::permissions::table::{TeamRows, sync_teams};
 use crate::permissions::{AccessLevel, Rights};
 use crate::{AccountId, Organizations, TeamId};
 
+/// A bit that grants nothing. It marks a lowered value, which so differs from any that an edit can set.
+pub(super) const LOWERED: i64 = 1 << 60;
+
 /// The most teams that one run repairs.
 const REPAIRED_TEAMS: usize = 20;
 
@@ -25,6 +28,8 @@ pub(super) fn update_floor(team: TeamId) -> Statement {
     let floor = format!(
         "{rights} & COALESCE((SELECT min(g.rights & $2) FROM team_repositories g WHERE g.team_id = $1), -1)"
     );
+    let floor =
+        format!("CASE WHEN ({floor}) = {rights} THEN {rights} ELSE ({floor}) | {LOWERED} END");
     let update = format!(
         "UPDATE teams SET default_rights = {rights}, repository_rights = {floor}, floor_rights = {floor} WHERE id = $1"
     );

@@ -219,15 +219,19 @@ impl Repositories {
     #[boxed::future]
     pub async fn incoming_transfers(
         &self,
-        account: AccountId,
+        viewer: &crate::Viewer,
         slice: Slice,
     ) -> Result<Page<PendingTransfer>, DbError> {
         let query = SqlBuilder::new(sql!(SELECT_PENDING))
             .push(granted_owners(
-                account,
+                viewer.user().map_or(AccountId(0), |it| it.id),
                 "t.recipient_id",
                 Rights::CREATE_REPOSITORIES,
             ))
+            .push(sql!(format!(
+                "AND {}",
+                crate::tokens::accepting_owners(viewer, "t.recipient_id")
+            )))
             .push(sql!("ORDER BY t.created DESC, t.repository_id"))
             .build();
         self.db.fetch_page(query, slice).await

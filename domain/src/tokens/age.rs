@@ -54,6 +54,15 @@ impl User {
             .as_ref()
             .is_some_and(|it| it.organizations.contains(&owner))
     }
+
+    /// Returns whether the user's token does not reach some repositories in which the account has rights.
+    pub fn has_confined_token(&self) -> bool {
+        self.chosen_repositories.is_some()
+            || self
+                .aged_token
+                .as_ref()
+                .is_some_and(|it| it.withholds_grants || self.is_admin)
+    }
 }
 
 /// Returns the condition that the owner with the id `column` accepts the age of the viewer's token.

@@ -36,6 +36,11 @@ pub(crate) fn routes(module: &ScimModule) -> Router<Arc<AppState>> {
         .route(PATH, any(serve))
         .route(&format!("{PATH}/"), any(serve))
         .route(&format!("{PATH}/{{*path}}"), any(serve))
+        // The address that connectors for GitHub Enterprise Server use.
+        .route(
+            "/api/v3/scim/v2/enterprises/{enterprise}/{*path}",
+            any(serve),
+        )
         .layer(extension(module.clone()))
         .layer(from_fn(security_headers))
         .layer(from_fn_with_state(
@@ -46,7 +51,7 @@ pub(crate) fn routes(module: &ScimModule) -> Router<Arc<AppState>> {
 
 async fn serve(
     Extension(module): Extension<ScimModule>,
-    path: Result<Option<Path<String>>, PathRejection>,
+    path: Result<Option<Path<Vec<String>>>, PathRejection>,
     request: Request,
 ) -> Result<Response> {
     let (state, (parts, body)) = (&module.state, request.into_parts());
@@ -67,7 +72,7 @@ async fn serve(
     };
     let body = read_body(body, &state.runtime, BODY_BYTES).await?;
     let path = path.map_err(|_| ScimError::not_found("endpoint"))?;
-    let path = path.map(|path| path.0).unwrap_or_default();
+    let path = path.and_then(|mut path| path.pop()).unwrap_or_default();
     let base = format!("{}{PATH}", BaseUrl::from_parts(&parts).as_str());
     let directory = Directory {
         module: &module,

@@ -65,6 +65,7 @@ async fn edit(call: Call) -> Result {
 }
 
 async fn change_emails(call: Call) -> Result {
+    signed_in(&call.cx.viewer, Level::Write, Category::User)?;
     let emails = match call.body.get("emails").unwrap_or(&call.body) {
         Value::String(one) => json!([one]),
         list => list.clone(),

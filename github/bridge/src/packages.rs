@@ -57,15 +57,12 @@ fn key(call: &Call) -> Result<PackageKey> {
     })
 }
 
-/// Returns the package's path in `/api/v1`.
+/// Returns the package's path below `/api/v1/packages`.
 fn own_path(call: &Call) -> Result<String> {
     let key = key(call)?;
-    Ok(format!(
-        "/packages/{}",
-        [key.owner, key.package_type, key.name]
-            .map(|it| encode_segment(&it))
-            .join("/")
-    ))
+    Ok([key.owner, key.package_type, key.name]
+        .map(|it| encode_segment(&it))
+        .join("/"))
 }
 
 fn url(call: &Call, owner: &Owner, package: &Package) -> String {
@@ -160,8 +157,11 @@ async fn show(registry: Store, call: Call) -> Result {
 }
 
 async fn delete(call: Call) -> Result {
-    call.apply(&format!("DELETE {}", own_path(&call)?), Value::Null)
-        .await
+    call.apply(
+        &format!("DELETE /packages/{}", own_path(&call)?),
+        Value::Null,
+    )
+    .await
 }
 
 async fn restore(registry: Store, call: Call) -> Result {
@@ -280,9 +280,9 @@ async fn change_version(registry: Store, call: Call) -> Result {
         .ok_or_else(Error::not_found)?;
     let (package, name) = (own_path(&call)?, encode_segment(&version.name));
     let line = if call.is("POST") {
-        format!("POST {package}/-/deleted/{name}/restore")
+        format!("POST /packages/{package}/-/deleted/{name}/restore")
     } else {
-        format!("DELETE {package}/{name}")
+        format!("DELETE /packages/{package}/{name}")
     };
     call.apply(&line, Value::Null).await
 }

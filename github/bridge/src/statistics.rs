@@ -183,7 +183,7 @@ fn summarize(
     call: &Call,
     owner: domain::AccountId,
     commits: &[(i64, i64, String)],
-    accounts: &Accounts,
+    accounts: &Accounts<'_>,
 ) -> Value {
     let (cx, now) = (&call.cx, Time::from(call.cx.state.forge.db.now()).0);
     let weeks = || (0..52).rev().map(|age| now - into_week(now) - age * WEEK);

@@ -263,7 +263,7 @@ impl WebhooksModule {
     }
 
     /// Returns the active hooks that concern a repository, in one query. `repository` selects its
-    /// `id` and `owner_id`.
+    /// `id` and `owner_id`. The id -1 stands for the owner itself, which concerns all its apps.
     pub(crate) async fn active_hooks(&self, repository: Statement) -> Result<Vec<Hook>, DbError> {
         let start = |installation| {
             sql!(format!(
@@ -283,7 +283,7 @@ impl WebhooksModule {
         query.push(sql!("UNION ALL")).push(start("i.id, i.permissions, p.permissions")).push(repository).push(sql!(
                 ") AS r CROSS JOIN app_installations i CROSS JOIN apps p CROSS JOIN webhooks h \
                  WHERE i.owner_id = r.owner_id AND i.is_removed = 0 AND i.suspended IS NULL AND p.id = i.app_id \
-                 AND h.holder_id = p.id AND h.scope = 'app' AND h.is_active = 1 AND (i.all_repositories = 1 OR r.id <> 0 \
+                 AND h.holder_id = p.id AND h.scope = 'app' AND h.is_active = 1 AND (i.all_repositories = 1 OR r.id = -1 OR r.id <> 0 \
                  AND EXISTS (SELECT 1 FROM access a WHERE a.account_id = i.id AND a.owner_id = r.owner_id AND a.repository_id = r.id))"));
         self.db.fetch_all(query.build()).await
     }

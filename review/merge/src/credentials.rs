@@ -17,7 +17,7 @@ use crate::pending::Pending;
 
 /// Returns whether a token for chosen repositories asks for a merge, or asked for the pending one.
 pub(crate) fn is_confined(user: &User, source: Option<&Pending>) -> Result<bool, DbError> {
-    Ok(user.chosen_repositories.is_some() || source.map_or(Ok(false), Pending::is_confined)?)
+    Ok(user.has_confined_token() || source.map_or(Ok(false), Pending::is_confined)?)
 }
 
 /// Fails unless the viewer's credentials may leave a merge for later, when its account carries it out.

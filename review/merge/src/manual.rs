@@ -81,7 +81,7 @@ impl Merger {
         let mut intent = Intent {
             delete_branch: request.options.delete_branch == Some(true),
             job_rights: JobRights::of(user),
-            is_confined: user.chosen_repositories.is_some(),
+            is_confined: user.has_confined_token(),
             ..Intent::new(self.db().new_id(), pull, user.id, commits)
         };
         self.note_manual_override(

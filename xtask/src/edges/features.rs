@@ -134,8 +134,8 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "github-actions",
         &[
-            "ci-checks",
             "ci-artifacts",
+            "ci-checks",
             "ci-deployments",
             "ci-dispatch",
             "ci-engine",
@@ -145,6 +145,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "ci-triggers",
             "github-ci-models",
             "github-core",
+            "github-models",
             "review-findings",
             "review-sarif",
             "scan-core",
@@ -152,7 +153,13 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ),
     (
         "github-ci-models",
-        &["ci-deployments", "ci-engine", "ci-runs", "github-core"],
+        &[
+            "ci-checks",
+            "ci-deployments",
+            "ci-engine",
+            "ci-runs",
+            "github-core",
+        ],
     ),
     (
         "integrations-backups",
@@ -224,7 +231,6 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "github-graphql",
         &[
-            "review-suggestions",
             "ci-checks",
             "frontend-git-data",
             "frontend-orgs",
@@ -232,10 +238,12 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "frontend-repositories",
             "github-core",
             "github-models",
+            "github-repositories",
             "review-merge",
             "review-protection",
             "review-pulls",
             "review-reviews",
+            "review-suggestions",
             "tracker-core",
             "tracker-templates",
         ],
@@ -257,9 +265,12 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         &[
             "frontend-releases",
             "github-core",
+            "review-findings",
             "review-merge",
+            "review-protection",
             "review-pulls",
             "review-reviews",
+            "scan-core",
             "tracker-core",
         ],
     ),
@@ -287,6 +298,8 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "integrations-webhooks",
         &[
+            "ci-checks",
+            "ci-deployments",
             "ci-engine",
             "frontend-releases",
             "frontend-wiki",
@@ -296,6 +309,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "registry-core",
             "review-findings",
             "review-merge",
+            "review-protection",
             "review-pulls",
             "review-reviews",
             "scan-core",

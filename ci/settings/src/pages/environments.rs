@@ -122,7 +122,9 @@ async fn show(page: PageContext) -> PageResult {
         admins_may_review: rules.admins_may_review,
         protected_branches: rules.protected_branches,
         wait_minutes: rules.wait_minutes.to_string(),
-        branches: rules.branches.join("\n"),
+        branches: Some(rules.branches.join("\n"))
+            .filter(|it| !rules.protected_branches || it != EnvironmentRules::NO_BRANCH)
+            .unwrap_or_default(),
         tags: rules.tags.join("\n"),
         block_on_findings: rules.block_on_findings.clone().unwrap_or_default(),
     };

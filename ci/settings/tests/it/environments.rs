@@ -28,7 +28,6 @@ async fn faulty_rules_and_too_many_environments_are_refused() {
         PUT ~/a {"reviewers":[MANY]} -> 422 at most 20
         PUT ~/a {"wait_timer":-1} -> 422 from 0 to 43200
         PUT ~/a {"can_admins_bypass":true} -> 422 does not support
-        PUT ~/a {"deployment_branch_policy":{"protected_branches":true}} -> 422 not supported
         PUT ~/a {"deployment_branch_policy":{"custom_branch_policies":true}} -> 422 put patterns
         PUT ~/a {"deployment_branch_policy":{"tags":["v[1"]}} -> 422 invalid pattern `v[1`
         PUT ~/a {"deployment_branch_policy":{"branches":["!main"]}} -> 422 only exclude

@@ -47,7 +47,7 @@ pub(super) async fn run(command: &SecretsCommand) -> anyhow::Result<()> {
         keys: Vec::from_iter(keys.iter().map(Key::reveal)).join(","),
         operation,
     };
-    user::send(common, user::Request::Secrets(request)).await
+    Box::pin(user::send(common, user::Request::Secrets(request))).await
 }
 
 fn new_key(config: &Config) -> anyhow::Result<()> {

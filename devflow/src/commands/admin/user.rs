@@ -64,7 +64,7 @@ pub(super) async fn run(command: &UserCommand) -> anyhow::Result<()> {
             Request::ResetTwoFactor(arguments.name.clone()),
         ),
     };
-    send(common, request).await
+    Box::pin(send(common, request)).await
 }
 
 /// Has the forge that the data directory belongs to carry out a request, and prints the result.

@@ -24,14 +24,17 @@ impl Site {
         else {
             return;
         };
-        let stored = self.send("token", "GET", url, "").await.1;
+        // Some actions leave nothing to read at their path.
+        let (200, stored) = self.send("token", "GET", url, "").await else {
+            return;
+        };
         for (name, given) in input
             .iter()
             .filter(|it| !it.1.is_object() && !it.1.is_array())
         {
             if let Some(found) = stored.get(name).map(|it| it.get("enabled").unwrap_or(it))
                 && !found.is_object()
-                && super::text(found).trim() != super::text(given)
+                && super::text(found).replace('\n', "") != super::text(given)
             {
                 self.faults.push(format!(
                     "{method} {path}: {name} was {given}, and reads {found}"
@@ -44,7 +47,7 @@ impl Site {
         match value {
             Value::Array(items) => items.iter().for_each(|it| self.collect_links(it)),
             Value::Object(fields) => fields.values().for_each(|it| self.collect_links(it)),
-            Value::String(url) if url.starts_with(&format!("{}/api/", self.variables["$base"])) => {
+            Value::String(url) if url.starts_with(&format!("{}/api/", super::ORIGIN)) => {
                 let filled = ["{sha}", "{base}", "{head}"]
                     .iter()
                     .fold(url.replace("{archive_format}", "zipball"), |url, name| {

@@ -18,6 +18,9 @@ use serde_json::{Value, json};
 
 use crate::support::{Sandbox, http_address};
 
+/// The address by which the test client names the server.
+const ORIGIN: &str = "http://forge.example";
+
 struct Site {
     sandbox: Sandbox,
     address: SocketAddr,
@@ -54,7 +57,7 @@ fn record(file: &str, entry: &Value) {
 
 impl Site {
     async fn send(&self, user: &str, method: &str, path: &str, body: &str) -> (u16, Value) {
-        let path = path.trim_start_matches(&self.variables["$base"]);
+        let path = path.trim_start_matches(ORIGIN);
         let path = if path.starts_with("/api/") {
             path.to_owned()
         } else {
@@ -131,15 +134,15 @@ impl Site {
                     .await
                     .1["request"]["payload"]
                     .take();
-                record(
-                    "webhooks.ndjson",
-                    &json!({ "event": it["event"], "body": payload }),
-                );
                 let name = [&it["event"], &it["action"]]
                     .into_iter()
                     .filter_map(Value::as_str);
-                self.deliveries
-                    .insert(text(&it["id"]), (Vec::from_iter(name).join("."), payload));
+                let name = Vec::from_iter(name).join(".");
+                record(
+                    "webhooks.ndjson",
+                    &json!({ "event": name, "body": payload }),
+                );
+                self.deliveries.insert(text(&it["id"]), (name, payload));
             }
         }
         self.deliveries
@@ -189,7 +192,7 @@ impl Site {
         let (request, checks) = line.split_once(" => ").unwrap();
         let attempts = match request.starts_with("until ") || request.starts_with("event ") {
             true if self.faults.is_empty() => 600,
-            true => 20,
+            true => 100,
             false => 1,
         };
         for attempt in 1..=attempts {

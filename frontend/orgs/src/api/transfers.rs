@@ -163,10 +163,10 @@ pub(super) async fn reject(
 )]
 pub(super) async fn incoming(api: Api, paging: Paging) -> Result<Response, ApiError> {
     signed_in(&api.viewer, Level::Read, Category::Repository)?;
-    let user = api.privileged_user()?;
+    api.privileged_user()?;
     let page = api
         .repositories()
-        .incoming_transfers(user.id, paging.slice())
+        .incoming_transfers(&api.viewer, paging.slice())
         .await?;
     let models: Vec<PendingRepoTransfer> = page.items.into_iter().map(Into::into).collect();
     Ok(paging.respond(&models, page.total))

@@ -26,6 +26,7 @@ impl Caller<'_> {
         of_user.or_else(|_| browsing(self.viewer, Category::Organization))?;
         let filter = TeamFilter {
             member: Some(self.privileged_user()?.id),
+            viewer: Some(self.viewer),
             ..TeamFilter::default()
         };
         Ok(self.organizations().teams(&filter, slice).await?)

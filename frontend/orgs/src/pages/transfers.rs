@@ -172,7 +172,7 @@ pub(super) async fn incoming(
         .state()
         .forge
         .repositories
-        .incoming_transfers(user.id, pager.slice())
+        .incoming_transfers(&domain::Viewer::with_password(user.clone()), pager.slice())
         .await?;
     let title = "Transfers";
     let content = html! {

@@ -228,7 +228,7 @@ impl PushContext {
             });
         let mut options = push.options.clone();
         let user = self.pusher.authorization.viewer.user();
-        if user.is_some_and(|it| it.chosen_repositories.is_some()) {
+        if user.is_some_and(|it| it.has_confined_token()) {
             options.push(crate::CONFINED_PUSH.to_owned());
         }
         Ok(Proposal {

@@ -150,7 +150,7 @@ async fn an_environment_keeps_absent_rules_and_drops_null_ones() {
     let script = r#"GET ~ -> 404
         PUT ~ {"wait_timer":-1} -> 422
         PUT ~ {"reviewers":[{"type":"User","id":1}]} -> 422
-        PUT ~ {"deployment_branch_policy":{"protected_branches":true}} -> 422
+        PUT ~ {"deployment_branch_policy":{"protected_branches":true,"custom_branch_policies":true}} -> 422
         PUT ~ {"reviewers":[{"type":"Team","id":TEAM}]} -> 200; protection_rules/0/reviewers/*/reviewer/id = TEAM
         PUT /api/v1PATH {"deployment_branch_policy":{"branches":["main"]}} -> 200
         PUT ~ {"wait_timer":5,"deployment_branch_policy":{"custom_branch_policies":true}} -> 200

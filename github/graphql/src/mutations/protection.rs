@@ -7,7 +7,7 @@ use domain::tokens::{Level, TokenPermission};
 use domain::{Action, Repository, Unit};
 use github_core::NodeId;
 use github_repositories::{apply_protection, requires_reviews};
-use review_protection::{BranchEditor, RuleId};
+use review_protection::{BranchEditor, BranchSettings, RuleId};
 use serde_json::{Value as Json, json};
 
 use super::input::{find_repository, unsupported};
@@ -92,7 +92,7 @@ pub(super) async fn save(cx: &Context, input: Input<'_>) -> Result<Record> {
         input.short_list("pushActorIds")?,
         input.short_list("bypassPullRequestActorIds")?,
     );
-    let (keeps_pushers, keeps_bypassers) = (pushers.is_none(), bypassers.is_none());
+    let keeps_bypassers = bypassers.is_none();
     let (pushers, bypassers) = (
         people(cx, &repository, pushers).await?,
         people(cx, &repository, bypassers).await?,
@@ -126,10 +126,9 @@ pub(super) async fn save(cx: &Context, input: Input<'_>) -> Result<Record> {
         "allow_deletions": flag("allowsDeletions", old.enable_deletion),
     });
     apply_protection(&mut editor, &settings).await?;
-    if keeps_pushers {
-        (editor.settings.pushers, editor.settings.mergers) = (old.pushers, old.mergers);
+    if !is_new {
+        keep_unnamed(&mut editor.settings, old, input);
     }
-    editor.settings.enable_bypass_allowlist |= keeps_bypassers && old.enable_bypass_allowlist;
     let id = NodeId::BranchProtectionRule(
         repository.key,
         editor.save_rule(input.string("pattern")).await?.id.0,
@@ -144,4 +143,33 @@ pub(super) async fn save(cx: &Context, input: Input<'_>) -> Result<Record> {
 pub(super) async fn delete(cx: &Context, input: Input<'_>) -> Result<Record> {
     open(cx, input).await?.1.delete_rule().await?;
     Ok(Record::new())
+}
+
+/// Restores the settings that REST's form replaces although an update does not name them.
+fn keep_unnamed(new: &mut BranchSettings, old: BranchSettings, input: Input<'_>) {
+    let lacks = |names: &str| names.split(' ').all(|it| input.0[it].is_null());
+    new.enable_admin_push = old.enable_admin_push;
+    if old.enable_status_check || !old.enable_push {
+        new.enable_checked_push = old.enable_checked_push;
+    }
+    if lacks("requiresApprovingReviews requiresStatusChecks requiredStatusCheckContexts") {
+        (new.enable_push, new.block_on_rejected_reviews) =
+            (old.enable_push, old.block_on_rejected_reviews);
+    }
+    if lacks("bypassPullRequestActorIds") {
+        (
+            new.enable_bypass_allowlist,
+            new.bypass_allowlist_needs_checks,
+        ) = (
+            old.enable_bypass_allowlist,
+            old.bypass_allowlist_needs_checks,
+        );
+    }
+    if lacks("restrictsPushes pushActorIds") {
+        (new.enable_push_whitelist, new.enable_merge_whitelist) =
+            (old.enable_push_whitelist, old.enable_merge_whitelist);
+    }
+    if lacks("pushActorIds") {
+        (new.pushers, new.mergers) = (old.pushers, old.mergers);
+    }
 }

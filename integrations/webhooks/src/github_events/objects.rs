@@ -42,7 +42,7 @@ fn events(change: &ObjectChanged) -> Vec<(Event, &str)> {
 impl WebhooksModule {
     pub(super) async fn report_object(&self, change: ObjectChanged) -> Result<()> {
         let of_owner = sql!(
-            "SELECT CAST(0 AS BIGINT) AS id, CAST($1 AS BIGINT) AS owner_id",
+            "SELECT CAST(-1 AS BIGINT) AS id, CAST($1 AS BIGINT) AS owner_id",
             change.owner.map_or(0, |it| it.0)
         );
         let mut hooks = self

@@ -143,7 +143,7 @@ async fn issues_have_githubs_payloads() {
         .await
         .json();
     let script = r#"
-        POST /issues {"title": "Broken"} -> issues.opened
+        POST /issues {"title": "Broken"} -> issues.opened label.created label.created milestone.created
         PATCH /issues/1 {"title": "Slow"} -> issues.edited
         PATCH /issues/1 {"assignees": ["bob"]} -> issues.assigned
         PATCH /issues/1 {"milestone": ID} -> issues.milestoned

@@ -6,6 +6,11 @@ use serde_json::{Value, json};
 
 use super::{Migration, Pair, list, request, segment, text};
 
+/// Returns whether a grant is on the repository with this path.
+fn is(grant: &Value, path: &str) -> bool {
+    path.eq_ignore_ascii_case(&format!("repos/{}", text(grant, "full_name")))
+}
+
 fn has_login(people: &[Value], login: &str) -> bool {
     people
         .iter()
@@ -58,6 +63,8 @@ impl Migration {
 
     pub(super) async fn copy_members(&mut self) -> Result<()> {
         const BASE: &str = "default_repository_permission";
+        // Nobody is mapped unless the comparison succeeds.
+        let accounts = std::mem::take(&mut self.accounts);
         let pair = Pair {
             from: self.organization.from.clone(),
             to: self.organization.to.clone(),
@@ -77,9 +84,9 @@ impl Migration {
             there[BASE], here[BASE]
         );
         if rank(&here) > rank(&there) {
-            self.accounts.clear();
             anyhow::bail!("nobody was given access, because {difference}: lower it");
         }
+        self.accounts = accounts;
         self.notes
             .extend((rank(&here) < rank(&there)).then_some(difference));
         self.add_members("members", &pair, "admin", &[])
@@ -119,6 +126,13 @@ impl Migration {
                     from: format!("{}/{}", all.from, segment(&team, "slug")),
                     to: format!("{}/{}", all.to, segment(&here, "slug")),
                 };
+                if self.exceeds_source(&pair, repositories).await? {
+                    self.failures.push(format!(
+                        "teams: {} has members or repositories that the source's lacks; rename it",
+                        pair.to
+                    ));
+                    continue;
+                }
                 self.teams.insert(text(&team, "slug").to_owned(), here);
                 copied.push((team, pair));
             }
@@ -128,6 +142,34 @@ impl Migration {
                 .iter()
                 .map(|it| format!("teams: the parent of {} was not copied", it["slug"])),
         );
+        self.fill_teams(&copied, repositories).await
+    }
+
+    /// Returns whether filling a team would give people access that they lack at the source.
+    async fn exceeds_source(&self, team: &Pair, repositories: &[Pair]) -> Result<bool> {
+        let (members, grants) = (team.join("members"), team.join("repos"));
+        let mut allowed = list(
+            &self.forge,
+            &format!("{}/members?role=admin", self.organization.to),
+        )
+        .await?;
+        let mapped = |user: &Value| json!({ "login": self.accounts.get(&text(user, "login").to_lowercase()) });
+        allowed.extend(list(&self.source, &members.from).await?.iter().map(mapped));
+        let granted = list(&self.source, &grants.from).await?;
+        let is_copy = |had: &Value| {
+            repositories
+                .iter()
+                .any(|it| is(had, &it.to) && granted.iter().any(|grant| is(grant, &it.from)))
+        };
+        Ok(!list(&self.forge, &members.to)
+            .await?
+            .iter()
+            .all(|it| has_login(&allowed, text(it, "login")))
+            || !list(&self.forge, &grants.to).await?.iter().all(is_copy))
+    }
+
+    /// Adds the members and grants of teams, of which parents come first.
+    async fn fill_teams(&mut self, copied: &[(Value, Pair)], repositories: &[Pair]) -> Result<()> {
         // GitHub lists the members of child teams with their parent's, so children go first.
         let mut inherited = std::collections::BTreeMap::<&str, Vec<Value>>::new();
         for (team, pair) in copied.iter().rev() {
@@ -143,9 +185,6 @@ impl Migration {
                 .entry(text(&team["parent"], "slug"))
                 .or_default()
                 .extend(members);
-            let is = |grant: &Value, path: &str| {
-                path.eq_ignore_ascii_case(&format!("repos/{}", text(grant, "full_name")))
-            };
             let present = list(&self.forge, &format!("{}/repos", pair.to)).await?;
             for grant in list(&self.source, &format!("{}/repos", pair.from)).await? {
                 if let Some(repository) = repositories

@@ -150,6 +150,37 @@ fn parse_accounts(file: &str) -> anyhow::Result<BTreeMap<String, String>> {
     Ok(accounts)
 }
 
+async fn add_mapped_authors(
+    client: &Client,
+    owner: &str,
+    origin: &str,
+    accounts: &mut BTreeMap<String, String>,
+) -> anyhow::Result<()> {
+    for page in 1..PAGES {
+        let authors = request(
+            client,
+            Method::GET,
+            &format!("imports/authors/{owner}?limit=50&page={page}"),
+            &Value::Null,
+        )
+        .await?;
+        if items(&authors).is_empty() {
+            break;
+        }
+        let is_mapped = |it: &&Value| {
+            it["username"].is_string()
+                && text(it, "source").trim_end_matches('/').rsplit("//").next()
+                    == origin.rsplit("//").next()
+        };
+        for author in items(&authors).iter().filter(is_mapped) {
+            accounts
+                .entry(text(author, "name").to_lowercase())
+                .or_insert(text(author, "username").to_lowercase());
+        }
+    }
+    Ok(())
+}
+
 impl Migration {
     /// Checks the arguments and reads the mapping, before anything is imported.
     pub(super) async fn prepare(
@@ -195,28 +226,7 @@ impl Migration {
         list(&forge, &format!("orgs/{owner}/hooks"))
             .await
             .context("--owner must be an organisation that the token administers")?;
-        for page in 1..PAGES {
-            let authors = request(
-                client,
-                Method::GET,
-                &format!("imports/authors/{owner}?limit=50&page={page}"),
-                &Value::Null,
-            )
-            .await?;
-            if items(&authors).is_empty() {
-                break;
-            }
-            let is_mapped = |it: &&Value| {
-                it["username"].is_string()
-                    && text(it, "source").trim_end_matches('/').rsplit("//").next()
-                        == origin.rsplit("//").next()
-            };
-            for author in items(&authors).iter().filter(is_mapped) {
-                accounts
-                    .entry(text(author, "name").to_lowercase())
-                    .or_insert(text(author, "username").to_lowercase());
-            }
-        }
+        add_mapped_authors(client, &owner, &origin, &mut accounts).await?;
         Ok(Self {
             source: source.at(if is_cloud {
                 "https://api.github.com/"

@@ -15,13 +15,14 @@ const COPIED: &str = "pattern allowsDeletions allowsForcePushes dismissesStaleRe
 const LOST: &str = "blocksCreations lockBranch requiresDeployments restrictsReviewDismissals";
 const ACTORS: &str =
     "(first: 100) { nodes { actor { ... on User { login } ... on Team { slug } } } }";
+const CHECK_SOURCE: &str = "which app must report a check";
 const GRAPHQL: &str = "../graphql";
 
 /// Reads a repository's id and rules. REST has no patterns.
 async fn read_rules(client: &Client, repository: &str) -> Result<Value> {
     let query = format!(
         "query($owner: String!, $name: String!) {{ repository(owner: $owner, name: $name) {{ id viewerCanAdminister \
-         rules: branchProtectionRules(first: 100) {{ totalCount nodes {{ {COPIED} {LOST} pushActorIds: pushAllowances{ACTORS} \
+         rules: branchProtectionRules(first: 100) {{ totalCount nodes {{ {COPIED} {LOST} requiredStatusChecks {{ app {{ slug }} }} pushActorIds: pushAllowances{ACTORS} \
          bypassPullRequestActorIds: bypassPullRequestAllowances{ACTORS} }} }} }} }}"
     );
     let variables =
@@ -56,6 +57,12 @@ fn translate(ruleset: &Value) -> (Value, Vec<&str>) {
     let mut lost = Vec::new();
     for rule in items(&ruleset["rules"]) {
         let it = &rule["parameters"];
+        lost.extend(
+            items(&it["required_status_checks"])
+                .iter()
+                .any(|it| it["integration_id"].is_number())
+                .then_some(CHECK_SOURCE),
+        );
         let changes = match text(rule, "type") {
             "deletion" => json!({ "enable_deletion": false }),
             "non_fast_forward" => json!({ "enable_force_push": false }),
@@ -126,6 +133,11 @@ impl Migration {
                     .filter(|it| rule[it] == true)
                     .map(|it| format!("not carried over: {it} of {name}")),
             );
+            let has_app = items(&rule["requiredStatusChecks"])
+                .iter()
+                .any(|it| it["app"].is_object());
+            self.notes
+                .extend(has_app.then(|| format!("not carried over: {CHECK_SOURCE} of {name}")));
             let mut input = Value::from_iter(COPIED.split(' ').map(|it| (it, rule[it].clone())));
             input["repositoryId"] = here["id"].clone();
             // A locked branch becomes one that nobody may change.

@@ -24,7 +24,13 @@ const WITHOUT_INSTANCES: [&str; 4] = [
 ];
 
 /// The sample lacks these, and `reviewing.rs` or the binary's tests read them.
-const TESTED_APART: [&str; 4] = ["Allowance", "MergeQueue", "Signature", "SuggestedReviewer"];
+const TESTED_APART: [&str; 5] = [
+    "Allowance",
+    "RequiredStatusCheck",
+    "MergeQueue",
+    "Signature",
+    "SuggestedReviewer",
+];
 
 /// All that a client can reach from the root and from some id.
 #[derive(Default)]
