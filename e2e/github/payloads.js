@@ -17,6 +17,9 @@ const recording = join(directory, 'webhooks.ndjson');
 const lines = readFileSync(recording, 'utf8').trim().split('\n');
 rmSync(recording);
 
+// These values are not recorded, or do not exist yet when the event is sent.
+const ACCEPTED = /security_advisory must have|package.* must have|'environment'|check_run\/started_at|deployment_status\/\w+_url must match|'installation'/;
+
 const findings = new Set();
 for (const { event, body } of lines.map((line) => JSON.parse(line))) {
   if (ajv.validate(`github#/components/schemas/webhook-${event.replace(/[._]/g, '-')}`, body)) continue;
@@ -24,6 +27,7 @@ for (const { event, body } of lines.map((line) => JSON.parse(line))) {
     findings.add([`${event}:`, instancePath, message, params.additionalProperty].filter(Boolean).join(' '));
   }
 }
+for (const finding of findings) if (ACCEPTED.test(finding)) findings.delete(finding);
 for (const finding of findings) console.log(finding);
 console.log(`${lines.length} payloads: ${findings.size} findings`);
 process.exitCode = findings.size > 0 ? 1 : 0;

@@ -16,7 +16,11 @@ export const UNDESCRIBED_ROUTES = [
   // It is described with other names for the owner and the repository.
   /\{repo\}\/generate$/,
   // A team's `members_url` leads here.
-  /^GET \/orgs\/.*\/teams\/.*\/members\//,
+  / \/orgs\/.*\/teams\/.*\/members\//,
+  // GitHub serves private files from another host.
+  /\/media\/\{path\}$/,
+  // The site's hooks have the same routes as the others.
+  /\/admin\/hooks\/.*\/(config|deliveries)/,
   // The list of served routes.
   /^GET \/routes$/,
   // GitHub serves these without describing them, and gh and go-github use them.
@@ -30,6 +34,10 @@ export const UNDESCRIBED_ROUTES = [
  * @type {RegExp[]}
  */
 export const ACCEPTED_FINDINGS = [
+  // These values are not recorded, and are left out.
+  /enterprise\/stats.* must have|security_advisory must have|\/locations: .*details|\/activity: .*node_id|events.*\/payload/,
+  // The registry has more types of packages.
+  /package_type must be equal/,
   // The described default of these addresses is the empty string.
   /\{deployment_id\}\/statuses.*\/(environment|log|target)_url must match format/,
   // A hidden fork is `{"fork": true}`.

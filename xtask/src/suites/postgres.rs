@@ -34,6 +34,7 @@ pub(super) const TESTED_BY: &[(&str, &[&str])] = &[
     ("frontend-git-data", &["github-repositories"]),
     ("frontend-site", &["devflow"]),
     ("frontend-ui", &["frontend-home"]),
+    ("github-bridge", &["devflow"]),
     ("github-ci-models", &["github-actions"]),
     (TRANSLATOR, &["platform-db", "tracker-core"]),
     (
