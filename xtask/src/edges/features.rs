@@ -1,31 +1,5 @@
 //! The allowed dependencies of feature crates.
 
-/// The crates that every feature may use.
-pub(super) const FEATURE_BASE: &[&str] = &[
-    "chunking",
-    "domain",
-    "frontend-content",
-    "frontend-core",
-    "frontend-markup",
-    "frontend-ui",
-    "git-id",
-    "git-pack",
-    "git-serve",
-    "git-services",
-    "git-store",
-    "platform-blobs",
-    "platform-db",
-    "platform-jobs",
-    "platform-openpgp",
-    "platform-jwt",
-    "platform-outbound",
-    "platform-resources",
-    "platform-search",
-    "platform-secrets",
-    "runtime",
-    "storage-node-api",
-];
-
 /// Feature crates, and what each may use besides [`FEATURE_BASE`].
 pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
@@ -65,9 +39,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "ci-dispatch",
             "ci-engine",
             "ci-management",
-            "ci-workflow",
             "review-findings-ui",
-            "scan-core",
         ],
     ),
     (
@@ -218,7 +190,6 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
             "frontend-releases",
             "frontend-git-data",
             "frontend-orgs",
-            "frontend-releases",
             "frontend-repositories",
             "github-core",
             "github-models",

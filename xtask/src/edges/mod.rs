@@ -1,11 +1,13 @@
 //! Which crate may depend on which: the architecture, checked.
 
+mod feature_base;
 mod features;
 mod pages;
 
 use std::fs;
 
-use self::features::{FEATURE_BASE, FEATURES};
+use self::feature_base::FEATURE_BASE;
+use self::features::FEATURES;
 use crate::tidy::Member;
 
 /// Crates of this workspace and the workspace crates that each may use.
