@@ -24,13 +24,14 @@ function form(name, bytes) {
 
 test('the drill', async (t) => {
   const { file, write, start, run, fails, daemon, healthy, addresses, verify } = machines(t);
-  for (const region of ['eu', 'ap']) write(`${region}.toml`, `node.region = '${region}'\nnode.groups = 2\nssh.enabled = false\n${region === 'eu' ? BACKUP : ''}`);
-  const [processes, urls] = [{}, {}];
+  for (const region of ['eu', 'ap']) write(`${region}.toml`, `node.region = '${region}'\nnode.groups = 2\n${region === 'eu' ? BACKUP : ''}`);
+  const [processes, urls, ssh] = [{}, {}, {}];
   async function add(role, name, region) {
     await run(`cluster invite ${role} --data n1 --name ${name} --region ${region} --out invitation`);
     await run(`cluster join --data ${name} --invitation invitation ${await addresses()}`);
     urls[name] = `http://127.0.0.1:${await freePort()}`;
-    const command = role === 'node' ? 'storage-node' : `frontend --http ${urls[name].slice(7)}`;
+    ssh[name] = `127.0.0.1:${await freePort()}`;
+    const command = role === 'node' ? 'storage-node' : `frontend --http ${urls[name].slice(7)} --ssh ${ssh[name]}`;
     processes[name] = await daemon(`${command} --data ${name} --config ${region}.toml`);
   }
   const cluster = (line) => run(`cluster ${line} --data n1`);
@@ -44,6 +45,11 @@ test('the drill', async (t) => {
   const token = (await client(urls.home).call('POST', '~/users/admin/tokens', { name: 'all', scopes: ['all'] })).sha1;
   const [home, remote, lost] = ['home', 'remote', 'lost'].map((name) => client(urls[name], token));
   const verification = await verify([home.url, remote.url], ' --rate 1');
+
+  const overSsh = { remote: (name) => `ssh://git@${ssh.remote}/${name}.git` };
+  await run('ssh-keygen -t ed25519 -f key -N ');
+  fs.appendFileSync(file('.gitconfig'), `[core]\nsshCommand = ssh -F none -i ${file('key')} -o StrictHostKeyChecking=no -o UserKnownHostsFile=${file('hosts')}\n`);
+  await home.call('POST', '~/user/keys', { title: 'drill', key: fs.readFileSync(file('key.pub'), 'utf8') });
 
   async function filesWith(mark, directories) {
     const search = start(`grep -rlF ${mark} ${directories}`);
@@ -71,7 +77,7 @@ test('the drill', async (t) => {
     await remote.call('POST', '~/user/repos', { name: 'local', auto_init: true });
     await run(`git clone ${remote.remote('admin/local')}`);
     for (const line of ['commit --allow-empty -m change', 'push']) await run(`git -C local ${line}`);
-    await fails(`git clone ${remote.remote('acme/app')} refused`, /confined to the region eu/);
+    for (const site of [remote, overSsh]) await fails(`git clone ${site.remote('acme/app')} refused`, /confined to the region eu/);
     assert.equal((await remote.send('PUT', '/api/packages/acme/generic/tool/1/a.bin', marked())).status, 421);
     const refusal = await until('a pause between the scheduled backups', async () => {
       const backup = start('admin backup stolen --data remote');
@@ -114,6 +120,28 @@ test('the drill', async (t) => {
     const query = '{ repository(owner: "acme", name: "app") { object(expression: "main:notes.txt") { ... on Blob { text } } } }';
     assert.match((await remote.send('POST', '/api/graphql', { query })).text, new RegExp(MARK));
     await until('the search', async () => (await remote.send('GET', `~/search/code?q=${MARK.slice(0, 20)}`)).text.includes('notes.txt'));
+  });
+
+  await t.test('every SSH command is relayed, with its errors and its exit status', async () => {
+    const [url, large] = [overSsh.remote('acme/over-ssh'), Buffer.concat([marked(), randomBytes(5 << 20)])];
+    await run('git lfs install --skip-repo');
+    await run('git clone work tunnel');
+    for (const name of ['plain.bin', 'large.lfs']) write(`tunnel/${name}`, large);
+    for (const line of [`remote add ssh ${url}`, 'lfs track *.lfs', 'add .', 'commit -m large', 'push ssh main']) await run(`git -C tunnel ${line}`);
+    for (const version of [0, 2]) {
+      await run(`git -c protocol.version=${version} clone ${url} v${version}`);
+      for (const name of ['plain.bin', 'large.lfs']) assert.equal(sha256(fs.readFileSync(file(`v${version}/${name}`))), sha256(large));
+    }
+    assert.ok((await run(`git archive --remote ${url} main notes.txt`)).includes(MARK));
+    await home.call('POST', '~/repos/acme/over-ssh/branch_protections', { rule_name: 'main' });
+    await fails('git -C tunnel push --force ssh main~1:main', /protected/);
+    assert.equal((await home.send('GET', '/-/ssh-relay', undefined, { authorization: 'Relay e30.AAAA' })).status, 401);
+    await cluster(`residency route eu ${lost.url}`);
+    await until('the refusal of a second hop', async () => {
+      const listing = start(`git ls-remote ${url}`);
+      return (await listing.ended) && /use a server there/.test(listing.output);
+    });
+    await cluster(`residency route eu ${home.url}`);
   });
 
   await t.test('no repository crosses the border by a transfer, a fork or a template', async () => {

@@ -68,7 +68,7 @@ export function machines(t) {
   /** Starts a command line of `devflow`, or of the program named first. */
   function start(line, variables = {}) {
     const words = line.split(' ');
-    const program = ['git', 'grep'].includes(words[0]) ? words.shift() : process.env.E2E_DEVFLOW;
+    const program = ['git', 'grep', 'ssh-keygen'].includes(words[0]) ? words.shift() : process.env.E2E_DEVFLOW;
     const env = { PATH: process.env.PATH, HOME: directory, DEVFLOW_ADMIN__PASSWORD: PASSWORD, DEVFLOW_CI__ACTIONS_UPSTREAM: '', ...variables };
     const child = spawn(program, words, { cwd: directory, env });
     const ended = once(child, 'close').then(([code]) => code);

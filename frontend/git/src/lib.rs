@@ -7,7 +7,7 @@ mod smart_http;
 mod ssh;
 
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 use axum::Router;
@@ -34,6 +34,8 @@ pub(crate) struct GitState {
     pack_pins: smart_http::PackUriPins,
     /// Resumable LFS uploads that this frontend is receiving.
     uploads: lfs::ActiveUploads,
+    /// The client that relays SSH commands, once one was needed.
+    relay_client: OnceLock<Option<platform_outbound::HttpClient>>,
 }
 
 impl Deref for GitState {
@@ -51,6 +53,7 @@ impl GitModule {
             app: Arc::clone(app),
             pack_pins: smart_http::PackUriPins::default(),
             uploads: lfs::ActiveUploads::default(),
+            relay_client: OnceLock::new(),
         });
         Self { state }
     }
@@ -73,6 +76,7 @@ impl Module for GitModule {
     fn protocol_routes(&self) -> Router<Arc<AppState>> {
         smart_http::routes(&self.state)
             .merge(lfs::routes(&self.state))
+            .merge(ssh::routes())
             .with_state(Arc::clone(&self.state))
     }
 

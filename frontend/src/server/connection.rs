@@ -2,7 +2,7 @@ use std::convert::Infallible;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,12 +16,12 @@ use hyper::body::Incoming;
 use hyper::server::conn::{http1, http2};
 use hyper::service::{HttpService, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::server::graceful::GracefulConnection;
 use runtime::{Clock, Runtime};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 
 use crate::limits::{
@@ -178,12 +178,14 @@ impl Protocol {
                 () = is_evicted => close.cancel(),
             }
         };
+        let upgrades = TaskTracker::new();
         let service = service(
             self.router,
             (self.peer, scheme),
             self.ingress,
             responded.clone(),
             close.clone(),
+            upgrades.clone(),
         );
         if !is_http2 {
             let connection = http1::Builder::new()
@@ -192,7 +194,13 @@ impl Protocol {
                 .max_buf_size(HTTP_BUFFER_BYTES)
                 .max_headers(HTTP_HEADERS)
                 .serve_connection(stream, service);
-            return serve_until(connection, should_close).await;
+            let ended = serve_until(connection.with_upgrades(), should_close, |it| {
+                it.graceful_shutdown()
+            })
+            .await;
+            upgrades.close();
+            upgrades.wait().await;
+            return ended;
         }
         let streams = Streams::new(self.runtime, self.metrics);
         let connection = http2::Builder::new(streams.clone())
@@ -214,7 +222,7 @@ impl Protocol {
             streams.idle(STALL_WINDOW).await;
         };
         tokio::select! {
-            ended = serve_until(connection, should_close) => ended,
+            ended = serve_until(connection, should_close, |it| it.graceful_shutdown()) => ended,
             () = streams.flooded() => Err(ConnectionError::Flooded),
             () = idle => Err(ConnectionError::CloseTimeout),
         }
@@ -225,14 +233,15 @@ impl Protocol {
 async fn serve_until<C>(
     connection: C,
     should_close: impl Future<Output = ()>,
+    shut_down: fn(Pin<&mut C>),
 ) -> Result<(), ConnectionError>
 where
-    C: GracefulConnection<Error = hyper::Error>,
+    C: Future<Output = hyper::Result<()>>,
 {
     let mut connection = pin!(connection);
     tokio::select! {
         ended = &mut connection => return ended.map_err(ConnectionError::Http),
-        () = should_close => connection.as_mut().graceful_shutdown(),
+        () = should_close => shut_down(connection.as_mut()),
     }
     connection.await.map_err(ConnectionError::Http)
 }
@@ -240,18 +249,23 @@ where
 /// Returns the service for one connection. It cancels `responded` at the first response.
 ///
 /// Requests get `close` as an extension, so that endless responses end when the connection should.
+/// A handler that takes the connection over holds a token of `upgrades`, so that limits and shutdown still count it.
 fn service(
     router: Router,
     connection: (Peer, Scheme),
     ingress: Ingress,
     responded: CancellationToken,
     close: CancellationToken,
+    upgrades: TaskTracker,
 ) -> impl HttpService<Incoming, ResBody = ProgressBody, Error = h2::Error, Future: Send + 'static> {
     // A demand for HTTP/1.1 would stop at a proxy and not reach the client.
     let is_client = connection.1 == Scheme::Https && !ingress.is_proxy(connection.0.0);
     service_fn(move |mut request: Request<Incoming>| {
         let base = ingress.receive(connection, &mut request);
         request.extensions_mut().insert(close.clone());
+        if request.headers().contains_key(header::UPGRADE) {
+            request.extensions_mut().insert(upgrades.token());
+        }
         let must_downgrade = is_client && needs_http1(&request);
         let responding = router.clone().oneshot(request.map(Body::new));
         let responded = responded.clone();

@@ -2,7 +2,7 @@ use crate::limits::COMMAND_BYTES;
 use crate::words::split;
 
 /// What a client may ask for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Verb {
     /// Fetch.
     UploadPack,
@@ -17,7 +17,7 @@ pub enum Verb {
 }
 
 /// What LFS is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Operation {
     /// To read.
     Download,
@@ -26,7 +26,7 @@ pub enum Operation {
 }
 
 /// A command, and the repository that it is about.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Command {
     /// What is to be done.
     pub verb: Verb,

@@ -103,6 +103,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
             "git-store",
             "git-wire",
             "platform-blobs",
+            "platform-outbound",
             "platform-db",
             "platform-jobs",
             "platform-resources",

@@ -1,4 +1,3 @@
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use domain::Viewer;
@@ -11,6 +10,7 @@ use git_serve::{ProtocolVersion, ServeError, Service};
 use http::StatusCode;
 use platform_resources::Work;
 use storage_node_api::ReadPoint;
+use storage_node_api::residency::divertible;
 use storage_node_api::scope::{self, ReadOnly, Scope};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tracing::Instrument;
@@ -21,6 +21,7 @@ use crate::ssh::archive::archive;
 use crate::ssh::fetch::fetch;
 use crate::ssh::lfs;
 use crate::ssh::push::push;
+use crate::ssh::relay;
 use crate::ssh::shell::Caller;
 
 /// An authorized SSH command and its streams.
@@ -30,8 +31,8 @@ pub(super) struct Invocation<'a> {
     pub(super) tenant: Tenant,
     pub(super) target: Target,
     pub(super) version: ProtocolVersion,
-    /// The server's address at which the connection arrived.
-    pub(super) local_address: IpAddr,
+    /// The site's HTTP address for this client.
+    pub(super) http_url: Option<String>,
     /// The client's SSH identification string.
     pub(super) client_version: String,
     /// The request id in this command's log lines.
@@ -40,70 +41,94 @@ pub(super) struct Invocation<'a> {
     pub(super) output: Box<dyn AsyncWrite + Send + Unpin + 'a>,
 }
 
-/// Runs a command. A rejection is reported on the client's standard error.
-pub(super) async fn serve(state: &Arc<GitState>, call: Call<'_, Caller>) -> Status {
-    let Call {
-        caller,
-        address,
-        local_address,
-        client_version,
-        command,
-        protocol,
-        input,
-        output,
-        complaints: mut stderr,
-    } = call;
+/// The way by which a command reached this frontend.
+pub(super) enum Arrival {
+    /// The client is connected here.
+    Direct,
+    /// Another region's frontend relays it, and names its own HTTP address. It is never relayed again.
+    Relayed(Option<String>),
+}
+
+/// Runs a command, or relays it to its repository's region. A rejection is reported on the client's standard error.
+pub(super) async fn serve(
+    state: &Arc<GitState>,
+    mut call: Call<'_, Caller>,
+    arrival: Arrival,
+) -> Status {
     let id = format!("{:016x}", state.runtime.random.u64());
     let is_traced = trace_context::is_enabled();
     let span = tracing::info_span!(
         "ssh",
         req.id = id,
-        command = command.verb.name(),
-        owner = command.owner,
-        name = command.name,
-        peer = %address,
-        who = caller.name,
-        means = ?caller.viewer.means(),
+        command = call.command.verb.name(),
+        owner = call.command.owner,
+        name = call.command.name,
+        peer = %call.address,
+        who = call.caller.name,
+        means = ?call.caller.viewer.means(),
         otel.kind = is_traced.then_some("server"),
-        otel.name = is_traced.then(|| command.verb.name()),
+        otel.name = is_traced.then(|| call.command.verb.name()),
     );
-    let running = async {
-        let (context, target, scope) = begin(state, &caller.viewer, &command).await?;
-        if let Some(notice) = target.rename_notice(&command.owner, &command.name) {
-            // The command itself notices a client that has gone.
-            let _ = stderr
-                .write_all(format!("devflow: {notice}\n").as_bytes())
-                .await;
-        }
-        let invocation = Invocation {
-            state,
-            tenant: Tenant::of(&context.viewer, Peer(address)),
-            context,
-            target,
-            version: ProtocolVersion::from_header(&protocol),
-            local_address,
-            client_version,
-            id,
-            input,
-            output,
-        };
-        scope::enter(scope, Box::pin(dispatch(invocation, &command))).await
-    };
-    let actor = Actor::new(&caller.viewer, Some(address));
-    let running = actor.scope(Work::new(&state.scheduler).run(Box::pin(running)));
+    let actor = Actor::new(&call.caller.viewer, Some(call.address));
+    let running =
+        actor.scope(Work::new(&state.scheduler).run(Box::pin(run(state, &mut call, arrival, id))));
     match running.instrument(span.clone()).await {
-        Ok(Ok(())) => Status::Success,
-        // The service has already reported the error to the client.
-        Ok(Err(ServeError::Refused(_) | ServeError::Receive(_))) => Status::Refused,
-        Ok(Err(_)) => Status::Failed,
+        Ok(status) => status,
         Err(rejection) => {
             let message = format!("devflow: {}\n", rejection.message_when_signed_in());
-            if let Err(error) = stderr.write_all(message.as_bytes()).await {
+            if let Err(error) = call.complaints.write_all(message.as_bytes()).await {
                 span.in_scope(|| tracing::debug!(%error, "cannot send the error to the client"));
             }
             Status::Refused
         }
     }
+}
+
+async fn run(
+    state: &Arc<GitState>,
+    call: &mut Call<'_, Caller>,
+    arrival: Arrival,
+    id: String,
+) -> Result<Status, GitError> {
+    let beginning = Box::pin(begin(state, &call.caller.viewer, &call.command));
+    let (begun, http_url) = match arrival {
+        Arrival::Direct => (
+            divertible(true, beginning).await,
+            state.http_url_for_ssh_client(call.local_address),
+        ),
+        Arrival::Relayed(url) => (Ok(beginning.await), url),
+    };
+    let (context, target, scope) = match begun {
+        Ok(begun) => begun?,
+        Err(confined) => return Box::pin(relay::send(state, &confined, call, http_url)).await,
+    };
+    if let Some(notice) = target.rename_notice(&call.command.owner, &call.command.name) {
+        // The command itself notices a client that has gone.
+        let _ = call
+            .complaints
+            .write_all(format!("devflow: {notice}\n").as_bytes())
+            .await;
+    }
+    let invocation = Invocation {
+        state,
+        tenant: Tenant::of(&context.viewer, Peer(call.address)),
+        context,
+        target,
+        version: ProtocolVersion::from_header(&call.protocol),
+        http_url,
+        client_version: call.client_version.clone(),
+        id,
+        input: Box::new(&mut call.input),
+        output: Box::new(&mut call.output),
+    };
+    Ok(
+        match scope::enter(scope, Box::pin(dispatch(invocation, &call.command))).await? {
+            Ok(()) => Status::Success,
+            // The service has already reported the error to the client.
+            Err(ServeError::Refused(_) | ServeError::Receive(_)) => Status::Refused,
+            Err(_) => Status::Failed,
+        },
+    )
 }
 
 async fn dispatch(

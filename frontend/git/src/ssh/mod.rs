@@ -16,6 +16,9 @@ mod idle_reader;
 mod lfs;
 mod listener;
 mod push;
+mod relay;
 mod shell;
+mod tunnel;
 
 pub use listener::{OpenSshError, SshListener};
+pub(crate) use relay::routes;

@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use runtime::BoxFuture;
 
 use crate::GitState;
-use crate::ssh::call::serve;
+use crate::ssh::call::{Arrival, serve};
 
 /// The login name that any user may use; the key identifies the account.
 const LOGIN: &str = "git";
@@ -84,7 +84,7 @@ impl Shell for ForgeShell {
     }
 
     async fn run(&self, call: Call<'_, Caller>) -> Status {
-        serve(&self.state, call).await
+        serve(&self.state, call, Arrival::Direct).await
     }
 }
 

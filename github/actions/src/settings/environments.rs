@@ -156,7 +156,10 @@ async fn save(
         }));
         settings.set_reviewers(&mut rules, &reviewers).await?;
     }
-    rules.admins_may_review = body.can_admins_bypass.unwrap_or(rules.admins_may_review);
+    rules.obeys_admin_bypass |= old.is_none() || rules.admins_may_review;
+    if let Some(may_review) = body.can_admins_bypass {
+        rules.admins_may_review = may_review && rules.obeys_admin_bypass;
+    }
     if nulls.contains(POLICY) {
         (rules.branches, rules.tags, rules.protected_branches) = Default::default();
     } else if let Some(policy) = body

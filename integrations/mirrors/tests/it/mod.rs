@@ -126,18 +126,21 @@ impl World {
         self.forge.forge.db.fetch_one(query).await.unwrap()
     }
 
-    /// Runs jobs until no mirror is due.
+    /// Runs jobs until no mirror is due and no job is left. The end of a sync queues a job. Advancing the clock while that
+    /// runs could cancel it just after it leased a mirror, and the lease would never expire on a stopped clock.
     async fn settle(&self) {
         let due = format!("mirrors WHERE due <= {}", self.clock.now().millis());
         for _ in 0..60_000 {
+            let was_idle = self.count(&due).await == 0;
             self.forge.run_jobs().await;
-            if self.count(&due).await == 0 {
+            if was_idle && self.count(&due).await == 0 {
                 assert_eq!(self.count("jobs WHERE last_error IS NOT NULL").await, 0);
                 return;
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
-        panic!("a mirror stays due");
+        let leased = self.count("mirrors WHERE busy_until > 0").await;
+        panic!("a mirror stays due, and {leased} are leased");
     }
 
     async fn wait_minutes(&self, minutes: u64) {

@@ -134,6 +134,18 @@ pub struct HttpClient {
 impl HttpClient {
     /// Creates a client.
     pub fn new(config: &OutboundConfig) -> Result<Self, OutboundConfigError> {
+        Self::build(config, |builder| builder)
+    }
+
+    /// Returns a client with the same settings that speaks only HTTP/1.1, whose connections can be upgraded.
+    pub fn for_upgrades(&self) -> Result<Self, OutboundConfigError> {
+        Self::build(&self.config, ClientBuilder::http1_only)
+    }
+
+    fn build(
+        config: &OutboundConfig,
+        protocols: fn(ClientBuilder) -> ClientBuilder,
+    ) -> Result<Self, OutboundConfigError> {
         if config.timeout.is_zero() || config.timeout > MAX_TIMEOUT {
             return Err(OutboundConfigError::Timeout);
         }
@@ -141,7 +153,9 @@ impl HttpClient {
         drop(rustls::crypto::ring::default_provider().install_default());
         let roots = read_authorities(config).map_err(OutboundConfigError::Authorities)?;
         let build = |route: &dyn Fn(ClientBuilder) -> ClientBuilder| {
-            let builder = || route(Client::builder().no_proxy()).redirect(redirect::Policy::none());
+            let builder = || {
+                route(protocols(Client::builder()).no_proxy()).redirect(redirect::Policy::none())
+            };
             // A system without certificate authorities can still call plain HTTP.
             let client = builder().tls_certs_merge(roots.clone()).build();
             let client = client.or_else(|_| builder().tls_certs_only(roots.clone()).build());
@@ -332,6 +346,12 @@ impl HttpResponse {
             true => Err(HttpError::TooLarge(self.max_bytes)),
             false => Ok(chunk),
         }
+    }
+
+    /// Takes over the connection after the status 101. The request's limits no longer apply.
+    #[boxed::future]
+    pub async fn upgrade(self) -> Result<reqwest::Upgraded, HttpError> {
+        Ok(self.response.upgrade().await?)
     }
 
     /// Reads the whole body.

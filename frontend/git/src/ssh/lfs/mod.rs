@@ -28,7 +28,7 @@ pub(super) async fn authenticate(
         context,
         target,
         mut output,
-        local_address,
+        http_url,
         ..
     } = invocation;
     let repository = target.made(state, &context.viewer).await?;
@@ -40,7 +40,7 @@ pub(super) async fn authenticate(
         "expires_in": LFS_GRANT_LIFE.as_secs(),
     });
     // Without `href`, the client uses HTTPS on port 443 of the SSH host.
-    if let Some(url) = state.http_url_for_ssh_client(local_address) {
+    if let Some(url) = http_url {
         let (owner, name) = (&repository.owner.name, &repository.name);
         response["href"] = format!("{url}/{owner}/{name}.git/info/lfs").into();
     }
