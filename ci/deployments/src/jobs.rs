@@ -110,7 +110,24 @@ impl Deployments {
             ),
             ..NewStatus::of(state_of(job))
         };
-        self.append(&mut deployment, &status, creator, &mut batch);
+        let status = self.append(&mut deployment, &status, creator, &mut batch);
+        // Only webhooks hear of these. As on GitHub, a job's deployment starts no workflow.
+        for status in stored
+            .is_none()
+            .then_some(None)
+            .into_iter()
+            .chain([Some(status.id)])
+        {
+            let change = crate::DeploymentChanged {
+                repository: repository.key,
+                deployment: deployment.id,
+                status,
+                actor: creator,
+            };
+            domain::ObjectChanged::new("job_deployment", "created", serde_json::json!(change))
+                .of(repository)
+                .add_unchecked(&self.db, &mut batch)?;
+        }
         self.replace_earlier(&deployment, creator, &mut batch)
             .await?;
         if job.is_completed() {

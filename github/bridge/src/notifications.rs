@@ -124,8 +124,19 @@ async fn subscription(call: Call) -> Result {
         Level::Write
     };
     let user = signed_in(&call.cx.viewer, level, Category::Notification)?;
-    let issue =
-        path_of(&call, &call.get(THREAD).await?["subject"]["url"]).ok_or_else(Error::not_found)?;
+    let Some(issue) = path_of(&call, &call.get(THREAD).await?["subject"]["url"])
+        .filter(|it| it.contains("/issues/") || it.contains("/pulls/"))
+    else {
+        let url = call.cx.urls.api(call.expand(THREAD) + "/subscription");
+        return match level {
+            Level::Read => Ok(ok(
+                &json!({ "subscribed": true, "ignored": false, "reason": null, "created_at": null, "url": url }),
+            )),
+            _ => Err(Error::unprocessable(
+                "only the thread of an issue or a pull request can be muted",
+            )),
+        };
+    };
     if level == Level::Write {
         let method = if call.is("PUT") && call.choice("ignored", "true false")? != Some("true") {
             "PUT"

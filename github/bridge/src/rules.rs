@@ -1,20 +1,24 @@
-//! An organisation's rules as rulesets, and the protection of tags.
+//! Rulesets, and the protection of tags.
 
 use axum::Extension;
-use domain::accounts::Owner;
-use frontend_core::permission::{Org, Owners, Read, Repo};
+use frontend_core::permission::{AnyUnit, Org, Owners, Read, Repo};
 use github_core::{Error, Result, Routes, created, ok};
 use github_models::rules::{rules, ruleset};
-use review_protection::{Protection, RuleSummary};
+use review_protection::{Protection, RuleId, RulesetEditor};
 use serde_json::{Value, json};
 
-use crate::call::{Call, items, pick};
+use crate::call::{Call, items, pick, text};
 
 pub(crate) fn routes() -> Routes {
     Routes::new()
         .get("/orgs/{org}/rulesets", of_organization)
         .get("/orgs/{org}/rulesets/{ruleset_id}", of_organization)
-        .delete("/orgs/{org}/rulesets/{ruleset_id}", of_organization)
+        .post("/orgs/{org}/rulesets", change)
+        .put("/orgs/{org}/rulesets/{ruleset_id}", change)
+        .delete("/orgs/{org}/rulesets/{ruleset_id}", change)
+        .post("/repos/{owner}/{repo}/rulesets", change)
+        .put("/repos/{owner}/{repo}/rulesets/{ruleset_id}", change)
+        .delete("/repos/{owner}/{repo}/rulesets/{ruleset_id}", change)
         .get("/repos/{owner}/{repo}/rulesets", of_repository)
         .get("/repos/{owner}/{repo}/rulesets/{ruleset_id}", of_repository)
         .get("/repos/{owner}/{repo}/rules/branches/{*branch}", of_branch)
@@ -29,33 +33,37 @@ pub(crate) fn routes() -> Routes {
         )
 }
 
-async fn respond(call: &Call, mut all: Vec<RuleSummary>, organization: &Owner) -> Result {
-    let target = |it: &RuleSummary| it.branch.as_ref().map_or("tag", |_| "branch");
+fn respond(call: &Call, mut all: Vec<Value>) -> Result {
     let Some(id) = call.parameter("ruleset_id") else {
         all.retain(|it| {
             call.query("targets")
-                .is_none_or(|list| list.contains(target(it)))
+                .is_none_or(|list| list.contains(&text(&it["target"])))
         });
         let (page, total) = call.paging.cut(all);
-        return Ok(call.paging.respond(
-            &Value::from_iter(page.iter().map(|it| ruleset(it, organization))),
-            total,
-        ));
+        return Ok(call.paging.respond(&page, total));
     };
-    let rule = all
+    Ok(ok(all
         .iter()
-        .find(|it| it.id.to_string() == id)
-        .ok_or_else(Error::not_found)?;
-    match call.is("DELETE") {
-        true => {
-            call.apply(
-                &format!("DELETE @/{}_protections/{}", target(rule), rule.id),
-                Value::Null,
-            )
-            .await
-        }
-        false => Ok(ok(&ruleset(rule, organization))),
+        .find(|it| text(&it["id"]) == id)
+        .ok_or_else(Error::not_found)?))
+}
+
+async fn change(editor: RulesetEditor, call: Call) -> Result {
+    let id = call
+        .parameter("ruleset_id")
+        .map(|it| it.parse().map(RuleId).map_err(|_| Error::not_found()))
+        .transpose()?;
+    if let Some(id) = id.filter(|_| call.is("DELETE")) {
+        editor.delete(id).await?;
+        return Ok(github_core::no_content());
     }
+    let saved = editor.save(id, &call.body).await?;
+    let model = call.get_own(&format!("^/rulesets/{}", saved.id)).await?;
+    Ok(if id.is_some() {
+        ok(&model)
+    } else {
+        created(&model)
+    })
 }
 
 async fn of_organization(
@@ -63,20 +71,53 @@ async fn of_organization(
     protection: Extension<Protection>,
     call: Call,
 ) -> Result {
+    let all = protection.organization_rules(org.owner.id).await?;
     respond(
         &call,
-        protection.organization_rules(org.owner.id).await?,
-        &org.owner,
+        all.iter().map(|it| ruleset(it, &org.owner, None)).collect(),
     )
-    .await
 }
 
-async fn of_repository(repo: Repo<Read>, protection: Extension<Protection>, call: Call) -> Result {
-    let all = match call.query("includes_parents") {
-        Some("false") => Vec::new(),
-        _ => protection.inherited_rules(&repo).await?,
-    };
-    respond(&call, all, &repo.owner).await
+/// Only those who may change a ruleset see its bypass list and the other repositories that it selects.
+async fn of_repository(
+    repo: Repo<Read, AnyUnit>,
+    protection: Extension<Protection>,
+    call: Call,
+) -> Result {
+    let administers = call.administer().await.is_ok();
+    if !administers {
+        Error::require(domain::permissions::authorize(
+            &call.cx.viewer,
+            domain::Action::Read,
+            Some(&repo),
+        ))?;
+    }
+    let mut all = Vec::from_iter(
+        protection
+            .rulesets(&repo)
+            .await?
+            .iter()
+            .map(|it| ruleset(it, &repo.owner, Some(&repo))),
+    );
+    let changeable = if administers { all.len() } else { 0 };
+    if call.query("includes_parents") != Some("false") {
+        all.extend(
+            protection
+                .inherited_rules(&repo)
+                .await?
+                .iter()
+                .map(|it| ruleset(it, &repo.owner, None)),
+        );
+    }
+    for model in all
+        .iter_mut()
+        .skip(changeable)
+        .filter_map(Value::as_object_mut)
+    {
+        model.remove("bypass_actors");
+        model["conditions"] = pick(&model["conditions"], "ref_name");
+    }
+    respond(&call, all)
 }
 
 async fn of_branch(repo: Repo<Read>, protection: Extension<Protection>, call: Call) -> Result {
@@ -85,18 +126,19 @@ async fn of_branch(repo: Repo<Read>, protection: Extension<Protection>, call: Ca
         .branch_rules(&repo, call.parameter("branch").unwrap_or_default())
         .await?
         .iter()
-        .filter(|it| it.is_of_organization())
+        .filter(|it| it.is_of_organization() || it.ruleset.is_some())
     {
+        let (kind, source) = if rule.is_of_organization() {
+            ("Organization", repo.owner.name.clone())
+        } else {
+            ("Repository", repo.full_name())
+        };
         for mut it in rules(Some(&rule.settings)) {
             (
                 it["ruleset_source_type"],
                 it["ruleset_source"],
                 it["ruleset_id"],
-            ) = (
-                json!("Organization"),
-                json!(repo.owner.name),
-                json!(rule.id),
-            );
+            ) = (json!(kind), json!(source), json!(rule.id));
             all.push(it);
         }
     }

@@ -133,7 +133,19 @@ impl Entry {
             // The error repeats the path, which must not name a team.
             false => *request.uri_mut() = given,
         }
+        let profile = profile_of_empty_list(&request).map(|it| resolve(&self.own.1, it));
         let response = self.router.clone().oneshot(request).await?;
+        if let Some(profile) = profile.filter(|_| response.status() == StatusCode::NOT_FOUND)
+            && self
+                .router
+                .clone()
+                .oneshot(profile)
+                .await?
+                .status()
+                .is_success()
+        {
+            return Ok(crate::ok(&[(); 0]));
+        }
         if let Some(calls) = response.extensions().get().filter(|_| has_credentials) {
             self.unserved.add(
                 calls,
@@ -192,4 +204,33 @@ pub(crate) fn resolve(templates: &[(Method, Template)], mut request: Request) ->
         request.extensions_mut().insert(MatchedRoute(name));
     }
     request
+}
+
+/// Returns the request for an account, if its requested list is empty wherever the list's route finds no user. Every account
+/// advertises these lists, but a bot has none of them, and an organisation belongs to no other.
+fn profile_of_empty_list(request: &Request) -> Option<Request> {
+    const LISTS: [&str; 7] = [
+        "events",
+        "followers",
+        "following",
+        "received_events",
+        "repos",
+        "starred",
+        "subscriptions",
+    ];
+    let (login, list) = request
+        .uri()
+        .path()
+        .strip_prefix("/users/")?
+        .split_once('/')?;
+    let is_bot = login.ends_with(']') || login.to_ascii_uppercase().ends_with("%5D");
+    if request.method() != Method::GET || list != "orgs" && !(is_bot && LISTS.contains(&list)) {
+        return None;
+    }
+    let mut profile = Request::get(format!("/users/{login}"))
+        .body(axum::body::Body::empty())
+        .ok()?;
+    (*profile.headers_mut(), *profile.extensions_mut()) =
+        (request.headers().clone(), request.extensions().clone());
+    Some(profile)
 }

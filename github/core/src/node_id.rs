@@ -116,6 +116,15 @@ node_ids! {
     "DES" DeploymentStatus(repository: RepositoryKey, id: i64);
     "BPR" BranchProtectionRule(repository: RepositoryKey, id: i64);
     "DK" DeployKey(repository: RepositoryKey, id: i64);
+    "RVA" VulnerabilityAlert(repository: RepositoryKey, number: u64);
+    "RRS" Ruleset(holder: String, id: i64);
+    "P" Package(holder: String, kind: String, encoded_name: String);
+    "PV" PackageVersion(package: String, id: i64);
+    "PVT" Project(holder: String, number: u64);
+    "PVTI" ProjectItem(project: String, id: i64);
+    "PVTF" ProjectField(project: String, key: String);
+    "PVTV" ProjectView(project: String, id: i64);
+    "PWF" ProjectWorkflow(project: String, id: i64);
     "C" Commit(repository: RepositoryKey, oid: String);
     "TREE" Tree(repository: RepositoryKey, oid: String);
     "B" Blob(repository: RepositoryKey, oid: String);

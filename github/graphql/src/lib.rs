@@ -6,6 +6,7 @@
 //! A resolver refers to an account, a repository, an issue, a comment or a review by a `Link`. The loader of
 //! each kind of link checks permission, so no path through the graph can skip the check.
 
+mod calls;
 mod context;
 mod endpoint;
 mod engine;
@@ -16,6 +17,7 @@ mod listing;
 mod mutations;
 mod nodes;
 mod objects;
+mod projects;
 
 pub use endpoint::routes;
 
@@ -23,6 +25,9 @@ const SCHEMA_FILES: &[&str] = &[
     include_str!("../schema/accounts.graphql"),
     include_str!("../schema/derived.graphql"),
     include_str!("../schema/protection.graphql"),
+    include_str!("../schema/projects.graphql"),
+    include_str!("../schema/rulesets.graphql"),
+    include_str!("../schema/contributions.graphql"),
     include_str!("../schema/rest.graphql"),
     include_str!("../schema/checks.graphql"),
     include_str!("../schema/empty.graphql"),

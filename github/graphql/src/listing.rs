@@ -48,6 +48,7 @@ pub(crate) struct Pages {
     totals: HashMap<i64, u64>,
     has_after: bool,
     has_before: bool,
+    has_times: bool,
 }
 
 impl<'a> Listing<'a> {
@@ -123,6 +124,7 @@ impl<'a> Listing<'a> {
             }
         }
         Ok(Pages {
+            has_times: field.selects_of_items("starredAt") || field.selects_of_items("reactedAt"),
             parents,
             paging,
             rows,
@@ -201,10 +203,19 @@ impl Pages {
             let rows = parent
                 .and_then(|it| self.rows.get(&it))
                 .map_or(&[][..], Vec::as_slice);
-            let mut edges = Vec::from_iter(rows.iter().take(limit).map(|row| Edge {
-                node: node(index, row),
-                position: format!("[{},{}]", row.sort_key, row.tie),
-                fields: Record::new(),
+            let mut edges = Vec::from_iter(rows.iter().take(limit).map(|row| {
+                Edge {
+                    node: node(index, row),
+                    position: format!("[{},{}]", row.sort_key, row.tie),
+                    // The lists of stars and reactions are sorted by these times.
+                    fields: row
+                        .sort_key
+                        .as_u64()
+                        .filter(|_| self.has_times)
+                        .map(runtime::Timestamp)
+                        .map(|it| Record::new().with("starredAt", it).with("reactedAt", it))
+                        .unwrap_or_default(),
+                }
             }));
             let connection = if is_backward {
                 edges.reverse();

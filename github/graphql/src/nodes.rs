@@ -79,6 +79,11 @@ impl Context {
     }
 
     async fn find(&self, id: &NodeId) -> Result<Value> {
+        match self.rest_node(id).await {
+            Ok(None) => {}
+            Err(error) if error.kind == Some("NOT_FOUND") => return Ok(Value::Null),
+            found => return found.map(Value::from),
+        }
         let Some(key) = id.repository() else {
             let (category, link, id) = match id {
                 NodeId::User(id) | NodeId::Bot(id) => (Category::User, Link::Account, id.0),

@@ -2,6 +2,7 @@
 
 use domain::RepositoryKey;
 use domain::accounts::Owner;
+use github_core::NodeId;
 use github_core::Time;
 use review_protection::{BranchSettings, RuleSummary};
 use serde_json::{Value, json};
@@ -13,6 +14,12 @@ pub fn rules(branch: Option<&BranchSettings>) -> Vec<Value> {
             .map(|kind| json!({ "type": kind }))
             .into();
     };
+    if let Some(set) = &it.ruleset {
+        return set.document["rules"]
+            .as_array()
+            .cloned()
+            .unwrap_or_default();
+    }
     let plain = [
         ("deletion", !it.enable_deletion),
         ("non_fast_forward", !it.enable_force_push),
@@ -45,8 +52,12 @@ pub fn rules(branch: Option<&BranchSettings>) -> Vec<Value> {
     rules
 }
 
-/// Builds the ruleset of an organisation's rule. Its name is its pattern.
-pub fn ruleset(rule: &RuleSummary, organization: &Owner) -> Value {
+/// Builds a ruleset of `repository`, or else of the organisation, whose other rules are named after their patterns.
+pub fn ruleset(
+    rule: &RuleSummary,
+    organization: &Owner,
+    repository: Option<&domain::Repository>,
+) -> Value {
     let (target, prefix) = if rule.branch.is_some() {
         ("branch", "refs/heads/")
     } else {
@@ -65,11 +76,31 @@ pub fn ruleset(rule: &RuleSummary, organization: &Owner) -> Value {
     if let Some((include, exclude)) = &rule.repositories {
         conditions["repository_name"] = json!({ "include": include, "exclude": exclude });
     }
-    json!({
-        "id": rule.id, "name": rule.pattern, "target": target, "source_type": "Organization", "source": organization.name,
-        "enforcement": "active", "conditions": conditions, "rules": rules(rule.branch.as_ref()),
-        "created_at": Time::from(rule.created), "updated_at": Time::from(rule.updated),
-    })
+    let mut model = match rule.branch.as_ref().and_then(|it| it.ruleset.as_ref()) {
+        Some(set) => set.document.clone(),
+        None => {
+            json!({ "name": rule.pattern, "target": target, "enforcement": "active", "conditions": conditions, "rules": rules(rule.branch.as_ref()) })
+        }
+    };
+    let (kind, source, holder) = match repository {
+        Some(it) => ("Repository", it.full_name(), NodeId::Repository(it.key)),
+        None => (
+            "Organization",
+            organization.name.clone(),
+            NodeId::account(organization),
+        ),
+    };
+    (model["id"], model["node_id"]) = (
+        json!(rule.id),
+        json!(NodeId::Ruleset(holder.to_string(), rule.id.0)),
+    );
+    (model["source_type"], model["source"]) = (kind.into(), source.into());
+    model["source_node_id"] = json!(holder);
+    (model["created_at"], model["updated_at"]) = (
+        json!(Time::from(rule.created)),
+        json!(Time::from(rule.updated)),
+    );
+    model
 }
 
 /// Builds the `rule` of the event `branch_protection_rule`. `pushers` names the users who alone may push.

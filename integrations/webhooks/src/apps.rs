@@ -68,6 +68,7 @@ impl Hook {
             | Event::Organization
             | Event::Team
             | Event::TeamAdd => Permission::Members,
+            Event::Project | Event::ProjectItem => Permission::OrganizationProjects,
             Event::Milestone => Permission::Issues,
             Event::PullRequestReviewThread => Permission::PullRequests,
             Event::RegistryPackage => Permission::Packages,

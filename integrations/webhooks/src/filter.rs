@@ -61,7 +61,7 @@ const CHOICES: [(&str, &str, &str); 29] = [
 
 /// The same for a hook in GitHub's format.
 #[rustfmt::skip]
-const GITHUB_CHOICES: [(&str, &str, &str); 47] = [
+const GITHUB_CHOICES: [(&str, &str, &str); 49] = [
     (EVERYTHING, "Everything", "Also future kinds, but no security findings or alerts"),
     ("push", "Pushes", "To a branch or tag"),
     ("create", "Branch or tag created", ""),
@@ -102,7 +102,9 @@ const GITHUB_CHOICES: [(&str, &str, &str); 47] = [
     ("pull_request_review_thread", "Resolved threads", ""),
     ("registry_package", "Packages, in the older form", ""),
     ("repository_dispatch", "Dispatched events", ""),
-    ("repository_ruleset", "Rules of the organisation", ""),
+    ("repository_ruleset", "Rulesets", ""),
+    ("projects_v2", "Boards of the organisation", ""),
+    ("projects_v2_item", "Cards on those boards", ""),
     ("star", "Stars", ""),
     ("watch", "New stars, in the older form", ""),
     ("team", "Teams", ""),

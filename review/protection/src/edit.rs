@@ -285,6 +285,14 @@ impl Editor {
             |kind| domain::ObjectChanged::new(kind, action, json!(crate::RuleSummary::of(rule)));
         match self.scope.repository() {
             None => event("repository_ruleset").of_owner(self.scope.owner().id),
+            Some(repository)
+                if rule
+                    .settings
+                    .of_branch()
+                    .is_some_and(|it| it.ruleset.is_some()) =>
+            {
+                event("repository_ruleset").of(repository)
+            }
             Some(repository) if S::KIND == crate::BranchSettings::KIND => {
                 event("branch_protection_rule").of(repository)
             }
@@ -338,6 +346,7 @@ impl Protection {
         let Rules {
             mut branches,
             mut tags,
+            ..
         } = self.store.own(template).await?;
         let mut lists: Vec<&mut Allowlist> = Vec::new();
         lists.extend(branches.iter_mut().flat_map(|it| it.settings.lists_mut()));

@@ -24,6 +24,7 @@ mod people;
 mod push;
 mod rename;
 mod rule;
+mod ruleset;
 mod scope;
 mod selection;
 mod settings;
@@ -52,6 +53,7 @@ pub use inspect::Violations;
 pub use people::{Allowlist, Person};
 pub use rename::RuleMove;
 pub use rule::{BranchRule, Rule, RuleId};
+pub use ruleset::{Ruleset, RulesetEditor};
 pub use settings::BranchSettings;
 pub use summary::RuleSummary;
 

@@ -24,13 +24,19 @@ pub struct Allowlist {
     pub users: BTreeSet<AccountId>,
     /// The teams. The members of their child teams are included.
     pub teams: BTreeSet<TeamId>,
+    /// The level from which everyone is included. Only a ruleset sets it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub level: Option<AccessLevel>,
 }
 
 impl Allowlist {
     /// Returns whether a person is listed, directly or through a team, and still has access.
     pub fn includes(&self, person: &Person) -> bool {
         let is_listed = person.account.is_some_and(|id| self.users.contains(&id))
-            || !self.teams.is_disjoint(&person.teams);
+            || !self.teams.is_disjoint(&person.teams)
+            || !person.is_deploy_key()
+                && !person.is_service_account
+                && self.level.is_some_and(|it| person.level >= it);
         is_listed && person.is_admitted
     }
 }

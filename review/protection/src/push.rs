@@ -99,6 +99,24 @@ impl Review<'_> {
                 (true, _) => "creation",
                 _ => "force_push",
             };
+            for rule in &self.rules.inherited.branches {
+                match rule
+                    .ruleset
+                    .as_ref()
+                    .filter(|it| it.restricts_tag(tag, unmet))
+                {
+                    Some(set) if set.exempts(&self.person) => {
+                        exemptions.add(rule.label(), unmet, "bypass_list")
+                    }
+                    Some(_) => {
+                        return Ok(Some(format!(
+                            "the {} does not allow you this change of the tag {tag}",
+                            rule.label()
+                        )));
+                    }
+                    None => {}
+                }
+            }
             let rules = self.rules.inherited.tags.iter().chain(&self.rules.own.tags);
             for rule in rules.filter(|rule| rule.compiled.matches(tag)) {
                 exemptions.add(rule.label(), unmet, "allowlist");
@@ -120,7 +138,14 @@ impl Review<'_> {
         };
         for rule in self.rules.for_branch(branch) {
             if let Some(reason) = self.branch_objection(rule, update, exemptions).await? {
-                return Ok(Some(format!("the {} {reason}", rule.label())));
+                if !rule
+                    .ruleset
+                    .as_ref()
+                    .is_some_and(|it| it.exempts(&self.person))
+                {
+                    return Ok(Some(format!("the {} {reason}", rule.label())));
+                }
+                exemptions.add(rule.label(), "ruleset", "bypass_list");
             }
         }
         Ok(None)
@@ -135,14 +160,22 @@ impl Review<'_> {
         let person = &self.person;
         let mut exempt = |unmet, exemption| exemptions.add(rule.label(), unmet, exemption);
         if update.new.is_null() {
-            if rule.enable_push_whitelist {
+            if rule.enable_push_whitelist || !rule.enable_deletion {
                 exempt("deletion", "allowlist");
             }
             return Ok((!rule.may_delete(person)).then(|| NO_DELETION.to_owned()));
         }
         let is_merge = self.push.origin == PushOrigin::Merge;
         let is_first = self.is_initial && rule.is_of_organization();
-        let may_push = is_merge || rule.may_push(person) || is_first;
+        let creating = rule
+            .ruleset
+            .as_ref()
+            .filter(|_| update.old.is_null() && !is_first);
+        if creating.is_some_and(|it| it.has("creation")) {
+            return Ok(Some("does not allow you to create this branch".to_owned()));
+        }
+        let is_free = creating.is_some_and(|it| !it.checks_new_branches());
+        let may_push = is_merge || rule.may_push(person) || is_first || is_free;
         let bypass = if may_push {
             None
         } else {
@@ -159,7 +192,7 @@ impl Review<'_> {
         if !may_push && !inspection.is_unprotected {
             return Ok(Some(NO_PUSH.to_owned()));
         }
-        match (is_merge, rule.may_push(person)) {
+        match (is_merge || is_free, rule.may_push(person)) {
             (false, true) if rule.enable_push_whitelist => exempt("pull_request", "allowlist"),
             (false, false) if is_first => exempt("pull_request", "first_push"),
             (false, false) => exempt("pull_request", bypass.unwrap_or("unprotected_files")),
@@ -168,7 +201,19 @@ impl Review<'_> {
         if is_forced && (rule.enable_force_push_allowlist || rule.enable_push_whitelist) {
             exempt("force_push", "allowlist");
         }
-        let may_override = is_merge && rule.may_override(person);
+        self.content_objection(rule, inspection, exemptions).await
+    }
+
+    /// Checks the commits and files of an update.
+    async fn content_objection(
+        &self,
+        rule: &BranchRule,
+        inspection: Inspection,
+        exemptions: &mut Exemptions,
+    ) -> Result<Option<String>, CheckError> {
+        let mut exempt = |unmet, exemption| exemptions.add(rule.label(), unmet, exemption);
+        let is_first = self.is_initial && rule.is_of_organization();
+        let may_override = self.push.origin == PushOrigin::Merge && rule.may_override(&self.person);
         let mut violations = match inspection.finish(&self.state, self.push.actor).await {
             Err(ProtectionError::TooManyCommits) if may_override => {
                 exempt("commit_limit", "merge");

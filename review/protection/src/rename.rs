@@ -36,7 +36,8 @@ impl Protection {
         let own = position.map(|position| rules.own.branches.remove(position));
         let person = self.store.person(viewer, repository).await?;
         let refuses = |rule: &&BranchRule| match rule.is_for_default_branch() {
-            true => !person.is_owner(),
+            true if rule.is_of_organization() => !person.is_owner(),
+            true => !person.is_administrator(),
             false => !rule.may_delete(&person),
         };
         if let Some(rule) = rules.for_branch(old).into_iter().find(refuses) {

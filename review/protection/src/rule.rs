@@ -80,7 +80,13 @@ impl<S> Rule<S> {
 impl BranchRule {
     /// Names it for a message, after "the".
     pub fn label(&self) -> String {
-        self.label_as(BranchSettings::KIND)
+        match &self.ruleset {
+            Some(_) if self.is_of_organization() => {
+                format!("organisation's ruleset \"{}\"", self.pattern)
+            }
+            Some(_) => format!("ruleset \"{}\"", self.pattern),
+            None => self.label_as(BranchSettings::KIND),
+        }
     }
 
     /// Returns whether a person may merge despite its unmet requirements. The administrators of an
@@ -133,11 +139,17 @@ impl BranchRule {
     }
 
     pub(crate) fn is_for_default_branch(&self) -> bool {
-        self.is_of_organization() && self.pattern == DEFAULT_BRANCH
+        match &self.ruleset {
+            Some(set) => set.names_default_branch(),
+            None => self.is_of_organization() && self.pattern == DEFAULT_BRANCH,
+        }
     }
 
     /// Returns whether it matches a branch. While there is no `default` branch, any may become that.
     pub(crate) fn covers(&self, branch: &str, default: Option<&str>) -> bool {
+        if let Some(set) = &self.ruleset {
+            return set.covers_branch(branch, default);
+        }
         match self.is_for_default_branch() {
             true => default.is_none_or(|default| default == branch),
             false => self.compiled.matches(branch),
@@ -204,13 +216,15 @@ impl Settings for Allowlist {
 pub(crate) struct Rules {
     pub(crate) branches: Vec<BranchRule>,
     pub(crate) tags: Vec<TagRule>,
+    /// Its rulesets, for branches and for tags.
+    pub(crate) sets: Vec<BranchRule>,
 }
 
 /// All rules that apply to a repository.
 #[derive(Debug, Default)]
 pub(crate) struct RepositoryRules {
     pub(crate) own: Rules,
-    /// Those of its organisation that select it.
+    /// Those of its organisation that select it. Its branch rules include all active rulesets, since each of them applies.
     pub(crate) inherited: Rules,
     /// Loaded only if a rule needs it.
     pub(crate) default_branch: Option<String>,

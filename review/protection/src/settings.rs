@@ -27,11 +27,14 @@ macro_rules! settings {
         pub struct BranchSettings {
             $($(#[$doc])* pub $name: $type,)*
             $($(#[$list_doc])* pub $list: Allowlist,)*
+            /// The ruleset from which these settings were derived.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub ruleset: Option<Box<crate::Ruleset>>,
         }
 
         impl Default for BranchSettings {
             fn default() -> Self {
-                Self { $($name: $default,)* $($list: Allowlist::default(),)* }
+                Self { $($name: $default,)* $($list: Allowlist::default(),)* ruleset: None }
             }
         }
 
@@ -205,7 +208,10 @@ impl BranchSettings {
 
     /// Returns whether a person may delete the branch.
     pub fn may_delete(&self, person: &Person) -> bool {
-        self.enable_deletion && self.may_push(person)
+        match &self.ruleset {
+            Some(set) => person.may_write() && (self.enable_deletion || set.exempts(person)),
+            None => self.enable_deletion && self.may_push(person),
+        }
     }
 
     /// Returns whether a person may merge pull requests.
@@ -228,6 +234,13 @@ impl BranchSettings {
 
     /// Returns whether a merge method can produce what the rule requires.
     pub fn allows_method(&self, method: MergeMethod) -> bool {
+        if self
+            .ruleset
+            .as_ref()
+            .is_some_and(|it| !it.allows_method(method))
+        {
+            return false;
+        }
         match method {
             MergeMethod::Merge | MergeMethod::RebaseMerge => !self.require_linear_history,
             MergeMethod::Rebase | MergeMethod::Squash | MergeMethod::FastForward => true,

@@ -66,7 +66,10 @@ impl ProtectionSource for Source {
             return Ok(lost);
         }
         let store = self.store(repositories);
-        let rules = store.inherited(repository).await?;
+        let mut rules = store.inherited(repository).await?;
+        rules
+            .branches
+            .extend(rules.sets.drain(..).filter(BranchRule::is_active));
         if let Some(name) = edit.name {
             let branches = rules.branches.iter().filter(|it| !it.selects(name));
             let tags = rules.tags.iter().filter(|it| !it.selects(name));

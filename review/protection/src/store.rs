@@ -111,6 +111,15 @@ impl Row {
 /// exempt the list from them, so it must read the list as turned off.
 const BYPASS_NAMES: (&str, &str) = ("enable_bypass_allowlist", "enable_checked_bypass");
 
+/// Precedes a ruleset's name in the column `pattern`. No pattern has a control character, so release 1.0 refuses the
+/// holder's pushes instead of ignoring the ruleset.
+const RULESET_MARK: &str = "\t";
+
+fn stored_pattern<S: Settings>(rule: &Rule<S>) -> String {
+    let set = rule.settings.of_branch().and_then(|it| it.ruleset.as_ref());
+    [set.map_or("", |_| RULESET_MARK), &rule.pattern].concat()
+}
+
 fn encode(mut settings: serde_json::Value) -> String {
     if settings["bypass_allowlist_needs_checks"] == true && settings[BYPASS_NAMES.0] == true {
         (settings[BYPASS_NAMES.0], settings[BYPASS_NAMES.1]) = (false.into(), true.into());
@@ -155,7 +164,19 @@ impl RuleStore {
         let mut rules = Rules::default();
         for row in fetch_rows(&self.db, query).await? {
             match row.kind.as_str() {
-                BranchSettings::KIND => rules.branches.push(row.decode()?),
+                BranchSettings::KIND => {
+                    match row.pattern.strip_prefix(RULESET_MARK).map(str::to_owned) {
+                        Some(pattern) => rules.sets.push(Rule {
+                            pattern,
+                            ..Row {
+                                pattern: "-".to_owned(),
+                                ..row
+                            }
+                            .decode()?
+                        }),
+                        None => rules.branches.push(row.decode()?),
+                    }
+                }
                 Allowlist::KIND => rules.tags.push(row.decode()?),
                 _ => {}
             }
@@ -179,6 +200,7 @@ impl RuleStore {
         let mut rules = self.of_organization(repository.owner.id).await?;
         rules.branches.retain(|rule| rule.selects(&repository.name));
         rules.tags.retain(|rule| rule.selects(&repository.name));
+        rules.sets.retain(|rule| rule.selects(&repository.name));
         Ok(rules)
     }
 
@@ -187,7 +209,16 @@ impl RuleStore {
         if repository.is_wiki() {
             return Ok(RepositoryRules::default());
         }
-        let (own, inherited) = tokio::try_join!(self.own(repository), self.inherited(repository))?;
+        let (own, mut inherited) =
+            tokio::try_join!(self.own(repository), self.inherited(repository))?;
+        inherited.branches.extend(
+            inherited
+                .sets
+                .iter()
+                .chain(&own.sets)
+                .filter(|it| it.is_active())
+                .cloned(),
+        );
         let default_branch = match inherited
             .branches
             .iter()
@@ -228,7 +259,7 @@ impl RuleStore {
             rule.id,
             repository.key,
             S::KIND,
-            rule.pattern,
+            stored_pattern(rule),
             rule.priority,
             encode(json!(rule.settings)),
             self.db.now()
@@ -250,7 +281,7 @@ impl RuleStore {
                     rule.id,
                     namespace.owner.id,
                     S::KIND,
-                    rule.pattern,
+                    stored_pattern(rule),
                     rule.priority,
                     settings,
                     selection,
@@ -265,7 +296,7 @@ impl RuleStore {
         let values = sql!(
             "pattern = $1, priority = $2, settings = $3, updated = $4, revision = revision + 1 \
              WHERE id = $5 AND revision = $6",
-            rule.pattern,
+            stored_pattern(rule),
             rule.priority,
             settings,
             rule.updated,

@@ -43,6 +43,7 @@ impl RuleSummary {
         rules
             .branches
             .iter()
+            .chain(&rules.sets)
             .map(Self::of)
             .chain(rules.tags.iter().map(Self::of))
     }
@@ -56,6 +57,19 @@ impl Protection {
         organization: AccountId,
     ) -> Result<Vec<RuleSummary>, DbError> {
         Ok(RuleSummary::all(&self.store.of_organization(organization).await?).collect())
+    }
+
+    /// Returns a repository's own rulesets.
+    #[boxed::future]
+    pub async fn rulesets(&self, repository: &Repository) -> Result<Vec<RuleSummary>, DbError> {
+        Ok(self
+            .store
+            .own(repository)
+            .await?
+            .sets
+            .iter()
+            .map(RuleSummary::of)
+            .collect())
     }
 
     /// Returns the rules that a repository inherits, without the patterns that name other repositories.

@@ -241,6 +241,10 @@ impl Run<'_> {
         if stored.is_none_or(|old| old.column_id != card.column) {
             let place = stored.map_or(Place::Bottom, |_| Place::Top);
             batch.extend(cards::place(board, id, card.column, place));
+            let (action, field) = stored.map_or(("created", serde_json::Value::Null), |_| {
+                ("edited", crate::events::status())
+            });
+            board.announce_card(self.db, &mut batch, action, card.item(id), field)?;
         }
         let update = "UPDATE board_cards SET last_event = $3, field_values = $4 WHERE board_id = $1 AND id = $2";
         batch.push(sql!(update, board.id, id, self.last_event(), values));

@@ -36,6 +36,8 @@ text_enum! {
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Board {
     pub(crate) id: BoardId,
+    pub(crate) owner_id: i64,
+    pub(crate) is_organization: bool,
     pub(crate) number: u64,
     pub(crate) name: String,
     pub(crate) description: String,
@@ -72,7 +74,7 @@ pub(crate) struct BoardEdit {
     pub(crate) state: Option<State>,
 }
 
-const SELECT: &str = "SELECT b.id, b.number, b.name, b.description, b.is_public, b.is_closed, \
+const SELECT: &str = "SELECT b.id, b.owner_id, b.is_organization, b.number, b.name, b.description, b.is_public, b.is_closed, \
      b.created, b.updated, b.version, b.layout, \
      (SELECT count(*) FROM board_cards c WHERE c.board_id = b.id) AS card_count FROM project_boards b WHERE";
 
@@ -136,6 +138,12 @@ async fn update<T>(
                 batch.push(merge_columns(board.id, column.id, first));
             }
         }
+        let action = match (old.is_closed, board.is_closed) {
+            (false, true) => "closed",
+            (true, false) => "reopened",
+            _ => "edited",
+        };
+        board.announce(db, &mut batch, action, &old)?;
         Topic::Board(board.id.0).touch(db, &mut batch);
         match db.execute(batch).await {
             Ok(_) => {
@@ -279,6 +287,8 @@ impl Scope {
         let db = &self.tracker.db;
         let mut board = Board {
             id: BoardId(db.new_id()),
+            owner_id: self.owner_id(),
+            is_organization: self.is_organization(),
             number: 0,
             name: String::new(),
             description: String::new(),
@@ -321,7 +331,15 @@ impl Scope {
         batch.push(concat([insert, counter.current(), sql!(")")]));
         batch.extend(board.write_columns());
         match db.execute(batch).await {
-            Ok(_) => reload(db, board.id).await,
+            Ok(_) => {
+                // The event needs the number that the first batch assigned.
+                let (board, mut event) = (reload(db, board.id).await?, Batch::new());
+                board.announce(db, &mut event, "created", &board)?;
+                if !event.is_empty() {
+                    db.execute(event).await?;
+                }
+                Ok(board)
+            }
             Err(error) if error.failed_guard() == Some(room) => {
                 let message = format!("at most {BOARDS} boards are allowed: delete another first");
                 Err(TrackerError::invalid("boards", message))
@@ -380,7 +398,8 @@ impl Scope {
             }
         };
         let event = event.detail("number", board.number);
-        let mut batch = Vec::from(delete_rows(board.id));
+        let mut batch = Batch::from(Vec::from(delete_rows(board.id)));
+        board.announce(db, &mut batch, "deleted", board)?;
         batch.push(event.detail("name", &board.name).statement(db));
         Ok(db.execute(batch).await.map(drop)?)
     }

@@ -14,6 +14,7 @@ mod burndown;
 mod cards;
 mod cleanup;
 mod day;
+mod events;
 mod export;
 mod extract;
 mod filter;

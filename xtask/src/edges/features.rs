@@ -204,6 +204,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         &[
             "ci-checks",
             "frontend-git-data",
+            "frontend-markup",
             "frontend-orgs",
             "frontend-releases",
             "frontend-repositories",

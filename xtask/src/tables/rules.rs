@@ -36,6 +36,7 @@ pub(super) const RULES: Rules = Rules {
     reads: &[
         ("ci/web", &["pulls"]),
         ("frontend/site", &["sso_grants"]),
+        ("github/graphql", &["notifications"]),
         (
             "github/bridge",
             &["ci_archives", "issues", "milestones", "pulls", "webhooks"],

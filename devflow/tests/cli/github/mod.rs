@@ -4,6 +4,7 @@
 //! for a delivery, or `devflow ARGUMENTS`. After `until`, it is repeated. A check is a status, `/pointer=TEXT`, `/pointer as $name`,
 //! or a text that the response has, or after `!` lacks. `file NAME TEXT` writes a file.
 
+mod graph;
 mod links;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -188,6 +189,8 @@ impl Site {
             .unwrap();
         } else if let Some(exempt) = line.strip_prefix("follow links except ") {
             return self.follow_links(exempt).await;
+        } else if let Some(rest) = line.strip_prefix("walk graphql ") {
+            return self.walk_graph(rest).await;
         }
         let (request, checks) = line.split_once(" => ").unwrap();
         let attempts = match request.starts_with("until ") || request.starts_with("event ") {
@@ -262,4 +265,9 @@ async fn changes_send_their_events() {
 #[tokio::test]
 async fn an_import_brings_the_organisation_and_gives_only_mapped_accounts_access() {
     run("import.txt").await;
+}
+
+#[tokio::test]
+async fn rulesets_bind_and_boards_are_projects() {
+    run("planning.txt").await;
 }

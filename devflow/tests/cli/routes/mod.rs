@@ -13,6 +13,7 @@ mod operation;
 mod permissions;
 mod reads;
 mod site_policy;
+mod token_age;
 mod token_limits;
 
 use platform_testkit::Request;

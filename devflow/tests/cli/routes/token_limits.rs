@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::routes::fixture::{Fixture, SECRET};
 
-const KEY: &str = r#""title": "a", "key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKI2QYz/uu/DzoHa54L+cam94Kx8im0ea7a3OcCskLl3""#;
+pub(super) const KEY: &str = r#""title": "a", "key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKI2QYz/uu/DzoHa54L+cam94Kx8im0ea7a3OcCskLl3""#;
 
 async fn token(fixture: &Fixture, scopes: &str) -> String {
     let options = json!({

@@ -31,6 +31,8 @@ pub(super) struct OrganizationInvitation {
     organization: String,
     /// The invited user.
     username: String,
+    /// The id of the invited account.
+    user_id: i64,
     inviter: String,
     /// `owner`, `member` or `billing`.
     role: &'static str,
@@ -48,6 +50,7 @@ impl From<MemberInvitation> for OrganizationInvitation {
             id: it.id.0,
             organization: it.organization,
             username: it.invitee,
+            user_id: it.account_id.0,
             inviter: it.inviter,
             role: it.role.as_str(),
             teams: it.teams,

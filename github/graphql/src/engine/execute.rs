@@ -139,29 +139,16 @@ async fn run_field<'a>(
         vec![error.clone().into(); objects.len()]
     } else if first.name == "__typename" {
         vec![ty.name.as_str().into(); objects.len()]
-    } else if is_always_empty(definition) {
-        vec![empty(definition, &field); objects.len()]
-    } else if let Some(name) = derived::argument(definition, "same", "as") {
-        resolve(objects, &Field { name, ..field }).await?
-    } else if derived::is_derived(definition) {
-        let mut values = Vec::new();
-        for object in objects {
-            let value = Box::pin(derived::resolve(&**object, definition, &field))
-                .await
-                .into();
-            charge(cx, &value)?;
-            values.push(value);
-        }
-        values
     } else {
-        resolve(objects, &field).await?
+        resolve_field(objects, definition, &field).await?
     };
     if ty.name == "Mutation" {
         cx.clear_cache();
     }
     let declared = SCHEMA.named(&definition.ty.node);
     if declared.is_composite() {
-        cx.follow_links(&mut values).await;
+        derived::follow_references(cx, &mut values).await;
+        derived::attach_owners(&mut values, &declared.name, objects, &ty.name);
     }
     let mut below = Vec::new();
     for value in &mut values {
@@ -177,6 +164,31 @@ async fn run_field<'a>(
         .into_iter()
         .map(|value| assemble(value, &mut below))
         .collect())
+}
+
+/// Returns a field's value for each object, by its directive or else by the resolvers.
+#[boxed::future]
+pub(super) async fn resolve_field(
+    objects: &[Shared],
+    definition: &'static FieldDefinition,
+    field: &Field<'_>,
+) -> Result<Vec<Value>> {
+    if is_always_empty(definition) {
+        return Ok(vec![empty(definition, field); objects.len()]);
+    }
+    if !derived::is_derived(definition) {
+        let name = derived::argument(definition, "same", "as").unwrap_or(field.name);
+        return resolve(objects, &Field { name, ..*field }).await;
+    }
+    let mut values = Vec::new();
+    for object in objects {
+        let value = derived::resolve(&Value::Object(Arc::clone(object)), definition, field)
+            .await
+            .into();
+        charge(field.cx, &value)?;
+        values.push(value);
+    }
+    Ok(values)
 }
 
 /// Calls the resolvers. An object that occurs several times is loaded once.
@@ -229,7 +241,7 @@ fn charge(cx: &Context, value: &Value) -> Result<()> {
 }
 
 /// Returns the value of a field that is marked `@empty`.
-fn empty(definition: &FieldDefinition, field: &Field<'_>) -> Value {
+pub(super) fn empty(definition: &FieldDefinition, field: &Field<'_>) -> Value {
     match &definition.ty.node.base {
         _ if is_connection(definition) => Paging::without_cursors(field).all(Vec::new()).into(),
         BaseType::List(_) => Value::List(Vec::new()),

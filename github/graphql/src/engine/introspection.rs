@@ -123,8 +123,8 @@ impl Object for &'static FieldDefinition {
     fn get(&self, field: &Field<'_>) -> Option<Value> {
         Some(match field.name {
             "name" => self.name.node.as_str().into(),
-            "description" if super::derived::argument(self, "rest", "call").is_some() => {
-                "Resolved through REST.".into()
+            "description" if super::derived::has_directive(self, &["rest", "path", "id"]) => {
+                "Resolved through REST or other fields.".into()
             }
             "description" if is_always_empty(self) => "Always empty on this server.".into(),
             "description" => self.description.as_ref().map(|it| &it.node).into(),

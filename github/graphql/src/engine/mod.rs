@@ -21,6 +21,7 @@ mod schema;
 mod value;
 
 pub(crate) use budget::Budget;
+pub(crate) use derived::{from_json, reference, request_body};
 pub(crate) use error::{Error, Result};
 pub(crate) use execute::execute;
 pub(crate) use field::{Field, Input};

@@ -111,7 +111,11 @@ fn is_never_returned(name: &str) -> bool {
         "PullRequestRevisionMarker",
         "SmimeSignature",
     ];
-    name.ends_with("Event") || name.starts_with("Enterprise") || others.contains(&name)
+    name.ends_with("Event")
+        || name.starts_with("Enterprise")
+        || name.starts_with("ProjectV2")
+        || name.ends_with("Parameters")
+        || others.contains(&name)
 }
 
 fn count_nodes(selections: &[Selection]) -> u64 {

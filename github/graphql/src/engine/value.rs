@@ -36,6 +36,14 @@ impl Value {
         Self::List(items.into_iter().map(Into::into).collect())
     }
 
+    /// Returns the items of a list, or else the value itself.
+    pub(super) fn items_mut(&mut self) -> &mut [Self] {
+        match self {
+            Self::List(items) => items,
+            other => std::slice::from_mut(other),
+        }
+    }
+
     /// Returns the object, if this is one of the type `T`.
     pub(crate) fn downcast<T: Object>(&self) -> Option<Arc<T>> {
         let Self::Object(object) = self else {

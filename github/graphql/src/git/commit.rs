@@ -135,6 +135,17 @@ impl RepositoryObject for CommitNode {
                 })
                 .await
             }
+            "submodules" => {
+                let mut values = Vec::new();
+                for id in ids {
+                    values.push(
+                        crate::objects::submodules(repo, Some(id), field)
+                            .await
+                            .into(),
+                    );
+                }
+                Ok(values)
+            }
             "history" => history::load(ids, repo, field).await,
             "file" => object::files(ids, repo, field).await,
             "additions" | "deletions" | "changedFiles" | "changedFilesIfAvailable" => {

@@ -48,6 +48,11 @@ pub(crate) async fn repository_field(
             "object" => object::by_expression(repo, field).await,
             "branchProtectionRules" => protection::list(repo, field).await,
             "release" | "latestRelease" => release::find(repo, field).await,
+            "projectV2" | "projectsV2" => {
+                crate::projects::of_holder(NodeId::Repository(repo.key), field).await
+            }
+            "submodules" => crate::objects::submodules(repo, None, field).await,
+            "dependencyGraphManifests" => crate::objects::manifests(repo, field).await,
             "releases" => release::list(repo, field).await,
             _ => return Err(field.unknown()),
         };

@@ -30,7 +30,14 @@ fn may_read(cx: &Context, repo: &Repo) -> bool {
 
 async fn visible_rules(cx: &Context, repo: &Repo) -> Result<Vec<BranchRule>> {
     match may_read(cx, repo) {
-        true => Ok(cx.merger.protection.all_branch_rules(repo).await?),
+        true => Ok(cx
+            .merger
+            .protection
+            .all_branch_rules(repo)
+            .await?
+            .into_iter()
+            .filter(|it| it.ruleset.is_none())
+            .collect()),
         false => Ok(Vec::new()),
     }
 }

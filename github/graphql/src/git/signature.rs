@@ -86,6 +86,8 @@ impl Object for Signature {
             "signer" => self.signer.map(|it| Value::Link(Link::User, it.0)).into(),
             "wasSignedByGitHub" => (state == "valid" && self.signer.is_none()).into(),
             "keyFingerprint" => self.verification.ssh_fingerprint().into(),
+            "signature" => self.verification.signed_text().map(|it| it.0).into(),
+            "payload" => self.verification.signed_text().map(|it| it.1).into(),
             "keyId" => self.verification.key_id().into(),
             _ => return None,
         })

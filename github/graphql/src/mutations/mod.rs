@@ -10,6 +10,7 @@ mod pull;
 mod reference;
 mod repository;
 mod review;
+mod translated;
 
 use async_trait::async_trait;
 use tracker_core::{Issue, SetEdit, State};
@@ -120,7 +121,7 @@ async fn run_on_pull(field: &Field<'_>) -> Result<Record> {
         "addPullRequestReviewComment" => review::add_comment(cx, input),
         "markFileAsViewed" => review::set_viewed(cx, input, true),
         "unmarkFileAsViewed" => review::set_viewed(cx, input, false),
-        _ => return Err(field.unknown()),
+        _ => translated::run(field),
     };
     mutation.await
 }

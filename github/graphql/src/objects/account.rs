@@ -15,6 +15,7 @@ use crate::context::Context;
 use crate::engine::{Field, Object, Record, Result, Value};
 use crate::limits::PAGE;
 use crate::links::{Link, Loaded};
+use crate::listing::Listing;
 
 pub(crate) struct AccountNode {
     pub(crate) account: Owner,
@@ -281,6 +282,28 @@ impl Object for AccountNode {
                     user(*id).and_then(User::public_email).unwrap_or_default()
                 }))
             }
+            "issueComments" => {
+                let from = "FROM issue_posts p JOIN issues i ON i.id = p.issue_id WHERE p.is_comment = 1 AND";
+                let from = tracker_core::query::concat([
+                    platform_db::sql!(from),
+                    tracker_core::readable_condition(&field.cx.viewer),
+                ]);
+                let key = crate::listing::SortKey::Number(if field.order().0.is_empty() {
+                    "p.created"
+                } else {
+                    "p.updated"
+                });
+                let listing = Listing {
+                    from,
+                    key,
+                    parent: "p.author_id",
+                    tie: "p.id",
+                    ..super::comment::listing(field)
+                };
+                listing
+                    .links(field, ids.into_iter().map(Some).collect(), Link::Comment)
+                    .await
+            }
             "issues" | "pullRequests" => {
                 issue_list::load(
                     field,
@@ -293,7 +316,19 @@ impl Object for AccountNode {
             _ => {
                 let mut values = Vec::new();
                 for item in items {
-                    values.push(item.load_one(field).await.into());
+                    values.push(
+                        match field.name {
+                            "projectV2" | "projectsV2" => {
+                                crate::projects::of_holder(NodeId::account(&item.account), field)
+                                    .await
+                            }
+                            "contributionsCollection" | "repositoriesContributedTo" => {
+                                super::contributions::load(&item.account, field).await
+                            }
+                            _ => item.load_one(field).await,
+                        }
+                        .into(),
+                    );
                 }
                 Ok(values)
             }

@@ -137,6 +137,7 @@ impl Object for IssueNode {
             "activeLockReason" => issue.lock_reason.as_deref().and_then(lock_reason).into(),
             "viewerCanReact" => permissions().comment.into(),
             "viewerCanUpdate" => permissions().edit.into(),
+            "viewerCanLabel" => permissions().triage.into(),
             "viewerCanDelete" => permissions().delete.into(),
             _ => return self.text().get(field),
         })
@@ -186,6 +187,11 @@ impl Object for IssueNode {
                         .with("percentCompleted", it.percent())
                 }));
             }
+            "projectItems"
+            | "projectsV2"
+            | "projectV2"
+            | "isReadByViewer"
+            | "issueDependenciesSummary" => load_each(items, field),
             "labels" => label::of_issues(items, field),
             "milestone" => milestone::of_issues(items, cx),
             "timelineItems" => timeline::load(items, &[], field),
@@ -247,4 +253,27 @@ fn listing(field: &Field<'_>) -> Option<(Listing<'static>, Link)> {
         }
         _ => return None,
     })
+}
+
+#[boxed::future]
+async fn load_each(items: &[&IssueNode], field: &Field<'_>) -> Result<Vec<Value>> {
+    let (cx, mut values) = (field.cx, Vec::new());
+    for node in items {
+        cx.budget.load(1)?;
+        values.push(match field.name {
+// Reading is recorded only where there is a notification.
+"isReadByViewer" => {
+let query = sql!("SELECT status FROM notifications WHERE issue_id = $1 AND account_id = $2", node.issue.id, cx.user()?.id);
+cx.db().fetch_optional::<String>(query).await?.map(|it| it != "unread").into()
+}
+"issueDependenciesSummary" => {
+let select = "SELECT x.relation, i.is_closed FROM issue_relations x JOIN issues i ON i.id = x.other_id WHERE x.issue_id = $1 AND i.is_pull = 0 AND";
+let rows: Vec<(Relation, bool)> = cx.db().fetch_all(concat([sql!(select, node.issue.id), readable_condition(&cx.viewer)])).await?;
+let count = |relation, with_closed| rows.iter().filter(|it| it.0 == relation && (with_closed || !it.1)).count();
+Record::new().with("blockedBy", count(Relation::BlockedBy, false)).with("totalBlockedBy", count(Relation::BlockedBy, true)).with("blocking", count(Relation::Blocks, false)).with("totalBlocking", count(Relation::Blocks, true)).into()
+}
+_ => crate::projects::of_issue(node, field).await.into(),
+});
+    }
+    Ok(values)
 }

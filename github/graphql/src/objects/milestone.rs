@@ -153,6 +153,11 @@ impl Object for MilestoneNode {
             "title" => milestone.title.as_str().into(),
             "description" => milestone.description.as_str().into(),
             "state" => milestone.state().as_str().to_ascii_uppercase().into(),
+            "viewerCanClose" => {
+                tracker_core::authorize_any(&field.cx.viewer, repository, domain::Action::Write)
+                    .is_ok()
+                    .into()
+            }
             "closed" => milestone.closed.is_some().into(),
             "closedAt" => milestone.closed.into(),
             // It is not stored, and semantic-release fails on null.

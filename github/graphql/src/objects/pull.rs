@@ -110,7 +110,13 @@ impl Object for PullNode {
             "reviewRequests" => review::requests(items, field),
             "reviewThreads" => thread::of_pulls(items, field),
             "timelineItems" => timeline::load(&conversations, items, field),
-            "mergeQueueEntry"
+            "mergeQueue"
+            | "viewerCanMergeAsAdmin"
+            | "viewerLatestReview"
+            | "viewerCanEditFiles"
+            | "viewerCanUpdateBranch"
+            | "viewerCanDeleteHeadRef"
+            | "mergeQueueEntry"
             | "suggestedReviewers"
             | "viewerCanEnableAutoMerge"
             | "viewerCanDisableAutoMerge" => load_each(items, field),
@@ -224,7 +230,14 @@ async fn load_each(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Value>>
         let may_merge = pull.is_open() && repository.allows(&cx.viewer, Action::Write, Unit::Code);
         values.push(match field.name {
             "mergeQueueEntry" => super::merge_queue::entry(cx, node).await?.into(),
-            "suggestedReviewers" if may_merge => suggested_reviewers(cx, node).await?,
+            "mergeQueue" => super::merge_queue::of_branch(cx, repository, &pull.base_branch).await?,
+"viewerLatestReview" => {
+let select = "SELECT id FROM reviews WHERE issue_id = $1 AND author_id = $2 ORDER BY sequence DESC LIMIT 1";
+cx.db().fetch_optional(platform_db::sql!(select, pull.issue.id, cx.user()?.id)).await?.map(|it| Value::Link(Link::Review, it)).into()
+}
+"viewerCanEditFiles" | "viewerCanUpdateBranch" | "viewerCanDeleteHeadRef" => may_change_head(node, field).await?.into(),
+"viewerCanMergeAsAdmin" if may_merge => cx.merger.requirements(&cx.viewer, repository, pull).await?.may_override.into(),
+"suggestedReviewers" if may_merge => suggested_reviewers(cx, node).await?,
             "suggestedReviewers" => Value::List(Vec::new()),
             _ if !may_merge => false.into(),
             "viewerCanDisableAutoMerge" => {
@@ -254,4 +267,29 @@ async fn suggested_reviewers(cx: &Context, node: &PullNode) -> Result<Value> {
             .with("isAuthor", it.has_committed)
             .with("isCommenter", it.has_reviewed)
     })))
+}
+
+async fn may_change_head(node: &PullNode, field: &Field<'_>) -> Result<bool> {
+    let (cx, pull) = (field.cx, &node.pull);
+    let Some(head) = cx.repository(pull.head_repository).await? else {
+        return Ok(false);
+    };
+    let (rules, person) = (
+        cx.merger
+            .protection
+            .branch_rules(&head, &pull.head_branch)
+            .await?,
+        cx.merger.protection.person(&cx.viewer, &head).await?,
+    );
+    let writes = |it: &Repository| it.allows(&cx.viewer, Action::Write, Unit::Code);
+    let may_push = pull.is_open()
+        && rules.iter().all(|it| it.may_push(&person))
+        && (writes(&head) || pull.allow_maintainer_edit && writes(&node.repository));
+    Ok(match field.name {
+        "viewerCanDeleteHeadRef" => {
+            !pull.is_open() && writes(&head) && rules.iter().all(|it| it.may_delete(&person))
+        }
+        "viewerCanUpdateBranch" => may_push && pull.analysis.behind > 0,
+        _ => may_push,
+    })
 }

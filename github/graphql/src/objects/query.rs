@@ -27,6 +27,8 @@ impl Object for Query {
         Some(match field.name {
             "__schema" => introspection::schema(),
             "__type" => introspection::named_type(field.args.text("name")),
+            "relay" => Value::object(Self { nodes: self.nodes }),
+            "topic" => Record::new().with("name", field.args.text("name")).into(),
             "viewer" => AccountNode::viewer(field.cx).into(),
             "rateLimit" => {
                 let status = field
@@ -78,7 +80,8 @@ impl Object for Query {
                 Value::List(cx.nodes(&ids).await?)
             }
             "resource" => resource(cx, args.text("url")).await?,
-            "search" => search(field).await?.into(),
+            "search" if args.text("type") == "USER" => search(field).await?.into(),
+            "search" => search(field).await?.with("userCount", 0).into(),
             _ => return Err(field.unknown()),
         };
         Ok(vec![value])
@@ -139,6 +142,22 @@ async fn search(field: &Field<'_>) -> Result<Record> {
     if field.args.text("type") == "DISCUSSION" {
         let none = paging.all(Vec::new());
         return Ok(none.with("issueCount", 0).with("repositoryCount", 0));
+    }
+    if field.args.text("type") == "USER" {
+        let line = format!("GET /search/users?q={}", github_core::encode_segment(query));
+        let page = cx
+            .call_page(field, &line, "items", &|it| {
+                it["node_id"].as_str().map(crate::engine::reference).into()
+            })
+            .await?;
+        let total = cx.call(&line, &serde_json::Value::Null).await?.body["total_count"].as_u64();
+        return Ok(page
+            .downcast::<Record>()
+            .map(|it| (*it).clone())
+            .unwrap_or_default()
+            .with("userCount", total)
+            .with("issueCount", 0)
+            .with("repositoryCount", 0));
     }
     let slice = paging.slice(u64::MAX);
     if field.args.text("type") == "REPOSITORY" {

@@ -12,6 +12,7 @@ use crate::engine::{Field, Record, Result, Value};
 pub(super) const FIELDS: &[&str] = &[
     "codeOfConduct",
     "contactLinks",
+    "contributingGuidelines",
     "isBlankIssuesEnabled",
     "isSecurityPolicyEnabled",
     "issueTemplates",
@@ -36,6 +37,10 @@ pub(super) async fn load(repository: &Repository, field: &Field<'_>) -> Result<V
         "isSecurityPolicyEnabled" => document(repository, field, "SECURITY.md")
             .await?
             .is_some()
+            .into(),
+        "contributingGuidelines" => document(repository, field, "CONTRIBUTING.md")
+            .await?
+            .map(|url| Record::new().with("url", url))
             .into(),
         "codeOfConduct" => {
             let url = document(repository, field, "CODE_OF_CONDUCT.md").await?;
@@ -88,6 +93,8 @@ fn templates<'a>(field: &Field<'_>, all: impl Iterator<Item = &'a IssueTemplate>
             .with("name", &template.name)
             .with("filename", template.file_name.rsplit('/').next())
             .with("about", &template.about)
+            .with("labelNames", template.labels.join("\n"))
+            .with("assigneeNames", template.assignees.join("\n"))
             .with("title", &template.title)
             .with("body", &template.content);
         records.push(record);

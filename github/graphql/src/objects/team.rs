@@ -183,6 +183,12 @@ fn listing(field: &Field<'_>) -> Result<(Listing<'static>, Link)> {
         tie: "r.id",
         is_descending: false,
     };
+    if field.name == "ancestors" {
+        let from = sql!(
+            "FROM team_ancestors c JOIN teams r ON r.id = c.ancestor_id WHERE c.ancestor_id <> c.team_id"
+        );
+        return Ok((by_name(from, "c.team_id"), Link::Team));
+    }
     if field.name == "childTeams" {
         return Ok((
             by_name(sql!("FROM teams r WHERE 1 = 1"), "r.parent_id"),

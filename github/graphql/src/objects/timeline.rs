@@ -14,7 +14,7 @@ use platform_db::sql;
 use runtime::Timestamp;
 use tracker_core::limits::LABELS_PER_ISSUE;
 use tracker_core::query::{concat, distinct, is_in};
-use tracker_core::{Change, Kind, Source, has_readable_source};
+use tracker_core::{Change, Kind, Relation, Source, Verdict, has_readable_source};
 
 use super::account::actor;
 use super::issue::lock_reason;
@@ -70,6 +70,27 @@ fn event_types(change: &Change, kind: Kind) -> Vec<&'static str> {
             ..
         } => "CrossReferencedEvent",
         Change::Referenced { .. } => "ReferencedEvent",
+        Change::RelationAdded {
+            relation: Relation::BlockedBy,
+            ..
+        } => "BlockedByAddedEvent",
+        Change::RelationAdded {
+            relation: Relation::Blocks,
+            ..
+        } => "BlockingAddedEvent",
+        Change::RelationRemoved {
+            relation: Relation::BlockedBy,
+            ..
+        } => "BlockedByRemovedEvent",
+        Change::RelationRemoved {
+            relation: Relation::Blocks,
+            ..
+        } => "BlockingRemovedEvent",
+        Change::SubIssueAdded { .. } => "SubIssueAddedEvent",
+        Change::SubIssueRemoved { .. } => "SubIssueRemovedEvent",
+        Change::ParentAdded { .. } => "ParentIssueAddedEvent",
+        Change::ParentRemoved { .. } => "ParentIssueRemovedEvent",
+        Change::Transferred { .. } => "TransferredEvent",
         _ if kind == Kind::Issue => return Vec::new(),
         Change::Merged { .. } => return vec!["MergedEvent", "ClosedEvent"],
         Change::BaseChanged { .. } => "BaseRefChangedEvent",
@@ -84,6 +105,14 @@ fn event_types(change: &Change, kind: Kind) -> Vec<&'static str> {
         Change::ReviewRequestRemoved { .. } => "ReviewRequestRemovedEvent",
         Change::ReviewSubmitted { .. } => "PullRequestReview",
         Change::ReviewDismissed { .. } => "ReviewDismissedEvent",
+        Change::AutoMergeEnabled { method } => match method.as_str() {
+            "squash" => "AutoSquashEnabledEvent",
+            "rebase" => "AutoRebaseEnabledEvent",
+            _ => "AutoMergeEnabledEvent",
+        },
+        Change::AutoMergeDisabled { .. } => "AutoMergeDisabledEvent",
+        Change::Queued => "AddedToMergeQueueEvent",
+        Change::Dequeued { .. } => "RemovedFromMergeQueueEvent",
         _ => return Vec::new(),
     }]
 }
@@ -239,6 +268,28 @@ impl Event {
         self.entry.id + self.index as i64
     }
 
+    fn detail(&self, name: &str) -> Option<Value> {
+        Some(match (name, &self.entry.change) {
+            ("databaseId", _) => self.id().into(),
+            ("enabler" | "disabler" | "enqueuer", _) => Value::Link(Link::User, self.entry.actor.0),
+            ("reason", Change::AutoMergeDisabled { reason } | Change::Dequeued { reason }) => {
+                reason.into()
+            }
+            ("fromRepository", Change::Transferred { repository, .. }) => {
+                Value::Link(Link::Repository, repository.0)
+            }
+            (
+                "previousReviewState",
+                Change::ReviewDismissed {
+                    verdict: Verdict::Approved,
+                    ..
+                },
+            ) => "APPROVED".into(),
+            ("previousReviewState", _) => "CHANGES_REQUESTED".into(),
+            _ => return None,
+        })
+    }
+
     fn into_value(self) -> Value {
         match self.entry.change {
             Change::Commented => Value::Link(Link::Comment, self.entry.id),
@@ -290,6 +341,7 @@ impl Object for Event {
             ("stateReason", Change::Closed { reason, .. }) => {
                 reason.as_str().to_ascii_uppercase().into()
             }
+            ("stateReason", Change::Reopened) => "REOPENED".into(),
             ("stateReason", _) => "COMPLETED".into(),
             ("lockReason", Change::Locked { reason }) => lock_reason(reason).into(),
             ("willCloseTarget", Change::Referenced { closes, .. }) => (*closes).into(),
@@ -313,7 +365,7 @@ impl Object for Event {
             ("review", Change::ReviewDismissed { review, .. }) => {
                 Value::Link(Link::Review, *review)
             }
-            _ => return None,
+            _ => return self.detail(field.name),
         })
     }
 
@@ -341,6 +393,7 @@ impl Object for Event {
                         .map(|it| commit(field.cx, &it.repository, Unit::Code, &id))
                         .into()
                 }
+                ("otherIssue", _) => source.downcast::<IssueNode>().into(),
                 ("source" | "closer" | "commitRepository", _) => source,
                 _ => field.unknown().into(),
             }

@@ -179,7 +179,7 @@ async fn edit_people(
     let apps = rule.editor.app_accounts().await?;
     // A rule that was made elsewhere may have different lists for pushes and merges.
     let settings = &mut rule.editor.settings;
-    for Allowlist { users, teams } in [&mut settings.pushers, &mut settings.mergers] {
+    for Allowlist { users, teams, .. } in [&mut settings.pushers, &mut settings.mergers] {
         match name {
             USERS | APPS => {
                 // Apps are listed as their accounts, and each route leaves the other kind alone.

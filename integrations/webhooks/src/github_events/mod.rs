@@ -1,6 +1,7 @@
 //! The events that only hooks in GitHub's format get.
 
 mod alerts;
+mod boards;
 mod ci;
 mod objects;
 

@@ -41,6 +41,9 @@ fn events(change: &ObjectChanged) -> Vec<(Event, &str)> {
 
 impl WebhooksModule {
     pub(super) async fn report_object(&self, change: ObjectChanged) -> Result<()> {
+        if change.kind == "job_deployment" {
+            return Box::pin(self.report_deployment(decode(&change.details)?)).await;
+        }
         let of_owner = sql!(
             "SELECT CAST(-1 AS BIGINT) AS id, CAST($1 AS BIGINT) AS owner_id",
             change.owner.map_or(0, |it| it.0)
@@ -75,7 +78,7 @@ impl WebhooksModule {
                     .details
                     .get("changes")
                     .cloned()
-                    .or((action == "edited").then(|| json!({})))
+                    .or((action == "edited" && body.get("changes").is_none()).then(|| json!({})))
                 {
                     body["changes"] = changes;
                 }
@@ -117,11 +120,12 @@ impl Recipients<'_> {
                 json!({ "rule": rules::protection_rule(&rule, self.repository()?.key, &pushers) })
             }
             Event::RepositoryRuleset => {
-                json!({ "repository_ruleset": rules::ruleset(&decode(details)?, &load_account(&self.cx.state, change.owner).await?) })
+                json!({ "repository_ruleset": rules::ruleset(&decode(details)?, &load_account(&self.cx.state, change.owner).await?, self.repository.as_ref()) })
             }
             Event::RepositoryDispatch => {
                 json!({ "branch": self.default_branch(), "client_payload": details["client_payload"] })
             }
+            Event::Project | Event::ProjectItem => self.board(change).await?,
             Event::WorkflowDispatch => details.clone(),
             Event::PullRequestReviewThread => self.thread(details).await?,
             Event::CheckRun => {

@@ -117,6 +117,8 @@ text_enum! {
         RegistryPackage = "registry_package",
         RepositoryDispatch = "repository_dispatch",
         RepositoryRuleset = "repository_ruleset",
+        Project = "projects_v2",
+        ProjectItem = "projects_v2_item",
         Star = "star",
         Watch = "watch",
         Team = "team",

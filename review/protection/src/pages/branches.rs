@@ -132,9 +132,10 @@ pub(super) async fn list(
         true => "The first rule that matches a branch applies to it.",
         false => "Every rule that matches applies, in addition to a repository's own.",
     };
+    let sets = super::ruleset_list(&visitor, &editor, false).await?;
     let content = html! {
         (Heading::page("Branch protection").description(description).action(add))
-        @if rules.is_empty() && inherited.is_empty() {
+        @if rules.is_empty() && inherited.is_empty() && sets.0.is_empty() {
             (EmptyState::new(icons::LuShield, "No protected branches", "Add a rule to require reviews and checks, and to prevent force-pushes and deletion."))
         } @else if !rules.is_empty() {
             div.card { ul.list {
@@ -146,6 +147,7 @@ pub(super) async fn list(
             } }
         }
         (inherited_list(&editor.scope, &inherited, summary))
+        (sets)
     };
     let page = ("Branch protection", content);
     render(&visitor, &editor.scope, page, &Errors::new()).await
@@ -211,7 +213,9 @@ pub(super) async fn delete(
     Path(path): Path<RulePath>,
     _: CsrfForm,
 ) -> Result<Redirect, PageError> {
-    let rule = path.find(&editor.rules.branches)?;
+    let rule = path
+        .find(&editor.rules.sets)
+        .or_else(|_| path.find(&editor.rules.branches))?;
     editor
         .delete(rule.ok_or_else(PageError::not_found)?)
         .await?;

@@ -159,3 +159,34 @@ fn row<S>(visitor: &Visitor, list: &str, rule: &Rule<S>, summary: &str, tools: &
         }
     }
 }
+
+/// Renders the rulesets for tags or for branches; nothing if there are none.
+async fn ruleset_list(
+    visitor: &Visitor,
+    editor: &crate::edit::Editor,
+    for_tags: bool,
+) -> Result<Markup, PageError> {
+    let inherited = editor.inherited().await?.sets;
+    let all = editor
+        .rules
+        .sets
+        .iter()
+        .chain(&inherited)
+        .filter_map(|it| Some((it, it.ruleset.as_ref()?)));
+    let all = Vec::from_iter(all.filter(|it| it.1.is_for_tags() == for_tags));
+    Ok(html! {
+        @if !all.is_empty() {
+            (Heading::section("Rulesets").description("Each active one applies in addition to the rules. They are changed through GitHub's API."))
+            div.card { ul.list { @for (rule, set) in all {
+                li.row {
+                    div.grow { span.name { (rule.pattern) } p { @if !rule.is_active() { "Disabled · " } (set.summary()) } }
+                    @if rule.is_of_organization() == editor.scope.is_organization() {
+                        (Confirm::new(visitor, url(&editor.scope, &format!("branches/{}/delete", rule.id)), "Delete ruleset")
+                            .message(html! { "Its refs will no longer be protected by it." })
+                            .trigger(Button::plain("Delete").danger().small()))
+                    } @else { span.muted { (editor.scope.owner().name) } }
+                }
+            } } }
+        }
+    })
+}

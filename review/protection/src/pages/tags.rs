@@ -101,12 +101,13 @@ async fn page(
     };
     let list = url(scope, "tags");
     let form = filled.add_to(Form::post(visitor, visitor.path()), &items_for(scope, FORM));
+    let sets = super::ruleset_list(visitor, editor, true).await?;
     let content = html! {
         (Heading::page("Tag protection").description("Only the listed users and teams may create, move or delete a tag that matches a rule."))
         @if edited.is_some() {
             (Heading::section("Edit tag rule")) (form.edit().submit("Save rule").cancel(&list))
         } @else {
-            @if rules.is_empty() && inherited.is_empty() {
+            @if rules.is_empty() && inherited.is_empty() && sets.0.is_empty() {
                 (EmptyState::new(icons::LuShield, "No protected tags", "Add a rule below to reserve tags such as those of releases."))
             } @else if !rules.is_empty() {
                 div.card { ul.list {
@@ -116,6 +117,7 @@ async fn page(
                 } }
             }
             (inherited_list(scope, &inherited, summary))
+            (sets)
             (Heading::section("Add a tag rule")) (form.submit("Add rule"))
         }
     };

@@ -36,6 +36,8 @@ struct Project {
     /// Null for a repository's board.
     visibility: Option<Visibility>,
     html_url: String,
+    /// Whether the caller may change it.
+    can_edit: bool,
     columns: Vec<Column>,
     fields: Vec<Field>,
     filters: Vec<SavedFilter>,
@@ -57,6 +59,7 @@ impl Project {
         };
         Self {
             id: board.id.0,
+            can_edit: scope.is_writer(),
             number: board.number,
             name: board.name,
             description: board.description,

@@ -42,6 +42,8 @@ struct ProjectCard {
     kind: &'static str,
     /// `owner/name`.
     repository: String,
+    /// The id of the repository.
+    repository_id: i64,
     number: u64,
     title: String,
     /// `open`, `closed` or `merged`.
@@ -69,6 +71,7 @@ impl ProjectCard {
             values: board.layout.fields.iter().filter_map(value).collect(),
             kind: card.kind(),
             repository: card.repository.full_name(),
+            repository_id: card.repository.key.0,
             number: card.number,
             title: card.title.clone(),
             state: card.state_name(),

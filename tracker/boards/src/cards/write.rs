@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use domain::{Action, Repository};
 use platform_db::{Batch, Db, Guard, Statement, sql};
 use runtime::Timestamp;
+use serde_json::{Value, json};
 use tracker_core::query::{concat, has_room, is_in};
 use tracker_core::{Issue, IssueId, TrackerError};
 
@@ -193,6 +194,13 @@ impl Scope {
                 edit.place.unwrap_or(Place::Bottom),
             ));
             touch_card(db, &mut batch, board.id, issue.id);
+            board.announce_card(
+                db,
+                &mut batch,
+                "created",
+                (id, repository.key, issue.number, issue.is_pull),
+                Value::Null,
+            )?;
             let Err(error) = db.execute(batch).await else {
                 return Ok((id, true));
             };
@@ -250,6 +258,18 @@ impl Scope {
         for _ in 0..ATTEMPTS {
             let mut batch = self.prepare_edit(&board, card.id, edit).await?;
             touch_card(db, &mut batch, board.id, card.issue);
+            let fields = edit
+                .values
+                .iter()
+                .filter_map(|it| find(&board.layout.fields, &it.0).ok())
+                .map(|it| json!([it.id.to_string(), it.name]));
+            let status = edit
+                .column(&board.layout)?
+                .filter(|it| *it != card.column)
+                .map(|_| crate::events::status());
+            for field in fields.chain(status) {
+                board.announce_card(db, &mut batch, "edited", card.item(card.id), field)?;
+            }
             match db.execute(batch).await {
                 Err(error) if error.failed_guard().is_some() => {
                     board = reload(db, board.id).await?
@@ -299,6 +319,15 @@ impl Scope {
         let delete = "DELETE FROM board_cards WHERE issue_id = $1 AND board_id = $2";
         let mut batch = Batch::from(sql!(delete, issue, board.id));
         touch_card(&self.tracker.db, &mut batch, board.id, issue);
+        let select = "SELECT c.id, i.repository_id, i.number, i.is_pull FROM board_cards c JOIN issues i ON i.id = c.issue_id WHERE c.issue_id = $1 AND c.board_id = $2";
+        if let Some(item) = self
+            .tracker
+            .db
+            .fetch_optional(sql!(select, issue, board.id))
+            .await?
+        {
+            board.announce_card(&self.tracker.db, &mut batch, "deleted", item, Value::Null)?;
+        }
         self.tracker.db.execute(batch).await?;
         Ok(())
     }

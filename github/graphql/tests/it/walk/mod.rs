@@ -24,7 +24,23 @@ const WITHOUT_INSTANCES: [&str; 4] = [
 ];
 
 /// The sample lacks these, and `reviewing.rs` or the binary's tests read them.
-const TESTED_APART: [&str; 5] = [
+const TESTED_APART: &[&str] = &[
+    "Project",
+    "Rule",
+    "Parameters",
+    "Condition",
+    "StatusCheckConfiguration",
+    "Package",
+    "Deploy",
+    "Environment",
+    "Vulnerability",
+    "SecurityAdvisory",
+    "Submodule",
+    "Guidelines",
+    "AddedEvent",
+    "RemovedEvent",
+    "abledEvent",
+    "Transferred",
     "Allowance",
     "RequiredStatusCheck",
     "MergeQueue",

@@ -81,7 +81,7 @@ impl Schema {
             .iter_mut()
             .filter_map(|it| it["fields"].as_array_mut())
         {
-            fields.retain(|it| it["description"] != "Resolved through REST.");
+            fields.retain(|it| it["description"] != "Resolved through REST or other fields.");
         }
         Self(
             items(&found["__schema"]["types"])

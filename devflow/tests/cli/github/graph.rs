@@ -1,0 +1,147 @@
+//! Reads every field of GraphQL that needs no argument, through all objects that it finds.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use serde_json::{Value, json};
+
+use super::{Site, text};
+
+const INTROSPECTION: &str = "{__schema{types{name kind fields{name args{defaultValue type{kind}} type{name ofType{name ofType{name ofType{name}}}}}}}}";
+/// The paths by which one type is visited.
+const VISITS: usize = 2;
+
+fn base_name(ty: &Value) -> String {
+    ty["name"]
+        .as_str()
+        .map_or_else(|| base_name(&ty["ofType"]), str::to_owned)
+}
+
+/// Returns the objects at a path, through lists.
+fn objects<'a>(value: &'a Value, path: &[(String, String)]) -> Vec<&'a Value> {
+    match (value, path) {
+        (Value::Array(items), _) => items.iter().flat_map(|it| objects(it, path)).collect(),
+        (Value::Object(_), []) => vec![value],
+        (Value::Object(_), [(field, _), rest @ ..]) => {
+            objects(&value[field.split('(').next().unwrap()], rest)
+        }
+        _ => Vec::new(),
+    }
+}
+
+impl Site {
+    async fn query(&self, user: &str, query: &str) -> Value {
+        self.send(
+            user,
+            "POST",
+            "/api/graphql",
+            &json!({ "query": query }).to_string(),
+        )
+        .await
+        .1
+    }
+
+    /// Runs `ID:TYPE … reaching TYPE … except TEXT …`. The token `$carol` must load none of the private nodes.
+    pub(super) async fn walk_graph(&mut self, line: &str) {
+        let (starts, rest) = line.split_once(" reaching ").unwrap();
+        let (wanted, exempt) = rest.split_once(" except ").unwrap();
+        let schema = self.query("token", INTROSPECTION).await;
+        let types = BTreeMap::from_iter(
+            objects(&schema["data"]["__schema"]["types"], &[])
+                .into_iter()
+                .map(|it| (text(&it["name"]), it)),
+        );
+        let starts = starts.split(' ').map(|it| it.split_once(':').unwrap());
+        let mut queue = VecDeque::from_iter(
+            starts.map(|(id, ty)| vec![(format!("node(id:\"{id}\")"), ty.to_owned())]),
+        );
+        let (mut visits, mut ids, mut errors) = (
+            BTreeMap::<String, usize>::new(),
+            BTreeSet::new(),
+            BTreeSet::new(),
+        );
+        while let Some(path) = queue.pop_front() {
+            let ty = &path.last().unwrap().1;
+            let mut fields = objects(&types[ty]["fields"], &[]);
+            fields.retain(|it| {
+                objects(&it["args"], &[])
+                    .iter()
+                    .all(|it| it["type"]["kind"] != "NON_NULL" || !it["defaultValue"].is_null())
+                    && it["name"] != "isRequired"
+            });
+            let call = |it: &Value| {
+                text(&it["name"])
+                    + if base_name(&it["type"]).ends_with("Connection") {
+                        "(first:12)"
+                    } else {
+                        ""
+                    }
+            };
+            let select = |it: &&Value| {
+                call(it)
+                    + if matches!(
+                        text(&types[&base_name(&it["type"])]["kind"]).as_str(),
+                        "SCALAR" | "ENUM"
+                    ) {
+                        " "
+                    } else {
+                        "{__typename}"
+                    }
+            };
+            let query = path.iter().rev().fold(
+                String::from_iter(fields.iter().map(select)),
+                |inner, (field, ty)| format!("{field}{{...on {ty}{{{inner}}}}}"),
+            );
+            let response = self.query("token", &format!("{{{query}}}")).await;
+            errors.extend(objects(&response["errors"], &[]).iter().map(|it| {
+                format!(
+                    "{ty}.{}: {}",
+                    text(&json!(it["path"].as_array().and_then(|it| it.last()))),
+                    it["message"]
+                )
+            }));
+            let found = objects(&response["data"], &path);
+            ids.extend(
+                found
+                    .iter()
+                    .filter_map(|it| it["id"].as_str())
+                    .map(str::to_owned),
+            );
+            for field in fields {
+                for next in BTreeSet::from_iter(
+                    found
+                        .iter()
+                        .flat_map(|it| objects(&it[text(&field["name"])], &[]))
+                        .map(|it| text(&it["__typename"])),
+                ) {
+                    let count = visits.entry(next.clone()).or_default();
+                    *count += 1;
+                    if *count <= VISITS && path.len() < 10 {
+                        queue.push_back([&path[..], &[(call(field), next)]].concat());
+                    }
+                }
+            }
+        }
+        self.faults.extend(
+            errors
+                .into_iter()
+                .filter(|it| !exempt.split(' ').any(|text| it.contains(text))),
+        );
+        self.faults.extend(
+            wanted
+                .split(' ')
+                .filter(|it| !visits.contains_key(*it))
+                .map(|it| format!("the walk found no {it}")),
+        );
+        for id in ids
+            .iter()
+            .filter(|id| !["U_", "O_", "BOT_"].iter().any(|it| id.starts_with(it)))
+        {
+            let seen = self
+                .query("carol", &format!("{{node(id:\"{id}\"){{__typename}}}}"))
+                .await;
+            if !seen["data"]["node"].is_null() {
+                self.faults.push(format!("an outsider loads {id}: {seen}"));
+            }
+        }
+    }
+}
