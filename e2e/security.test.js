@@ -88,6 +88,7 @@ test('findings are shown, and one is dismissed', NEEDS_BROWSER, async (t) => {
     await alice.sees('review[bot]');
     assert.equal(await page.getByRole('link', { name: 'review[bot]' }).count(), 0);
     await check('conversation');
+    await alice.follow(/^Checks/);
     await alice.follow(/^Automated review/);
     await alice.sees('1 error, 0 warnings, 1 info');
     await check('review');

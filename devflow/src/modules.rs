@@ -151,7 +151,8 @@ pub(crate) fn features(
     modules.extend(admin(&findings, (config, &http), cluster, sso, &analyzer)?);
     modules.extend(guarded_pulls(state, &packages, images));
     modules.extend(issue_tracking(&tracker, &engine));
-    modules.extend(pull_requests(&merger, &analyzer, &engine));
+    let logs = Logs::new(&engine, http.clone());
+    modules.extend(pull_requests(&merger, &analyzer, &engine, &logs));
     modules.extend::<Modules>(vec![
         Box::new(webhooks),
         Box::new(imports.with_applications(config.read_import()?)),
@@ -206,7 +207,7 @@ fn issue_tracking(tracker: &Tracker, engine: &Engine) -> Modules {
 }
 
 /// Returns the modules of branch protection, pull requests, reviews and merging.
-fn pull_requests(merger: &Merger, analyzer: &Analyzer, engine: &Engine) -> Modules {
+fn pull_requests(merger: &Merger, analyzer: &Analyzer, engine: &Engine, logs: &Logs) -> Modules {
     let (pulls, protection) = (&merger.reviews.pulls, &merger.protection);
     let pages = PullPagesModule::new(merger).with_analysis(analyzer);
     vec![
@@ -215,7 +216,7 @@ fn pull_requests(merger: &Merger, analyzer: &Analyzer, engine: &Engine) -> Modul
         Box::new(GiteaModule::new(pulls, protection)),
         Box::new(merger.reviews.clone()),
         Box::new(merger.clone()),
-        Box::new(pages.with_checks(&Checks::new(engine))),
+        Box::new(pages.with_checks(logs, engine)),
     ]
 }
 

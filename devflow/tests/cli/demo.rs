@@ -69,10 +69,11 @@ fn assert_sample(http: &Http) {
     assert_eq!(fields(&get("commits"), "sha").len(), 4);
     assert_eq!(
         fields(&get("issues?state=all"), "number"),
-        [6, 5, 4, 3, 2, 1]
+        [7, 6, 5, 4, 3, 2, 1]
     );
     assert_eq!(fields(&get("issues/3/comments"), "id").len(), 1);
     assert_eq!(get("pulls/6")["state"], "open");
+    assert_eq!(fields(&get("pulls/7/stack"), "number"), [6, 7]);
     let reviews = get("pulls/6/reviews");
     assert_eq!(fields(&reviews, "state"), ["APPROVED", "REQUEST_REVIEW"]);
     let comments = get(&format!("pulls/6/reviews/{}/comments", reviews[0]["id"]));

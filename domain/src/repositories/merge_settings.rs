@@ -81,6 +81,8 @@ pub enum MergeOption {
     MergeBlank,
     /// GitHub's `has_downloads`, which is stored but has no effect, as there.
     Downloads,
+    /// The branches of a stack are rewritten when the pull request below them is merged. On in new repositories.
+    Restack,
 }
 
 impl MergeOption {
@@ -102,6 +104,7 @@ impl MergeOption {
             Self::MergeDescription => 12,
             Self::MergeBlank => 13,
             Self::Downloads => 14,
+            Self::Restack => 15,
             Self::Method(method) => 16 + method as u8,
         }
     }

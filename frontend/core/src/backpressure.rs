@@ -17,7 +17,7 @@ use crate::error::ToFailure;
 const MAX_WAIT: Duration = Duration::from_secs(3600);
 
 /// The REST routes of a repository that grant or revoke access, or that can stop a source of jobs.
-const SETTINGS_ROUTES: [&str; 13] = [
+const SETTINGS_ROUTES: [&str; 14] = [
     "actions",
     "branch_protections",
     "collaborators",
@@ -27,6 +27,7 @@ const SETTINGS_ROUTES: [&str; 13] = [
     "keys",
     "pull_mirror",
     "push_mirrors",
+    "rulesets",
     "security",
     "tag_protections",
     "teams",

@@ -41,6 +41,11 @@ impl Event for ReleaseChanged {
 }
 
 impl ReleaseChanged {
+    /// Returns the release's id.
+    pub fn release_id(&self) -> i64 {
+        self.release.id.0
+    }
+
     pub(crate) fn new(repository: RepositoryKey, action: ReleaseAction, release: &Release) -> Self {
         Self {
             repository,

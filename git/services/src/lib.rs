@@ -40,7 +40,8 @@ pub use blame::{BlameError, BlamedLines, blame};
 pub use cache::Cache;
 pub use change::{
     ApplyError, ChangeError, EditError, FileAction, FileEdit, Integrated, Integration, MergeStyle,
-    PathText, Picked, apply_patch, cherry_pick, edit_files, integrate, revert, set_entries,
+    PathText, Picked, apply_patch, cherry_pick, edit_files, integrate, replay_commits, revert,
+    set_entries,
 };
 pub use diff::{
     Algorithm, Change, DiffOptions, FileChange, FileDiff, Hunk, HunkLine, LineKind, LineOptions,

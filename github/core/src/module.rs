@@ -11,7 +11,7 @@ use frontend_core::api::with_middleware;
 use frontend_core::permission::redirect_former_name;
 use frontend_core::{AppState, Module};
 use http::header;
-use http::{HeaderValue, Method, Uri};
+use http::{HeaderValue, Method, StatusCode, Uri};
 use tower::util::MapRequest;
 use tower::{ServiceExt, service_fn};
 
@@ -144,7 +144,7 @@ impl Entry {
                 .status()
                 .is_success()
         {
-            return Ok(crate::ok(&[(); 0]));
+            return Ok(ok(&[(); 0]));
         }
         if let Some(calls) = response.extensions().get().filter(|_| has_credentials) {
             self.unserved.add(

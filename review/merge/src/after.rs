@@ -175,7 +175,11 @@ impl Merger {
                 return Ok(());
             };
             after = last.number();
-            for pull in stacked {
+            // A move that is under way changes the base itself, once the branch is rebased.
+            for pull in stacked
+                .into_iter()
+                .filter(|it| it.restack.as_ref().is_none_or(|it| it.problem.is_some()))
+            {
                 let moved = self
                     .pulls()
                     .retarget(repository, pull, &base, Some(actor))

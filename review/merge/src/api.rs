@@ -28,11 +28,12 @@ pub(crate) fn routes() -> ApiRouter {
         .routes(routes!(requirements))
         .routes(routes!(revert))
         .routes(routes!(queue))
+        .merge(crate::stack::api::routes())
 }
 
 #[derive(Debug, Deserialize)]
-struct PullPath {
-    index: u64,
+pub(crate) struct PullPath {
+    pub(crate) index: u64,
 }
 
 /// How to merge a pull request. The older names `MergeTitleField`, `MergeMessageField` and
@@ -80,6 +81,7 @@ struct MergeRequirements {
     auto_merge: bool,
     /// Its place in the merge queue, from 1.
     queue_position: Option<usize>,
+    next_step: crate::NextStep,
 }
 
 /// One condition for merging.
@@ -135,7 +137,10 @@ impl MergePullRequestOption {
                 title: self.merge_title_field.clone(),
                 message: self.merge_message_field.clone(),
                 // Go clients send an empty string for an unset field.
-                keeps_blank_message: false,
+                keeps_blank_message: self
+                    .merge_message_field
+                    .as_ref()
+                    .is_some_and(|it| !it.is_empty()),
                 delete_branch: self.delete_branch_after_merge,
             },
             head: head
@@ -249,6 +254,10 @@ async fn requirements(
         message: item.message.clone(),
     });
     Ok(Json(MergeRequirements {
+        next_step: crate::Overview::load(&merger, &repo, &[&pull])
+            .await?
+            .next_step(&viewer, &pull)
+            .await?,
         head_commit_id: found.head.to_string(),
         ready: found.is_ready() && !found.methods.is_empty(),
         can_override: found.may_override,

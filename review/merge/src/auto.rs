@@ -74,6 +74,9 @@ impl Merger {
         job: &ResumeMerge,
     ) -> Result<Progress> {
         let Candidate { pull, rules, .. } = self.candidate(repository, row.number).await?;
+        if Box::pin(self.waits_for_parent(repository, &pull, row)).await? {
+            return Ok(Progress::Done);
+        }
         row.require_same(&pull)?;
         let mut batch = Batch::new();
         let head = pull.head().to_string();

@@ -44,10 +44,28 @@ pub(crate) async fn issue_changed(
     merger.wake(event.issue).await?;
     if matches!(
         event.change,
-        Change::HeadPushed { .. } | Change::BaseChanged { .. }
+        Change::AutoMergeDisabled { .. } | Change::Dequeued { .. }
+    ) && let Some(pull) = merger.pulls().by_id(event.issue).await?
+    {
+        let above = sql!(
+            "WHERE repository_id = $1 AND options LIKE $2",
+            event.repository,
+            format!("%\"parent\":{}}}", pull.number())
+        );
+        merger.wake_all(&merger.pending_rows(above).await?).await?;
+    }
+    if matches!(
+        event.change,
+        Change::HeadPushed { .. } | Change::BaseChanged { .. } | Change::Reopened
     ) {
         let repository = merger.repository(event.repository).await?;
         if let Some((repository, pull)) = repository.zip(merger.pulls().by_id(event.issue).await?) {
+            if let Some(restack) = pull.restack.clone().filter(|_| pull.is_open()) {
+                match merger.retry_move(&pull, restack).await {
+                    Err(crate::MergeError::Busy) => return Ok(Progress::More),
+                    result => result?,
+                }
+            }
             Box::pin(merger.dismiss_stale_approvals(&repository, pull, event.actor)).await?;
         }
     }

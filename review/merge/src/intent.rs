@@ -128,6 +128,13 @@ impl Merger {
     ) -> Result<()> {
         let mut batch = Batch::new();
         batch.push(still_open(pull));
+        batch.push(
+            sql!(
+                "SELECT number FROM pulls WHERE issue_id = $1 AND restack IS NULL",
+                pull.issue.id
+            )
+            .guarded(Guard::Rows(1)),
+        );
         if let Some(source) = source {
             batch.push(source.unchanged());
         }
@@ -201,6 +208,8 @@ impl Merger {
             .record_merge(&mut batch, repository, pull, merged)
             .await?;
         batch.push(intent.delete());
+        self.mark_children(&mut batch, repository, pull, intent)
+            .await?;
         AfterMerge::of(intent).enqueue(self.db(), &mut batch)?;
         match self.db().execute(batch).await {
             Err(error) if error.failed_guard().is_some() => {

@@ -24,6 +24,7 @@ mod manual;
 mod merge;
 mod message;
 mod model;
+mod next_step;
 mod overrides;
 mod overview;
 mod pending;
@@ -35,6 +36,7 @@ mod revert;
 mod schema;
 mod signing;
 mod squash;
+mod stack;
 mod state;
 mod trailers;
 
@@ -60,8 +62,10 @@ pub use crate::model::{
     MergeRequest, Outcome, OverridePolicy, PendingMerge, QueueEntry, Requirement, RequirementKind,
     Requirements,
 };
+pub use crate::next_step::{NextStep, Stage, Turn};
 pub use crate::overview::{Overview, ReviewDecision};
 pub use crate::rename::rename_branch;
+pub use crate::stack::Stack;
 pub use crate::state::{AutoMerge, MergeState, auto_merges, queued_condition};
 
 /// The use cases of merging, and their module. Cheap to clone.
@@ -161,6 +165,7 @@ impl Module for Merger {
         registry.register(self.clone(), after::run);
         registry.register(self.clone(), auto::run);
         registry.register(self.clone(), queue::run);
+        registry.urgent(|it| it.register(self.clone(), stack::moves::run));
         registry.subscribe("merge", self.clone(), events::issue_changed);
         registry.subscribe("merge", self.clone(), events::reviews_changed);
         registry.subscribe("merge", self.clone(), events::findings_changed);

@@ -33,3 +33,6 @@ pub const RECHECK_INTERVAL: Duration = Duration::from_secs(120);
 pub const BASE_BRANCHES: usize = 100;
 /// How long the push of a merge can take that a CI job has left behind.
 pub(crate) const JOB_TOKEN_LIFE: Duration = Duration::from_secs(600);
+
+/// The most pull requests of a stack that are shown, merged together, or moved by one push.
+pub const STACK_PULLS: usize = 50;

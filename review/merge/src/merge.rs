@@ -93,7 +93,7 @@ impl Requirements {
     }
 
     /// Returns the requested or the default method, if it is allowed.
-    fn method(
+    pub(crate) fn method(
         &self,
         repository: &Repository,
         request: &MergeRequest,

@@ -17,6 +17,8 @@ text_enum! {
         Draft = "draft",
         /// It merges without conflicts, and has something to merge.
         Conflicts = "conflicts",
+        /// It has followed the pull request below it.
+        Stack = "stack",
         /// No open issue blocks it.
         Dependencies = "dependencies",
         /// The viewer may merge into the base branch.
@@ -55,7 +57,12 @@ impl RequirementKind {
     pub fn is_overridable(self) -> bool {
         !matches!(
             self,
-            Self::Open | Self::Draft | Self::Conflicts | Self::Dependencies | Self::Permission
+            Self::Open
+                | Self::Stack
+                | Self::Draft
+                | Self::Conflicts
+                | Self::Dependencies
+                | Self::Permission
         )
     }
 }

@@ -32,22 +32,26 @@ text_enum! {
     }
 }
 
-#[derive(Clone, Copy, Debug, Default)]
-struct Flags {
-    is_approved: bool,
-    is_rejected: bool,
-    is_queued: bool,
-    has_blockers: bool,
+#[derive(Clone, Copy, Debug, Default, serde::Deserialize)]
+pub(crate) struct Flags {
+    id: i64,
+    pub(crate) is_approved: bool,
+    pub(crate) is_rejected: bool,
+    pub(crate) is_queued: bool,
+    pub(crate) has_blockers: bool,
+    pub(crate) is_objection_open: bool,
+    pub(crate) is_requested: bool,
+    pub(crate) may_have_parent: bool,
 }
 
 /// The merge state of some pull requests of one repository. Its methods take one of those.
 #[derive(Debug)]
 pub struct Overview<'a> {
-    merger: &'a Merger,
-    repository: &'a Repository,
+    pub(crate) merger: &'a Merger,
+    pub(crate) repository: &'a Repository,
     rules: HashMap<String, EffectiveRules>,
     flags: HashMap<IssueId, Flags>,
-    statuses: HashMap<ObjectId, StatusState>,
+    pub(crate) statuses: HashMap<ObjectId, StatusState>,
 }
 
 impl<'a> Overview<'a> {
@@ -60,47 +64,27 @@ impl<'a> Overview<'a> {
     ) -> Result<Overview<'a>> {
         let (mut rules, mut flags, mut statuses) = (HashMap::new(), HashMap::new(), HashMap::new());
         let branches = distinct(pulls.iter().map(|it| &it.base_branch));
-        for branch in branches {
-            rules.insert(
-                branch.clone(),
-                merger.protection.branch_rules(repository, branch).await?,
-            );
-        }
-        let blocked =
-            "EXISTS (SELECT 1 FROM issue_relations x WHERE x.issue_id = i.id AND x.relation = $1)";
-        let conditions = [
-            verdicts(Verdict::Approved, 1),
-            verdicts(Verdict::ChangesRequested, 1),
-            queued_condition(),
-            Condition::new(sql!(blocked, Relation::BlockedBy)),
-        ];
-        let columns = concat(conditions.map(|it| {
-            concat([
-                sql!(", (CASE WHEN"),
-                it.into_sql(),
-                sql!("THEN 1 ELSE 0 END)"),
-            ])
-        }));
-        let select = concat([
-            sql!("SELECT i.id"),
-            columns,
-            sql!("FROM issues i WHERE i.id"),
-        ]);
+        let names = Vec::from_iter(branches.iter().map(|it| it.as_str()));
+        rules.extend(
+            branches.into_iter().cloned().zip(
+                merger
+                    .protection
+                    .rules_of_branches(repository, &names)
+                    .await?,
+            ),
+        );
+        let select = select_flags();
         let forge = &merger.state().forge;
         for pulls in pulls.chunks(PULLS_PER_QUERY as usize) {
             let query = is_in(select.clone(), pulls.iter().map(|it| it.issue.id));
-            let rows: Vec<(IssueId, bool, bool, bool, bool)> = forge.db.fetch_all(query).await?;
-            for (id, is_approved, is_rejected, is_queued, has_blockers) in rows {
-                flags.insert(
-                    id,
-                    Flags {
-                        is_approved,
-                        is_rejected,
-                        is_queued,
-                        has_blockers,
-                    },
-                );
-            }
+            flags.extend(
+                forge
+                    .db
+                    .fetch_all::<Flags>(query)
+                    .await?
+                    .into_iter()
+                    .map(|it| (IssueId(it.id), it)),
+            );
             let heads = Vec::from_iter(pulls.iter().map(|it| it.head()));
             statuses.extend(forge.statuses.combined(repository.key, &heads).await?);
         }
@@ -113,7 +97,7 @@ impl<'a> Overview<'a> {
         })
     }
 
-    fn flags(&self, pull: &Pull) -> Flags {
+    pub(crate) fn flags(&self, pull: &Pull) -> Flags {
         self.flags.get(&pull.issue.id).copied().unwrap_or_default()
     }
 
@@ -165,4 +149,40 @@ impl<'a> Overview<'a> {
         }
         Ok(decision)
     }
+}
+
+fn select_flags() -> platform_db::Statement {
+    let blocked =
+        "EXISTS (SELECT 1 FROM issue_relations x WHERE x.issue_id = i.id AND x.relation = $1)";
+    let requested =
+        "EXISTS (SELECT 1 FROM issue_reviewers x WHERE x.issue_id = i.id AND x.is_requested = 1)";
+    let stacked = "EXISTS (SELECT 1 FROM pulls p CROSS JOIN pulls q WHERE p.issue_id = i.id \
+        AND q.head_repository_id = p.repository_id AND q.head_branch = p.base_branch AND q.merge_commit IS NULL)";
+    let conditions = [
+        ("is_approved", verdicts(Verdict::Approved, 1)),
+        ("is_rejected", verdicts(Verdict::ChangesRequested, 1)),
+        ("is_queued", queued_condition()),
+        (
+            "has_blockers",
+            Condition::new(sql!(blocked, Relation::BlockedBy)),
+        ),
+        (
+            "is_objection_open",
+            review_reviews::conditions::unanswered_objection(),
+        ),
+        ("is_requested", Condition::new(sql!(requested))),
+        ("may_have_parent", Condition::new(sql!(stacked))),
+    ];
+    let columns = conditions.map(|(name, it)| {
+        concat([
+            sql!(", (CASE WHEN"),
+            it.into_sql(),
+            sql!(format!("THEN 1 ELSE 0 END) AS {name}")),
+        ])
+    });
+    concat([
+        sql!("SELECT i.id"),
+        concat(columns),
+        sql!("FROM issues i WHERE i.id"),
+    ])
 }

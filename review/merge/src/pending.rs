@@ -54,6 +54,8 @@ struct StoredOptions {
     is_confined: bool,
     /// The rights of the CI job that asked for the merge.
     job_rights: Option<JobRights>,
+    /// The pull request below, whose merge moves this one to the row's branch.
+    parent: Option<u64>,
 }
 
 const SELECT: &str = "SELECT repository_id, number, id, actor_id, branch, head, method, options, \
@@ -93,6 +95,7 @@ impl Pending {
             options: to_json(&StoredOptions {
                 options,
                 job_rights: JobRights::of(actor),
+                parent: None,
                 is_confined,
             })?,
             contexts: "[]".to_owned(),
@@ -102,6 +105,23 @@ impl Pending {
             group_parent: None,
             group_built: None,
         })
+    }
+
+    /// Makes it wait for `parent`, and then merge into `branch`.
+    pub(crate) fn after(self, parent: Option<u64>, branch: &str) -> Result<Self, DbError> {
+        let options = to_json(&StoredOptions {
+            parent,
+            ..from_json(&self.options)?
+        })?;
+        Ok(Self {
+            options,
+            branch: branch.to_owned(),
+            ..self
+        })
+    }
+
+    pub(crate) fn parent(&self) -> Result<Option<u64>, DbError> {
+        Ok(from_json::<StoredOptions>(&self.options)?.parent)
     }
 
     pub(crate) fn is_queued(&self) -> bool {
@@ -339,6 +359,21 @@ impl Merger {
         replaces: bool,
     ) -> Result<()> {
         let mut batch = Batch::new();
+        let insert = self.add_auto_merge(&mut batch, pull, row, replaces).await?;
+        match self.db().execute(batch).await {
+            Err(error) if error.failed_guard() == Some(insert) => Err(MergeError::AlreadyPending),
+            result => result.map(drop).map_err(busy_if_guarded),
+        }
+    }
+
+    /// Returns the index of the guard that fails if a merge is pending already.
+    pub(crate) async fn add_auto_merge(
+        &self,
+        batch: &mut Batch,
+        pull: &Pull,
+        row: &Pending,
+        replaces: bool,
+    ) -> Result<usize> {
         batch.push(still_open(pull));
         if replaces
             && let Some(old) = self.pending_row(row.repository_id, row.number).await?
@@ -349,18 +384,15 @@ impl Merger {
                 reason: String::new(),
             };
             self.tracker()
-                .record(&mut batch, &pull.issue, row.actor_id, change)?;
+                .record(batch, &pull.issue, row.actor_id, change)?;
         }
         let insert = batch.push(row.insert(pull.issue.id, false));
         let method = row.method.as_str().to_owned();
         let change = Change::AutoMergeEnabled { method };
         self.tracker()
-            .record(&mut batch, &pull.issue, row.actor_id, change)?;
-        row.wake(self.db(), &mut batch)?;
-        match self.db().execute(batch).await {
-            Err(error) if error.failed_guard() == Some(insert) => Err(MergeError::AlreadyPending),
-            result => result.map(drop).map_err(busy_if_guarded),
-        }
+            .record(batch, &pull.issue, row.actor_id, change)?;
+        row.wake(self.db(), batch)?;
+        Ok(insert)
     }
 
     /// Appends a pull request to the queue, which ends its auto-merge.

@@ -249,7 +249,7 @@ impl Merger {
             Gate::Pending => Some("The security scans have not finished.".to_owned()),
             Gate::Incomplete(sources) => naming("Security scans failed or ended early", sources),
             Gate::Unchecked(files) => naming("Changed files were not checked", files).map(|text| {
-                format!("{text} A writer can accept them on the Automated review tab.")
+                format!("{text} A writer can accept them under Checks, in the automated review.")
             }),
             Gate::Blocked(open) => Some(format!(
                 "It has {}; fix or dismiss each.",
@@ -335,6 +335,13 @@ pub(crate) fn queue_item(pull: &Pull) -> Requirement {
 
 /// Returns the requirements that need no query.
 pub(crate) fn state_items(pull: &Pull) -> Vec<Requirement> {
+    if let Some(restack) = pull.restack.as_ref().filter(|_| pull.is_open()) {
+        let (parent, base) = (restack.parent, &restack.base);
+        return vec![RequirementKind::Stack.unmet(match &restack.problem {
+            Some(problem) => format!("It must follow #{parent} onto {base}. {problem}"),
+            None => format!("It is following #{parent} onto {base}."),
+        })];
+    }
     let ended = match () {
         () if pull.merge.is_some() => Some("The pull request is merged."),
         () if !pull.is_open() => Some("The pull request is closed."),

@@ -30,6 +30,8 @@ enum Action {
     Cancel,
     MarkMerged,
     Revert,
+    MergeStack,
+    Restack,
 }
 
 #[derive(Debug, Deserialize)]
@@ -40,6 +42,9 @@ pub(crate) struct ActionForm {
     name: String,
     #[serde(default)]
     style: UpdateStyle,
+    /// The heads of a stack that the page showed.
+    #[serde(default)]
+    head: Vec<String>,
     #[serde(default)]
     user: Vec<String>,
     #[serde(default)]
@@ -140,6 +145,8 @@ async fn perform(page: &PullPage, form: ActionForm) -> Result<Redirect, Refusal>
                 .set_dismissed(scope, review, true, &form.message, false)
                 .await?;
         }
+        Action::Restack => merger.restack(viewer, repo, number).await?,
+        Action::MergeStack => merge_stack(page, &form).await?,
         Action::Cancel => merger.cancel(viewer, repo, number).await?,
         Action::MarkMerged => merger.mark_merged(viewer, repo, number, name).await?,
         Action::Revert => {
@@ -161,4 +168,21 @@ async fn perform(page: &PullPage, form: ActionForm) -> Result<Redirect, Refusal>
     } else {
         "#merge"
     })))
+}
+
+async fn merge_stack(page: &PullPage, form: &ActionForm) -> Result<(), Refusal> {
+    let options = review_merge::MergeOptions {
+        method: domain::repositories::MergeMethod::parse(&form.name),
+        ..Default::default()
+    };
+    Ok(page
+        .merger
+        .merge_stack(
+            page.viewer(),
+            page.repo(),
+            page.pull.number(),
+            options,
+            &form.head,
+        )
+        .await?)
 }

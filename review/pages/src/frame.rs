@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
-use ci_checks::Checks;
 use domain::statuses::Status;
 use domain::{Failure, Repository, Viewer};
 use frontend_code_ui::CodePage;
@@ -21,6 +20,7 @@ use http::request::Parts;
 use maud::{Markup, html};
 use review_analysis::Analyzer;
 use review_merge::Merger;
+use review_merge::{NextStep, Overview, Stack};
 use review_pulls::{HeadBranch, Pull, Pulls};
 use review_reviews::Reviews;
 use serde::Deserialize;
@@ -42,7 +42,7 @@ pub(crate) struct PullPage {
     pub(crate) context: Context,
     pub(crate) merger: Merger,
     pub(crate) analyzer: Option<Analyzer>,
-    pub(crate) checks: Option<Checks>,
+    pub(crate) checks: Option<crate::check_runs::Ci>,
     pub(crate) pull: Pull,
 }
 
@@ -78,7 +78,7 @@ impl PullPage {
         context: Context,
         merger: Merger,
         analyzer: Option<Analyzer>,
-        checks: Option<Checks>,
+        checks: Option<crate::check_runs::Ci>,
         index: &str,
     ) -> Result<Self, PageError> {
         let number = index.parse().map_err(|_| PageError::not_found())?;
@@ -158,7 +158,10 @@ impl PullPage {
             ),
             statuses.latest(self.repo().key, &head)
         );
+        let overview = Overview::load(&self.merger, self.repo(), &[&self.pull]).await?;
         Ok(Frame {
+            step: overview.next_step(self.viewer(), &self.pull).await?,
+            stack: self.merger.stack(self.repo(), &self.pull).await?,
             conversation: conversation?,
             branch: branch?,
             statuses: statuses?,
@@ -182,6 +185,8 @@ pub(crate) struct Frame {
     pub(crate) branch: HeadBranch,
     /// The latest statuses of the head.
     pub(crate) statuses: Vec<Status>,
+    pub(crate) step: NextStep,
+    pub(crate) stack: Stack,
 }
 
 impl Frame {
@@ -193,6 +198,11 @@ impl Frame {
         errors: &Errors,
     ) -> Result<Response, PageError> {
         let (issue, analysis) = (&page.pull.issue, &page.pull.analysis);
+        let [_, last] = page.reviews().own(page.viewer(), &page.pull).await?;
+        let is_returning = page.pull.is_open()
+            && last.is_some_and(|it| {
+                it.author_id != issue.author_id && it.span().head != page.pull.head()
+            });
         let comments = issue.comment_count + page.pull.review_comments;
         let links = [
             (
@@ -214,44 +224,42 @@ impl Frame {
                 "Checks",
                 "/checks",
                 icons::LuListChecks,
-                self.statuses.len() as u64,
+                crate::tabs::distinct_checks(&self.statuses).count() as u64,
             ),
             (
                 Tab::Files,
                 "Files changed",
-                "/files",
+                if is_returning {
+                    "/files?since=review"
+                } else {
+                    "/files"
+                },
                 icons::LuFileDiff,
                 analysis.changed_files as u64,
             ),
         ];
-        let review = match &page.analyzer {
-            Some(analyzer) => {
-                let count = analyzer.open_count(&page.pull).await?;
-                Some((
-                    Tab::Review,
-                    "Automated review",
-                    "/review",
-                    icons::LuScanSearch,
-                    count,
-                ))
-            }
-            None => None,
-        };
-        let links = links.into_iter().chain(review);
         let links = links.map(|(own, label, suffix, symbol, count)| {
             Link::new(label, page.url(suffix))
                 .icon(symbol)
                 .count(count)
-                .current(own == tab)
+                .current(own == tab || (own, tab) == (Tab::Checks, Tab::Review))
         });
         let pending = crate::files::pending_notice(page).await?;
         let header = self.conversation.header(self.summary(page).await?);
-        let content =
-            html! { (header) (tabs("Pull request", links)) (pending) (content) (page.follow(tab)) };
+        let content = html! { (header) (self.progress(page)) (tabs("Pull request", links)) (pending) (content) (page.follow(tab)) };
         self.conversation
             .context
             .page(&self.conversation.title(), content, errors)
             .await
+    }
+
+    fn progress(&self, page: &PullPage) -> Markup {
+        html! { div #pull-progress.row { @if page.pull.is_open() {
+            a href=(page.url("#merge")) { (crate::state::badge(&self.step)) }
+            strong { (crate::state::turn(&self.step, page.viewer(), &page.pull)) }
+            span.faint.grow { (self.step.message) }
+            (crate::stack::links(page, &self.stack))
+        } } }
     }
 
     async fn summary(&self, page: &PullPage) -> Result<Markup, PageError> {

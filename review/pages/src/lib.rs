@@ -19,6 +19,8 @@ mod merge_form;
 mod new;
 mod queue;
 mod reviewers;
+mod stack;
+mod state;
 mod tabs;
 
 use std::sync::Arc;
@@ -44,12 +46,12 @@ pub use cross_links::cross_links;
 
 /// Pages of pull requests.
 #[derive(Clone, Debug)]
-pub struct PullPagesModule(Merger, Option<Analyzer>, Option<Checks>);
+pub struct PullPagesModule(Merger, Option<Analyzer>, Option<check_runs::Ci>);
 
 impl PullPagesModule {
     /// Creates the module.
     pub fn new(merger: &Merger) -> Self {
-        let source = Arc::new(list::ListSource(merger.protection.clone()));
+        let source = Arc::new(list::ListSource(merger.clone()));
         merger
             .reviews
             .pulls
@@ -66,8 +68,16 @@ impl PullPagesModule {
 
     /// Adds the reports of check runs, and their annotations in the diff.
     #[must_use]
-    pub fn with_checks(self, checks: &Checks) -> Self {
-        Self(self.0, self.1, Some(checks.clone()))
+    pub fn with_checks(self, logs: &ci_logs::Logs, engine: &ci_engine::Engine) -> Self {
+        Self(
+            self.0,
+            self.1,
+            Some(check_runs::Ci {
+                checks: Checks::new(engine),
+                engine: engine.clone(),
+                logs: logs.clone(),
+            }),
+        )
     }
 }
 

@@ -1,6 +1,6 @@
 //! Supplies the tracker's lists with the branches, checks and reviews of pull requests.
 //!
-//! A page costs two queries, and one read of the rules of each repository on it.
+//! A page costs a few queries for each repository on it. Only a pull request that may be ready is evaluated alone.
 
 use std::collections::HashMap;
 
@@ -9,12 +9,11 @@ use domain::permissions::readable_repositories;
 use domain::statuses::StatusState;
 use domain::{Repository, Unit, Viewer};
 use frontend_ui::error::PageError;
-use futures_util::future::try_join_all;
 use http::StatusCode;
 use platform_db::{Statement, sql};
 use review_merge::conditions::{review, review_required};
 use review_merge::limits::BASE_BRANCHES;
-use review_protection::Protection;
+use review_merge::{Merger, Overview};
 use review_pulls::conditions::{base, head_prefix, status};
 use review_reviews::conditions::verdict_count;
 use serde::Deserialize;
@@ -24,7 +23,7 @@ use tracker_ui::{PullSource, PullSummary, Result};
 
 type Summaries = HashMap<IssueId, PullSummary>;
 
-pub(crate) struct ListSource(pub(crate) Protection);
+pub(crate) struct ListSource(pub(crate) Merger);
 
 #[derive(Deserialize)]
 struct Row {
@@ -33,7 +32,7 @@ struct Row {
     head_branch: String,
     head_owner: Option<String>,
     approvals: u32,
-    rejections: u32,
+    has_new_changes: bool,
 }
 
 fn select_rows(viewer: &Viewer, ids: &[IssueId]) -> Statement {
@@ -46,8 +45,12 @@ fn select_rows(viewer: &Viewer, ids: &[IssueId]) -> Statement {
         sql!(")) AS head_owner,"),
         verdict_count(Verdict::Approved),
         sql!("AS approvals,"),
-        verdict_count(Verdict::ChangesRequested),
-        sql!("AS rejections FROM issues i JOIN pulls p ON p.issue_id = i.id"),
+        sql!(
+            "coalesce((SELECT min(CASE WHEN w.carried_head = p.head_commit THEN 0 ELSE 1 END) FROM reviews w \
+             WHERE w.issue_id = i.id AND w.author_id = $1 AND w.author_id <> i.author_id AND w.sequence > 0), 0)",
+            viewer.account().map_or(0, |it| it.0)
+        ),
+        sql!("AS has_new_changes FROM issues i JOIN pulls p ON p.issue_id = i.id"),
         is_in(sql!("WHERE i.id"), ids),
     ])
 }
@@ -55,7 +58,9 @@ fn select_rows(viewer: &Viewer, ids: &[IssueId]) -> Statement {
 fn select_check_counts(ids: &[IssueId]) -> Statement {
     let start = "SELECT p.issue_id, s.state, count(*) FROM pulls p CROSS JOIN commit_statuses s \
          WHERE s.repository_id = p.repository_id AND s.commit_id = p.head_commit \
-         AND s.is_latest = 1 AND p.issue_id";
+         AND s.is_latest = 1 AND NOT EXISTS (SELECT 1 FROM commit_statuses j WHERE s.job_name IS NULL AND j.repository_id = s.repository_id \
+        AND j.commit_id = s.commit_id AND j.is_latest = 1 AND j.state = s.state AND j.job_name IS NOT NULL \
+        AND substr(j.target_url, 1, length(s.target_url) + 6) = s.target_url || '/jobs/') AND p.issue_id";
     concat([
         is_in(sql!(start), ids),
         sql!("GROUP BY p.issue_id, s.state"),
@@ -63,35 +68,46 @@ fn select_check_counts(ids: &[IssueId]) -> Statement {
 }
 
 impl ListSource {
-    async fn add_required_approvals(
+    async fn add_states(
         &self,
+        viewer: &Viewer,
         items: &[IssueDetails],
         summaries: &mut Summaries,
     ) -> Result<()> {
-        let mut groups = HashMap::new();
-        for IssueDetails {
-            issue, repository, ..
-        } in items
-        {
-            if let Some(summary) = summaries.get(&issue.id).filter(|_| !issue.is_closed) {
-                let (_, ids, branches) =
-                    groups
-                        .entry(repository.key)
-                        .or_insert((repository, Vec::new(), Vec::new()));
-                ids.push(issue.id);
-                branches.push(summary.base_branch.clone());
-            }
-        }
-        let reads = Vec::from_iter(
-            groups
-                .values()
-                .map(|(repository, _, branches)| self.0.required_approvals(repository, branches)),
+        let open = Vec::from_iter(
+            items
+                .iter()
+                .filter(|it| it.issue.is_pull && !it.issue.is_closed),
         );
-        let counts = try_join_all(reads).await?.concat();
-        for (id, count) in groups.values().flat_map(|(_, ids, _)| ids).zip(counts) {
-            summaries
-                .entry(*id)
-                .and_modify(|it| it.required_approvals = count);
+        let pulls = self
+            .0
+            .reviews
+            .pulls
+            .of_issues(open.iter().map(|it| it.issue.clone()).collect())
+            .await?;
+        let repositories: HashMap<_, _> = open
+            .iter()
+            .map(|it| (it.repository.key, &it.repository))
+            .collect();
+        for (key, repository) in repositories {
+            let pulls = Vec::from_iter(pulls.iter().filter(|it| it.issue.repository_id == key));
+            let overview = Overview::load(&self.0, repository, &pulls).await?;
+            for pull in pulls {
+                let (step, summary) = (
+                    overview.next_step(viewer, pull).await?,
+                    summaries.entry(pull.issue.id).or_default(),
+                );
+                summary.required_approvals = overview
+                    .rules(pull)
+                    .iter()
+                    .map(|it| it.required_approvals)
+                    .max()
+                    .unwrap_or(0);
+                summary.state = maud::html! {
+                    (crate::state::badge(&step)) span { (crate::state::turn(&step, viewer, pull)) }
+                    @if let Some(parent) = step.parent { span { "Stacked on #" (parent) } }
+                };
+            }
         }
         Ok(())
     }
@@ -100,7 +116,7 @@ impl ListSource {
 #[async_trait]
 impl PullSource for ListSource {
     async fn summaries(&self, viewer: &Viewer, items: &[IssueDetails]) -> Result<Summaries> {
-        let db = &self.0.state.forge.db;
+        let db = &self.0.protection.state.forge.db;
         let ids = Vec::from_iter(items.iter().map(|it| it.issue.id));
         let (rows, checks) = tokio::try_join!(
             db.fetch_all::<Row>(select_rows(viewer, &ids)),
@@ -113,7 +129,7 @@ impl PullSource for ListSource {
                 head_branch: row.head_branch,
                 head_owner: row.head_owner,
                 approvals: row.approvals,
-                has_requested_changes: row.rejections > 0,
+                has_new_changes: row.has_new_changes,
                 ..PullSummary::default()
             };
             summaries.insert(row.id, summary);
@@ -123,7 +139,7 @@ impl PullSource for ListSource {
                 .entry(id)
                 .and_modify(|it| it.checks.push((state, count)));
         }
-        self.add_required_approvals(items, &mut summaries).await?;
+        self.add_states(viewer, items, &mut summaries).await?;
         Ok(summaries)
     }
 
@@ -141,11 +157,17 @@ impl PullSource for ListSource {
         };
         let keyword = value.to_ascii_lowercase().replace('-', "_");
         Ok(match (name, keyword.as_str()) {
+            ("awaiting", id) => id.parse().ok().map(domain::AccountId).map(|it| {
+                Condition::any(vec![
+                    Condition::review_requested(it),
+                    review_reviews::conditions::returned_to(it),
+                ])
+            }),
             ("base", _) => Some(base(value)),
             ("head", _) => Some(head_prefix(value)),
             ("status", "pending" | "success" | "failure") => StatusState::parse(value).map(status),
             ("review", "required") => Some(
-                review_required(&self.0, repository)
+                review_required(&self.0.protection, repository)
                     .await?
                     .ok_or_else(too_wide)?,
             ),

@@ -128,14 +128,15 @@ impl<'a> MergeBox<'a> {
         let action = match pending? {
             Some(pending) => self.pending(&pending, may_merge).await?,
             None if may_merge => {
-                Box::pin(merge_form::render(
+                let own = Box::pin(merge_form::render(
                     page,
                     self.frame,
                     &requirements,
                     refused,
                     errors,
                 ))
-                .await?
+                .await?;
+                html! { (Box::pin(crate::stack::merge_form(page, &self.frame.stack)).await?) (own) }
             }
             None => html! {},
         };
@@ -144,6 +145,7 @@ impl<'a> MergeBox<'a> {
             (self.stopped(may_resume))
             (self.requirements(&requirements))
             (objections)
+            (crate::stack::remedy(page, may_merge))
             @if let Some(state) = checks.state() {
                 details.merge-checks open[state != StatusState::Success] {
                     summary { (checks.title()) }
@@ -152,10 +154,11 @@ impl<'a> MergeBox<'a> {
             }
             (self.conflicts())
             @if offers_update(self.page.repo(), &requirements) { (self.behind()) }
+            (Box::pin(crate::stack::rows(page, &self.frame.stack)).await?)
             (action)
             (self.footer(may_merge))
         };
-        Ok((requirements.is_ready(), content))
+        Ok((self.frame.step.state == review_merge::Stage::Ready, content))
     }
 
     /// Names the reviewers who request changes, whether or not a rule enforces that.
@@ -201,20 +204,8 @@ impl<'a> MergeBox<'a> {
 
     fn requirements(&self, requirements: &Requirements) -> Markup {
         let is_about_viewer = |item: &&Requirement| item.kind == RequirementKind::Permission;
-        let is_blocked = requirements.unmet().any(|item| !is_about_viewer(&item));
-        let (tone, symbol, title) = match is_blocked {
-            true if self.page.pull.issue.is_draft => (
-                Tone::Neutral,
-                icons::LuGitPullRequestDraft,
-                "This pull request is a draft",
-            ),
-            true => (Tone::Danger, icons::LuX, "Merging is blocked"),
-            false => (
-                Tone::Success,
-                icons::LuCheck,
-                "This pull request can be merged",
-            ),
-        };
+        let step = &self.frame.step;
+        let ((tone, symbol), title) = (crate::state::look(step), step.state.label());
         let mut items: Vec<_> = requirements.items.iter().collect();
         items.retain(|item| {
             !item.is_met
@@ -228,6 +219,7 @@ impl<'a> MergeBox<'a> {
         });
         items.sort_by_key(|item| (is_about_viewer(item), item.is_met));
         let list = html! {
+            @if items.iter().all(|it| it.message != step.message) { (step.message) }
             ul.merge-requirements {
                 @for item in items {
                     @let (tone, symbol, label) = match item.kind {
@@ -257,7 +249,8 @@ impl<'a> MergeBox<'a> {
 
     fn conflicts(&self) -> Markup {
         let analysis = &self.page.pull.analysis;
-        let may_resolve = analysis.has_text_conflicts_only()
+        let may_resolve = self.page.pull.restack.is_none()
+            && analysis.has_text_conflicts_only()
             && self.frame.branch.writer.is_some()
             && self.frame.branch.tip.is_some();
         let action = html! { @if may_resolve { (Button::link("Resolve conflicts", self.page.url("/conflicts"))) } };
@@ -295,7 +288,7 @@ impl<'a> MergeBox<'a> {
                 @if page.repo().merge_settings.has(MergeOption::RebaseUpdate) { (others) }
             }
         });
-        let text = html! { (branch_link(None, "", &pull.base_branch)) " has " (plural(pull.analysis.behind as u64, "commit", "commits")) " that it lacks." };
+        let text = html! { (branch_link(None, "", &pull.base_branch)) " has " (plural(pull.analysis.behind as u64, "commit", "commits")) " that this branch does not." };
         row(
             Tone::Neutral,
             icons::LuRefreshCw,
@@ -385,7 +378,7 @@ impl<'a> MergeBox<'a> {
 }
 
 /// Quotes a word for a POSIX shell. Branch names may contain `$`, `;` and quotes.
-fn quote(word: &str) -> String {
+pub(crate) fn quote(word: &str) -> String {
     match word
         .chars()
         .all(|it| it.is_ascii_alphanumeric() || "/-_.:".contains(it))

@@ -146,7 +146,9 @@ pub(crate) async fn render(
     Ok(html! {
         div.inside.merge-action {
             details open[!errors.is_empty() || chosen.is_some()] {
-                summary.button.primary[is_ready] { (icon(icons::LuGitMerge)) (label) }
+                summary.button.primary[is_ready && frame.step.state == review_merge::Stage::Ready] {
+                    (icon(icons::LuGitMerge)) @if let Some(parent) = frame.step.parent { "Merge into #" (parent) } @else { (label) }
+                }
                 (form)
             }
             @if methods.len() > 1 { (method_menu(page, methods, method)) }

@@ -37,7 +37,10 @@ pub(crate) async fn commits(page: PullPage) -> Result<Response, PageError> {
 pub(crate) async fn checks(page: PullPage) -> Result<Response, PageError> {
     let frame = page.frame().await?;
     let checks = Checks::load(&page, &frame.statuses).await?;
-    let reports = page.check_reports(&frame.statuses).await?;
+    let review = match &page.analyzer {
+        Some(it) => Some(it.open_count(&page.pull).await?),
+        None => None,
+    };
     let head = page.pull.head();
     let content = html! {
         @if checks.state().is_some() {
@@ -48,9 +51,14 @@ pub(crate) async fn checks(page: PullPage) -> Result<Response, PageError> {
                 }
                 (checks.list())
             }
-            (reports)
         } @else {
             (EmptyState::new(icons::LuListChecks, "No checks yet", "Workflows that run on pushes or pull requests report here: add one in .github/workflows. Other CI systems can report check runs or commit statuses through the API."))
+        }
+        @if let Some(count) = review {
+            section.card { header {
+                h2.grow { a href=(page.url("/review")) { "Automated review" } }
+                span.faint { (frontend_ui::format::plural(count, "open finding", "open findings")) }
+            } }
         }
     };
     frame
@@ -62,6 +70,7 @@ pub(crate) async fn checks(page: PullPage) -> Result<Response, PageError> {
 pub(crate) struct Checks<'a> {
     statuses: &'a [Status],
     required: Vec<RequiredCheck>,
+    details: std::collections::HashMap<String, Markup>,
 }
 
 impl<'a> Checks<'a> {
@@ -75,6 +84,7 @@ impl<'a> Checks<'a> {
         Ok(Self {
             statuses,
             required: required.unwrap_or_default(),
+            details: Box::pin(page.check_details(statuses)).await?,
         })
     }
 
@@ -98,13 +108,16 @@ impl<'a> Checks<'a> {
 
     /// Renders the checks, those that need attention first.
     pub(crate) fn list(&self) -> Markup {
-        let mut statuses = self.statuses.to_vec();
+        let mut statuses = Vec::from_iter(distinct_checks(self.statuses).cloned());
         statuses.sort_by_key(|status| (status.state.has_passed(), !status.state.has_failed()));
         let required = badge(Tone::Neutral, "Required");
         let is_required = |status: &Status| {
-            self.required
-                .iter()
-                .any(|it| it.contexts.contains(&status.context))
+            self.required.iter().any(|it| {
+                self.statuses.iter().any(|other| {
+                    (other == status || summarises(other, status))
+                        && it.contexts.contains(&other.context)
+                })
+            })
         };
         html! {
             ul.list {
@@ -115,8 +128,24 @@ impl<'a> Checks<'a> {
                         (required)
                     }
                 }
-                (status_rows(&statuses, |status| html! { @if is_required(status) { (required) } }))
+                (status_rows(&statuses, |status| html! { @if is_required(status) { (required) } @if let Some(more) = self.details.get(&status.context) { (more) } }))
             }
         }
     }
+}
+
+/// Returns whether a status is that of a whole workflow run, and another that of one of its jobs.
+fn summarises(run: &Status, job: &Status) -> bool {
+    run.job_name().is_none()
+        && job.job_name().is_some()
+        && run.workflow_run_id().is_some()
+        && run.workflow_run_id() == job.workflow_run_id()
+}
+
+/// Leaves out the status of a run if one of its jobs says the same.
+pub(crate) fn distinct_checks(all: &[Status]) -> impl Iterator<Item = &Status> {
+    all.iter().filter(|run| {
+        !all.iter()
+            .any(|job| summarises(run, job) && job.state == run.state)
+    })
 }

@@ -82,8 +82,13 @@ impl ProtectionSource for Source {
         if let Some(new) = edit.default_branch.filter(|_| !rules.branches.is_empty())
             && let Some(old) = store.default_branch(repository).await?
         {
-            let is_lost =
-                |rule: &&BranchRule| rule.covers(&old, Some(&old)) && !rule.covers(new, Some(&old));
+            let is_lost = |rule: &&BranchRule| {
+                let is_freed =
+                    |it: &str| rule.covers(it, Some(&old)) && !rule.covers(it, Some(new));
+                (rule.covers(&old, Some(&old)) && !rule.covers(new, Some(&old)))
+                    || is_freed(&old)
+                    || is_freed(new)
+            };
             let labels = rules.branches.iter().filter(is_lost).map(|it| it.label());
             let change = "change the default branch";
             lost.extend(labels.map(|label| LostRule { label, change }));

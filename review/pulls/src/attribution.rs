@@ -177,6 +177,28 @@ impl Pulls {
         Ok(!pushes.is_empty() && pushes.iter().all(|push| push.1))
     }
 
+    /// Makes people responsible for a head that the server is about to derive from theirs.
+    #[boxed::future]
+    pub async fn attribute_head(
+        &self,
+        pull: &Pull,
+        head: ObjectId,
+        people: &Attribution,
+    ) -> Result<(), DbError> {
+        let accounts = people
+            .accounts
+            .iter()
+            .copied()
+            .chain(people.has_unknown.then_some(UNKNOWN));
+        record(
+            self.db(),
+            pull.head_repository,
+            &Vec::from_iter(accounts.map(|it| (head.to_string(), it))),
+            false,
+        )
+        .await
+    }
+
     /// Adds the people who hold the tokens of service accounts.
     async fn attribute(&self, accounts: Vec<AccountId>) -> Result<Attribution, DbError> {
         let mut accounts = BTreeSet::from_iter(accounts);

@@ -235,7 +235,8 @@ impl Pulls {
 
     /// Returns the signer of an update. A rebase is signed only if the commits that it replaces are
     /// verified, so that it cannot make them pass a rule that requires signatures.
-    async fn update_signer(
+    #[boxed::future]
+    pub async fn update_signer(
         &self,
         viewer: &Viewer,
         view: &View,
@@ -354,6 +355,10 @@ pub(crate) fn check_update(repository: &Repository, pull: &Pull, style: UpdateSt
     {
         return Err(PullError::Forbidden(
             "this repository does not allow updating a branch by rebase",
+        ));
+    } else if pull.restack.is_some() {
+        return Err(PullError::Conflict(
+            "the pull request below has moved; move this one onto its new base first",
         ));
     } else if !pull.has_base_branch {
         return Err(PullError::Conflict("the base branch was deleted"));

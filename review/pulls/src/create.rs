@@ -76,6 +76,7 @@ impl Proposal {
             analysis: self.analysis.clone(),
             refusal: None,
             stop_reason: None,
+            restack: None,
             consent: self.consent,
             merge: None,
             review_comments: 0,

@@ -214,7 +214,7 @@ impl Pulls {
     }
 
     /// Adds the statements that store the base branch of `pull`, which was `old`.
-    fn change_base(
+    pub(crate) fn change_base(
         &self,
         batch: &mut Batch,
         pull: &Pull,
@@ -227,6 +227,13 @@ impl Pulls {
         AND EXISTS (SELECT 1 FROM issues i WHERE i.id = $2 AND i.is_closed = 0)";
         batch.push(sql!(update, new, pull.issue.id, old).guarded(Guard::Rows(1)));
         pull.claim_branches(batch);
+        if pull
+            .restack
+            .as_ref()
+            .is_some_and(|it| it.base != pull.base_branch)
+        {
+            batch.push(pull.set_restack(None)?);
+        }
         self.tracker
             .record(batch, &pull.issue, actor, Change::BaseChanged { old, new })?;
         Ok(())

@@ -35,6 +35,7 @@ mod pull;
 mod reassign;
 mod refs;
 mod rename;
+mod restack;
 mod reviewers;
 mod schema;
 mod sync;
@@ -63,6 +64,7 @@ pub use jobs::MergeBaseMoved;
 pub use model::{PullRequest, ReviewerTeam};
 pub use pull::{By, MergeResult, Pull, PullsUnit, Refusal, Revision};
 pub use reassign::reassign;
+pub use restack::{Replacement, Restack};
 pub use schema::SCHEMA;
 
 /// The start of the names of branches that update dependencies. CI does not trust their code.

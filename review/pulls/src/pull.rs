@@ -49,6 +49,8 @@ pub struct Pull {
     /// Why its head branch may not be copied to the base repository, as a sentence. It then stays at
     /// its last head, which can be merged.
     pub stop_reason: Option<String>,
+    /// The move that it still has to make, because the pull request below it was merged or rebased.
+    pub restack: Option<crate::Restack>,
     /// The agreement to share a fork's branch.
     pub(crate) consent: Option<Consent>,
     /// How it was merged.
@@ -88,7 +90,7 @@ pub struct MergeResult {
 pub struct Revision {
     /// Its position, from 1.
     pub number: u64,
-    /// The commit. After a force-push, maintenance eventually prunes it.
+    /// The commit. One that a force-push replaced is kept while the pull request is open.
     #[serde(with = "hex")]
     pub head: ObjectId,
     /// Its merge base at the time.
@@ -131,6 +133,7 @@ struct Row {
     refusal: Option<String>,
     stop_reason: Option<String>,
     consent: Option<String>,
+    restack: Option<String>,
     review_comments: u64,
     merge_commit: Option<String>,
     merged_by: Option<AccountId>,
@@ -140,7 +143,7 @@ struct Row {
 const SELECT: &str = "SELECT issue_id, base_branch, head_repository_id, head_branch, \
     has_head_branch, base_commit, allow_maintainer_edit, analysis, owners_head, \
     requested_owners, refused_head, refusal, review_comments, merge_commit, merged_by, \
-    stop_reason, consent, revision FROM pulls";
+    stop_reason, consent, restack, revision FROM pulls";
 
 /// The open pull requests `p` into the repository `$1`. It reads no closed one.
 pub(crate) const OPEN: &str = "FROM issues i CROSS JOIN pulls p WHERE i.repository_id = $1 \
@@ -180,6 +183,7 @@ impl Pull {
             analysis: row.analysis,
             refusal,
             stop_reason: row.stop_reason,
+            restack: row.restack.and_then(|it| serde_json::from_str(&it).ok()),
             consent: row.consent.and_then(|it| serde_json::from_str(&it).ok()),
             merge: commit
                 .zip(row.merged_by)
@@ -220,7 +224,11 @@ impl Pull {
     /// no part.
     pub fn is_mergeable(&self) -> bool {
         let is_clean = self.analysis.mergeability == Mergeability::Clean;
-        self.is_open() && !self.issue.is_draft && self.has_base_branch && is_clean
+        self.is_open()
+            && !self.issue.is_draft
+            && self.has_base_branch
+            && is_clean
+            && self.restack.is_none()
     }
 
     /// Returns a statement that sets [`Self::review_comments`] to the result of a `SELECT count(*)`.

@@ -56,6 +56,33 @@ pub(crate) fn merge_update(refs: &RefSnapshot, pull: &Pull) -> Option<RefUpdate>
     )
 }
 
+/// The most replaced heads that are kept for one pull request.
+const KEPT_VERSIONS: usize = 500;
+
+fn versions_prefix(pull: &Pull) -> String {
+    format!("{PREFIX}{}/replaced/", pull.number())
+}
+
+/// Returns the update that keeps a replaced head reachable, so that it can still be compared and fetched.
+pub(crate) fn keep_version(refs: &RefSnapshot, pull: &Pull, old: ObjectId) -> Option<RefUpdate> {
+    let has_room = refs.beginning_with(&versions_prefix(pull)).len() < KEPT_VERSIONS;
+    update(refs, pull, &format!("replaced/{old}"), Some(old)).filter(|_| has_room && pull.is_open())
+}
+
+/// Returns the updates that let the replaced heads of a closed pull request go.
+pub(crate) fn released_versions(refs: &RefSnapshot, pull: &Pull) -> Vec<RefUpdate> {
+    let kept = refs
+        .beginning_with(&versions_prefix(pull))
+        .iter()
+        .filter(|_| !pull.is_open());
+    kept.map(|it| RefUpdate {
+        name: it.name.clone(),
+        old: Some(it.id),
+        new: None,
+    })
+    .collect()
+}
+
 /// The input of an analysis.
 #[derive(Debug)]
 pub(crate) enum Input {
@@ -72,6 +99,8 @@ pub(crate) enum Input {
 pub(crate) struct Analyzed {
     pub(crate) analyses: Vec<Analysis>,
     pub(crate) pack: DraftPack,
+    /// Whether a head does not contain the one before it.
+    pub(crate) is_rewritten: bool,
 }
 
 /// Analyzes pull requests into the repository of `view`. With `fork` there must be only one, whose
@@ -105,11 +134,16 @@ pub(crate) async fn analyze_for(
         let both = Borrowed::new(own, fork.as_ref().unwrap_or(own.objects))?;
         let (objects, draft) = (&both.objects, &both.draft);
         let services = CachedServices { objects, ..*own };
-        let mut analyses = Vec::new();
+        let (mut analyses, mut is_rewritten) = (Vec::new(), false);
         for input in inputs {
             analyses.push(match input {
                 Input::New(tips) => Analysis::compute(&services, draft, tips, None)?,
                 Input::Moved(tips, previous) if objects.contains(&tips[1]) => {
+                    let old = previous.head;
+                    is_rewritten |= old != tips[1]
+                        && objects.contains(&old)
+                        && !git_services::Services::merge_bases(&services, &old, &tips[1])?
+                            .contains(&old);
                     Analysis::compute(&services, draft, tips, Some(&previous))?
                 }
                 // The fork was deleted before an interrupted copy of the head could be repeated.
@@ -138,7 +172,11 @@ pub(crate) async fn analyze_for(
             }
             None => draft.pack(&merges, own.cancel)?,
         };
-        Ok(Analyzed { analyses, pack })
+        Ok(Analyzed {
+            analyses,
+            pack,
+            is_rewritten,
+        })
     };
     Ok(view.run(move |services| Ok(work(services))).await??)
 }

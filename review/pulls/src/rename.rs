@@ -23,6 +23,20 @@ impl Pulls {
         if old == new {
             return Ok(());
         }
+        let moving = format!(
+            "SELECT p.issue_id {} AND p.restack IS NOT NULL",
+            crate::pull::OPEN
+        );
+        for pull in self.select(sql!(moving, repository.key)).await? {
+            if let Some(restack) = pull.restack.clone().filter(|it| it.base == old) {
+                self.db()
+                    .execute(pull.set_restack(Some(&crate::Restack {
+                        base: new.to_owned(),
+                        ..restack
+                    }))?)
+                    .await?;
+            }
+        }
         for (owner, column) in [
             ("repository_id", "base_branch"),
             ("head_repository_id", "head_branch"),

@@ -18,6 +18,7 @@ pub const SCHEMA: Schema = Schema {
         ("index of head branches", HEAD_BRANCH_INDEX),
         ("pushes by maintainers", crate::attribution::DELEGATED),
         ("commits of updates", crate::update_commits::TABLE),
+        ("stacks", "ALTER TABLE pulls ADD COLUMN restack TEXT"),
     ],
 };
 

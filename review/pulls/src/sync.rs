@@ -18,7 +18,10 @@ use crate::error::Result;
 use crate::follow::Fork;
 use crate::lfs::CopyLfs;
 use crate::limits::{PUSHED_COMMITS, PUSHER_EVENTS, SYNC_ATTEMPTS};
-use crate::refs::{Analyzed, Input, analyze, analyze_only, head_update, merge_update, tip};
+use crate::refs::{
+    Analyzed, Input, analyze, analyze_only, head_update, keep_version, merge_update,
+    released_versions, tip,
+};
 use crate::{Pull, PullError, Pulls, Refusal};
 
 /// How much a synchronization stores.
@@ -72,7 +75,25 @@ impl Pulls {
         }
         let actor = actor.unwrap_or(pull.issue.author_id);
         for _ in 0..SYNC_ATTEMPTS {
-            if let Some(pull) = Box::pin(self.attempt(repository, &pull, depth, actor)).await? {
+            let branches = self.branches(repository, &pull).await?;
+            let has_arrived = |it: &&crate::Restack| {
+                pull.is_open()
+                    && it.planned
+                        == Some(
+                            branches
+                                .head
+                                .filter(|_| pull.refusal.is_none())
+                                .unwrap_or(pull.head()),
+                        )
+            };
+            if let Some(restack) = pull.restack.as_ref().filter(has_arrived)
+                && scope::offline_age().is_none()
+            {
+                scope::require_unscoped().await;
+                Box::pin(self.complete_restack(&pull, restack)).await?;
+            } else if let Some(pull) =
+                Box::pin(self.attempt(repository, &pull, branches, depth, actor)).await?
+            {
                 return Ok(pull);
             }
             pull = self.reload(&pull).await?;
@@ -85,10 +106,10 @@ impl Pulls {
         &self,
         repository: &Repository,
         old: &Pull,
+        branches: Branches,
         depth: Depth,
         actor: AccountId,
     ) -> Result<Option<Pull>> {
-        let branches = self.branches(repository, old).await?;
         let (refs, mut new) = (branches.view.refs(), old.clone());
         let mut tips = [old.analysis.base, old.head()];
         if old.is_open() {
@@ -125,7 +146,9 @@ impl Pulls {
         if scope::offline_age().is_some() {
             return Ok(Some(old.clone()));
         }
-        if has_new_head || has_new_base || is_retry || merge_update(refs, &new).is_some() {
+        let has_stale_refs =
+            merge_update(refs, &new).is_some() || !released_versions(refs, &new).is_empty();
+        if has_new_head || has_new_base || is_retry || has_stale_refs {
             scope::require_unscoped().await;
             match self.publish(repository, &branches, &mut new, tips).await {
                 Ok(true) => {}
@@ -278,7 +301,14 @@ impl Pulls {
     ) -> Result<bool> {
         pull.analysis = analyzed.analyses.swap_remove(0);
         let head = head_update(view.refs(), pull).filter(|_| has_head);
-        let updates = Vec::from_iter(head.into_iter().chain(merge_update(view.refs(), pull)));
+        let mut updates = released_versions(view.refs(), pull);
+        if analyzed.is_rewritten {
+            updates.extend(
+                head.as_ref()
+                    .and_then(|it| keep_version(view.refs(), pull, it.old?)),
+            );
+        }
+        updates.extend(head.into_iter().chain(merge_update(view.refs(), pull)));
         self.write_refs(repository, &updates, analyzed.pack).await
     }
 

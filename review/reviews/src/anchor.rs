@@ -90,6 +90,7 @@ pub(crate) fn start_thread(
         );
     };
     Ok(Ok(Thread {
+        replacement: Default::default(),
         id,
         is_on_file: false,
         side,
@@ -120,6 +121,7 @@ pub(crate) fn start_file_thread(
     };
     let side = change.after.as_ref().map_or(Side::Old, |_| Side::New);
     Ok(Thread {
+        replacement: Default::default(),
         id,
         is_on_file: true,
         side,
@@ -194,6 +196,31 @@ impl<'a> Locator<'a> {
                 .and_then(|text| lines::find_once(&text, &thread.quoted)),
         };
         Ok(start.map(|start| at(decode_path(&new.path), start)))
+    }
+
+    /// Finds the last line of what replaced a thread's lines, or the line above them if they were removed.
+    pub(crate) fn replacement(
+        &mut self,
+        thread: &Thread,
+        commit: ObjectId,
+    ) -> Result<Option<Position>, ReadError> {
+        let (services, path) = (self.services, &thread.anchor_path);
+        let Some((old, new)) = file(services, &thread.anchor_commit, path)?
+            .filter(|it| services.objects().contains(&it.id))
+            .zip(file(services, &commit, path)?)
+        else {
+            return Ok(None);
+        };
+        let end = thread.anchor_line + thread.end_line - thread.start_line;
+        let line = self
+            .compare(&old, &new)?
+            .and_then(|changes| changes.iter().rfind(|it| it.before.start < end))
+            .map(|it| it.after.end.max(1));
+        Ok(line.map(|line| Position {
+            path: path.clone(),
+            start_line: line,
+            end_line: line,
+        }))
     }
 
     fn renamed(&mut self, span: Span, path: &str) -> Result<Option<git_services::Side>, ReadError> {

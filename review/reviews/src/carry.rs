@@ -1,5 +1,5 @@
 //! Moves what reviews and threads refer to onto the new head after a force-push, because
-//! maintenance prunes the replaced commits.
+//! maintenance prunes the replaced commits once the pull request is closed.
 
 use platform_db::{SqlBuilder, Statement, sql};
 use platform_jobs::{JobError, Progress};

@@ -173,7 +173,7 @@ impl Reviews {
         };
         let query = select(sql!(
             "issue_id = $1 AND author_id = $2 ORDER BY CASE WHEN sequence = 0 THEN 0 \
-             WHEN verdict = 'commented' AND body = '' AND NOT EXISTS (SELECT 1 FROM review_comments c \
+             WHEN verdict = 'commented' AND body = '' AND 2 > (SELECT count(*) FROM review_comments c \
              WHERE c.review_id = r.id AND c.id = c.thread_id) THEN 2 ELSE 1 END, sequence DESC LIMIT 2",
             pull.issue.id,
             account

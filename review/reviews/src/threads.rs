@@ -158,6 +158,9 @@ impl Reviews {
             let mut locator = Locator::new(services);
             for thread in &mut threads {
                 thread.position = locator.locate(thread, span.commit(thread.side))?;
+                if thread.position.is_none() && thread.side == crate::Side::New {
+                    thread.replacement = locator.replacement(thread, span.head)?;
+                }
             }
             Ok(threads)
         })

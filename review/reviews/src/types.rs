@@ -144,6 +144,9 @@ pub struct Thread {
     /// Where its lines are now, on its side. `None` if they changed, which makes it outdated.
     #[serde(skip)]
     pub position: Option<Position>,
+    /// The place of the lines that replaced its own, if it has no position.
+    #[serde(skip)]
+    pub replacement: Option<Position>,
     /// The comments that the viewer may see, oldest first. There is at least one.
     #[serde(skip)]
     pub comments: Vec<ReviewComment>,

@@ -195,6 +195,14 @@ pub enum Change {
     },
     /// The base branch changed.
     BaseChanged { old: String, new: String },
+    /// The server rebased its branch, which was at `old`, because the pull request `parent` below it moved.
+    Restacked {
+        parent: u64,
+        branch: String,
+        old: String,
+    },
+    /// Its branch could not follow the pull request below it.
+    RestackStopped { reason: String },
     /// It became a draft, or ready for review.
     DraftChanged { is_draft: bool },
     /// A review was requested.

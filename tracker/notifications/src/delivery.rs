@@ -68,7 +68,11 @@ pub(crate) async fn eligible(
         .readers_among(repository, issue.kind(), accounts)
         .await?;
     // The actor of a stopped merge is the account that asked for the merge, not its cause.
-    readers.retain(|id| *id != notice.actor || notice.action == Action::MergeStopped);
+    readers.retain(|id| {
+        *id != notice.actor
+            || notice.action == Action::MergeStopped
+            || notice.action.is_for_author()
+    });
     if readers.is_empty() {
         return Ok(Vec::new());
     }
@@ -100,6 +104,7 @@ pub(crate) async fn on_change(tracker: Tracker, event: IssueChanged) -> Result<P
     if matches!(event.change, Change::Deleted { .. }) {
         return delete_some(&tracker.db, "issue_id = $1", event.issue).await;
     }
+    crate::clearing::on_change(&tracker.db, &event).await?;
     let Some((notice, audience)) = notice_of(event) else {
         return Ok(Progress::Done);
     };
@@ -128,6 +133,9 @@ pub(crate) async fn subject(
 /// Notifies one batch, and enqueues its mails and the next batch in the same write.
 pub(crate) async fn deliver(tracker: Tracker, job: Deliver) -> Result<Progress, JobError> {
     let (db, notice) = (&tracker.db, job.notice);
+    if notice.action == Action::Pushed && follows_restack(db, &notice).await? {
+        return Ok(Progress::Done);
+    }
     let Some((repository, issue)) = subject(&tracker, &notice).await? else {
         return Ok(Progress::Done);
     };
@@ -156,6 +164,10 @@ pub(crate) async fn deliver(tracker: Tracker, job: Deliver) -> Result<Progress, 
             .enqueue(db, &mut batch)?;
         }
     }
+    if issue.is_closed && !notified.is_empty() {
+        let update = "UPDATE notifications SET status = 'read' WHERE issue_id = $1 AND status = 'unread' AND reason = $2";
+        batch.push(sql!(update, issue.id, Reason::ReviewRequested));
+    }
     if accounts.len() == RECIPIENTS as usize {
         let after = accounts.last().copied();
         Deliver { after, ..job }.enqueue(db, &mut batch)?;
@@ -176,7 +188,17 @@ impl Deliver {
         issue: &Issue,
     ) -> Result<Vec<AccountId>, DbError> {
         let (audience, after) = (&self.audience, self.after.unwrap_or(AccountId(0)));
-        let named = audience.mentioned.iter().chain(&audience.account).copied();
+        let named = audience
+            .mentioned
+            .iter()
+            .chain(&audience.account)
+            .copied()
+            .chain(
+                self.notice
+                    .action
+                    .is_for_author()
+                    .then_some(issue.author_id),
+            );
         let mut accounts: BTreeSet<_> = named.filter(|id| *id > after).collect();
         if let Some(team) = audience.team {
             let members = format!(
@@ -213,12 +235,14 @@ impl Deliver {
 /// an unread one keeps its strongest reason. Notices arrive in any order.
 fn notify(db: &Db, notice: &Notice, account: AccountId, reason: Reason) -> Statement {
     sql!(
-        "INSERT INTO notifications (id, account_id, issue_id, repository_id, status, reason, entry_id, comment_id, updated) \
-         VALUES ($1, $2, $3, $4, 'unread', $5, $6, $7, $8) ON CONFLICT (issue_id, account_id) DO UPDATE SET \
+        "INSERT INTO notifications (id, account_id, issue_id, repository_id, status, reason, entry_id, comment_id, updated, action, actor_id) \
+         VALUES ($1, $2, $3, $4, 'unread', $5, $6, $7, $8, $9, $10) ON CONFLICT (issue_id, account_id) DO UPDATE SET \
          status = CASE notifications.status WHEN 'pinned' THEN 'pinned' ELSE 'unread' END, \
-         reason = CASE WHEN notifications.status = 'unread' AND notifications.reason > excluded.reason \
+         reason = CASE WHEN notifications.status = 'unread' AND notifications.reason > excluded.reason AND notifications.reason <> $11 \
          THEN notifications.reason ELSE excluded.reason END, \
          entry_id = excluded.entry_id, \
+         action = CASE WHEN notifications.updated > excluded.updated THEN notifications.action ELSE excluded.action END, \
+         actor_id = CASE WHEN notifications.updated > excluded.updated THEN notifications.actor_id ELSE excluded.actor_id END, \
          comment_id = CASE WHEN notifications.updated > excluded.updated \
          THEN coalesce(notifications.comment_id, excluded.comment_id) \
          ELSE coalesce(excluded.comment_id, notifications.comment_id) END, \
@@ -230,6 +254,22 @@ fn notify(db: &Db, notice: &Notice, account: AccountId, reason: Reason) -> State
         reason,
         notice.entry,
         notice.comment,
-        notice.time
+        notice.time,
+        serde_json::json!(notice.action).as_str(),
+        notice.actor,
+        Reason::RunFailed
     )
+}
+
+/// Returns whether a push is the server's own rebase, of which only the author needs to hear.
+async fn follows_restack(db: &Db, notice: &Notice) -> Result<bool, DbError> {
+    let select = "SELECT t.change FROM issue_timeline t WHERE t.issue_id = $1 AND t.sequence < \
+        (SELECT e.sequence FROM issue_timeline e WHERE e.id = $2) ORDER BY t.sequence DESC LIMIT 1";
+    let before: Option<String> = db
+        .fetch_optional(sql!(select, notice.issue, notice.entry))
+        .await?;
+    Ok(matches!(
+        before.map(|it| serde_json::from_str(&it)),
+        Some(Ok(Change::Restacked { .. }))
+    ))
 }

@@ -43,6 +43,11 @@ pub(crate) struct Notification {
     pub(crate) is_closed: bool,
     pub(crate) is_draft: bool,
     pub(crate) merged: Option<Timestamp>,
+    action: Option<String>,
+    actor: Option<String>,
+    subject: Option<String>,
+    /// The failure of a run, if that is a pull request's latest event.
+    failure: Option<String>,
 }
 
 impl Notification {
@@ -51,10 +56,22 @@ impl Notification {
         self.reason == Reason::SecurityAlert
     }
 
+    /// Says who did what last.
+    pub(crate) fn event(&self) -> Option<String> {
+        let action = serde_json::from_value(self.action.clone().into())
+            .ok()
+            .map(crate::notice::Action::deed);
+        let deed = action.or((self.reason == Reason::Release).then_some("published it"));
+        deed.map(|deed| format!("{} {deed}", self.actor.as_deref().unwrap_or("ghost")))
+            .or(self.failure.clone())
+    }
+
     /// Returns the path of its subject's page.
     pub(crate) fn path(&self, repository: &Repository) -> String {
         if let Some(run) = self.run_id {
             return format!("/{}/actions/runs/{run}", repository.full_name());
+        } else if let (Reason::Release, Some(tag)) = (self.reason, &self.subject) {
+            return crate::releases::path(repository, tag);
         } else if self.is_alert() {
             return format!("/{}/security/findings", repository.full_name());
         }
@@ -132,7 +149,9 @@ impl Inbox<'_> {
         if self.includes_runs {
             query
                 .push(sql!("WHEN n.run_id IS NOT NULL THEN"))
-                .push(notifying_repositories(self.viewer, Unit::Actions));
+                .push(notifying_repositories(self.viewer, Unit::Actions))
+                .push(sql!("WHEN n.reason = $1 THEN", Reason::Release))
+                .push(notifying_repositories(self.viewer, Unit::Releases));
         }
         if let Some(user) = privileged_user(self.viewer).filter(|it| it.job.is_none()) {
             query
@@ -193,7 +212,8 @@ impl Inbox<'_> {
         let columns = "n.id, n.repository_id, n.status, n.reason, n.comment_id, n.updated, \
              n.run_id, coalesce(i.number, 0) AS number, coalesce(i.title, n.title) AS title, \
              coalesce(i.is_pull, 0) AS is_pull, coalesce(i.is_closed, 0) AS is_closed, \
-             coalesce(i.is_draft, 0) AS is_draft, i.merged";
+             coalesce(i.is_draft, 0) AS is_draft, i.merged, n.action, n.subject, CASE WHEN i.is_pull = 1 THEN n.title END AS failure, \
+            (SELECT a.name FROM users a WHERE a.id = n.actor_id AND a.is_deleted = 0) AS actor";
         let query = self
             .select(columns, filter)
             .push(sql!("ORDER BY n.updated DESC, n.id"))

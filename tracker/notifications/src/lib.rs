@@ -8,6 +8,7 @@
 
 mod api;
 mod cleanup;
+mod clearing;
 mod delivery;
 mod findings;
 mod inbox;
@@ -15,6 +16,8 @@ mod limits;
 mod mail;
 mod notice;
 mod pages;
+mod releases;
+mod review_text;
 mod runs;
 mod schema;
 mod transfer;
@@ -82,6 +85,7 @@ impl Module for NotificationsModule {
             cleanup::sweep,
         );
         findings::register_jobs(tracker, registry);
+        releases::register_jobs(tracker, registry);
         if let Some(engine) = &self.engine {
             runs::register_jobs(engine, registry);
         }

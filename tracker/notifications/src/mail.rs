@@ -165,6 +165,12 @@ async fn quote(
         let comment = tracker.comment_by_id(id).await?;
         return Ok(comment.map(|it| (it.body.clone(), it.path(repository))));
     }
+    if let Some(review) = notice.review {
+        return Ok(Some((
+            crate::review_text::of(&tracker.db, review).await?,
+            issue.path(repository),
+        )));
+    }
     let text = match notice.action {
         Action::Opened | Action::Mentioned | Action::Assigned | Action::ReviewRequested => {
             issue.body.clone()
@@ -190,6 +196,16 @@ fn summary(action: Action, actor: &str, issue: &str) -> String {
         Action::Reviewed => "reviewed",
         Action::ReviewDismissed => "dismissed your review of",
         Action::Merged => "merged",
+        Action::Restacked => {
+            return format!(
+                "The branch of {issue} was rebased. Before you push, run `git pull --rebase` on it."
+            );
+        }
+        Action::RestackStopped => {
+            return format!(
+                "{issue} could not follow the pull request below it; its page says what to do."
+            );
+        }
         Action::MergeStopped => {
             return format!("{issue} will not be merged automatically; its page gives the cause.");
         }

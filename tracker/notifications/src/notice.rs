@@ -16,6 +16,8 @@ pub(crate) struct Notice {
     pub(crate) time: Timestamp,
     pub(crate) action: Action,
     pub(crate) comment: Option<EntryId>,
+    #[serde(default)]
+    pub(crate) review: Option<i64>,
 }
 
 /// The kinds of change that are announced.
@@ -39,6 +41,38 @@ pub(crate) enum Action {
     Merged,
     /// Auto-merge or the merge queue gave up.
     MergeStopped,
+    Restacked,
+    RestackStopped,
+}
+
+impl Action {
+    /// Returns what the actor did, for a row of the inbox.
+    pub(crate) fn deed(self) -> &'static str {
+        match self {
+            Self::Opened => "opened it",
+            Self::Commented => "commented",
+            Self::Mentioned => "mentioned you",
+            Self::Assigned => "assigned you",
+            Self::Closed => "closed it",
+            Self::Reopened => "reopened it",
+            Self::Pushed => "pushed",
+            Self::Ready => "marked it as ready",
+            Self::ReviewRequested => "requested your review",
+            Self::Approved => "approved it",
+            Self::ChangesRequested => "requested changes",
+            Self::Reviewed => "reviewed it",
+            Self::ReviewDismissed => "dismissed your review",
+            Self::Merged => "merged it",
+            Self::MergeStopped => "asked for a merge, which has stopped",
+            Self::Restacked => "rebased its branch; update your clone",
+            Self::RestackStopped => "merged below it, and it could not follow",
+        }
+    }
+
+    /// Returns whether it tells the author about their branch, even if they caused it.
+    pub(crate) fn is_for_author(self) -> bool {
+        matches!(self, Self::Restacked | Self::RestackStopped)
+    }
 }
 
 /// Why an account is notified, from the weakest reason to the strongest. The order is stored.
@@ -53,10 +87,11 @@ pub(crate) enum Reason {
     Mentioned,
     RunFailed,
     SecurityAlert,
+    Release,
 }
 
 impl Reason {
-    pub(crate) const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 9] = [
         Self::Watching,
         Self::Subscribed,
         Self::Author,
@@ -65,6 +100,7 @@ impl Reason {
         Self::Mentioned,
         Self::RunFailed,
         Self::SecurityAlert,
+        Self::Release,
     ];
 
     /// Returns the name in REST, the label on pages, and the clause in mail.
@@ -84,6 +120,7 @@ impl Reason {
                 "your review was requested",
             ),
             Self::Mentioned => ("mention", "mentioned", "you or your team were mentioned"),
+            Self::Release => ("release", "release", "you watch the repository"),
             Self::RunFailed => ("ci_activity", "failed run", "you started this run"),
             Self::SecurityAlert => (
                 "security_alert",
@@ -156,6 +193,8 @@ pub(crate) fn notice_of(event: IssueChanged) -> Option<(Notice, Audience)> {
         {
             (Action::MergeStopped, Followers::Subscribers)
         }
+        Change::Restacked { .. } => (Action::Restacked, Followers::Nobody),
+        Change::RestackStopped { .. } => (Action::RestackStopped, Followers::Nobody),
         Change::Assigned { .. } => (Action::Assigned, Followers::Nobody),
         Change::ReviewRequested { .. } => (Action::ReviewRequested, Followers::Nobody),
         Change::ReviewDismissed { .. } => (Action::ReviewDismissed, Followers::Nobody),
@@ -163,6 +202,11 @@ pub(crate) fn notice_of(event: IssueChanged) -> Option<(Notice, Audience)> {
         _ => return None,
     };
     let notice = Notice {
+        review: if let Change::ReviewSubmitted { review, .. } = event.change {
+            Some(review)
+        } else {
+            None
+        },
         repository: event.repository,
         issue: event.issue,
         actor: event.actor,

@@ -2,7 +2,7 @@
 
 use ci_engine::{Conclusion, Engine, Run, RunChanged, RunDeleted, RunId};
 use domain::permissions::{Access, authorize_unit};
-use domain::{AccountId, Action, DbError, Repository, Unit, User, Viewer};
+use domain::{Action, DbError, Repository, Unit, User, Viewer};
 use platform_db::{Batch, Db, ReadPoint, sql};
 use platform_jobs::{Job, JobError, Progress, Registry};
 use platform_outbound::Mail;
@@ -92,19 +92,50 @@ impl FailedRun {
         )
     }
 
+    /// Returns the open pull request whose row reports the run.
+    async fn pull(&self, db: &Db) -> Result<Option<i64>, DbError> {
+        if !self.repository.allows(
+            &Viewer::with_password(self.user.clone()),
+            Action::Read,
+            Unit::Pulls,
+        ) {
+            return Ok(None);
+        }
+        let select = "SELECT p.issue_id FROM pulls p CROSS JOIN issues i WHERE p.repository_id = $1 AND p.head_commit = $2 \
+            AND i.id = p.issue_id AND i.is_closed = 0 ORDER BY p.number LIMIT 1";
+        Ok(db
+            .fetch_if_migrated(
+                review_pulls::SCHEMA.module,
+                sql!(select, self.run.repository_id, self.run.head_sha),
+            )
+            .await?
+            .pop())
+    }
+
     async fn notify(&self, engine: &Engine) -> Result<(), JobError> {
         let (db, run, account) = (&engine.db, &self.run, self.user.id);
-        let (key, attempt) = (thread_key(run.id), run.attempt);
-        let delivered = "SELECT id FROM notifications WHERE issue_id = $1 AND entry_id >= $2";
-        if exists(db, sql!(delivered, key, attempt)).await? {
+        let (pull, attempt) = (self.pull(db).await?, run.attempt);
+        let key = pull.unwrap_or(thread_key(run.id));
+        // The row of a pull request has the ids of timeline entries here, which are positive.
+        let entry = pull.map_or(attempt.into(), |_| -(run.id.0 * 100 + i64::from(attempt)));
+        let delivered = "SELECT id FROM notifications WHERE issue_id = $1 AND entry_id = $2";
+        if exists(db, sql!(delivered, key, entry)).await? {
             return Ok(());
         }
         let upsert = "INSERT INTO notifications (id, account_id, issue_id, repository_id, status, reason, \
-             entry_id, updated, run_id, title) VALUES ($1, $2, $3, $4, 'unread', $5, $6, $7, $8, $9) \
+             entry_id, updated, run_id, title, subject) VALUES ($1, $2, $3, $4, 'unread', $5, $6, $7, $8, $9, $10) \
              ON CONFLICT (issue_id, account_id) DO UPDATE SET \
              status = CASE notifications.status WHEN 'pinned' THEN 'pinned' ELSE 'unread' END, \
-             entry_id = excluded.entry_id, updated = excluded.updated";
-        let mut batch = Batch::new();
+             reason = CASE notifications.status WHEN 'unread' THEN notifications.reason ELSE excluded.reason END, \
+            action = NULL, title = excluded.title, subject = excluded.subject, entry_id = excluded.entry_id, updated = excluded.updated";
+        let earlier = "DELETE FROM notifications WHERE repository_id = $1 AND account_id = $2 AND subject = $3 AND run_id <> $4 AND status <> 'pinned'";
+        let mut batch = Batch::from(sql!(
+            earlier,
+            run.repository_id,
+            account,
+            subject(run),
+            run.id
+        ));
         batch.push(sql!(
             upsert,
             db.new_id(),
@@ -112,10 +143,11 @@ impl FailedRun {
             key,
             run.repository_id,
             Reason::RunFailed,
-            attempt,
+            entry,
             db.now(),
-            run.id,
-            self.title()
+            pull.is_none().then_some(run.id),
+            pull.map_or_else(|| self.title(), |_| format!("{} failed", run.name)),
+            subject(run)
         ));
         if mail::is_enabled(&engine.state) {
             SendRunMail {
@@ -166,26 +198,36 @@ async fn on_change(engine: Engine, event: RunChanged) -> Result<Progress, JobErr
                 failed.notify(&engine).await?;
             }
         }
-        Some(Conclusion::Success) if event.attempt > 1 => {
-            mark_earlier_attempts_read(&engine.db, &event).await?
+        Some(Conclusion::Success) => {
+            if let Some(run) = engine
+                .find_run(event.run)
+                .await?
+                .filter(|it| it.attempt == event.attempt)
+            {
+                let fixed = "repository_id = $1 AND reason = $2 AND (subject = $3 OR run_id = $4) AND updated <= $5 \
+                    AND (run_id IS NOT NULL OR NOT EXISTS (SELECT 1 FROM commit_statuses s WHERE s.repository_id = $1 AND s.commit_id = $6 \
+                    AND s.is_latest = 1 AND s.state IN ('failure', 'error')))";
+                let fixed = sql!(
+                    fixed,
+                    run.repository_id,
+                    Reason::RunFailed,
+                    subject(&run),
+                    run.id,
+                    run.completed,
+                    run.head_sha
+                );
+                crate::clearing::clear(&engine.db, fixed).await?;
+            }
         }
         _ => {}
     }
     Ok(Progress::Done)
 }
 
-async fn mark_earlier_attempts_read(db: &Db, event: &RunChanged) -> Result<(), DbError> {
-    let earlier = |start: &str| {
-        let text = format!("{start} WHERE issue_id = $1 AND entry_id < $2 AND status = 'unread'");
-        sql!(text, thread_key(event.run), event.attempt)
-    };
-    let accounts: Vec<AccountId> = db
-        .fetch_all(earlier("SELECT account_id FROM notifications"))
-        .await?;
-    let mut batch = Batch::new();
-    batch.push(earlier("UPDATE notifications SET status = 'read'"));
-    Topic::touch_all(db, &mut batch, accounts.into_iter().map(Topic::Inbox));
-    db.execute(batch).await.map(drop)
+/// Returns what the runs have in common that replace each other.
+fn subject(run: &Run) -> String {
+    let pull = run.pull_number.unwrap_or(0);
+    format!("{}/{pull}/{}", run.workflow_id, run.head_branch)
 }
 
 async fn on_delete(db: Db, event: RunDeleted) -> Result<Progress, JobError> {

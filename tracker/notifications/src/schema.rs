@@ -8,6 +8,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("notifications and settings", TABLES),
         ("failed runs", RUNS),
         ("security findings", FINDINGS),
+        ("latest events", EVENTS),
     ],
 };
 
@@ -47,4 +48,11 @@ ALTER TABLE notifications ADD COLUMN title TEXT
 const FINDINGS: &str = "
 ALTER TABLE notifications ADD COLUMN is_mail_due BIGINT;
 ALTER TABLE notifications ADD COLUMN mailed_at BIGINT
+";
+
+/// `action` and `actor_id` describe the latest event. `subject` is a release's tag, or the workflow and branch of a run.
+const EVENTS: &str = "
+ALTER TABLE notifications ADD COLUMN action TEXT;
+ALTER TABLE notifications ADD COLUMN actor_id BIGINT;
+ALTER TABLE notifications ADD COLUMN subject TEXT
 ";

@@ -391,6 +391,9 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         "review-pages",
         &[
             "ci-checks",
+            "ci-engine",
+            "ci-logs",
+            "ci-runs",
             "frontend-code-ui",
             "review-analysis",
             "review-findings",
@@ -454,7 +457,10 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         "tracker-notifications",
         &[
             "ci-engine",
+            "frontend-releases",
             "review-findings",
+            "review-pulls",
+            "review-reviews",
             "scan-core",
             "tracker-core",
             "tracker-ui",

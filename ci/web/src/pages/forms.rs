@@ -18,6 +18,8 @@ use crate::context::{Context, Writer};
 pub(super) struct ChangeForm {
     command: String,
     job: Option<i64>,
+    /// The pull request to return to.
+    pull: Option<u64>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -58,7 +60,9 @@ pub(super) async fn change(
     let result = context.control().perform(&run, command).await;
     let path = match command == Command::Delete && result.is_ok() {
         true => format!("actions?workflow={}", run.workflow_id),
-        false => run.page_path(),
+        false => form
+            .pull
+            .map_or_else(|| run.page_path(), |it| format!("pulls/{it}#merge")),
     };
     conclude(&context.link(&path), result, message)
 }

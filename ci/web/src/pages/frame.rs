@@ -116,6 +116,7 @@ impl Frame {
         let (context, run) = (&self.context, &self.attempt.run);
         let content = html! {
             (live)
+            @if let Some(number) = run.pull_number { p.small { a href=(context.link(&format!("pulls/{number}"))) { "← Pull request #" (number) } } }
             div #ci-heading data-live { (self.heading()) }
             div.with-sidebar.ci-run {
                 nav #ci-jobs .side-menu.ci-menu aria-label="Jobs" data-live { (self.menu(job)) }

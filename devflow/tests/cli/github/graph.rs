@@ -28,6 +28,27 @@ fn objects<'a>(value: &'a Value, path: &[(String, String)]) -> Vec<&'a Value> {
     }
 }
 
+fn callable(ty: &Value) -> Vec<&Value> {
+    let is_optional =
+        |it: &&Value| it["type"]["kind"] != "NON_NULL" || !it["defaultValue"].is_null();
+    let mut fields = objects(&ty["fields"], &[]);
+    fields.retain(|it| {
+        objects(&it["args"], &[]).iter().all(is_optional) && it["name"] != "isRequired"
+    });
+    fields
+}
+
+fn call(field: &Value) -> String {
+    let is_paged = base_name(&field["type"]).ends_with("Connection");
+    text(&field["name"]) + if is_paged { "(first:12)" } else { "" }
+}
+
+fn selection(field: &Value, types: &BTreeMap<String, &Value>) -> String {
+    let kind = &types[&base_name(&field["type"])]["kind"];
+    let is_leaf = kind == "SCALAR" || kind == "ENUM";
+    call(field) + if is_leaf { " " } else { "{__typename}" }
+}
+
 impl Site {
     async fn query(&self, user: &str, query: &str) -> Value {
         self.send(
@@ -54,39 +75,12 @@ impl Site {
         let mut queue = VecDeque::from_iter(
             starts.map(|(id, ty)| vec![(format!("node(id:\"{id}\")"), ty.to_owned())]),
         );
-        let (mut visits, mut ids, mut errors) = (
-            BTreeMap::<String, usize>::new(),
-            BTreeSet::new(),
-            BTreeSet::new(),
-        );
+        let mut visits = BTreeMap::<String, usize>::new();
+        let (mut ids, mut errors) = (BTreeSet::new(), BTreeSet::new());
         while let Some(path) = queue.pop_front() {
             let ty = &path.last().unwrap().1;
-            let mut fields = objects(&types[ty]["fields"], &[]);
-            fields.retain(|it| {
-                objects(&it["args"], &[])
-                    .iter()
-                    .all(|it| it["type"]["kind"] != "NON_NULL" || !it["defaultValue"].is_null())
-                    && it["name"] != "isRequired"
-            });
-            let call = |it: &Value| {
-                text(&it["name"])
-                    + if base_name(&it["type"]).ends_with("Connection") {
-                        "(first:12)"
-                    } else {
-                        ""
-                    }
-            };
-            let select = |it: &&Value| {
-                call(it)
-                    + if matches!(
-                        text(&types[&base_name(&it["type"])]["kind"]).as_str(),
-                        "SCALAR" | "ENUM"
-                    ) {
-                        " "
-                    } else {
-                        "{__typename}"
-                    }
-            };
+            let fields = callable(types[ty]);
+            let select = |it: &&Value| selection(it, &types);
             let query = path.iter().rev().fold(
                 String::from_iter(fields.iter().map(select)),
                 |inner, (field, ty)| format!("{field}{{...on {ty}{{{inner}}}}}"),
@@ -100,12 +94,7 @@ impl Site {
                 )
             }));
             let found = objects(&response["data"], &path);
-            ids.extend(
-                found
-                    .iter()
-                    .filter_map(|it| it["id"].as_str())
-                    .map(str::to_owned),
-            );
+            ids.extend(found.iter().filter_map(|it| it.get("id")).map(text));
             for field in fields {
                 for next in BTreeSet::from_iter(
                     found
@@ -132,6 +121,10 @@ impl Site {
                 .filter(|it| !visits.contains_key(*it))
                 .map(|it| format!("the walk found no {it}")),
         );
+        self.check_hidden(&ids).await;
+    }
+
+    async fn check_hidden(&mut self, ids: &BTreeSet<String>) {
         for id in ids
             .iter()
             .filter(|id| !["U_", "O_", "BOT_"].iter().any(|it| id.starts_with(it)))

@@ -261,6 +261,8 @@ pub(super) struct EditRepoOption {
     allow_manual_merge: Option<bool>,
     autodetect_manual_merge: Option<bool>,
     allow_rebase_update: Option<bool>,
+    /// Whether stacked branches are rebased when the pull request below them is merged.
+    rewrite_stacks: Option<bool>,
     default_delete_branch_after_merge: Option<bool>,
     /// `merge`, `rebase`, `rebase-merge`, `squash` or `fast-forward-only`.
     default_merge_style: Option<String>,
@@ -338,6 +340,7 @@ impl EditRepoOption {
                 self.allow_fast_forward_only_merge,
             ),
             (MergeOption::RebaseUpdate, self.allow_rebase_update),
+            (MergeOption::Restack, self.rewrite_stacks),
             (MergeOption::ManualMerge, self.allow_manual_merge),
             (MergeOption::DetectManualMerge, self.autodetect_manual_merge),
             (

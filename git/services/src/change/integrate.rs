@@ -134,13 +134,24 @@ fn rebase(
     cancel: &AtomicBool,
 ) -> Result<Integrated, ChangeError> {
     let ahead = compare(draft.objects(), &wanted.onto, &wanted.tip, cancel)?.ahead;
+    replay_commits(draft, wanted.onto, &ahead, &wanted.committer, cancel)
+}
+
+/// Replays commits, given newest first, as `git rebase --onto` does. Merge commits are left out.
+pub fn replay_commits(
+    draft: &Draft,
+    onto: ObjectId,
+    ahead: &[ObjectId],
+    committer: &Signature,
+    cancel: &AtomicBool,
+) -> Result<Integrated, ChangeError> {
     if ahead.len() > PICKED_COMMITS {
         return Err(ChangeError::TooManyCommits {
             limit: PICKED_COMMITS,
         });
     }
-    let mut at = wanted.onto;
-    for id in oldest_first(draft, &ahead)? {
+    let mut at = onto;
+    for id in oldest_first(draft, ahead)? {
         let commit = read(draft, &id)?;
         if commit.parents.len() > 1 {
             continue;
@@ -149,7 +160,7 @@ fn rebase(
             at = id;
             continue;
         }
-        match cherry_pick(draft, &at, &id, &wanted.committer, cancel)? {
+        match cherry_pick(draft, &at, &id, committer, cancel)? {
             Picked::Made(new) => at = new,
             Picked::Nothing => {}
             Picked::Conflicts(merged) => {
@@ -160,7 +171,7 @@ fn rebase(
             }
         }
     }
-    Ok(match at == wanted.onto {
+    Ok(match at == onto {
         true => Integrated::UpToDate,
         false => Integrated::Done(at),
     })

@@ -13,7 +13,7 @@ mod pick;
 use git_pack::{DraftError, ReadError};
 
 pub use files::{EditError, FileAction, FileEdit, PathText, edit_files, set_entries};
-pub use integrate::{Integrated, Integration, MergeStyle, integrate};
+pub use integrate::{Integrated, Integration, MergeStyle, integrate, replay_commits};
 pub use patch::{ApplyError, apply_patch};
 pub use pick::{Picked, cherry_pick, revert};
 

@@ -263,18 +263,7 @@ impl Object for AccountNode {
     async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
         let ids = Vec::from_iter(items.iter().map(|it| it.account.id.0));
         match field.name {
-            "email" if items[0].account.is_organization => {
-                let rows: Vec<(i64, String)> = field
-                    .cx
-                    .rows(
-                        platform_db::sql!("SELECT id, email FROM users WHERE email <> '' AND id"),
-                        &ids,
-                    )
-                    .await?;
-                Ok(each(&ids, |id| {
-                    rows.iter().find(|it| it.0 == *id).map(|it| &it.1)
-                }))
-            }
+            "email" if items[0].account.is_organization => organization_emails(&ids, field).await,
             "email" => {
                 let users = visible_users(field.cx, &ids).await?;
                 let user = |id: i64| users.iter().find(|it| it.id.0 == id);
@@ -334,4 +323,17 @@ impl Object for AccountNode {
             }
         }
     }
+}
+
+async fn organization_emails(ids: &[i64], field: &Field<'_>) -> Result<Vec<Value>> {
+    let rows: Vec<(i64, String)> = field
+        .cx
+        .rows(
+            platform_db::sql!("SELECT id, email FROM users WHERE email <> '' AND id"),
+            ids,
+        )
+        .await?;
+    Ok(each(ids, |id| {
+        rows.iter().find(|it| it.0 == *id).map(|it| &it.1)
+    }))
 }

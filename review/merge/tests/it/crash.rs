@@ -23,18 +23,20 @@ use tracker_core::Change;
 use crate::review_merge::World;
 
 /// The text of a statement, and whether its batch commits before the frontend stops.
-type Step = (&'static str, bool);
+pub(super) type Step = (&'static str, bool);
 
 const BEFORE_INTENT: Step = ("INSERT INTO merge_intents", false);
-const AFTER_INTENT: Step = ("INSERT INTO merge_intents", true);
-const AFTER_REF: Step = ("DELETE FROM merge_intents", false);
-const AFTER_ROW: Step = ("DELETE FROM merge_intents", true);
+pub(super) const AFTER_INTENT: Step = ("INSERT INTO merge_intents", true);
+pub(super) const AFTER_REF: Step = ("DELETE FROM merge_intents", false);
+pub(super) const AFTER_ROW: Step = ("DELETE FROM merge_intents", true);
 
 /// A database that blocks the first batch of a step until the test resumes it.
 #[derive(Debug)]
-struct Gate {
+pub(super) struct Gate {
     inner: MemoryStorage,
     step: Mutex<Option<Step>>,
+    /// A step at which the task ends, instead of waiting.
+    pub(super) fatal: Mutex<Option<Step>>,
     reached: Notify,
     resume: Notify,
 }
@@ -47,6 +49,13 @@ impl Metadata for Gate {
 
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
         let is_due = |step: &mut Step| batch.statements.iter().any(|it| it.sql.starts_with(step.0));
+        let fatal = self.fatal.lock().unwrap().take_if(is_due);
+        if let Some((_, commits)) = fatal {
+            if commits {
+                self.inner.execute(batch).await?;
+            }
+            std::panic::resume_unwind(Box::new("the frontend stopped"));
+        }
         let step = self.step.lock().unwrap().take_if(is_due);
         let Some((_, commits)) = step else {
             return self.inner.execute(batch).await;
@@ -77,10 +86,11 @@ impl Metadata for Gate {
     }
 }
 
-async fn start() -> (World, Arc<Gate>) {
+pub(super) async fn start() -> (World, Arc<Gate>) {
     let gate = Arc::new(Gate {
         inner: platform_testkit::storage(Runtime::real()),
         step: Mutex::default(),
+        fatal: Mutex::default(),
         reached: Notify::new(),
         resume: Notify::new(),
     });
@@ -92,7 +102,13 @@ async fn start() -> (World, Arc<Gate>) {
 type Task = tokio::task::JoinHandle<Result<Outcome, review_merge::MergeError>>;
 
 /// Starts a merge by alice, and returns its task once it is held up at `step`.
-async fn hold(world: &World, gate: &Gate, number: u64, method: MergeMethod, step: Step) -> Task {
+pub(super) async fn hold(
+    world: &World,
+    gate: &Gate,
+    number: u64,
+    method: MergeMethod,
+    step: Step,
+) -> Task {
     let (merger, repository) = (world.merger(), world.repository().await);
     let alice = world.forge.forge.accounts.by_name("alice").await.unwrap();
     let alice = Viewer::with_password(alice.unwrap());
@@ -106,12 +122,12 @@ async fn hold(world: &World, gate: &Gate, number: u64, method: MergeMethod, step
     task
 }
 
-async fn crash(task: Task) {
+pub(super) async fn crash(task: Task) {
     task.abort();
     assert!(task.await.unwrap_err().is_cancelled());
 }
 
-async fn recover(world: &World) {
+pub(super) async fn recover(world: &World) {
     world.clock.advance(RECOVERY_DELAY);
     world.forge.run_jobs().await;
 }

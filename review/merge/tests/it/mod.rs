@@ -12,6 +12,8 @@ mod queue;
 mod requirements;
 mod signing;
 mod squash;
+mod stack_property;
+mod stacks;
 
 use std::ops::Deref;
 use std::sync::{Arc, Mutex};

@@ -98,7 +98,14 @@ impl FilesTab<'_> {
                 Side::Old => diff::Side::Old,
                 Side::New => diff::Side::New,
             };
-            (side, thread.lines().1 as usize, self.view.thread(thread))
+            (
+                side,
+                thread
+                    .replacement
+                    .as_ref()
+                    .map_or(thread.lines().1, |it| it.end_line) as usize,
+                self.view.thread(thread),
+            )
         });
         let annotations = self.annotations.iter().filter(|(it, _)| it.path == path);
         let annotations = annotations.map(|(it, markup)| {

@@ -18,6 +18,11 @@ use super::threads::ThreadView;
 use super::updates::Origin;
 use crate::frame::{PullPage, Tab};
 
+const VERSIONS: domain::Slice = domain::Slice {
+    offset: 0,
+    limit: 500,
+};
+
 /// The page's content for one viewer.
 pub(super) struct FilesTab<'a> {
     pub(super) page: &'a PullPage,
@@ -25,6 +30,8 @@ pub(super) struct FilesTab<'a> {
     pub(super) diff: &'a Diff,
     pub(super) pending: Option<Review>,
     pub(super) has_reviewed: bool,
+    /// The latest versions, newest first.
+    pub(super) versions: Vec<review_pulls::Revision>,
     pub(super) view: ThreadView<'a>,
     pub(super) viewed: ViewedFiles,
     /// The threads of each file in `diff`.
@@ -52,11 +59,12 @@ pub(super) async fn show(page: PullPage) -> Result<Response, PageError> {
     Box::pin(page.render(Tab::Files, content, &Errors::new())).await
 }
 
-/// Returns the threads of each file, and the other threads that have pending comments.
+/// Returns the threads of each file, and the others that are pending or that a returning reviewer left open.
 fn distribute<'a>(
     all: &'a [Thread],
     diff: &Diff,
     request: &Request,
+    returning: Option<domain::AccountId>,
 ) -> (Vec<Vec<&'a Thread>>, Vec<&'a Thread>) {
     let (mut threads, mut other_pending) = (vec![Vec::new(); diff.files.len()], Vec::new());
     for thread in all {
@@ -72,11 +80,18 @@ fn distribute<'a>(
             thread
                 .position
                 .as_ref()
+                .or(thread
+                    .replacement
+                    .as_ref()
+                    .filter(|_| thread.resolver_id.is_none() || request.since.is_some()))
                 .is_some_and(|position| Some(&position.path) == path)
         };
         match diff.files.iter().position(has_thread) {
             Some(index) => threads[index].push(thread),
-            None if thread.comments.iter().any(|comment| comment.is_pending) => {
+            None if thread.comments.iter().any(|it| {
+                it.is_pending || Some(it.author_id) == returning && thread.resolver_id.is_none()
+            }) =>
+            {
                 other_pending.push(thread)
             }
             None => {}
@@ -97,7 +112,14 @@ async fn content(
         reviews.threads(viewer, page.repo(), pull, request.span),
         reviews.viewed_files(viewer, pull)
     )?;
-    let (threads, other_pending) = distribute(&all, diff, &request);
+    let (threads, other_pending) = distribute(
+        &all,
+        diff,
+        &request,
+        viewer
+            .account()
+            .filter(|_| page.visitor().query("since").is_some()),
+    );
     let shown: Vec<&Thread> = threads
         .iter()
         .flatten()
@@ -108,7 +130,11 @@ async fn content(
     let view = ThreadView::load(page, &shown, origin).await?;
     let outdated = all
         .iter()
-        .filter(|thread| thread.position.is_none() && thread.resolver_id.is_none())
+        .filter(|thread| {
+            thread.position.is_none()
+                && thread.resolver_id.is_none()
+                && shown.iter().all(|it| it.id != thread.id)
+        })
         .count();
     let total = request.file.map_or(diff.paths.len(), |_| diff.rows);
     let paths = Vec::from_iter(diff.files.iter().map(|file| file.header.path()));
@@ -119,6 +145,7 @@ async fn content(
         diff,
         pending,
         has_reviewed: last.is_some(),
+        versions: page.pulls().revisions(pull, VERSIONS).await?.items,
         view,
         viewed,
         threads,
@@ -133,7 +160,7 @@ async fn content(
             (tab.commit_steps())
             @if let Some(warning) = diff.warning { (Alert::warning(warning)) }
             @if outdated > 0 {
-                p.faint.small { a href=(page.url("")) { (plural(outdated as u64, "unresolved conversation", "unresolved conversations")) } " on other versions of the lines" }
+                p.faint.small { a href=(page.url("")) { (plural(outdated as u64, "unresolved conversation", "unresolved conversations")) } " about code that is no longer here" }
             }
             @if diff.files.is_empty() { (tab.empty_state()) } @else {
                 div.review-layout {
@@ -143,7 +170,7 @@ async fn content(
             }
             (pager.links(total as u64))
             @if !other_pending.is_empty() {
-                (Heading::section("Your other pending comments"))
+                (Heading::section(if tab.request.since.is_some() { "Your other open comments" } else { "Your other pending comments" }))
                 @for thread in other_pending { (tab.view.thread(thread)) }
             }
         }

@@ -45,6 +45,7 @@ impl FilesTab<'_> {
         html! {
             div.row.review-toolbar {
                 (self.range_menu())
+                @if self.versions.len() > 1 { (self.version_menu()) }
                 @if request.file.is_some() {
                     (Button::link("All files", self.page.url(&address(self.page, &["file", "page"]))).small().icon(icons::LuArrowLeft))
                 }
@@ -110,6 +111,33 @@ impl FilesTab<'_> {
                 div.button-group { (step("Previous commit", "p", at.checked_sub(1))) (step("Next commit", "n", Some(at + 1))) }
             }
         }
+    }
+
+    fn version_menu(&self) -> Menu {
+        let (from, to) = (self.request.since.map(|it| it.head), self.request.span.head);
+        let number = |head| {
+            self.versions
+                .iter()
+                .find(|it| it.head == head)
+                .map(|it| it.number)
+        };
+        let label = match (from.and_then(number), number(to)) {
+            (Some(from), Some(to)) => format!("Version {from} → {to}"),
+            (_, Some(to)) => format!("Version {to}"),
+            _ => "Versions".to_owned(),
+        };
+        let options = |chosen: Option<ObjectId>| {
+            html! { @for it in &self.versions {
+                option value=(it.head.to_string()) selected[chosen.and_then(number) == Some(it.number)] { "Version " (it.number) " · " (short_id(&it.head)) }
+            } }
+        };
+        Menu::new(label).class("small").item(html! {
+            form.inside.stack.review-commits action=(self.page.url("/files")) {
+                label { "From version" select name="from" { option value="" { "The base" } (options(from)) } }
+                label { "To version" select name="to" { (options(Some(to))) } }
+                div { (Button::submit("Compare").small()) }
+            }
+        })
     }
 
     fn range_menu(&self) -> Menu {

@@ -18,8 +18,9 @@ use crate::scope::Scope;
 
 /// The name, option and label of each checkbox other than those of the methods.
 #[rustfmt::skip]
-const SWITCHES: [(&str, MergeOption, &str); 7] = [
+const SWITCHES: [(&str, MergeOption, &str); 8] = [
     ("auto_merge", MergeOption::AutoMerge, "Allow auto-merge"),
+    ("rewrite_stacks", MergeOption::Restack, "Rebase stacked branches when the pull request below them is merged"),
     ("suggest_update", MergeOption::SuggestUpdate, "Offer to update a branch that is behind, even if no rule needs it"),
     ("delete_branch", MergeOption::DeleteBranch, "Delete the branch after merging, by default"),
     ("rebase_update", MergeOption::RebaseUpdate, "Allow updating a branch by rebasing it"),

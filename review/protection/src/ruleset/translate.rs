@@ -197,6 +197,7 @@ impl Ruleset {
                 _ => return invalid(&format!("this server cannot enforce `{kind:.100}`")),
             }
         }
+        it.enable_checked_push &= !seen.contains("update");
         Ok(it)
     }
 }

@@ -160,6 +160,7 @@ impl TimelineComment {
             }
             Change::Locked { reason }
             | Change::AutoMergeDisabled { reason }
+            | Change::RestackStopped { reason }
             | Change::Dequeued { reason } => {
                 self.body.clone_from(reason);
             }
@@ -231,6 +232,8 @@ fn entry_type(entry: &TimelineEntry) -> &'static str {
         Change::RulesOverridden { .. } => "override_rules",
         Change::Queued => "add_to_merge_queue",
         Change::Dequeued { .. } => "remove_from_merge_queue",
+        Change::Restacked { .. } => "pull_restack",
+        Change::RestackStopped { .. } => "pull_restack_stopped",
         Change::StopwatchStarted => "start_tracking",
         Change::StopwatchStopped { .. } => "stop_tracking",
         Change::StopwatchCancelled => "cancel_tracking",

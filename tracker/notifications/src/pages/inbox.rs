@@ -165,6 +165,7 @@ fn actions(status: Status) -> [(Status, &'static str, Icon); 2] {
 fn row(visitor: &Visitor, item: &Notification, repository: &Repository) -> Markup {
     let (symbol, class, state) = match (item.is_pull, item.is_closed) {
         _ if item.run_id.is_some() => (icons::LuCircleX, "danger", "Failed run"),
+        _ if item.reason == Reason::Release => (icons::LuTag, "success", "Release"),
         _ if item.is_alert() => (icons::LuShieldAlert, "danger", "Security alert"),
         _ if item.merged.is_some() => (icons::LuGitMerge, "done", "Merged pull request"),
         (true, true) => (
@@ -199,7 +200,7 @@ fn row(visitor: &Visitor, item: &Notification, repository: &Repository) -> Marku
                 a.name href={ (OPEN) "?id=" (item.id) } { (item.title) }
                 div.meta {
                     span { (repository.full_name()) @if item.number > 0 { " #" (item.number) } }
-                    span { (relative_time(visitor, item.updated)) }
+                    span { @if let Some(event) = item.event() { (event) " " } (relative_time(visitor, item.updated)) }
                     (badge(if is_personal { Tone::Info } else { Tone::Neutral }, item.reason.texts().1))
                 }
             }

@@ -18,6 +18,7 @@ type Look = (Icon, &'static str, Markup);
 /// Renders an entry as one line. A change that has no wording renders as nothing.
 pub fn event_row(visitor: &Visitor, entry: &TimelineEntry) -> Markup {
     let Some((symbol, class, text)) = of_state(entry)
+        .or_else(|| of_stack(entry))
         .or_else(|| of_fields(entry))
         .or_else(|| of_time(entry))
         .or_else(|| of_hierarchy(entry))
@@ -277,6 +278,7 @@ fn of_pull(visitor: &Visitor, entry: &TimelineEntry) -> Option<Look> {
                     "pushed " a href={ (repository) "/compare/" (old) "..." (new) } { (plural(commits.len() as u64, "commit", "commits")) }
                     " up to " (commit(new))
                 } @else { "pushed " (commit(new)) }
+                " · " a href={ (repository) "/pulls/" (visitor.path().split('/').nth(4).unwrap_or_default()) "/files?from=" (old) "&to=" (new) } { "Compare" }
             },
         ),
         Change::DraftChanged { is_draft: true } => (
@@ -317,4 +319,17 @@ fn of_pull(visitor: &Visitor, entry: &TimelineEntry) -> Option<Look> {
         _ => return None,
     };
     Some((symbol, "", text))
+}
+
+fn of_stack(entry: &TimelineEntry) -> Option<Look> {
+    let text = match &entry.change {
+        Change::Restacked { parent, branch, .. } => html! {
+            "rebased this to follow #" (parent) ". To update a clone, run " code { "git pull --rebase" } " on " code { (branch) } "."
+        },
+        Change::RestackStopped { reason } => {
+            html! { "could not move this onto its new base. " (reason) }
+        }
+        _ => return None,
+    };
+    Some((icons::LuLayers, "", text))
 }

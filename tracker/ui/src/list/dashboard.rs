@@ -25,7 +25,7 @@ static SECTIONS: [Section; 3] = [
         id: "review-requests",
         title: "Waiting for your review",
         kind: Kind::Pull,
-        query: "review-requested:@me -author:@me",
+        query: "awaiting:@me -author:@me",
     },
     Section {
         id: "own-pulls",

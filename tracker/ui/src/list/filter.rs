@@ -200,14 +200,14 @@ impl<'a> Search<'a> {
             ("archived", "true") => Some(Condition::archived()),
             ("archived", "false") => Some(Condition::archived().negate()),
             ("author", login) => Some(Condition::author(self.account(login).await?)),
-            ("review" | "status" | "base" | "head", _) => {
+            ("review" | "status" | "base" | "head" | "awaiting", value) => {
+                let value = if name == "awaiting" {
+                    self.account(value).await?.to_string()
+                } else {
+                    term.value.clone()
+                };
                 match self.tracker.extension::<PullLists>() {
-                    Some(source) => {
-                        source
-                            .0
-                            .condition(self.repo.as_ref(), name, &term.value)
-                            .await?
-                    }
+                    Some(source) => source.0.condition(self.repo.as_ref(), name, &value).await?,
                     None => None,
                 }
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use domain::statuses::StatusState;
 use domain::{Repository, Viewer};
-use frontend_ui::components::{Tone, badge, icon};
+use frontend_ui::components::{Tone, icon};
 use frontend_ui::icons;
 use maud::{Markup, html};
 use tracker_core::{Condition, Issue, IssueDetails, IssueId};
@@ -36,7 +36,8 @@ pub trait PullSource: Send + Sync {
         items: &[IssueDetails],
     ) -> Result<HashMap<IssueId, PullSummary>>;
 
-    /// Returns the condition of `review:`, `status:`, `base:` or `head:`, or `None` for an unknown value.
+    /// Returns the condition of `review:`, `status:`, `base:`, `head:`, or `awaiting:` with an account's id. Returns
+    /// `None` for an unknown value.
     async fn condition(
         &self,
         repository: Option<&Repository>,
@@ -64,8 +65,10 @@ pub struct PullSummary {
     pub approvals: u32,
     /// The number of approvals that the base branch requires.
     pub required_approvals: u32,
-    /// Whether a writer requests changes.
-    pub has_requested_changes: bool,
+    /// Its state, rendered.
+    pub state: Markup,
+    /// Whether it has changed since the viewer's review.
+    pub has_new_changes: bool,
 }
 
 impl PullSummary {
@@ -93,20 +96,16 @@ impl PullSummary {
         }
     }
 
-    /// Renders where the reviews of an open pull request stand.
-    pub(super) fn review_badge(&self, issue: &Issue) -> Markup {
-        let required = self.required_approvals;
-        match self.approvals {
-            _ if issue.is_closed => html! {},
-            _ if self.has_requested_changes => badge(Tone::Danger, "Changes requested"),
-            _ if issue.is_draft => badge(Tone::Neutral, "Draft"),
-            0 if required == 0 => html! {},
-            0 => badge(Tone::Warning, "Review required"),
-            given if given < required => {
-                badge(Tone::Warning, format!("{given} of {required} approvals"))
+    /// Renders the state of an open pull request, and its approvals.
+    pub(super) fn progress(&self, issue: &Issue) -> Markup {
+        html! { @if !issue.is_closed {
+            (self.state)
+            @match (self.approvals, self.required_approvals) {
+                (0, _) => {},
+                (given, required) if given < required => span { (given) " of " (required) " approvals" },
+                _ => span { "Approved" },
             }
-            _ => badge(Tone::Success, "Approved"),
-        }
+        } }
     }
 
     pub(super) fn branches(&self, list: &List<'_>) -> Markup {

@@ -37,7 +37,7 @@ fn row(
             @if is_selectable { input type="checkbox" name="issue" value=(issue.number) aria-label={ "Select #" (issue.number) }; }
             span.entry-icon { (state_icon(issue)) }
             div.grow {
-                a.name href=(issue.path(repository)) { (issue.title) }
+                a.name href={ (issue.path(repository)) @if pull.is_some_and(|it| it.has_new_changes && !issue.is_closed) { "/files?since=review" } } { (title_with_code(&issue.title)) }
                 @for label in &details.labels { " " (list.toggle("label", &label.name, label_chip(label))) }
                 div.meta {
                     span {
@@ -60,7 +60,7 @@ fn row(
                     }
                 }
                 @if let Some(pull) = pull {
-                    div.meta.issue-pull { (pull.branches(list)) (pull.checks_link(&issue.path(repository))) (pull.review_badge(issue)) }
+                    div.meta.issue-pull { (pull.branches(list)) (pull.checks_link(&issue.path(repository))) (pull.progress(issue)) }
                 }
             }
             div.issue-counts {
@@ -91,4 +91,10 @@ pub(super) fn pinned(visitor: &Visitor, items: &[IssueDetails]) -> Markup {
             }
         }
     }
+}
+
+/// Renders a title with the text between pairs of backticks as code.
+fn title_with_code(title: &str) -> Markup {
+    let is_paired = title.matches('`').count().is_multiple_of(2);
+    html! { @for (index, part) in title.split(|it| is_paired && it == '`').enumerate() { @if index % 2 == 1 { code { (part) } } @else { (part) } } }
 }

@@ -97,6 +97,29 @@ pub(super) async fn create_repository(client: &Client) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Opens a pull request on top of the first one.
+pub(super) async fn stack(developer: &Client) -> anyhow::Result<()> {
+    let (branch, title) = ("document-max-length", "Document --max-length");
+    if !developer
+        .exists(&route(&format!("branches/{branch}")))
+        .await?
+    {
+        let files = uploads(&[(
+            "OPTIONS.md",
+            "`--max-length N` cuts the slug after N characters.\n",
+        )]);
+        let commit = json!({"message": format!("{title}\n\n[skip ci]"), "branch": BRANCH, "new_branch": branch, "files": files});
+        developer.post(&route("contents"), commit).await?;
+    }
+    let body =
+        "This builds on the pull request below. Merge that one, and this one moves to `main`.";
+    let pull = json!({"title": title, "body": body, "head": branch, "base": BRANCH});
+    developer
+        .find_or_create(&route("pulls"), "title", pull)
+        .await
+        .map(drop)
+}
+
 fn uploads(files: &[File]) -> Vec<Value> {
     let upload = |(path, text): &File| {
         let content = STANDARD.encode(text);

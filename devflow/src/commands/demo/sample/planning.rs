@@ -149,6 +149,7 @@ pub(super) async fn create(client: &Client) -> anyhow::Result<()> {
         .await?;
     review(&client.acting_as(REVIEWER), &pull["number"]).await?;
     cards.push((pull["number"].clone(), "In review", "High"));
+    super::code::stack(&developer).await?;
     create_board(&maintainer, &cards).await
 }
 

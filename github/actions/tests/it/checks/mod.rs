@@ -53,7 +53,7 @@ impl Site {
                     Box::new(reviews.pulls.clone()),
                     Box::new(reviews),
                     Box::new(merger.protection.clone()),
-                    Box::new(PullPagesModule::new(&merger).with_checks(&checks)),
+                    Box::new(PullPagesModule::new(&merger).with_checks(&logs(engine), engine)),
                     Box::new(merger),
                     Box::new(logs(engine)),
                     Box::new(checks),

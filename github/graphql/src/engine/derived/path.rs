@@ -26,18 +26,10 @@ impl Subject<'_> {
         }
     }
 
-    /// Returns the value at a path. Each step is resolved for the viewer like a selected field.
-    #[boxed::future]
-    pub(super) async fn follow(&self, path: &'static str) -> Result<Value> {
-        if let Some(path) = path.strip_prefix('!') {
-            return Ok(matches!(
-                self.follow(path).await?,
-                Value::Boolean(false) | Value::Null
-            )
-            .into());
-        }
-        let (cx, first) = (self.field.cx, path.split('.').next().unwrap_or_default());
-        let start = match &self.arguments().0[first] {
+    /// Returns the value of a path's first step, unless that is a field of the object.
+    async fn start(&self, path: &str, first: &'static str) -> Result<Option<Value>> {
+        let cx = self.field.cx;
+        Ok(match &self.arguments().0[first] {
             Json::String(id) if path.contains('.') => Some(cx.node(id).await?),
             Json::String(text) => Some(text.into()),
             // A list of enums becomes a filter of REST.
@@ -54,7 +46,21 @@ impl Subject<'_> {
             }
             Json::Null => first.is_empty().then(|| self.object.clone()),
             other => Some(other.to_string().into()),
-        };
+        })
+    }
+
+    /// Returns the value at a path. Each step is resolved for the viewer like a selected field.
+    #[boxed::future]
+    pub(super) async fn follow(&self, path: &'static str) -> Result<Value> {
+        if let Some(path) = path.strip_prefix('!') {
+            return Ok(matches!(
+                self.follow(path).await?,
+                Value::Boolean(false) | Value::Null
+            )
+            .into());
+        }
+        let (cx, first) = (self.field.cx, path.split('.').next().unwrap_or_default());
+        let start = self.start(path, first).await?;
         let steps = path.split('.').skip(usize::from(start.is_some()));
         let (mut value, mut ty) = (
             start.unwrap_or_else(|| self.object.clone()),

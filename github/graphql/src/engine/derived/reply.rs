@@ -241,30 +241,33 @@ impl Origin {
                 .map(reference)
                 .into(),
             (Json::Object(_), _) => object(json, json["__typename"].as_str().unwrap_or(ty)),
-            (Json::String(text), "SecurityAdvisorySeverity") if text == "medium" => {
-                "MODERATE".into()
-            }
-            (Json::String(text), "PackageType") if text == "container" => "DOCKER".into(),
-            (Json::String(text), _) if SCHEMA.types[ty].kind == Kind::Enum => {
-                let found = SCHEMA.types[ty]
-                    .values
-                    .iter()
-                    .find(|it| it.eq_ignore_ascii_case(text));
-                found
-                    .map(|it| it.as_str())
-                    .ok_or_else(|| {
-                        crate::engine::Error::unprocessable(format!(
-                            "{ty} has no value for `{text}`."
-                        ))
-                    })
-                    .into()
-            }
-            (Json::String(id), _) if SCHEMA.types[ty].is_composite() => reference(id),
-            (Json::String(text), _) => text.into(),
-            (Json::Bool(it), _) => (*it).into(),
-            (Json::Number(it), "Float") => it.as_f64().into(),
-            (Json::Number(it), "BigInt") => it.to_string().into(),
-            (Json::Number(it), _) => it.as_i64().into(),
+            _ => scalar(json, ty),
         }
+    }
+}
+
+fn scalar(json: &Json, ty: &'static str) -> Value {
+    match (json, ty) {
+        (Json::String(text), "SecurityAdvisorySeverity") if text == "medium" => "MODERATE".into(),
+        (Json::String(text), "PackageType") if text == "container" => "DOCKER".into(),
+        (Json::String(text), _) if SCHEMA.types[ty].kind == Kind::Enum => {
+            let found = SCHEMA.types[ty]
+                .values
+                .iter()
+                .find(|it| it.eq_ignore_ascii_case(text));
+            found
+                .map(|it| it.as_str())
+                .ok_or_else(|| {
+                    crate::engine::Error::unprocessable(format!("{ty} has no value for `{text}`."))
+                })
+                .into()
+        }
+        (Json::String(id), _) if SCHEMA.types[ty].is_composite() => reference(id),
+        (Json::String(text), _) => text.into(),
+        (Json::Bool(it), _) => (*it).into(),
+        (Json::Number(it), "Float") => it.as_f64().into(),
+        (Json::Number(it), "BigInt") => it.to_string().into(),
+        (Json::Number(it), _) => it.as_i64().into(),
+        _ => Value::Null,
     }
 }
