@@ -96,7 +96,7 @@ test('an issue is fixed by a reviewed pull request', NEEDS_BROWSER, async (t) =>
     await bob.sees('can be merged without conflicts');
     await inspect(bob, '/alice/rocket/pulls/new?head=bob:gravity', 'compare-', () => false);
     await bob.submit('Create pull request', { Description: 'Closes #1.' });
-    await bob.sees('Merging is blocked');
+    await bob.sees('Needs review');
     await bob.page.getByLabel('Edit reviewers').click();
     await bob.page.getByRole('group', { name: 'Users' }).getByLabel('alice').check();
     await bob.submit('Request review');

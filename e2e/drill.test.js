@@ -134,7 +134,7 @@ test('the drill', async (t) => {
     }
     assert.ok((await run(`git archive --remote ${url} main notes.txt`)).includes(MARK));
     await home.call('POST', '~/repos/acme/over-ssh/branch_protections', { rule_name: 'main' });
-    await fails('git -C tunnel push --force ssh main~1:main', /protected/);
+    await fails('git -C tunnel push --force ssh main~1:main', /branch rule "main"/);
     assert.equal((await home.send('GET', '/-/ssh-relay', undefined, { authorization: 'Relay e30.AAAA' })).status, 401);
     await cluster(`residency route eu ${lost.url}`);
     await until('the refusal of a second hop', async () => {

@@ -63,7 +63,7 @@ test('pages are live', NEEDS_BROWSER, async (t) => {
     await page.reload();
     await check('conflicts');
     await alice.submit('Commit merge');
-    await alice.sees('This pull request can be merged');
+    await alice.sees('Ready to merge');
     assert.equal((await api('GET', `${REPO}/contents/src/launch.py?ref=thrust`)).content, code(75));
   });
 

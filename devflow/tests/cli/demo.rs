@@ -125,7 +125,7 @@ fn an_interrupted_trial_is_completed_and_later_starts_keep_the_users_changes() {
     let mut trial = Trial::start(&sandbox, &address);
     assert_eq!(trial.read("password"), password);
     let issues = http.call("GET", &format!("{REPOSITORY}/issues?state=all"), None);
-    assert_eq!(fields(&issues.unwrap(), "number"), [6, 5, 4, 3, 1]);
+    assert_eq!(fields(&issues.unwrap(), "number"), [7, 6, 5, 4, 3, 1]);
     trial.stop();
 }
 

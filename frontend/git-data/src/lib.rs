@@ -22,6 +22,7 @@ use platform_jobs::Registry;
 pub use create::{EntryChange, EntryContent};
 pub use error::GitDataError;
 pub use overlay::{Depth, Overlay};
+pub use refs::RefChange;
 
 use crate::store::PendingStore;
 

@@ -17,6 +17,19 @@ enum Move {
     Force,
 }
 
+/// One of several changes of refs. The null id stands for an absent ref.
+#[derive(Debug)]
+pub struct RefChange {
+    /// The full name.
+    pub name: String,
+    /// The value that the ref must have.
+    pub before: Option<ObjectId>,
+    /// Its new value.
+    pub after: ObjectId,
+    /// Whether it may lose commits.
+    pub force: bool,
+}
+
 impl GitData {
     /// Creates a ref, given by its full name, at a stored or pending object.
     #[boxed::future]
@@ -26,10 +39,7 @@ impl GitData {
         name: &str,
         target: ObjectId,
     ) -> Result<RefUpdate, GitDataError> {
-        let parsed = RefName::new(name)
-            .ok()
-            .filter(|_| name.starts_with("refs/"));
-        let name = parsed.ok_or_else(|| GitDataError::InvalidName(name.to_owned()))?;
+        let name = full_name(name)?;
         self.move_ref(writer, name, target, Move::Create).await
     }
 
@@ -49,6 +59,59 @@ impl GitData {
             Move::FastForward
         };
         self.move_ref(writer, name, target, kind).await
+    }
+
+    /// Changes all refs or none.
+    #[boxed::future]
+    pub async fn update_refs(
+        &self,
+        writer: &CommitWriter,
+        changes: Vec<RefChange>,
+    ) -> Result<(), GitDataError> {
+        let (repository, present) = (&writer.repository, |id: ObjectId| {
+            (!id.is_null()).then_some(id)
+        });
+        let names = changes
+            .iter()
+            .map(|it| full_name(&it.name))
+            .collect::<Result<Vec<_>, _>>()?;
+        let targets = Vec::from_iter(changes.iter().filter_map(|it| present(it.after)));
+        let view = View::open(&self.state.git, repository).await?;
+        let overlay = self
+            .overlay(repository, &view, targets.clone(), Depth::Everything)
+            .await?;
+        let taken = Vec::from_iter(overlay.pending.keys().copied());
+        let write = writer.write_all(move |context| {
+            let mut updates = Vec::new();
+            for (name, it) in names.iter().cloned().zip(&changes) {
+                let (old, new) = (context.refs.get(&name).map(|it| it.id), present(it.after));
+                return Err(CommitWriteError::Rejected(match (old, new) {
+                    _ if it.before.is_some_and(|it| present(it) != old) => {
+                        RefRejection::StaleOldValue
+                    }
+                    _ if old == new => continue,
+                    (_, Some(new)) if !overlay.objects().contains(&new) => {
+                        RefRejection::MissingObjects
+                    }
+                    (Some(old), Some(new))
+                        if !it.force && !reaches(context.services, &overlay, new, old)? =>
+                    {
+                        RefRejection::NonFastForward
+                    }
+                    _ => {
+                        updates.push(RefUpdate { name, old, new });
+                        continue;
+                    }
+                }));
+            }
+            let pack = Some(overlay.draft.pack(&targets, context.services.cancel)?);
+            Ok(Changes { updates, pack })
+        });
+        write.await.map_err(ref_error)?;
+        if let Err(error) = self.store.mark_pushed(repository.key, &taken).await {
+            tracing::warn!(%error, "pushed objects count as pending until they expire");
+        }
+        Ok(())
     }
 
     /// Deletes a ref.
@@ -171,4 +234,11 @@ fn ref_error(error: CommitWriteError) -> GitDataError {
         CommitWriteError::Rejected(RefRejection::NonFastForward) => GitDataError::NotFastForward,
         error => error.into(),
     }
+}
+
+fn full_name(name: &str) -> Result<RefName, GitDataError> {
+    let parsed = RefName::new(name)
+        .ok()
+        .filter(|_| name.starts_with("refs/"));
+    parsed.ok_or_else(|| GitDataError::InvalidName(name.to_owned()))
 }

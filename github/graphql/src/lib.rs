@@ -27,6 +27,7 @@ const SCHEMA_FILES: &[&str] = &[
     include_str!("../schema/protection.graphql"),
     include_str!("../schema/projects.graphql"),
     include_str!("../schema/rulesets.graphql"),
+    include_str!("../schema/computed.graphql"),
     include_str!("../schema/contributions.graphql"),
     include_str!("../schema/rest.graphql"),
     include_str!("../schema/checks.graphql"),

@@ -9,7 +9,7 @@ const FILE_QUALIFIERS: &str = "path filename extension language lang";
 /// The qualifiers of issues. The tracker refuses some of them, and says so.
 const ISSUE_QUALIFIERS: &str = "state type label milestone no author assignee mentions commenter \
     involves review-requested draft sort created updated closed merged in project comments \
-    reactions review reviewed-by status head base linked reason archived has";
+    reactions review reviewed-by status head base linked reason archived has awaiting";
 const COMMIT_QUALIFIERS: &str =
     "author author-name author-email committer committer-name committer-email hash merge";
 

@@ -33,7 +33,8 @@ fn callable(ty: &Value) -> Vec<&Value> {
         |it: &&Value| it["type"]["kind"] != "NON_NULL" || !it["defaultValue"].is_null();
     let mut fields = objects(&ty["fields"], &[]);
     fields.retain(|it| {
-        objects(&it["args"], &[]).iter().all(is_optional) && it["name"] != "isRequired"
+        objects(&it["args"], &[]).iter().all(is_optional)
+            && !["isRequired", "object"].contains(&text(&it["name"]).as_str())
     });
     fields
 }

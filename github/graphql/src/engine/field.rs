@@ -14,7 +14,7 @@ pub(crate) struct Field<'a> {
     /// The arguments, which fit the schema and include its defaults.
     pub(crate) args: Input<'a>,
     pub(crate) cx: &'a Context,
-    pub(super) parent: &'static str,
+    pub(crate) parent: &'static str,
     pub(super) children: &'a [&'a Selection],
 }
 
@@ -22,6 +22,11 @@ impl Field<'_> {
     /// Returns whether the query selects a field of this field's value.
     pub(crate) fn selects(&self, name: &str) -> bool {
         self.children.iter().any(|child| child.name == name)
+    }
+
+    /// Returns the same selection of another field.
+    pub(crate) fn renamed(&self, name: &'static str) -> Self {
+        Self { name, ..*self }
     }
 
     /// Returns whether the query selects a field of the items of this connection.

@@ -123,7 +123,9 @@ impl Object for &'static FieldDefinition {
     fn get(&self, field: &Field<'_>) -> Option<Value> {
         Some(match field.name {
             "name" => self.name.node.as_str().into(),
-            "description" if super::derived::has_directive(self, &["rest", "path", "id"]) => {
+            "description"
+                if super::derived::has_directive(self, &["rest", "path", "id", "computed"]) =>
+            {
                 "Resolved through REST or other fields.".into()
             }
             "description" if is_always_empty(self) => "Always empty on this server.".into(),

@@ -29,3 +29,8 @@ pub(crate) use paging::{Edge, Paging, decode_cursor, encode_cursor};
 pub(crate) use plan::{Plan, Request};
 pub(crate) use response::refusal;
 pub(crate) use value::{Object, Record, Value};
+
+/// Lists the types of a union.
+pub(crate) fn union_members(name: &str) -> Vec<&'static String> {
+    schema::SCHEMA.types[name].possible.iter().collect()
+}

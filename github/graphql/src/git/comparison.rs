@@ -96,6 +96,7 @@ fn comparison(
     ))
 }
 
+#[async_trait::async_trait]
 impl RepositoryObject for ComparisonNode {
     fn type_name(&self) -> &'static str {
         "Comparison"
@@ -113,11 +114,33 @@ impl RepositoryObject for ComparisonNode {
             "behindBy" => self.behind.into(),
             "baseTarget" => self.base.clone(),
             "headTarget" => commit(repo, self.head),
-            "commits" => field
+            "commits" if !field.selects("authorCount") => field
                 .paging()
                 .map(|it| page(it, &self.ahead, &|id| commit(repo, id)))
                 .into(),
             _ => return None,
         })
+    }
+
+    /// Resolves `commits` with the number of their authors.
+    async fn load(items: &[&Self], repo: &Repo, field: &Field<'_>) -> Result<Vec<Value>> {
+        let (paging, lists) = (
+            field.paging()?,
+            Vec::from_iter(items.iter().map(|it| it.ahead.clone())),
+        );
+        let values = read_each(field.cx, repo, lists, move |services, repo, ids| {
+            let mut authors = std::collections::HashSet::new();
+            for id in ids {
+                authors.extend(
+                    services
+                        .objects()
+                        .commit(id)?
+                        .map(|it| it.author.email.to_ascii_lowercase()),
+                );
+            }
+            let all = paging.all(ids.iter().map(|id| commit(repo, *id)).collect());
+            Ok((all.with("authorCount", authors.len()).into(), 0))
+        });
+        values.await
     }
 }

@@ -13,6 +13,7 @@ mod reference;
 mod release;
 mod rollup;
 mod signature;
+pub(crate) mod submodules;
 
 use domain::{Action, Unit};
 use git_pack::Kind;
@@ -20,7 +21,7 @@ use github_core::NodeId;
 
 pub(crate) use batch::Views;
 pub(crate) use commit::{commit, pull_commit};
-pub(crate) use pull::{dated_commits, pull_field};
+pub(crate) use pull::{can_be_rebased, dated_commits, pull_field};
 pub(crate) use reference::reference;
 
 use crate::context::Context;

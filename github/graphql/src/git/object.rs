@@ -1,5 +1,8 @@
 //! Trees, blobs and annotated tags, and finding git objects. Only readers of the code get these.
 
+use std::cell::RefCell;
+use std::collections::hash_map::{Entry, HashMap};
+
 use async_trait::async_trait;
 use domain::{Action, Unit};
 use frontend_content::{
@@ -16,7 +19,7 @@ use super::actor::GitActor;
 use super::batch::{Repo, RepositoryObject, Weighed, read_each, view};
 use super::commit;
 use crate::context::Context;
-use crate::engine::{Error, Field, Result, Value};
+use crate::engine::{Error, Field, Record, Result, Value};
 use crate::limits::{BLOB_TEXT_BYTES, GIT_NODE_BYTES, TEXT_BYTES};
 
 /// A tree, a blob or a tag.
@@ -25,10 +28,13 @@ struct ObjectNode {
     kind: Kind,
     id: ObjectId,
     /// Where a tree was found.
+    root: ObjectId,
     path: String,
 }
 
+#[derive(Clone)]
 struct EntryNode {
+    root: ObjectId,
     id: ObjectId,
     mode: Mode,
     path: String,
@@ -40,6 +46,7 @@ pub(super) fn of_kind(repo: &Repo, kind: Kind, id: ObjectId, path: &str) -> Valu
         _ => ObjectNode {
             kind,
             id,
+            root: id,
             path: path.to_owned(),
         }
         .into_value(repo),
@@ -119,7 +126,7 @@ pub(super) async fn by_expression(repo: &Repo, field: &Field<'_>) -> Result<Valu
             None | Some("") => read(services.objects(), repo, *id)?,
             Some(path) => {
                 let found = TreeNode::find_in_tree(services.objects(), id, path)?;
-                found.map(|it| EntryNode::new(&it).object(repo)).into()
+                found.map(|it| EntryNode::new(*id, &it).object(repo)).into()
             }
         };
         Ok((value, 0))
@@ -135,8 +142,9 @@ pub(super) async fn files(
 ) -> Result<Vec<Value>> {
     let path = field.args.text("path").trim_matches('/').to_owned();
     let found = read_each(field.cx, repo, commits, move |services, repo, id| {
+        let root = TreeNode::root(services.objects(), id)?.map_or(*id, |it| it.id);
         Ok(match TreeNode::find(services.objects(), id, &path)? {
-            Some(found) => (EntryNode::new(&found).into_value(repo), path.len()),
+            Some(found) => (EntryNode::new(root, &found).into_value(repo), path.len()),
             None => (
                 Error::not_found(format!("a file with the path '{path:.200}'")).into(),
                 0,
@@ -189,6 +197,7 @@ impl ObjectNode {
             }
             entries.push(
                 EntryNode {
+                    root: self.root,
                     id: entry.id,
                     mode: Mode::of(entry.mode),
                     path,
@@ -241,8 +250,9 @@ impl ObjectNode {
 }
 
 impl EntryNode {
-    fn new(node: &TreeNode) -> Self {
+    fn new(root: ObjectId, node: &TreeNode) -> Self {
         Self {
+            root,
             id: node.id,
             mode: node.mode,
             path: decode_path(&node.path),
@@ -252,7 +262,13 @@ impl EntryNode {
     fn object(&self, repo: &Repo) -> Value {
         match self.mode {
             Mode::Submodule => Value::Null,
-            Mode::Directory => of_kind(repo, Kind::Tree, self.id, &self.path),
+            Mode::Directory => ObjectNode {
+                kind: Kind::Tree,
+                id: self.id,
+                root: self.root,
+                path: self.path.clone(),
+            }
+            .into_value(repo),
             _ => of_kind(repo, Kind::Blob, self.id, ""),
         }
     }
@@ -279,6 +295,8 @@ impl RepositoryObject for EntryNode {
             ("type", Mode::Submodule) => "commit".into(),
             ("type", _) => "blob".into(),
             ("size", Mode::Directory | Mode::Submodule) => 0.into(),
+            ("lineCount" | "language", mode) if !mode.is_file() => Value::Null,
+            ("submodule", mode) if mode != Mode::Submodule => Value::Null,
             ("oid", _) => self.id.into(),
             ("object", _) => self.object(repo),
             _ => return None,
@@ -286,13 +304,42 @@ impl RepositoryObject for EntryNode {
     }
 
     async fn load(items: &[&Self], repo: &Repo, field: &Field<'_>) -> Result<Vec<Value>> {
-        if field.name != "size" {
-            return Err(field.unknown());
-        }
-        let ids: Vec<ObjectId> = items.iter().map(|it| it.id).collect();
-        read_each(field.cx, repo, ids, |services, _, id| {
-            Ok((blob_size(services.objects(), id)?.into(), 0))
-        })
-        .await
+        let (name, nodes) = (field.name, Vec::from_iter(items.iter().copied().cloned()));
+        let languages = RefCell::new(HashMap::new());
+        let values = read_each(field.cx, repo, nodes, move |services, _, it| {
+            let (objects, path, mut bytes) = (services.objects(), it.path.as_bytes(), 0);
+            let value = match name {
+                "lineCount" => read_decoded(objects, &it.id)?
+                    .map(|it| it.lines().count())
+                    .into(),
+                "isGenerated" => git_services::is_generated(objects, &it.root, path)?.into(),
+                "submodule" => super::submodules::of_tree(objects, &it.root, Some(&it.path))?
+                    .pop()
+                    .into(),
+                "language" => {
+                    let mut known = languages.borrow_mut();
+                    if let Entry::Vacant(place) = known.entry(it.root) {
+                        let (files, _) = git_services::changed_files(
+                            objects,
+                            None,
+                            &it.root,
+                            services.cancel(),
+                        )?;
+                        bytes = files.iter().map(|it| it.path.len()).sum();
+                        let named = files
+                            .into_iter()
+                            .filter_map(|it| Some((it.path, it.new?.1.language?)));
+                        place.insert(named.collect::<HashMap<_, _>>());
+                    }
+                    known[&it.root]
+                        .get(path)
+                        .map(|it| Record::new().with("name", it))
+                        .into()
+                }
+                _ => blob_size(objects, &it.id)?.into(),
+            };
+            Ok((value, bytes))
+        });
+        values.await
     }
 }

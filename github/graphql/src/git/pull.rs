@@ -6,6 +6,7 @@ use std::sync::Arc;
 use domain::{Action, Unit};
 use git_id::{ObjectId, RefName};
 use git_pack::not_reached;
+use git_services::Services;
 use github_core::NodeId;
 use review_pulls::Pull;
 use tracker_core::IssueId;
@@ -257,4 +258,30 @@ async fn outside_default_branch(
     let outside =
         view.run(move |services| not_reached(services.objects, tips, &ids, 1, services.cancel));
     Ok(outside.await?.into_iter().collect())
+}
+
+/// Tries a rebase onto the base without storing it.
+pub(crate) async fn can_be_rebased(cx: &Context, node: &PullNode) -> Result<Value> {
+    if !node.pull.is_open() {
+        return Ok(false.into());
+    }
+    let (view, analysis) = (
+        view(cx, &node.repository).await?,
+        node.pull.analysis.clone(),
+    );
+    let committer = frontend_repositories::changes::own_signature(&cx.state, &cx.viewer)?;
+    let trial = view.run(move |services| {
+        let commits = analysis.commit_ids(services)?;
+        match git_services::replay_commits(
+            &services.draft(),
+            analysis.base,
+            &commits,
+            &committer,
+            services.cancel,
+        ) {
+            Err(git_services::ChangeError::Read(error)) => Err(error),
+            result => Ok(matches!(result, Ok(git_services::Integrated::Done(_)))),
+        }
+    });
+    Ok(trial.await?.into())
 }

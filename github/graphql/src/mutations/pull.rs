@@ -131,7 +131,11 @@ pub(super) async fn update_branch(cx: &Context, input: Input<'_>) -> Result<Reco
 }
 
 #[boxed::future]
-pub(super) async fn request_reviews(cx: &Context, input: Input<'_>) -> Result<Record> {
+pub(super) async fn request_reviews(
+    cx: &Context,
+    input: Input<'_>,
+    replaces: bool,
+) -> Result<Record> {
     let (node, mut wanted) = (find(cx, input).await?, Vec::new());
     for name in ["userIds", "botIds", "teamIds"] {
         let reviewers = input.ids(name, |id| match id {
@@ -141,9 +145,17 @@ pub(super) async fn request_reviews(cx: &Context, input: Input<'_>) -> Result<Re
         });
         wanted.extend(reviewers?.unwrap_or_default());
     }
-    let replaces = !input.flag("union");
+
     cx.pulls()
         .set_reviewers(&cx.viewer, &node.repository, &node.pull, &wanted, replaces)
         .await?;
-    Ok(pull_payload(&node.pull))
+    Ok(request_payload(&node.pull, &wanted))
+}
+
+pub(super) fn request_payload(pull: &Pull, reviewers: &[Reviewer]) -> Record {
+    let first = reviewers.iter().find_map(|it| match it {
+        Reviewer::User(id) => Some(crate::engine::Value::Link(crate::links::Link::User, id.0)),
+        Reviewer::Team(_) => None,
+    });
+    pull_payload(pull).with("requestedReviewersEdge", first.map(crate::objects::edge))
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use domain::{Action, Repository, Unit};
 use frontend_core::new_commit::NewCommit;
-use frontend_git_data::GitData;
+use frontend_git_data::{GitData, RefChange};
 use frontend_repositories::changes::{
     BranchMerge, commit_files, decode_base64, merge_branch, own_signature,
 };
@@ -89,6 +89,31 @@ pub(super) async fn update(cx: &Context, input: Input<'_>) -> Result<Record> {
         .update_ref(&writer, &name, target, input.flag("force"))
         .await?;
     Ok(payload("ref", git::reference(&repository, update.name)))
+}
+
+#[boxed::future]
+pub(super) async fn update_all(cx: &Context, input: Input<'_>) -> Result<Record> {
+    let (repository, mut changes) = (
+        find_repository(cx, input.text("repositoryId")).await?,
+        Vec::<RefChange>::new(),
+    );
+    for it in input.list("refUpdates").unwrap_or_default() {
+        cx.budget.load(1)?;
+        let name = it.text("name").to_owned();
+        if changes.iter().any(|it| it.name == name) {
+            return Err(Error::unprocessable("A ref is changed twice."));
+        }
+        changes.push(RefChange {
+            name,
+            before: it.optional_oid("beforeOid")?,
+            after: it.oid("afterOid")?,
+            force: it.flag("force"),
+        });
+    }
+    GitData::new(&cx.state)
+        .update_refs(&writer(cx, &repository)?, changes)
+        .await?;
+    Ok(Record::new())
 }
 
 #[boxed::future]

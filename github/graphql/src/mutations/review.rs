@@ -261,7 +261,7 @@ pub(super) async fn delete_comment(cx: &Context, input: Input<'_>) -> Result<Rec
     cx.reviews()
         .delete_comment(&cx.viewer, &parent.repository, &parent.pull, id)
         .await?;
-    Ok(review_payload(node.comment.review_id))
+    Ok(review_payload(node.comment.review_id).with("pullRequestReviewComment", node))
 }
 
 #[boxed::future]
@@ -316,10 +316,8 @@ pub(super) async fn add_comment(cx: &Context, input: Input<'_>) -> Result<Record
         .reviews()
         .save(&cx.viewer, repository, pull, review)
         .await?;
-    Ok(payload(
-        "comment",
-        ids.first().map(|id| Value::Link(Link::ReviewComment, id.0)),
-    ))
+    let made = ids.first().map(|id| Value::Link(Link::ReviewComment, id.0));
+    Ok(payload("commentEdge", made.clone().map(edge)).with("comment", made))
 }
 
 #[boxed::future]

@@ -163,5 +163,5 @@ async fn request_reviews(cx: &Context, input: Input<'_>) -> Result<Record> {
             !input.flag("union"),
         )
         .await?;
-    Ok(payload("pullRequest", super::link(&node.pull.issue)))
+    Ok(super::pull::request_payload(&node.pull, &wanted))
 }

@@ -181,5 +181,9 @@ json!({ "date": date(day), "weekday": weekday(day), "contribution_count": count,
 });
 json!({ "first_day": date(week[0].0), "contribution_days": Json::from_iter(days) })
 });
-    json!({ "total_contributions": days.iter().map(|it| it.1).sum::<u64>(), "weeks": Json::from_iter(weeks) })
+    let months = days.chunk_by(|_, next| !date(next.0).ends_with("-01")).map(|month| {
+let first: jiff::civil::Date = date(month[0].0).parse().unwrap_or_default();
+let weeks = month.iter().filter(|it| weekday(it.0) == 0 || it.0 == days[0].0).count();
+json!({ "first_day": first.to_string(), "name": first.strftime("%b").to_string(), "year": first.year(), "total_weeks": weeks }) });
+    json!({ "months": Json::from_iter(months), "total_contributions": days.iter().map(|it| it.1).sum::<u64>(), "weeks": Json::from_iter(weeks) })
 }

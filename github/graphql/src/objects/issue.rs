@@ -194,7 +194,7 @@ impl Object for IssueNode {
             | "issueDependenciesSummary" => load_each(items, field),
             "labels" => label::of_issues(items, field),
             "milestone" => milestone::of_issues(items, cx),
-            "timelineItems" => timeline::load(items, &[], field),
+            "timelineItems" | "timeline" => timeline::load(items, &[], field),
             "closedByPullRequestsReferences" => closing::pulls_of(items, field),
             "reactionGroups" | "reactions" => reaction::load(
                 items.iter().map(|it| Post::body(&it.issue)).collect(),

@@ -109,9 +109,11 @@ impl Object for PullNode {
             }
             "reviewRequests" => review::requests(items, field),
             "reviewThreads" => thread::of_pulls(items, field),
-            "timelineItems" => timeline::load(&conversations, items, field),
+            "timelineItems" | "timeline" => timeline::load(&conversations, items, field),
             "mergeQueue"
             | "viewerCanMergeAsAdmin"
+            | "canBeRebased"
+            | "viewerLatestReviewRequest"
             | "viewerLatestReview"
             | "viewerCanEditFiles"
             | "viewerCanUpdateBranch"
@@ -230,14 +232,22 @@ async fn load_each(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Value>>
         let may_merge = pull.is_open() && repository.allows(&cx.viewer, Action::Write, Unit::Code);
         values.push(match field.name {
             "mergeQueueEntry" => super::merge_queue::entry(cx, node).await?.into(),
-            "mergeQueue" => super::merge_queue::of_branch(cx, repository, &pull.base_branch).await?,
-"viewerLatestReview" => {
-let select = "SELECT id FROM reviews WHERE issue_id = $1 AND author_id = $2 ORDER BY sequence DESC LIMIT 1";
-cx.db().fetch_optional(platform_db::sql!(select, pull.issue.id, cx.user()?.id)).await?.map(|it| Value::Link(Link::Review, it)).into()
-}
-"viewerCanEditFiles" | "viewerCanUpdateBranch" | "viewerCanDeleteHeadRef" => may_change_head(node, field).await?.into(),
-"viewerCanMergeAsAdmin" if may_merge => cx.merger.requirements(&cx.viewer, repository, pull).await?.may_override.into(),
-"suggestedReviewers" if may_merge => suggested_reviewers(cx, node).await?,
+            "mergeQueue" => {
+                super::merge_queue::of_branch(cx, repository, &pull.base_branch).await?
+            }
+            "viewerLatestReview" => own_review(cx, node).await?,
+            "viewerLatestReviewRequest" => own_request(cx, node).await?,
+            "canBeRebased" => git::can_be_rebased(cx, node).await?,
+            "viewerCanEditFiles" | "viewerCanUpdateBranch" | "viewerCanDeleteHeadRef" => {
+                may_change_head(node, field).await?.into()
+            }
+            "viewerCanMergeAsAdmin" if may_merge => cx
+                .merger
+                .requirements(&cx.viewer, repository, pull)
+                .await?
+                .may_override
+                .into(),
+            "suggestedReviewers" if may_merge => suggested_reviewers(cx, node).await?,
             "suggestedReviewers" => Value::List(Vec::new()),
             _ if !may_merge => false.into(),
             "viewerCanDisableAutoMerge" => {
@@ -292,4 +302,26 @@ async fn may_change_head(node: &PullNode, field: &Field<'_>) -> Result<bool> {
         "viewerCanUpdateBranch" => may_push && pull.analysis.behind > 0,
         _ => may_push,
     })
+}
+
+async fn own_review(cx: &Context, node: &PullNode) -> Result<Value> {
+    let select = "SELECT id FROM reviews WHERE issue_id = $1 AND author_id = $2 ORDER BY sequence DESC LIMIT 1";
+    let found = cx
+        .db()
+        .fetch_optional(platform_db::sql!(select, node.pull.issue.id, cx.user()?.id))
+        .await?;
+    Ok(found.map(|it| Value::Link(Link::Review, it)).into())
+}
+
+async fn own_request(cx: &Context, node: &PullNode) -> Result<Value> {
+    let (id, user) = (node.pull.issue.id, cx.user()?.id);
+    let all = cx.tracker().review_requests(&[id]).await?;
+    let request = Record::new()
+        .with("requestedReviewer", Value::Link(Link::User, user.0))
+        .with("pullRequest", Value::Link(Link::Issue, id.0));
+    Ok(all
+        .iter()
+        .any(|it| it.1 == tracker_core::Reviewer::User(user))
+        .then_some(request)
+        .into())
 }

@@ -33,24 +33,29 @@ pub(super) async fn load(repository: &Repository, field: &Field<'_>) -> Result<V
     }
     Ok(match field.name {
         "languages" | "primaryLanguage" => languages(repository, field).await?,
-        "securityPolicyUrl" => document(repository, field, "SECURITY.md").await?.into(),
+        "securityPolicyUrl" => document(repository, field, "SECURITY.md")
+            .await?
+            .map(|it| it.0)
+            .into(),
         "isSecurityPolicyEnabled" => document(repository, field, "SECURITY.md")
             .await?
             .is_some()
             .into(),
         "contributingGuidelines" => document(repository, field, "CONTRIBUTING.md")
             .await?
-            .map(|url| Record::new().with("url", url))
+            .map(|(url, body)| Record::new().with("url", url).with("body", body))
             .into(),
         "codeOfConduct" => {
-            let url = document(repository, field, "CODE_OF_CONDUCT.md").await?;
-            url.map(|url| {
-                Record::new()
-                    .with("key", "other")
-                    .with("name", "Other")
-                    .with("url", url)
-            })
-            .into()
+            let found = document(repository, field, "CODE_OF_CONDUCT.md").await?;
+            found
+                .map(|(url, body)| {
+                    Record::new()
+                        .with("body", body)
+                        .with("key", "other")
+                        .with("name", "Other")
+                        .with("url", url)
+                })
+                .into()
         }
         "pullRequestTemplates" => {
             let found = PullTemplates::load(git, repository).await?;
@@ -102,17 +107,18 @@ fn templates<'a>(field: &Field<'_>, all: impl Iterator<Item = &'a IssueTemplate>
     Ok(Value::list(records))
 }
 
-/// Returns the address of a file in one of the places where GitHub looks for it.
+/// Returns the address and the text of a file in one of the places where GitHub looks for it.
 async fn document(
     repository: &Repository,
     field: &Field<'_>,
     name: &'static str,
-) -> Result<Option<String>> {
+) -> Result<Option<(String, Option<String>)>> {
     let view = View::open(&field.cx.state.git, repository).await?;
     let Some(head) = view.refs().head_id() else {
         return Ok(None);
     };
-    let path = view.read(move |objects| {
+    let has_body = field.selects("body");
+    let found = view.read(move |objects| {
         let directories = [".github", "", "docs"]
             .into_iter()
             .chain(CONFIG_DIRECTORIES);
@@ -120,14 +126,24 @@ async fn document(
             let path = format!("{directory}/{name}");
             let found = TreeNode::find_spellings(objects, &head, &path)?;
             if let Some(node) = found.first() {
-                return Ok(Some(decode_path(&node.path)));
+                let body = (has_body && node.mode.is_file())
+                    .then(|| frontend_content::read_decoded(objects, &node.id));
+                return Ok(Some((decode_path(&node.path), body.transpose()?.flatten())));
             }
         }
         Ok(None)
     });
-    Ok(path
-        .await?
-        .map(|it| field.cx.urls.blob_html(repository, head, &it)))
+    let Some((path, body)) = found.await? else {
+        return Ok(None);
+    };
+    field
+        .cx
+        .budget
+        .hold(0, body.as_ref().map_or(0, String::len))?;
+    Ok(Some((
+        field.cx.urls.blob_html(repository, head, &path),
+        body,
+    )))
 }
 
 async fn languages(repository: &Repository, field: &Field<'_>) -> Result<Value> {

@@ -1,14 +1,14 @@
 //! A repository's manifests and submodules.
 
 use domain::{Action, Repository, Unit};
-use frontend_content::{TreeNode, decode_path, read_submodule_urls};
+use frontend_content::TreeNode;
 use git_id::ObjectId;
 use git_store::View;
 use indexmap::IndexMap;
 use serde_json::{Value as Json, json};
 
 use crate::calls::text;
-use crate::engine::{Field, Record, Result, Value, from_json};
+use crate::engine::{Field, Result, Value, from_json};
 
 #[boxed::future]
 pub(crate) async fn manifests(repository: &Repository, field: &Field<'_>) -> Result<Value> {
@@ -51,23 +51,13 @@ pub(crate) async fn submodules(
     let view = View::open(&field.cx.state.git, repository).await?;
     let commit = commit.or(view.refs().head_id());
     let found = view.read(move |objects| {
-        let (Some(commit), mut found) = (commit, Vec::new()) else {
-            return Ok(Vec::new());
-        };
-        for (path, url) in
-            std::collections::BTreeMap::from_iter(read_submodule_urls(objects, &commit)?)
-        {
-            let path = decode_path(&path);
-            let oid = TreeNode::find(objects, &commit, &path)?.map(|it| it.id);
-            found.push(
-                Record::new()
-                    .with("path", path)
-                    .with("gitUrl", decode_path(&url))
-                    .with("subprojectCommitOid", oid)
-                    .into(),
-            );
-        }
-        Ok(found)
+        let root = commit
+            .map(|it| TreeNode::root(objects, &it))
+            .transpose()?
+            .flatten();
+        root.map_or(Ok(Vec::new()), |it| {
+            crate::git::submodules::of_tree(objects, &it.id, None)
+        })
     });
     Ok(field.paging()?.all(found.await?).into())
 }

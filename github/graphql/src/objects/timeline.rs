@@ -174,7 +174,7 @@ async fn read(
     Ok(events)
 }
 
-/// Resolves `timelineItems`.
+/// Resolves `timelineItems`, and the deprecated `timeline`, which has fewer types and bare commits.
 #[boxed::future]
 pub(super) async fn load(
     issues: &[&IssueNode],
@@ -186,7 +186,15 @@ pub(super) async fn load(
         field.args.time("since").unwrap_or(Timestamp(0)),
     );
     let wanted = field.args.strings("itemTypes").unwrap_or_default();
-    let wanted = distinct(wanted.iter().map(|it| it.replace('_', "")));
+    let mut wanted = distinct(wanted.iter().map(|it| it.replace('_', "")));
+    if field.name == "timeline" {
+        let union = crate::engine::union_members(&format!("{}TimelineItem", field.parent));
+        wanted.extend(
+            union
+                .iter()
+                .map(|it| it.replace("Commit", "PullRequestCommit")),
+        );
+    }
     let is_wanted =
         |name: &str| wanted.is_empty() || wanted.iter().any(|it| it.eq_ignore_ascii_case(name));
     let mut timelines: HashMap<i64, Vec<(Timestamp, Value)>> = HashMap::new();
@@ -218,7 +226,10 @@ pub(super) async fn load(
             let (commits, mut at) = (git::dated_commits(field.cx, node).await?, 0);
             let timeline = timelines.entry(node.pull.issue.id.0).or_default();
             // Both lists keep their order, whatever the committers' clocks said.
-            for commit in commits.into_iter().filter(|it| it.0 >= since) {
+            for mut commit in commits.into_iter().filter(|it| it.0 >= since) {
+                if let ("timeline", Value::Object(it)) = (field.name, &commit.1) {
+                    commit.1 = it.resolve(&field.renamed("commit")).into();
+                }
                 at += timeline[at..]
                     .iter()
                     .take_while(|it| it.0 < commit.0)

@@ -197,7 +197,13 @@ impl Project {
             _ => ("rules", "ProjectV2Workflow", NodeId::ProjectWorkflow),
         };
         let parts = (1..).zip(items(&self.board[list])).map(|(number, it)| {
-            json!({
+let sort = text(&it["sort"]);
+let (direction, name) = sort.strip_prefix('-').map_or(("asc", sort.as_str()), |it| ("desc", it));
+let found = self.fields.iter().filter(|it| text(&it["name"]).eq_ignore_ascii_case(name));
+let order = Vec::from_iter(found.map(|it| json!({ "direction": direction, "field": it })));
+let plain = Vec::from_iter(order.iter().filter(|it| it["field"]["__typename"] == "ProjectV2Field"));
+json!({
+                "sort_by_fields": order, "sort_by": plain,
                 "__typename": ty, "node_id": id(self.id.clone(), it["id"].as_i64().unwrap_or(0)), "id": it["id"],
                 "number": number, "name": it["name"], "filter": it["query"], "enabled": self.board["state"] == "open",
                 "layout": text(&it["view"]).replace("timeline", "roadmap") + "_layout",

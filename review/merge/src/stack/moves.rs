@@ -9,7 +9,7 @@ use frontend_core::new_commit::{branch_name, now, signature};
 use git_id::ObjectId;
 use git_pack::DraftPack;
 use git_serve::RefRejection;
-use git_services::{CachedServices, Services};
+use git_services::Services;
 use git_store::{PushOrigin, RefUpdate, View};
 use platform_db::{Batch, sql};
 use platform_jobs::{Job, JobError, Progress};
@@ -405,10 +405,6 @@ impl Merger {
         }
         let planning = view.run_with_timeout(BUILD_TIMEOUT, move |own| {
             let draft = own.draft().with_signer(signer);
-            let services = &CachedServices {
-                objects: draft.objects(),
-                ..*own
-            };
             for index in 0..steps.len() {
                 let (pull, head) = (&steps[index].pull, steps[index].pull.head());
                 let Some((mut restack, onto)) = start_of(&steps, index, &first, base) else {
@@ -417,12 +413,12 @@ impl Merger {
                 // The deletion of its base branch has retargeted it already. It may stay as it is if its merge is right.
                 let is_retargeted = index == 0 && pull.base_branch == restack.base;
                 let outcome =
-                    match foreign_commit(services, onto, pull, &restack, &steps[index].earlier)? {
+                    match foreign_commit(own, base, pull, &restack, &steps[index].earlier)? {
                         Some(reason) => Rebased::Stopped(reason),
                         None => rebase(
-                            services,
+                            own,
                             &draft,
-                            [onto, head],
+                            [base, onto, head],
                             &restack.replaced,
                             &committer,
                         )?,

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use frontend_content::{decode_path, short_id};
 use git_id::ObjectId;
 use git_pack::{Draft, ReadError, Signature};
-use git_services::{ChangeError, Integrated, Services, replay_commits};
+use git_services::{CachedServices, ChangeError, Integrated, Services, replay_commits};
 use review_pulls::{Pull, Replacement, Restack};
 use review_reviews::{Span, replay};
 
@@ -61,20 +61,20 @@ pub(super) fn foreign_commit(
     Ok(None)
 }
 
-/// `services` must see the objects of `draft`.
+/// `onto` is the stored commit `root`, or the drafted result of the last replacement. History walks see only stored commits.
 pub(super) fn rebase(
-    services: &dyn Services,
+    services: &CachedServices<'_>,
     draft: &Draft,
-    [onto, head]: [ObjectId; 2],
+    [root, onto, head]: [ObjectId; 3],
     replaced: &[Replacement],
     committer: &Signature,
 ) -> Result<Rebased, ReadError> {
-    let mut own = services.compare(&onto, &head)?.ahead;
+    let mut own = services.compare(&root, &head)?.ahead;
     let (count, mut later, mut start) = (own.len(), onto, None);
     for it in replaced.iter().rev() {
         // A replacement that never reached the base drops nothing. Nor does one that the author has merged by hand.
         if !services.objects().contains(&it.old)
-            || !contains(services, later, it.new)?
+            || (later != it.new && !contains(services, later, it.new)?)
             || contains(services, head, it.new)?
         {
             continue;
@@ -108,8 +108,14 @@ pub(super) fn rebase(
             )));
         }
     };
-    let result = tree(draft.objects(), new)?;
-    let is_same = replay(services, draft, Span { base, head }, onto)?
+
+    let objects = draft.objects();
+    let result = tree(objects, new)?;
+    let drafted = CachedServices {
+        objects,
+        ..*services
+    };
+    let is_same = replay(&drafted, draft, Span { base, head }, onto)?
         .is_some_and(|it| it.is_clean && it.tree == result);
     for id in own.iter().filter(|_| !is_same) {
         if services

@@ -116,9 +116,12 @@ pub(super) async fn hold(
     (request.options.method, request.options.delete_branch) = (Some(method), Some(true));
     request.force = OverridePolicy::Requested;
     *gate.step.lock().unwrap() = Some(step);
-    let task =
+    let mut task =
         tokio::spawn(async move { merger.merge(&alice, &repository, number, request).await });
-    gate.reached.notified().await;
+    tokio::select! {
+        () = gate.reached.notified() => {}
+        result = &mut task => panic!("the merge ended before {step:?}: {result:?}"),
+    }
     task
 }
 

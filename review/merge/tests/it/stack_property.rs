@@ -113,6 +113,10 @@ async fn check(seed: usize) {
 }
 
 #[tokio::test]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "a longer run sets the number of seeds"
+)]
 async fn the_base_ends_with_the_tree_that_git_gives() {
     for seed in 0..std::env::var("STACK_SEEDS").map_or(8, |it| it.parse().unwrap()) {
         Box::pin(check(seed)).await;

@@ -28,7 +28,7 @@ impl World {
         heads
     }
 
-    async fn squash(&self, number: u64) {
+    async fn land(&self, number: u64) {
         self.merge("bob", number, json!({"do": "squash"}), 200)
             .await;
         self.forge.run_jobs().await;
@@ -60,7 +60,7 @@ async fn a_moved_child_keeps_its_approval_its_thread_and_its_old_head() {
     for number in [1, 3] {
         world.review("alice", number, "APPROVED").await;
     }
-    world.squash(1).await;
+    world.land(1).await;
 
     for (number, base) in [(2, "main"), (3, "b")] {
         let pull = world.get(&format!("/pulls/{number}")).await;
@@ -85,8 +85,8 @@ async fn a_moved_child_keeps_its_approval_its_thread_and_its_old_head() {
             .await[0]["position"],
         1
     );
-    world.squash(2).await;
-    world.squash(3).await;
+    world.land(2).await;
+    world.land(3).await;
     assert_eq!(world.log("%s", 3).await.matches(" (#").count(), 3);
 }
 
@@ -95,7 +95,7 @@ async fn a_conflict_names_its_file_and_a_rebase_by_hand_ends_it() {
     let world = World::start().await;
     let heads = world.stack(&["a", "b"]).await;
     world.commit("main", &[("b", "other\n")]).await;
-    world.squash(1).await;
+    world.land(1).await;
     assert_eq!(world.tip("alice", "refs/heads/b").await.unwrap(), heads[1]);
     world.refused(2, "conflicts with the new base in").await;
     assert_eq!(world.next_step(2).await["turn"], "author");
@@ -131,7 +131,7 @@ async fn only_an_ordinary_branch_is_rewritten_and_only_by_choice() {
                 .unwrap()
                 == heads[1]
         };
-        world.squash(1).await;
+        world.land(1).await;
         assert!(is_kept().await, "{child}");
         world.call("carol", "POST /pulls/2/restack", 403).await;
         world
@@ -241,7 +241,7 @@ async fn a_child_does_not_take_along_a_commit_that_is_not_its_own() {
     let amended = world.commit_here(&[("amended", "1")]).await;
     world.push("a").await;
     world.wait_for_head(1, &amended).await;
-    world.squash(1).await;
+    world.land(1).await;
     world.refused(2, "which was removed from #1").await;
     assert_eq!(world.tip("alice", "refs/heads/b").await.unwrap(), heads[1]);
 

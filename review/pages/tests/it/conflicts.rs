@@ -48,7 +48,7 @@ async fn each_conflict_gets_its_resolution_and_other_lines_stay() {
     ];
     assert_eq!(bob.submit(PAGE, PAGE, &choices[..4]).await.status, 422);
     let done = bob.submit(PAGE, PAGE, &choices).await;
-    assert_has(&bob.follow(&done).await, &["can be merged"]);
+    assert_has(&bob.follow(&done).await, &["Ready to merge"]);
     project.checkout("topic").await;
     assert_eq!(
         project.git(&["log", "-1", "--format=%P"]).await,
@@ -96,7 +96,7 @@ async fn the_merge_commit_goes_to_the_fork() {
     conflict(&project, "carol", "carol:topic", "head\n").await;
     let carol = Browser::sign_in(&project.forge, "carol").await;
     let done = carol.submit(PAGE, PAGE, &[("keep-0", "both")]).await;
-    assert_has(&carol.follow(&done).await, &["can be merged"]);
+    assert_has(&carol.follow(&done).await, &["Ready to merge"]);
     project.checkout("carol:topic").await;
     assert_eq!(project.git(&["show", "HEAD:README.md"]).await, "head\nbase");
 }

@@ -28,7 +28,7 @@ async fn tabs_and_downloads_follow_the_permissions() {
             "",
             &[
                 "wants to merge 1 commit",
-                "Merging is blocked",
+                "Checks failed",
                 "!Confirm merge",
                 "!/actions",
             ][..],
@@ -148,7 +148,7 @@ async fn the_author_changes_the_draft_state_and_the_base() {
     );
     assert_has(
         &act(&bob, "ready", &[]).await,
-        &["can be merged", "Confirm merge"],
+        &["Ready to merge", "Confirm merge"],
     );
     assert_has(
         &act(&bob, "base", &[("name", "nothing")]).await,

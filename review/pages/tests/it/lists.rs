@@ -125,7 +125,12 @@ async fn the_dashboard_lists_review_requests_and_own_pull_requests() {
     assert_has(&alice.page("/").await, &["!Waiting for your review"]);
     assert_has(
         &bob.page("/").await,
-        &["Your pull requests", "Approved", "href=\"/pulls?q="],
+        &[
+            "Your pull requests",
+            "Checks failed",
+            "Your turn",
+            "href=\"/pulls?q=",
+        ],
     );
 
     let carol = Browser::sign_in(&project.forge, "carol").await;

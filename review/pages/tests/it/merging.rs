@@ -57,7 +57,7 @@ async fn a_squash_takes_the_head_that_was_shown_and_can_be_reverted() {
     assert!(project.tip("alice", "refs/heads/topic").await.is_some());
     assert_has(
         &act(&alice, "revert", &[]).await,
-        &["Revert", "#2", "can be merged"],
+        &["Revert", "#2", "Ready to merge"],
     );
 }
 
@@ -84,11 +84,7 @@ async fn unmet_requirements_leave_auto_merge_and_the_override() {
         .await;
     assert_has(
         &bob.page(PULL).await,
-        &[
-            "Merging is blocked",
-            "Enable auto-merge",
-            "!Bypass the rules",
-        ],
+        &["Needs review", "Enable auto-merge", "!Bypass the rules"],
     );
     assert_ne!(merge(&bob, &[("force", "true")]).await.status, 303);
     let page = bob
@@ -191,6 +187,6 @@ async fn requested_changes_show_even_if_no_rule_enforces_them() {
         project
             .send("alice", "POST /pulls/1/reviews", review, 200)
             .await;
-        assert_has(&bob.page(PULL).await, &["can be merged", part]);
+        assert_has(&bob.page(PULL).await, &["Confirm merge", part]);
     }
 }

@@ -6,7 +6,7 @@ use std::fmt;
 /// GitHub's are listed only so that they are refused instead of searched for.
 const QUALIFIERS: &str = "is state type label milestone no author assignee mentions commenter involves \
     review-requested draft sort repo org user created updated closed merged in project comments reactions \
-    review reviewed-by status head base linked reason archived has";
+    review reviewed-by status head base linked reason archived has awaiting";
 
 /// A word, a phrase or a qualifier.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,6 +7,7 @@
 //!   item that has `find`. A mutation sends its input in snake case, changed by `send`, and `id` names its subject.
 //! * `@json(at)` finds a field in such a response. By default it has its own name in snake case. `a=b` is a condition,
 //!   and `start_` selects the fields with that prefix.
+//! * `@computed` is worked out from paths by code.
 //! * A bare `@rest` marks a field whose resolver calls REST itself.
 //!
 //! A path such as `issueId.Issue.number` begins with an argument, a field or `viewer`; after a leading dot it is never
@@ -14,6 +15,7 @@
 //! leading `!` negates. `=id` reads the response's field where the schema has one of that name.
 //! In a template, `{path}` is a value, `~` the subject's repository, and `#` its id's last part.
 
+mod computed;
 mod owner;
 mod path;
 mod reply;
@@ -58,7 +60,7 @@ pub(super) fn has_directive(definition: &FieldDefinition, names: &[&str]) -> boo
 }
 
 pub(super) fn is_derived(definition: &FieldDefinition) -> bool {
-    has_directive(definition, &["text", "path", "html", "id"])
+    has_directive(definition, &["text", "path", "html", "id", "computed"])
         || argument(definition, "rest", "call").is_some()
 }
 
@@ -83,23 +85,9 @@ pub(super) async fn resolve(
     if let Some(path) = argument(definition, "path", "to") {
         subject.follow(path).await
     } else if let Some(path) = argument(definition, "html", "of") {
-        let text = subject.text(path).await?;
-        if text.is_empty() {
-            return Ok(text.into());
-        }
-        field.cx.budget.load(1)?;
-        let render = move || {
-            frontend_markup::markdown::render_fragment(
-                &text,
-                &Options::new(&|link: &Link| link.path.clone()),
-            )
-            .ok()
-        };
-        let html = tokio::task::spawn_blocking(render).await.ok().flatten();
-        Ok(html
-            .ok_or_else(|| super::Error::unprocessable("The text is too large to render."))?
-            .0
-            .into())
+        html(field, subject.text(path).await?).await
+    } else if has_directive(definition, &["computed"]) {
+        computed::resolve(&subject).await
     } else if let Some((prefix, templates)) =
         argument(definition, "id", "of").and_then(|it| it.split_once(' '))
     {
@@ -139,4 +127,23 @@ pub(super) async fn resolve(
     } else {
         rest::resolve(&subject, definition).await
     }
+}
+
+async fn html(field: &Field<'_>, text: String) -> Result<Value> {
+    if text.is_empty() {
+        return Ok(text.into());
+    }
+    field.cx.budget.load(1)?;
+    let render = move || {
+        frontend_markup::markdown::render_fragment(
+            &text,
+            &Options::new(&|link: &Link| link.path.clone()),
+        )
+        .ok()
+    };
+    let html = tokio::task::spawn_blocking(render).await.ok().flatten();
+    Ok(html
+        .ok_or_else(|| super::Error::unprocessable("The text is too large to render."))?
+        .0
+        .into())
 }

@@ -12,7 +12,8 @@ use crate::engine::{Field, Object, Result, Value};
 
 /// The types with a path to their owner, and the edges and connections on the way to them.
 static OWNED: LazyLock<HashSet<&str>> = LazyLock::new(|| {
-    let mut found = HashSet::new();
+    // `@computed` hides the paths of these.
+    let mut found = HashSet::from(["RepositoryCollaboratorEdge", "StarredRepositoryEdge"]);
     for ty in std::iter::repeat_n(SCHEMA.types.values(), 3).flatten() {
         let mut arguments = ty
             .fields

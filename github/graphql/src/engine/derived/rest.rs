@@ -90,6 +90,9 @@ pub(super) async fn resolve(
         Ok(_) if is_check => Ok(true.into()),
         Ok(reply) => Ok(origin.convert(part(&reply.body, at), ty)),
         Err(error) if error.kind == Some("NOT_FOUND") && is_check => Ok(false.into()),
+        Err(error) if error.kind == Some("NOT_FOUND") && field.name == "codeowners" => {
+            Ok(Value::Null)
+        }
         Err(error) => Err(error),
     }
 }

@@ -55,11 +55,15 @@ fn arguments(parent: &str, field: &Value) -> &'static str {
         ("Repository", "refs") => r#"(refPrefix: "refs/heads/")"#,
         ("Repository", "object") => r#"(expression: "main:README.md")"#,
         ("Repository", "release") => r#"(tagName: "v1")"#,
+        (_, "projectV2" | "view" | "workflow") if !items(&field["args"]).is_empty() => {
+            "(number: 1)"
+        }
+        ("ProjectV2", "field") => r#"(name: "Status")"#,
         (_, "team") => r#"(slug: "secret-team")"#,
         (_, "compare") => r#"(headRef: "main")"#,
         (_, "file" | "blame") => r#"(path: "README.md")"#,
         (_, "fieldValueByName") => r#"(name: "Status")"#,
-        (_, "suggestedActors") => "(capabilities: CAN_BE_ASSIGNED)",
+        ("Repository", "suggestedActors") => "(capabilities: CAN_BE_ASSIGNED)",
         (_, "isRequired") => "(pullRequestNumber: 5)",
         (_, name) => {
             assert!(

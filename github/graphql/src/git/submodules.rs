@@ -1,0 +1,51 @@
+//! The submodules that a tree's `.gitmodules` declares.
+
+use frontend_content::{TreeNode, read_blob};
+use git_id::ObjectId;
+use git_pack::{Objects, ReadError};
+
+use crate::engine::{Record, Value};
+
+const FILE_BYTES: u64 = 1 << 20;
+
+/// Lists all of them, or `only` the one at a path.
+pub(crate) fn of_tree(
+    objects: &Objects,
+    root: &ObjectId,
+    only: Option<&str>,
+) -> Result<Vec<Value>, ReadError> {
+    let file = TreeNode::find_in_tree(objects, root, ".gitmodules")?.filter(|it| it.mode.is_file());
+    let bytes = file
+        .map(|it| read_blob(objects, &it.id, FILE_BYTES))
+        .transpose()?
+        .flatten()
+        .unwrap_or_default();
+    let mut found = Vec::new();
+    for section in String::from_utf8_lossy(&bytes)
+        .split("[submodule \"")
+        .skip(1)
+    {
+        let value = |key: &str| {
+            let mut pairs = section.lines().filter_map(|it| it.split_once('='));
+            pairs
+                .rfind(|it| it.0.trim().eq_ignore_ascii_case(key))
+                .map(|it| it.1.trim().trim_matches('"'))
+        };
+        if let Some((path, url)) = value("path").zip(value("url"))
+            && only.is_none_or(|it| it == path)
+        {
+            let commit = TreeNode::find_in_tree(objects, root, path)?.map(|it| it.id);
+            let record = Record::new()
+                .with("name", section.split("\"]").next())
+                .with("branch", value("branch"));
+            found.push(
+                record
+                    .with("path", path)
+                    .with("gitUrl", url)
+                    .with("subprojectCommitOid", commit)
+                    .into(),
+            );
+        }
+    }
+    Ok(found)
+}
