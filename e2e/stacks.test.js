@@ -52,7 +52,7 @@ test('two people review and merge a stack', NEEDS_BROWSER, async (t) => {
     await page.locator(section).getByRole('link', { name: `Add the ${branch}` }).click();
   };
   const review = async (verdict) => {
-    await alice.press('Review changes');
+    await alice.press(/^(Review changes|Finish your review)/);
     await alice.field(verdict).check();
     await alice.submit('Submit review', { Summary: 'I have read it.' });
   };

@@ -28,13 +28,15 @@ fn objects<'a>(value: &'a Value, path: &[(String, String)]) -> Vec<&'a Value> {
     }
 }
 
+/// Leaves out fields that need an optional argument, have no value for a generic package, or only some lists have.
 fn callable(ty: &Value) -> Vec<&Value> {
     let is_optional =
         |it: &&Value| it["type"]["kind"] != "NON_NULL" || !it["defaultValue"].is_null();
     let mut fields = objects(&ty["fields"], &[]);
     fields.retain(|it| {
         objects(&it["args"], &[]).iter().all(is_optional)
-            && !["isRequired", "object"].contains(&text(&it["name"]).as_str())
+            && !["isRequired", "object", "packageType", "totalDiskUsage"]
+                .contains(&text(&it["name"]).as_str())
     });
     fields
 }

@@ -60,7 +60,7 @@ pub(crate) struct Paging {
 impl Paging {
     /// Returns whether the query needs more of a connection than its counts.
     pub(crate) fn selects_items(field: &Field<'_>) -> bool {
-        ["nodes", "edges", "pageInfo"]
+        ["nodes", "edges", "pageInfo", "pageCount"]
             .iter()
             .any(|it| field.selects(it))
     }
@@ -96,6 +96,15 @@ impl Paging {
             true => start.max(end.saturating_sub(self.limit.into()))..end,
             false => start..end.min(start + u64::from(self.limit)),
         }
+    }
+
+    /// Returns the numbers of items between the cursors, and on the page.
+    pub(crate) fn counts(self, total: u64) -> [u64; 2] {
+        let page = self.range(total);
+        [
+            self.end.min(total).saturating_sub(self.start),
+            page.end - page.start,
+        ]
     }
 
     /// Returns [`Self::range`] for a query. It is never empty, so that the query reports the total.

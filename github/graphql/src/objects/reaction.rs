@@ -106,7 +106,7 @@ pub(super) async fn load(posts: Vec<Post<'_>>, field: &Field<'_>) -> Result<Vec<
         ..listing(reaction_name(field.args.text("content")), &id)
     };
     let pages = listing.pages(field, parents).await?;
-    Ok(pages.connections(&|index, row| {
+    let mut values = pages.connections(&|index, row| {
         let created = Timestamp(row.sort_key.as_u64().unwrap_or(0));
         record(
             posts[index],
@@ -114,7 +114,19 @@ pub(super) async fn load(posts: Vec<Post<'_>>, field: &Field<'_>) -> Result<Vec<
             CONTENTS[(row.id & 7) as usize].1,
             created,
         )
-    }))
+    });
+    if field.selects("viewerHasReacted") {
+        for (value, all) in values.iter_mut().zip(groups(&posts, field).await?) {
+            if let (Some(page), Value::List(all)) = (value.downcast::<Record>(), all) {
+                let is_own = all
+                    .iter()
+                    .filter_map(Value::downcast::<Group>)
+                    .any(|it| it.is_own);
+                *value = Record::clone(&page).with("viewerHasReacted", is_own).into();
+            }
+        }
+    }
+    Ok(values)
 }
 
 async fn groups(posts: &[Post<'_>], field: &Field<'_>) -> Result<Vec<Value>> {

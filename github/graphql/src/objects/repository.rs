@@ -307,7 +307,7 @@ async fn commit_emails(field: &Field<'_>) -> Result<Value> {
 
 /// Resolves the fields that are stored apart from a repository's row.
 #[boxed::future]
-async fn details(rows: Vec<Repository>, field: &Field<'_>) -> Result<Vec<Value>> {
+pub(super) async fn details(rows: Vec<Repository>, field: &Field<'_>) -> Result<Vec<Value>> {
     let (cx, forge, social) = (
         field.cx,
         &field.cx.state.forge,

@@ -102,5 +102,20 @@ async fn list(
         .fetch(|slice| repositories.list(&cx.viewer, &filter, slice))
         .await?;
     cx.budget.hold(page.items.len(), 0)?;
-    Ok(paging.page(nodes(cx, page.items), page.total).into())
+    let (mut usage, limit) = (0, crate::limits::PAGE);
+    if field.selects("totalDiskUsage") {
+        for offset in (0..page.total).step_by(limit as usize) {
+            cx.budget.load(2)?;
+            let rows = repositories
+                .list(&cx.viewer, &filter, Slice { offset, limit })
+                .await?;
+            for size in super::repository::details(rows.items, &field.renamed("diskUsage")).await? {
+                if let Value::Integer(size) = size {
+                    usage += size;
+                }
+            }
+        }
+    }
+    let connection = paging.page(nodes(cx, page.items), page.total);
+    Ok(connection.with("totalDiskUsage", usage).into())
 }

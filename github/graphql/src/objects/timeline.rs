@@ -240,14 +240,11 @@ pub(super) async fn load(
         }
     }
     Ok(each(issues, |it| {
-        paging.all(
-            timelines
-                .get(&it.issue.id.0)
-                .into_iter()
-                .flatten()
-                .map(|it| it.1.clone())
-                .collect(),
-        )
+        let all = timelines.get(&it.issue.id.0).map_or(&[][..], Vec::as_slice);
+        let [filtered, shown] = paging.counts(all.len() as u64);
+        let page = paging.all(all.iter().map(|it| it.1.clone()).collect());
+        page.with("filteredCount", filtered)
+            .with("pageCount", shown)
     }))
 }
 
