@@ -20,6 +20,10 @@ pub(crate) fn routes() -> Routes {
     Routes::new()
         .get("/repos/{owner}/{repo}/pulls/comments", of_repository)
         .get("/repos/{owner}/{repo}/pulls/comments/{comment_id}", get)
+        .get(
+            "/repos/{owner}/{repo}/pulls/comments/{comment_id}/reactions",
+            reactions,
+        )
         .patch("/repos/{owner}/{repo}/pulls/comments/{comment_id}", edit)
         .delete("/repos/{owner}/{repo}/pulls/comments/{comment_id}", delete)
         .get(
@@ -211,6 +215,12 @@ async fn reply(
 
 async fn get(request: InPull, Path(path): Path<CommentPath>) -> Result {
     Ok(ok(&request.comment_json(path.comment_id).await?))
+}
+
+/// An inline comment has no reactions, but GitHub's model of it links to their list.
+async fn reactions(request: InPull, Path(path): Path<CommentPath>) -> Result {
+    request.comment_json(path.comment_id).await?;
+    Ok(ok(&[(); 0]))
 }
 
 async fn edit(
