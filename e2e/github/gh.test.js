@@ -62,6 +62,30 @@ test('gh works on a terminal after signing in with a token', async (t) => {
   assert.ok((await repository.get('/pulls/3')).merged);
 });
 
+test('gh works with projects and rulesets', async (t) => {
+  const site = await startSite(t, { secure: true });
+  await site.repository('desk');
+  const shell = terminal(site);
+  await shell(`echo ${site.token} | gh auth login --hostname 127.0.0.1 --with-token`);
+  const failures = [];
+  for (const [command, pattern] of [
+    ['issue create -R acme/desk --title First --body Text', /issues\/1/],
+    ['project create --owner acme --title Plan --format json', /Plan/],
+    ['project list --owner acme', /Plan/],
+    ['project view 1 --owner acme', /Plan/],
+    ['project field-list 1 --owner acme', /Status/],
+    [`project item-add 1 --owner acme --url ${site.url}/acme/desk/issues/1 --format json`, /First/],
+    ['project item-list 1 --owner acme', /First/],
+    ['issue view 1 -R acme/desk --json projectItems', /Plan/],
+    ['api repos/acme/desk/rulesets -f name=Main -f enforcement=active', /Main/],
+    ['ruleset list -R acme/desk', /Main/],
+  ]) {
+    const { stdout, stderr } = await shell(`gh ${command}`).catch((error) => error);
+    if (!pattern.test(stdout)) failures.push(`${command}: ${stdout}${stderr}`);
+  }
+  assert.deepEqual(failures, []);
+});
+
 test('gh signs in through the browser', NEEDS_BROWSER, async (t) => {
   const site = await startSite(t, { secure: true });
   await site.repository('desk');
