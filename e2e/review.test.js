@@ -152,6 +152,8 @@ test('two people review a pull request', NEEDS_BROWSER, async (t) => {
     await link(alice, 'Split').click();
     // In Firefox, a key presses a button only in the active window.
     await alice.bringToFront();
+    // Only after a key does the focus count as the keyboard's, which keeps the button from following the resting pointer.
+    await alice.keyboard.press('Tab');
     await alice.locator('#diff-1 .diff-comment').focus();
     for (const key of ['ArrowDown', 'Shift+ArrowDown', 'Enter']) await alice.keyboard.press(key);
     const row = below(alice, 'diff-1R12');
