@@ -205,15 +205,23 @@ impl StorageNode {
         let is_whole = self.current_map().is_none_or(|map| {
             map.nodes.len() > 1 || groups.len() == members::group_ids(&map).count()
         });
-        // The groups drop a drained node, so it cannot catch up.
+        // The groups drop a drained node, so it cannot catch up, and may never hear of their leaders.
         let is_draining = self
             .current_map()
             .is_some_and(|map| map.node(self.id()).is_some_and(|it| it.draining));
+        let is_voter = |group: &Group| {
+            group
+                .status()
+                .voters
+                .keys()
+                .any(|it| NodeId(it.0) == self.id())
+        };
         is_whole
             && !groups.is_empty()
-            && groups
-                .iter()
-                .all(|(id, group)| group.has_quorum() && (is_draining || self.has_caught_up(*id)))
+            && groups.iter().all(|(id, group)| match is_draining {
+                true => group.has_quorum() || !is_voter(group),
+                false => group.has_quorum() && self.has_caught_up(*id),
+            })
     }
 
     /// The consensus of this node, for what serves its peers.
