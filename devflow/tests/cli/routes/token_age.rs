@@ -63,7 +63,10 @@ async fn no_route_serves_a_token_that_is_older_than_the_organisation_allows() {
     );
     let fixture = Fixture::create(http_address(&server)).await;
     let old = fixture.token("colleague", "all").await;
-    postgres.sql(&database, "UPDATE tokens SET created = created - 864000000");
+    postgres.sql(
+        &database,
+        "UPDATE devflow.tokens SET created = created - 864000000",
+    );
     let new = fixture.token(ADMINISTRATOR, "write:organization").await;
     fixture
         .call(
@@ -87,6 +90,8 @@ async fn no_route_serves_a_token_that_is_older_than_the_organisation_allows() {
         let is_right =
             match is_change || line.contains(&format!("{SECRET}-")) || line.contains("/projects/1")
             {
+                // GitHub's search refuses a hidden repository as invalid.
+                true if line.contains("/v3/search/") && status == 422 => true,
                 true => [401, 403, 404].contains(&status),
                 false => status < 500 && !text.contains(&format!("{SECRET}-")),
             };
