@@ -243,7 +243,10 @@ fn charge(cx: &Context, value: &Value) -> Result<()> {
 /// Returns the value of a field that is marked `@empty`.
 pub(super) fn empty(definition: &FieldDefinition, field: &Field<'_>) -> Value {
     match &definition.ty.node.base {
-        _ if is_connection(definition) => Paging::without_cursors(field).all(Vec::new()).into(),
+        _ if is_connection(definition) => Paging::without_cursors(field)
+            .all(Vec::new())
+            .with("viewerHasReacted", false)
+            .into(),
         BaseType::List(_) => Value::List(Vec::new()),
         BaseType::Named(name) if name == "Boolean" => false.into(),
         BaseType::Named(_) if definition.ty.node.nullable => Value::Null,
