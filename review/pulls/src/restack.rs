@@ -1,6 +1,6 @@
 //! The record of a stacked pull request's move. `review-merge` plans and pushes it.
 //!
-//! The new head is stored before it is pushed. Whoever sees the branch at that head first changes the base, and only then
+//! The new head is stored before it is pushed. A sync that finds the branch at that head first changes the base, and only then
 //! compares them. So no version pairs the new head with the old base, and a crash between the two steps loses nothing.
 
 use domain::{AccountId, DbError, Repository};
