@@ -105,6 +105,7 @@ test('a board is planned and used', NEEDS_BROWSER, async (t) => {
 
   await t.test('a pull request is added from its own page', async () => {
     await page.goto('/space/rocket/pulls/9');
+    await page.getByText('More fields').click();
     await page.getByLabel('Edit projects').click();
     await alice.field('Road to orbit').check();
     await alice.submit('Save');

@@ -60,6 +60,15 @@ pub(crate) struct Definition {
     /// The origin of the run that caused this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cause: Option<JobOrigin>,
+    /// Set while the called workflows could not be loaded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) unstarted: Option<Unstarted>,
+}
+
+/// The state that a run gets if it is started again.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Unstarted {
+    pub(crate) needs_approval: bool,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

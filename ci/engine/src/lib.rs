@@ -13,6 +13,7 @@ macro_rules! values {
 }
 
 pub mod limits;
+mod restart;
 pub mod rules;
 pub mod settings;
 pub mod workflows;

@@ -180,6 +180,9 @@ impl Engine {
         } else if run.created.plus(RERUN_WINDOW) <= self.db.now() {
             return Err(conflict("a run can be run again for 30 days"));
         }
+        if let Some(definition) = definition.as_ref().filter(|it| it.unstarted.is_some()) {
+            return Box::pin(self.restart(run, definition.clone(), actor)).await;
+        }
         let files = definition.iter().flat_map(|definition| &definition.files);
         let workflows: Option<Vec<Workflow>> = files.map(|file| file.parse().ok()).collect();
         let workflows = workflows.filter(|workflows| !workflows.is_empty());

@@ -123,8 +123,8 @@ impl Engine {
             github: contexts::fixed_github(&new, &self.account_name(new.actor_id).await?),
             api: new.api,
             inputs: new.inputs,
-            group: None,
             cause,
+            ..Definition::default()
         };
         let workflows = self.load_calls(repository, &mut definition.files).await?;
         let scopes = [
@@ -155,7 +155,10 @@ impl Engine {
                         fail(&mut run, &Fault::new(&definition.files, 0, error));
                     }
                 }
-                Err(fault) => fail(&mut run, fault),
+                Err(fault) => {
+                    definition.keep_for_restart(&mut run);
+                    fail(&mut run, fault);
+                }
             }
             let batch = self.insert(&run, &definition, occurrence)?;
             match self.db.execute(batch).await {
@@ -208,7 +211,7 @@ impl Engine {
             insert_run(run, occurrence),
         ]);
         batch.push(definition.api.save_if_unset(run.repository_id));
-        if run.conclusion.is_none() {
+        if run.conclusion.is_none() || definition.unstarted.is_some() {
             let insert =
                 "INSERT INTO ci_definitions (run_id, created, definition) VALUES ($1, $2, $3)";
             batch.push(sql!(insert, run.id, run.started, Json(definition)));
@@ -237,15 +240,13 @@ impl RunChanged {
 }
 
 /// Evaluates the name, the title and the concurrency group of a run.
-fn evaluate(
+pub(crate) fn evaluate(
     workflow: &Workflow,
     run: &mut Run,
     definition: &mut Definition,
     contexts: impl Fn(&Run, &Definition) -> Contexts,
 ) -> Result<(), ci_workflow::Error> {
-    if !workflow.name.trim().is_empty() {
-        run.name = one_line(&workflow.name);
-    }
+    take_name(run, workflow);
     let contexts = contexts(run, definition);
     let title = one_line(&workflow.run_name.text(&contexts)?);
     if !title.is_empty() {
@@ -253,6 +254,12 @@ fn evaluate(
     }
     definition.group = Group::evaluate(&workflow.concurrency, &contexts)?;
     Ok(())
+}
+
+pub(crate) fn take_name(run: &mut Run, workflow: &Workflow) {
+    if !workflow.name.trim().is_empty() {
+        run.name = one_line(&workflow.name);
+    }
 }
 
 fn fail(run: &mut Run, fault: &Fault) {

@@ -57,6 +57,17 @@ impl CodePage {
         }
     }
 
+    /// Like [`Self::locate`], but follows a renamed branch. Also returns whether it did.
+    #[boxed::future]
+    pub async fn follow(&self, text: &str) -> Result<(Location, bool), RevisionError> {
+        match self.locate(text).await {
+            Err(RevisionError::NotFound(_)) if text.len() <= MAX_PAGE_PATH_BYTES => {
+                Location::follow(&self.view, &self.repo, text, self.visitor.cross_links()).await
+            }
+            found => Ok((found?, false)),
+        }
+    }
+
     /// Returns the name of the default branch, which may not exist yet.
     pub fn default_branch(&self) -> &str {
         let head = self.view.refs().head_target();

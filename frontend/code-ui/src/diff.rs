@@ -358,3 +358,28 @@ pub fn diff_links(
         symbols: [None, None],
     }
 }
+
+/// Renders the changes of a text that is not committed yet. `url` leads to the file.
+pub fn render_text_diff(path: &str, url: String, old: String, new: String) -> Markup {
+    let lines = diff_text(old.as_bytes(), new.as_bytes(), &LineOptions::default());
+    let body = match lines.hunks.iter().map(convert_hunk).collect::<Vec<_>>() {
+        _ if old == new => Body::Notice("The content is unchanged.".to_owned()),
+        hunks if hunks.is_empty() => Body::Notice("These changes cannot be shown.".to_owned()),
+        hunks => Body::Text(TextDiff { old, new, hunks }),
+    };
+    let links = Links {
+        anchor: "diff-0".to_owned(),
+        file: url,
+        ..Links::default()
+    };
+    let file = FileDiff {
+        old_path: Some(path.to_owned()),
+        new_path: Some(path.to_owned()),
+        note: None,
+        added: lines.added,
+        removed: lines.removed,
+        body,
+        links,
+    };
+    diff::render_file(&file, Layout::Unified, &mut Highlighter::new())
+}

@@ -50,6 +50,29 @@ impl Location {
         })
     }
 
+    /// Like [`Self::find`], but a missing branch may have been renamed. Also returns whether it was.
+    #[boxed::future]
+    pub async fn follow(
+        view: &View,
+        repo: &Repository,
+        text: &str,
+        links: &dyn frontend_ui::LinkSource,
+    ) -> Result<(Self, bool), RevisionError> {
+        let found = Self::find(view, repo, text).await;
+        if matches!(found, Err(RevisionError::NotFound(_)))
+            && text.len() <= crate::limits::MAX_PAGE_PATH_BYTES
+            && let Some(renamed) = links
+                .renamed_branch(repo, text.strip_prefix("branch/").unwrap_or(text))
+                .await
+        {
+            return Ok((
+                Self::find(view, repo, &format!("branch/{renamed}")).await?,
+                true,
+            ));
+        }
+        Ok((found?, false))
+    }
+
     /// Returns the URL of a page, such as `src` or `blame`, for a path at this ref.
     pub fn url(&self, page: &str, path: &str) -> String {
         page_url(&self.links.repository, page, &self.links.revision, path)

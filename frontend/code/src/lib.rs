@@ -37,6 +37,7 @@ impl Module for CodeModule {
             Asset::style(include_str!("../assets/code.css")),
             Asset::script("diff.js", frontend_markup::diff::SCRIPT),
             Asset::script("code.js", include_str!("../assets/code.js")),
+            Asset::script("code-editor.js", include_str!("../assets/code-editor.js")),
             Asset::script("code-tree.js", include_str!("../assets/code-tree.js")),
         ];
         assets.extend(frontend_documents::assets());

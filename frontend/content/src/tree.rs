@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use domain::lfs::{LfsObject, POINTER_BYTES, parse_pointer};
 use frontend_markup::text::decode_lossy;
 use git_id::ObjectId;
-use git_pack::{Objects, ReadError, TreeEntry, submodule_urls};
+use git_pack::{Objects, ReadError, TreeEntry, submodules};
 use git_services::Mode;
 
 use crate::limits::{MAX_GITMODULES_BYTES, MAX_SYMLINK_BYTES, MAX_SYMLINK_HOPS};
@@ -158,5 +158,8 @@ pub fn read_submodule_urls(
         Some(file) if file.mode.is_file() => read_blob(objects, &file.id, MAX_GITMODULES_BYTES)?,
         _ => None,
     };
-    Ok(submodule_urls(&text.unwrap_or_default()))
+    Ok(submodules(&text.unwrap_or_default())
+        .into_iter()
+        .map(|it| (it.path, it.url))
+        .collect())
 }

@@ -55,7 +55,6 @@ pub use crate::upload::NewAsset;
 pub struct ReleasesModule {
     state: Arc<AppState>,
     store: ReleaseStore,
-    links: CrossLinks,
 }
 
 impl ReleasesModule {
@@ -65,14 +64,13 @@ impl ReleasesModule {
         Self {
             state: Arc::clone(state),
             store: ReleaseStore::new(state),
-            links: CrossLinks::default(),
         }
     }
 
-    /// Links the references in release notes.
+    /// Links the references in release notes, and names pull requests in generated ones.
     #[must_use]
     pub fn with_links(mut self, links: &CrossLinks) -> Self {
-        self.links = links.clone();
+        self.store.links = links.clone();
         self
     }
 
@@ -94,7 +92,7 @@ impl Module for ReleasesModule {
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes()
-            .layer(extension(self.links.clone()))
+            .layer(extension(self.store.links.clone()))
             .layer(extension(self.store.clone()))
     }
 

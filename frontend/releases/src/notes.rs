@@ -1,10 +1,12 @@
 //! Release notes generated from the commit history.
 
+use std::collections::HashSet;
 use std::fmt::Write as _;
 
 use domain::{Action, Slice, Unit};
 use frontend_core::permission::Write;
 use frontend_core::request::encode_path;
+use frontend_ui::MergedPull;
 use git_id::ObjectId;
 use git_pack::{Kind, ReadError};
 use git_services::{CachedServices, LogOptions, Services as _};
@@ -24,7 +26,7 @@ pub fn append_notes(written: &str, generated: &str) -> String {
 }
 
 impl Context<Write> {
-    /// Lists in Markdown the commits of `tag`, or of `target` if the tag does not exist yet, since
+    /// Lists in Markdown the pull requests and other commits of `tag`, or of `target` if the tag does not exist yet, since
     /// `previous_tag` or else the most recent release among their ancestors.
     #[boxed::future]
     pub async fn generate_notes(
@@ -72,24 +74,54 @@ impl Context<Write> {
             "" => tip.to_string(),
             tag => encode_path(tag),
         };
-        let notes = view.run(move |services| {
+        let history = view.run(move |services| {
             let previous = match chosen {
                 None => first_ancestor(services, &tip, candidates)?,
                 chosen => chosen,
             };
-            let since = previous.as_ref().map(|(id, _)| *id);
-            let mut notes = list_commits(services, &tip, since, &url)?;
-            if let Some((_, previous)) = previous {
-                let previous = encode_path(&previous);
-                let _ = writeln!(
-                    notes,
-                    "\n**Full changelog**: <{url}/compare/{previous}...{head}>"
-                );
-            }
-            Ok(notes)
+            let log = commits_between(
+                services,
+                previous.as_ref().map(|it| it.0),
+                tip,
+                NOTES_COMMITS,
+            )?;
+            Ok((log, previous))
         });
-        Ok(notes.await?)
+        let ((commits, has_more), previous) = history.await?;
+        let pulls = self
+            .store
+            .links
+            .source()
+            .merged_pulls(self.viewer(), repository, &commits)
+            .await;
+        let link = previous.map(|(_, tag)| {
+            format!(
+                "\n**Full changelog**: <{url}/compare/{}...{head}>\n",
+                encode_path(&tag)
+            )
+        });
+        let notes =
+            view.run(move |services| list_changes(services, &commits, has_more, &pulls, &url));
+        Ok(notes.await? + &link.unwrap_or_default())
     }
+}
+
+/// Returns the newest commits of a range, and whether there are more.
+fn commits_between(
+    services: &CachedServices<'_>,
+    since: Option<ObjectId>,
+    tip: ObjectId,
+    limit: usize,
+) -> Result<(Vec<ObjectId>, bool), ReadError> {
+    let log = services.log(
+        &tip,
+        &LogOptions {
+            not: Vec::from_iter(since),
+            limit,
+            ..LogOptions::default()
+        },
+    )?;
+    Ok((log.commits, log.more))
 }
 
 fn first_ancestor(
@@ -107,20 +139,32 @@ fn first_ancestor(
     Ok(None)
 }
 
-fn list_commits(
+fn list_changes(
     services: &CachedServices<'_>,
-    tip: &ObjectId,
-    since: Option<ObjectId>,
+    commits: &[ObjectId],
+    has_more: bool,
+    pulls: &[MergedPull],
     url: &str,
 ) -> Result<String, ReadError> {
-    let options = LogOptions {
-        not: Vec::from_iter(since),
-        limit: NOTES_COMMITS,
-        ..LogOptions::default()
-    };
-    let log = services.log(tip, &options)?;
-    let mut notes = "## Changes\n\n".to_owned();
-    for id in &log.commits {
+    let (mut notes, mut merged) = ("## Changes\n\n".to_owned(), HashSet::new());
+    for pull in pulls {
+        let [base, end] = pull.range;
+        // An imported pull request may record an older base, and must not hide the commits since then.
+        let (own, is_longer) = commits_between(
+            services,
+            Some(base),
+            end,
+            (pull.commits + 1).min(NOTES_COMMITS),
+        )?;
+        merged.extend(if is_longer { vec![end] } else { own });
+        let (title, number) = (first_line(pull.title.as_bytes()), pull.number);
+        let _ = writeln!(
+            notes,
+            "- {title} by @{} in [#{number}]({url}/pulls/{number})",
+            pull.author
+        );
+    }
+    for id in commits.iter().filter(|id| !merged.contains(*id)) {
         let commit = services.objects.commit(id)?;
         let Some(commit) = commit.filter(|commit| commit.parents.len() < 2) else {
             continue;
@@ -132,9 +176,9 @@ fn list_commits(
             "- {subject} by {author} ([`{short}`]({url}/commit/{id}))"
         );
     }
-    if log.more {
+    if has_more {
         notes.push_str("- and earlier commits\n");
-    } else if log.commits.is_empty() {
+    } else if commits.is_empty() {
         notes.push_str("No commits since the previous release.\n");
     }
     Ok(notes)

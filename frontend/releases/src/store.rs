@@ -14,6 +14,7 @@ pub struct ReleaseStore {
     pub(crate) db: Db,
     pub(crate) blobs: Blobs,
     pub(crate) downloads: Arc<PendingDownloads>,
+    pub(crate) links: frontend_ui::CrossLinks,
 }
 
 impl ReleaseStore {
@@ -23,6 +24,7 @@ impl ReleaseStore {
             db: state.forge.db.clone(),
             blobs: state.forge.blobs.clone(),
             downloads: Arc::default(),
+            links: Default::default(),
         }
     }
 }

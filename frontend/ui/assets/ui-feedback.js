@@ -34,6 +34,7 @@ export function clearError(place) {
  */
 export function showError(place, ...message) {
   const text = create("div", { class: "sentence" }, ...message);
+  text.classList.toggle("verbatim", /^\S*[./_-]\w/.test(text.textContent ?? ""));
   const alert = create("div", { class: "alert danger request-error", role: "alert", "data-keep": "" }, text);
   if (!place?.checkVisibility() || place.matches("a, button, input, textarea, table, tbody, tr, .button-group > *")) return toast(alert);
   clearError(place);

@@ -76,8 +76,20 @@ function handleKey(event) {
   const target = available.find(({ keys }) => keys.includes(typed))?.target;
   if (!target) return;
   event.preventDefault();
+  activate(target);
+}
+
+/** @param {HTMLElement} target */
+function activate(target) {
   if (isField(target) || target.matches("summary")) target.focus();
   if (!isField(target) || target.type === "checkbox") target.click();
+}
+
+/** Returns the page's own shortcuts as commands, once each. */
+export function commands() {
+  const own = hotkeys().flatMap(({ group, label, keys, target }) => (target && group === "This page" ? [{ label, keys, run: () => activate(target) }] : []));
+  const distinct = own.filter(({ label }, index) => own.findIndex((other) => other.label === label) === index);
+  return [...distinct, { label: "Keyboard shortcuts", keys: ["?"], run: showList }];
 }
 
 // Modules see a single key first, and never the second key of a sequence.

@@ -1,6 +1,6 @@
 //! The style sheet, scripts and icon, addressed by the hash of their content.
 //!
-//! The scripts share one hash, and so one directory, in which they import each other by name.
+//! Pages load the scripts as one bundle. They are also served singly, for the pages of an older frontend in an upgrade.
 
 use std::sync::{Arc, OnceLock};
 
@@ -95,29 +95,27 @@ pub(crate) struct Assets {
 impl Assets {
     pub(crate) fn new(of_modules: Vec<Asset>) -> Self {
         let mut css = STYLE.to_owned();
-        let own = SCRIPTS
-            .iter()
-            .map(|&(name, source)| File::new(name, JAVASCRIPT, source));
-        let mut files: Vec<File> = own.collect();
+        let mut scripts = SCRIPTS.to_vec();
         for asset in of_modules {
             match asset {
                 Asset::Style(text) => css.push_str(&text),
-                Asset::Script { name, source } => files.push(File::new(name, JAVASCRIPT, source)),
+                Asset::Script { name, source } => scripts.push((name, source)),
             }
         }
-        let hashes: String = files.iter().map(|file| file.hash.as_str()).collect();
-        let shared = short_hash(hashes.as_bytes());
-        for file in &mut files {
-            file.hash.clone_from(&shared);
-        }
+        let script = File::new("site.js", JAVASCRIPT, crate::bundle::bundle(&scripts));
+        let mut files = Vec::from_iter(
+            scripts
+                .into_iter()
+                .map(|(name, source)| File::new(name, JAVASCRIPT, source)),
+        );
         let style = File::new(STYLE_NAME, "text/css; charset=utf-8", css);
         let logo = File::new("logo.svg", "image/svg+xml", LOGO);
         let head = html! {
             link rel="stylesheet" href=(style.path());
             link rel="icon" type="image/svg+xml" href=(logo.path());
-            @for script in &files { script type="module" src=(script.path()) {} }
+            script type="module" src=(script.path()) {}
         };
-        files.extend([style, logo]);
+        files.extend([script, style, logo]);
         Self { files, head }
     }
 

@@ -46,10 +46,45 @@ pub trait LinkSource: Debug + Send + Sync {
         HashMap::new()
     }
 
+    /// Returns the pull requests whose merges ended at one of these commits.
+    async fn merged_pulls(
+        &self,
+        _viewer: &domain::Viewer,
+        _repository: &Repository,
+        _commits: &[ObjectId],
+    ) -> Vec<MergedPull> {
+        Vec::new()
+    }
+
+    /// If `BRANCH/PATH` begins with the former name of a branch, returns it with the present one.
+    async fn renamed_branch(&self, _repository: &Repository, _text: &str) -> Option<String> {
+        None
+    }
+
+    /// Renders a link to the form that renames a branch.
+    fn rename_link(&self, _repository: &Repository, _branch: &str) -> Markup {
+        Markup::default()
+    }
+
     /// Renders offers to open pull requests for the branches that the visitor pushed recently.
     async fn push_offers(&self, _visitor: &Visitor, _repository: &Repository) -> Markup {
         Markup::default()
     }
+}
+
+/// A merged pull request, as release notes name it.
+#[derive(Debug)]
+pub struct MergedPull {
+    /// Its number.
+    pub number: u64,
+    /// Its title.
+    pub title: String,
+    /// The name of its author.
+    pub author: String,
+    /// The base branch's commits before and after the merge.
+    pub range: [ObjectId; 2],
+    /// The number of its own commits.
+    pub commits: usize,
 }
 
 #[derive(Debug)]
@@ -62,6 +97,11 @@ impl LinkSource for NoLinks {}
 pub struct CrossLinks(Option<Arc<dyn LinkSource>>);
 
 impl CrossLinks {
+    /// Returns the source.
+    pub fn source(&self) -> &dyn LinkSource {
+        self.0.as_deref().unwrap_or(&NoLinks)
+    }
+
     /// Wraps a source.
     pub fn new(source: impl LinkSource + 'static) -> Self {
         Self(Some(Arc::new(source)))
@@ -71,6 +111,6 @@ impl CrossLinks {
 impl Visitor {
     /// Returns the source of links to issues and pull requests.
     pub fn cross_links(&self) -> &dyn LinkSource {
-        self.cross_links.0.as_deref().unwrap_or(&NoLinks)
+        self.cross_links.source()
     }
 }

@@ -8,6 +8,7 @@ use http::StatusCode;
 use maud::html;
 
 use crate::components::Button;
+use crate::format::starts_with_name;
 use crate::icons;
 use crate::layout::Page;
 use crate::visitor::Visitor;
@@ -54,7 +55,7 @@ impl PageError {
             div.error-page {
                 p.status aria-hidden="true" { (self.status.as_u16()) }
                 h1 { (title) }
-                p.lead.sentence { (self.message) }
+                p.lead.sentence.verbatim[starts_with_name(&self.message)] { (self.message) }
                 @if may_need_account { p.lead { "If it is private, sign in to see it." } }
                 div.row {
                     @if let Some(referrer) = visitor.referrer() {

@@ -42,6 +42,20 @@ pub fn escape_formula(text: String) -> String {
     }
 }
 
+/// Returns whether a message begins with a name, such as that of a file or a branch, which must not be capitalised.
+pub(crate) fn starts_with_name(message: &str) -> bool {
+    let mut words = message.split(' ');
+    let first = words
+        .next()
+        .unwrap_or_default()
+        .trim_end_matches([',', ':']);
+    let is_subject = words
+        .next()
+        .is_some_and(|it| ["is", "has", "was", "does", "exists"].contains(&it));
+    !first.chars().all(char::is_alphabetic)
+        || (is_subject && !["it", "nobody", "nothing", "that", "there", "this"].contains(&first))
+}
+
 #[cfg(test)]
 mod tests {
     use super::{byte_size, plural, short_number};

@@ -54,6 +54,7 @@
 //! `light-dark(…, …)`, which follows the visitor's theme.
 
 mod asset;
+mod bundle;
 pub mod components;
 mod compression;
 mod cookies;
@@ -74,7 +75,7 @@ mod sub_path;
 mod theme;
 pub mod visitor;
 
-pub use cross_links::{CrossLinks, LinkSource};
+pub use cross_links::{CrossLinks, LinkSource, MergedPull};
 pub use icondata_core::Icon;
 /// The Lucide icons, such as `icons::LuStar`.
 pub use icondata_lu as icons;

@@ -32,6 +32,52 @@ impl Visitor {
         self.links(area, &NavigationContext::new(&self.viewer))
     }
 
+    /// Returns all menus that the visitor has in a place, each with its name and the nearest first.
+    pub fn menus(&self, context: &NavigationContext<'_>) -> Vec<(&'static str, Vec<Link>)> {
+        let mut menus = Vec::new();
+        if let Some(repository) = context.repository {
+            menus.push((
+                "This repository",
+                self.links(NavigationArea::Repository, context),
+            ));
+            menus.push((
+                "Repository settings",
+                crate::layout::repository::settings_menu(self, repository),
+            ));
+        }
+        if context.is_organization() {
+            menus.push((
+                "This organisation",
+                self.links(NavigationArea::Owner, context),
+            ));
+            menus.push((
+                "Organisation settings",
+                self.links(NavigationArea::OrganizationSettings, context),
+            ));
+        }
+        let mut areas = vec![
+            ("Site", NavigationArea::Site),
+            ("Site", NavigationArea::Footer),
+        ];
+        if let Some(user) = self.user() {
+            areas.extend([
+                ("Create", NavigationArea::Create),
+                ("Your account", NavigationArea::Account),
+                ("Your settings", NavigationArea::UserSettings),
+            ]);
+            areas.extend(
+                user.is_admin
+                    .then_some(("Administration", NavigationArea::Administration)),
+            );
+        }
+        menus.extend(
+            areas
+                .into_iter()
+                .map(|(name, area)| (name, self.site_links(area))),
+        );
+        menus
+    }
+
     /// Returns the visible links of an area, with the current one marked.
     pub(crate) fn links(&self, area: NavigationArea, context: &NavigationContext<'_>) -> Vec<Link> {
         let owner = context.namespace.map(|namespace| &namespace.owner);

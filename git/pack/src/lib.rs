@@ -50,7 +50,7 @@ pub use defect::Defect;
 pub use derived::{ChangedPath, ChangedPaths};
 pub use draft::{CommitSigner, Draft, DraftError, DraftPack};
 pub use filter::Filter;
-pub use fsck::submodules::submodule_urls;
+pub use fsck::submodules::{Submodule, submodules};
 pub use fsck::{FsckPolicy, FsckProblem, FsckWarning, Severity, UnknownCheck};
 pub use history::{
     Depth, History, Links, ShallowChange, ShallowError, all_wants_reach_common, shallow_boundary,

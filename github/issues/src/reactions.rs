@@ -8,7 +8,7 @@ use github_core::{
 };
 use serde::{Deserialize, Serialize};
 use tracker_api::{Participate, Target};
-use tracker_core::{Post, REACTIONS};
+use tracker_core::{REACTIONS, Reactable};
 
 use crate::api::Api;
 
@@ -47,7 +47,7 @@ struct Reaction {
 }
 
 impl Reaction {
-    fn new(reaction: tracker_core::Reaction, post: Post<'_>, urls: &Urls) -> Self {
+    fn new(reaction: tracker_core::Reaction, post: Reactable<'_>, urls: &Urls) -> Self {
         let id = post.reaction_id(reaction.user.id, &reaction.content);
         Self {
             id,
@@ -60,13 +60,25 @@ impl Reaction {
 }
 
 #[derive(Deserialize)]
-struct Content {
-    content: Option<String>,
+pub(crate) struct Content {
+    pub(crate) content: Option<String>,
 }
 
 #[derive(Deserialize)]
-struct ReactionPath {
+pub(crate) struct ReactionPath {
     reaction_id: i64,
+}
+
+impl ReactionPath {
+    /// Returns the name of the caller's reaction with this id.
+    pub(crate) fn own_content(&self, api: &Api, post: Reactable<'_>) -> Result<&'static str> {
+        let account = api.cx.user()?.id;
+        REACTIONS
+            .into_iter()
+            .map(|it| it.0)
+            .find(|name| post.reaction_id(account, name) == self.reaction_id)
+            .ok_or_else(Error::not_found)
+    }
 }
 
 async fn list(
@@ -75,15 +87,25 @@ async fn list(
     Query(query): Query<Content>,
     paging: Paging,
 ) -> Result {
+    respond_with_list(&api, &target.repo, target.post().into(), query, paging).await
+}
+
+pub(crate) async fn respond_with_list(
+    api: &Api,
+    repo: &domain::Repository,
+    post: Reactable<'_>,
+    query: Content,
+    paging: Paging,
+) -> Result {
     // An unescaped plus sign in a query arrives as a space.
     let content = query.content.map(|name| name.replace(' ', "+"));
-    let (post, content) = (target.post(), content.as_deref());
+    let content = content.as_deref();
     if content.is_some_and(|name| REACTIONS.iter().all(|it| it.0 != name)) {
         return Err(Error::unsupported("content"));
     }
     let page = api
         .tracker()
-        .reactions_named(api.viewer(), &target.repo, post, content, paging.slice())
+        .reactions_named(api.viewer(), repo, post, content, paging.slice())
         .await?;
     let models = page
         .items
@@ -94,21 +116,25 @@ async fn list(
 
 async fn add(api: Api, target: Target<Participate>, Body(input): Body<Content>) -> Result {
     let (post, content) = (target.post(), input.content.unwrap_or_default());
-    let (reaction, is_new) = api
+    let added = api
         .tracker()
         .react(api.viewer(), &target.repo, post, &content, true)
         .await?;
+    Ok(respond_with_added(&api, post.into(), added))
+}
+
+pub(crate) fn respond_with_added(
+    api: &Api,
+    post: Reactable<'_>,
+    (reaction, is_new): (tracker_core::Reaction, bool),
+) -> axum::response::Response {
     let model = Reaction::new(reaction, post, &api.cx.urls);
-    Ok(if is_new { created(&model) } else { ok(&model) })
+    if is_new { created(&model) } else { ok(&model) }
 }
 
 /// Removes one of the caller's own reactions.
 async fn remove(api: Api, target: Target<Participate>, Path(path): Path<ReactionPath>) -> Result {
-    let (post, account) = (target.post(), api.cx.user()?.id);
-    let found = REACTIONS
-        .into_iter()
-        .find(|it| post.reaction_id(account, it.0) == path.reaction_id);
-    let (content, _) = found.ok_or_else(Error::not_found)?;
+    let (post, content) = (target.post(), path.own_content(&api, target.post().into())?);
     let (_, existed) = api
         .tracker()
         .react(api.viewer(), &target.repo, post, content, false)

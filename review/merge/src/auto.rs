@@ -136,23 +136,8 @@ impl Merger {
         let viewer = row
             .job_rights()?
             .map_or(viewer, |it| it.viewer(&repository));
-        let mut may_merge = crate::merge::authorize(&viewer, &repository).is_ok();
-        if viewer
-            .user()
-            .is_some_and(|it| it.is_bot() && it.service_of.is_some())
-        {
-            let filter = domain::apps::InstallationFilter {
-                id: Some(row.actor_id),
-                ..Default::default()
-            };
-            may_merge &= self
-                .state()
-                .forge
-                .apps()
-                .installation(filter)
-                .await?
-                .is_some_and(|it| it.may_push());
-        }
+        let may_merge = crate::merge::authorize(&viewer, &repository).is_ok()
+            && !self.is_barred_app(&viewer).await?;
         match may_merge {
             true => Ok((viewer, repository)),
             false => Err(MergeError::cancelled(

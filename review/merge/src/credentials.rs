@@ -1,13 +1,14 @@
 //! The limits of a token on merges, and on the work that continues after its request.
 
-use domain::permissions::Means;
+use domain::permissions::{Means, Reason};
 use domain::tokens::{Level, TokenPermission};
 use domain::{DbError, User, Viewer};
 use domain::{Repository, TokenId, Tokens};
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
-use git_store::{CommitWriter, PushOrigin};
+use git_store::{CommitWriter, PushOrigin, View};
 use platform_db::sql;
+use review_pulls::Pull;
 use tracker_core::TrackerError;
 
 use crate::error::Result;
@@ -20,37 +21,51 @@ pub(crate) fn is_confined(user: &User, source: Option<&Pending>) -> Result<bool,
     Ok(user.has_confined_token() || source.map_or(Ok(false), Pending::is_confined)?)
 }
 
+/// Returns why the viewer's credentials may not change workflows.
+fn workflow_refusal(viewer: &Viewer) -> Option<Reason> {
+    let (permission, level) = (TokenPermission::Workflows, Level::Write);
+    // A job's scopes include workflows, but the push check, which a queue's commit skips, refuses them.
+    let of_job = viewer
+        .user()
+        .and_then(|it| it.job)
+        .map(|_| Reason::Permission { permission, level });
+    viewer
+        .signed_in()
+        .and_then(|it| it.scopes.lack(level, permission))
+        .or(of_job)
+}
+
+/// Returns whether the credentials that ask for a merge, or asked for the pending one, may change workflows.
+pub(crate) fn may_change_workflows(
+    viewer: &Viewer,
+    source: Option<&Pending>,
+) -> Result<bool, DbError> {
+    Ok(workflow_refusal(viewer).is_none()
+        && source.map_or(Ok(true), Pending::may_change_workflows)?)
+}
+
+pub(crate) async fn changes_workflows(view: &View, pull: &Pull) -> Result<bool> {
+    let (start, head) = (pull.analysis.merge_base, pull.head());
+    Ok(view
+        .read(move |objects| Ok(workflows(objects, start)? != workflows(objects, head)?))
+        .await?)
+}
+
 /// Fails unless the viewer's credentials may leave a merge for later, when its account carries it out.
 pub(crate) async fn require_deferrable(viewer: &Viewer, candidate: &Candidate) -> Result<()> {
     if let Some(job) = viewer.user().and_then(|it| it.job) {
         let (permission, level) = (TokenPermission::PullRequests, Level::Write);
         if !job.has(permission, level) {
             return Err(
-                TrackerError::Forbidden(domain::permissions::Reason::JobPermission {
-                    permission,
-                    level,
-                })
-                .into(),
+                TrackerError::Forbidden(Reason::JobPermission { permission, level }).into(),
             );
         }
     }
-    let scopes = viewer.signed_in().map(|it| &it.scopes);
-    let (permission, level) = (TokenPermission::Workflows, Level::Write);
-    // A job's scopes include workflows, but the push check, which a queue's commit skips, refuses them.
-    let of_job = viewer
-        .user()
-        .and_then(|it| it.job)
-        .map(|_| domain::permissions::Reason::Permission { permission, level });
-    let Some(reason) = scopes.and_then(|it| it.lack(level, permission)).or(of_job) else {
-        return Ok(());
-    };
-    let (start, head) = (candidate.pull.analysis.merge_base, candidate.pull.head());
-    let is_same = candidate
-        .view
-        .read(move |objects| Ok(workflows(objects, start)? == workflows(objects, head)?));
-    match is_same.await? {
-        true => Ok(()),
-        false => Err(TrackerError::Forbidden(reason).into()),
+    match workflow_refusal(viewer) {
+        Some(reason) if changes_workflows(&candidate.view, &candidate.pull).await? => {
+            Err(TrackerError::Forbidden(reason).into())
+        }
+        _ => Ok(()),
     }
 }
 
@@ -69,6 +84,27 @@ fn workflows(objects: &Objects, commit: ObjectId) -> Result<Vec<(Vec<u8>, Object
 }
 
 impl crate::Merger {
+    /// Returns whether the viewer is an app whose installation may no longer push.
+    pub(crate) async fn is_barred_app(&self, viewer: &Viewer) -> Result<bool> {
+        let Some(app) = viewer
+            .user()
+            .filter(|it| it.is_bot() && it.service_of.is_some())
+        else {
+            return Ok(false);
+        };
+        let filter = domain::apps::InstallationFilter {
+            id: Some(app.id),
+            ..Default::default()
+        };
+        Ok(!self
+            .state()
+            .forge
+            .apps()
+            .installation(filter)
+            .await?
+            .is_some_and(|it| it.may_push()))
+    }
+
     /// Returns the writer of a merge. A push checks its credentials again, so a job that has ended gets a short
     /// token whose secret nobody sees.
     #[boxed::future]

@@ -49,6 +49,9 @@ pub(crate) struct Intent {
     /// Whether its effects must stay in the repository, because a token for chosen ones asked for it.
     #[serde(default)]
     pub(crate) is_confined: bool,
+    /// Whether the credentials are known to allow changes to workflows.
+    #[serde(default)]
+    pub(crate) may_change_workflows: bool,
     /// Set if requirements of branch rules are unmet.
     pub(crate) overridden: Option<Override>,
 }
@@ -78,6 +81,7 @@ impl Intent {
             delete_branch: false,
             job_rights: None,
             is_confined: false,
+            may_change_workflows: false,
             overridden: None,
         }
     }

@@ -82,6 +82,7 @@ impl Merger {
             delete_branch: request.options.delete_branch == Some(true),
             job_rights: JobRights::of(user),
             is_confined: user.has_confined_token(),
+            may_change_workflows: crate::credentials::may_change_workflows(viewer, None)?,
             ..Intent::new(self.db().new_id(), pull, user.id, commits)
         };
         self.note_manual_override(

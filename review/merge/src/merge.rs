@@ -13,7 +13,7 @@ use tracker_core::{Kind, TrackerError};
 
 use crate::after::JobRights;
 use crate::commit::tip;
-use crate::credentials::{is_confined, require_deferrable};
+use crate::credentials::{is_confined, may_change_workflows, require_deferrable};
 use crate::error::Result;
 use crate::intent::Intent;
 use crate::limits::ATTEMPTS;
@@ -255,8 +255,16 @@ impl Merger {
             return Err(MergeError::QueueRequired);
         }
         let method = found.method(repository, request, is_forced)?;
-        let (options, is_confined) = (&request.options, is_confined(user, source)?);
-        let later = || Pending::new(self.db(), pull, user, method, options, is_confined);
+        let later = || {
+            Pending::new(
+                self.db(),
+                pull,
+                (viewer, user),
+                method,
+                &request.options,
+                source,
+            )
+        };
         let is_deferred = if found.is_ready() {
             found.uses_queue()
         } else {
@@ -326,6 +334,7 @@ impl Merger {
             delete_branch: request.options.deletes_branch(repository),
             job_rights: JobRights::of(user),
             is_confined: is_confined(user, source)?,
+            may_change_workflows: may_change_workflows(viewer, source)?,
             ..Intent::new(self.db().new_id(), pull, user.id, [base, commit])
         };
         if !found.unmet_rules.is_empty() {

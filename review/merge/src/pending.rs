@@ -12,6 +12,7 @@ use tracker_core::{Change, IssueId};
 
 use crate::after::JobRights;
 use crate::auto::ResumeMerge;
+use crate::credentials::{is_confined, may_change_workflows};
 use crate::error::Result;
 use crate::intent::{busy_if_guarded, still_open};
 use crate::limits::{ATTEMPTS, QUEUE_LENGTH};
@@ -52,6 +53,8 @@ struct StoredOptions {
     /// Whether a token for chosen repositories asked for the merge.
     #[serde(default)]
     is_confined: bool,
+    #[serde(default)]
+    may_change_workflows: bool,
     /// The rights of the CI job that asked for the merge.
     job_rights: Option<JobRights>,
     /// The pull request below, whose merge moves this one to the row's branch.
@@ -75,10 +78,10 @@ impl Pending {
     pub(crate) fn new(
         db: &Db,
         pull: &Pull,
-        actor: &domain::User,
+        (viewer, actor): (&Viewer, &domain::User),
         method: MergeMethod,
         options: &MergeOptions,
-        is_confined: bool,
+        source: Option<&Self>,
     ) -> Result<Self, DbError> {
         let options = MergeOptions {
             method: Some(method),
@@ -96,7 +99,8 @@ impl Pending {
                 options,
                 job_rights: JobRights::of(actor),
                 parent: None,
-                is_confined,
+                is_confined: is_confined(actor, source)?,
+                may_change_workflows: may_change_workflows(viewer, source)?,
             })?,
             contexts: "[]".to_owned(),
             sequence: 0,
@@ -138,6 +142,10 @@ impl Pending {
 
     pub(crate) fn is_confined(&self) -> Result<bool, DbError> {
         Ok(from_json::<StoredOptions>(&self.options)?.is_confined)
+    }
+
+    pub(crate) fn may_change_workflows(&self) -> Result<bool, DbError> {
+        Ok(from_json::<StoredOptions>(&self.options)?.may_change_workflows)
     }
 
     pub(crate) fn group(&self) -> Option<MergeGroup> {

@@ -242,6 +242,7 @@ impl Merger {
         let intent = Intent {
             delete_branch: row.options()?.deletes_branch(&repository),
             is_confined: row.is_confined()?,
+            may_change_workflows: row.may_change_workflows()?,
             job_rights: row.job_rights()?,
             ..Intent::new(self.db().new_id(), &candidate.pull, row.actor_id, commits)
         };

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use domain::{Action, Repository, Unit};
 use frontend_ui::components::{Button, icon};
 use frontend_ui::visitor::Visitor;
-use frontend_ui::{CrossLinks, LinkSource, icons};
+use frontend_ui::{CrossLinks, LinkSource, MergedPull, icons};
 use git_id::ObjectId;
 use maud::{Markup, html};
 use review_pulls::Pulls;
@@ -93,6 +93,44 @@ impl LinkSource for Source {
             links.insert(branch, link);
         }
         links
+    }
+
+    async fn merged_pulls(
+        &self,
+        viewer: &domain::Viewer,
+        repository: &Repository,
+        commits: &[ObjectId],
+    ) -> Vec<MergedPull> {
+        if !repository.allows(viewer, Action::Read, Unit::Pulls) {
+            return Vec::new();
+        }
+        let pulls = optional(self.0.ending_at(repository, commits).await).unwrap_or_default();
+        let authors = Vec::from_iter(pulls.iter().map(|it| it.issue.author_id));
+        let authors = optional(self.0.tracker.accounts(authors).await);
+        Vec::from_iter(pulls.iter().filter_map(|pull| {
+            Some(MergedPull {
+                number: pull.number(),
+                title: pull.issue.title.clone(),
+                author: authors.as_ref()?.get(pull.issue.author_id).name,
+                range: [
+                    pull.analysis.base,
+                    pull.merge
+                        .as_ref()
+                        .map(|it| it.commit)
+                        .filter(|it| commits.contains(it))?,
+                ],
+                commits: pull.analysis.commits,
+            })
+        }))
+    }
+
+    async fn renamed_branch(&self, repository: &Repository, text: &str) -> Option<String> {
+        optional(self.0.renamed_branch(repository, text).await)?
+    }
+
+    fn rename_link(&self, repository: &Repository, branch: &str) -> Markup {
+        let path = crate::rename::path(repository, branch);
+        html! { (Button::link(format!("Rename {branch}"), path).icon_only(icons::LuPencil).small()) }
     }
 
     async fn push_offers(&self, visitor: &Visitor, repository: &Repository) -> Markup {

@@ -18,6 +18,7 @@ mod merge_box;
 mod merge_form;
 mod new;
 mod queue;
+mod rename;
 mod reviewers;
 mod stack;
 mod state;
@@ -107,6 +108,10 @@ impl Module for PullPagesModule {
             .route(&pulls("/{index}/actions"), post(actions::apply))
             .route("/{owner}/{repo}/pull/{*rest}", get(from_github))
             .route("/{owner}/{repo}/queue/{*branch}", get(queue::show))
+            .route(
+                "/{owner}/{repo}/branches/rename",
+                get(rename::show).merge(post(rename::submit)),
+            )
             .merge(files::routes())
             .layer(extension(cross_links(&self.0.reviews.pulls)))
             .layer(extension(self.0.clone()))

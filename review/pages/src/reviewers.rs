@@ -258,7 +258,9 @@ async fn request_form(page: &PullPage, requested: &[Reviewer]) -> Result<Markup,
     let form = form.markup(
         html! { (users) @if !teams.is_empty() { (picker("Teams", "checkbox", "team", options)) } },
     );
-    let other = Field::text("name", "Another user").autocomplete("off");
+    let other = Field::text("name", "Another user")
+        .pick_users()
+        .autocomplete("off");
     Ok(form.field(other).submit("Request review").render())
 }
 

@@ -108,7 +108,8 @@ impl Pulls {
     }
 
     /// Loads the open and merged pull requests whose head or merge commit is one of these.
-    async fn ending_at(
+    #[boxed::future]
+    pub async fn ending_at(
         &self,
         repository: &Repository,
         commits: &[ObjectId],

@@ -10,7 +10,60 @@ use crate::jobs::SyncPull;
 use crate::limits::PULLS_PER_RUN;
 use crate::pull::branches_key;
 
+pub(crate) const TABLE: &str = "
+CREATE TABLE renamed_branches (
+    id BIGINT NOT NULL PRIMARY KEY,
+    repository_id BIGINT NOT NULL,
+    old_name TEXT NOT NULL,
+    new_name TEXT NOT NULL,
+    CONSTRAINT renamed_branches_name UNIQUE (repository_id, old_name)
+)
+";
+
+/// The most segments of an address that are tried as a branch's name.
+const NAME_SEGMENTS: usize = 16;
+
 impl Pulls {
+    /// If `BRANCH/PATH` begins with the former name of a branch, returns it with the present one.
+    #[boxed::future]
+    pub async fn renamed_branch(
+        &self,
+        repository: &Repository,
+        text: &str,
+    ) -> Result<Option<String>, DbError> {
+        let names = text
+            .match_indices('/')
+            .map(|(end, _)| &text[..end])
+            .chain([text])
+            .take(NAME_SEGMENTS);
+        let select = sql!(
+            "SELECT old_name, new_name FROM renamed_branches WHERE repository_id = $1",
+            repository.key
+        );
+        let select = platform_db::SqlBuilder::new(select)
+            .push_in("AND old_name", names)
+            .build();
+        let rows: Vec<(String, String)> = self.db().fetch_all(select).await?;
+        Ok(rows
+            .into_iter()
+            .max()
+            .map(|(old, new)| new + &text[old.len()..]))
+    }
+
+    async fn record_rename(&self, key: RepositoryKey, old: &str, new: &str) -> Result<(), DbError> {
+        let delete =
+            "DELETE FROM renamed_branches WHERE repository_id = $1 AND old_name IN ($2, $3)";
+        let update =
+            "UPDATE renamed_branches SET new_name = $3 WHERE repository_id = $1 AND new_name = $2";
+        let insert = "INSERT INTO renamed_branches (repository_id, old_name, new_name, id) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+        let batch = vec![
+            sql!(delete, key, old, new),
+            sql!(update, key, old, new),
+            sql!(insert, key, old, new, self.db().new_id()),
+        ];
+        self.db().execute(batch).await.map(drop)
+    }
+
     /// Points the unmerged pull requests into and from a branch to its new name. Both branches must
     /// exist meanwhile, because a pull request is closed when its head is missing.
     #[boxed::future]
@@ -23,6 +76,7 @@ impl Pulls {
         if old == new {
             return Ok(());
         }
+        self.record_rename(repository.key, old, new).await?;
         let moving = format!(
             "SELECT p.issue_id {} AND p.restack IS NOT NULL",
             crate::pull::OPEN

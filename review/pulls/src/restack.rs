@@ -34,6 +34,9 @@ pub struct Restack {
     pub base: String,
     /// The account that pushes.
     pub actor: AccountId,
+    /// Whether the credentials with which that account asked allow changes to workflows.
+    #[serde(default)]
+    pub may_change_workflows: bool,
     /// Whether a user asked for it, which allows rewriting in any repository.
     pub is_requested: bool,
     /// The head that completes the move.

@@ -19,6 +19,7 @@ pub const SCHEMA: Schema = Schema {
         ("pushes by maintainers", crate::attribution::DELEGATED),
         ("commits of updates", crate::update_commits::TABLE),
         ("stacks", "ALTER TABLE pulls ADD COLUMN restack TEXT"),
+        ("renamed branches", crate::rename::TABLE),
     ],
 };
 
@@ -95,6 +96,7 @@ impl PurgeStep for Purge {
         }
         for (table, key) in [
             ("commit_pushers", "id"),
+            ("renamed_branches", "id"),
             ("update_commits", "id"),
             ("pull_initiators", "id"),
             ("pull_revisions", "id"),

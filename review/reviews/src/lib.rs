@@ -21,6 +21,7 @@ pub mod limits;
 mod lines;
 mod located;
 pub mod models;
+mod reactions;
 mod reassign;
 mod reviews;
 mod schema;
@@ -73,6 +74,7 @@ pub struct Reviews {
 impl Reviews {
     /// Creates the module.
     pub fn new(pulls: &Pulls) -> Self {
+        pulls.tracker.add_extension(threads::SEARCHED);
         let pulls = pulls.clone();
         Self { pulls }
     }

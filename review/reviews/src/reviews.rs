@@ -5,6 +5,7 @@ use domain::{AccountId, Action, DbError, Page, Repository, Slice, Viewer};
 use platform_db::{Batch, Guard, SqlBuilder, sql};
 use platform_jobs::Event as _;
 use review_pulls::Pull;
+use tracker_core::Reactable;
 use tracker_core::{Change, Kind, Topic, Verdict, authorize, authorize_participant};
 
 use crate::error::{Result, ReviewError};
@@ -313,11 +314,16 @@ impl Reviews {
             return Err(ReviewError::FORBIDDEN);
         }
         let mut batch = Batch::from(vec![
+            Reactable::delete_reactions(
+                pull.issue.id,
+                sql!("SELECT id FROM review_comments WHERE review_id = $1", id),
+            ),
             sql!("DELETE FROM review_comments WHERE review_id = $1", id),
             sql!("DELETE FROM reviews WHERE id = $1", id),
             crate::threads::delete_empty(pull),
         ]);
         if review.verdict.is_some() {
+            batch.extend(tracker_core::reindex(sql!("$1", pull.issue.id), None));
             let event = audit::Event::for_repository("review.delete", repository);
             let event = event.detail("pull", pull.number());
             batch.push(

@@ -7,6 +7,8 @@ use domain::{AccountId, Action, Repository, Viewer};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use review_pulls::Pull;
 use serde_json::json;
+use tracker_core::Reactable;
+use tracker_core::SearchedTexts;
 use tracker_core::{Change, Kind, authorize};
 
 use crate::anchor::Locator;
@@ -26,6 +28,13 @@ pub(crate) const SELECT_COMMENTS: &str = "SELECT c.id, c.thread_id, c.review_id,
 /// A query for threads, up to a condition on their id.
 pub(crate) const SELECT_THREADS: &str = "SELECT id, side, path, start_line, end_line, commit_id, hunk, quoted, \
     is_on_file, resolver_id, anchor_commit, anchor_path, anchor_line FROM review_threads WHERE id";
+
+/// The submitted reviews and their comments, which a search for pull requests covers.
+pub(crate) const SEARCHED: SearchedTexts = SearchedTexts(&[
+    "SELECT issue_id, sequence, body FROM reviews WHERE sequence > 0 AND body <> '' AND issue_id",
+    "SELECT r.issue_id, r.sequence, c.body FROM reviews r JOIN review_comments c ON c.review_id = r.id \
+     WHERE r.sequence > 0 AND r.issue_id",
+]);
 
 /// Returns a statement that deletes the threads without comments.
 pub(crate) fn delete_empty(pull: &Pull) -> Statement {
@@ -252,6 +261,7 @@ impl Reviews {
     ) -> Result<()> {
         let (thread, comment) = self.editable(viewer, repository, pull, id).await?;
         let batch = vec![
+            Reactable::delete_reactions(pull.issue.id, sql!("$1", id)),
             sql!("DELETE FROM review_comments WHERE id = $1", id),
             delete_empty(pull),
             sql!(

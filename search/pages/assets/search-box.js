@@ -1,6 +1,6 @@
 // Makes the search box a combobox with suggestions. The server's side is `suggestions.rs`.
 
-import { all, announce, closest, create, enhance, get } from "./ui.js";
+import { all, announce, closest, commands, create, enhance, get } from "./ui.js";
 
 /** The pause in typing after which suggestions are requested. */
 const DEBOUNCE_MS = 120;
@@ -13,6 +13,19 @@ async function fetchGroups(url, signal) {
   const { response, fragment } = await get(url, { signal, wantsFragment: true, isBackground: true });
   if (!response.ok || fragment === undefined) throw new Error(`status ${response.status}`);
   return Array.from(new DOMParser().parseFromString(fragment, "text/html").body.children);
+}
+
+/** Returns a group with the page's commands that match a text, if there are any. @param {string} text */
+function commandGroups(text) {
+  const matching = commands().filter(({ label }) => text.length > 2 && ` ${label}`.toLowerCase().includes(` ${text.toLowerCase()}`));
+  const options = matching.map(({ label, keys, run }) => {
+    const parts = [create("span", { class: "search-label" }, label), create("span", { class: "search-detail" }, keys[0])];
+    const option = create("a", { role: "option", tabindex: "-1" }, ...parts);
+    option.addEventListener("click", () => setTimeout(run));
+    return option;
+  });
+  const name = create("div", { class: "search-group-name", "aria-hidden": "true" }, "Commands");
+  return options.length ? [create("div", { role: "group", "aria-label": "Commands" }, name, ...options)] : [];
 }
 
 class SearchBox {
@@ -128,7 +141,7 @@ class SearchBox {
     const results = this.address(this.scopeName);
     const groups = await fetchGroups(new URL(SUGGESTIONS + results.search, results), signal).catch(() => undefined);
     if (signal.aborted) return;
-    this.show(groups ?? []);
+    this.show([...commandGroups(this.text), ...(groups ?? [])]);
     if (!groups) this.hint.replaceChildren("Suggestions are not available. ", create("kbd", {}, "Enter"), " searches.");
     const count = this.options.length - this.searches.childElementCount;
     if (count > 0) announce(count === 1 ? "1 suggestion" : `${count} suggestions`);

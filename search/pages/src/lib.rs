@@ -4,6 +4,8 @@
 //! results, counts and suggestions have the same permission checks. The kinds are searched
 //! independently, and one that fails does not hide the others.
 
+mod completions;
+mod destinations;
 mod help;
 mod kind;
 mod kinds;
@@ -49,6 +51,7 @@ impl Module for SearchPagesModule {
         Router::new()
             .route(PATH, get(results::show))
             .route(SUGGESTIONS_PATH, get(suggestions::show))
+            .route("/-/completions", get(completions::show))
             .layer(extension(self.clone()))
     }
 

@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use crate::SearchPagesModule;
 use crate::kind::Kind;
 use crate::results::order;
-use crate::search::{Found, Outcome, Purpose, Search};
+use crate::search::{Outcome, Purpose, Search, Suggestion};
 
 /// `GET /-/search-suggestions?q=&scope=`: groups of options for a list box. A query that is wrong
 /// has none, since it may be unfinished; the page of results says what is wrong.
@@ -31,19 +31,20 @@ pub(crate) async fn show(
     }
     let outcomes = join_all(searches).await;
     let groups = html! {
+        @if let Some(search) = &search { (group("Pages", &crate::destinations::find(search, &text))) }
         @for (kind, outcome) in &outcomes {
-            @if let Outcome::Found(found) = outcome { (group(*kind, found)) }
+            @if let Outcome::Found(found) = outcome { (group(kind.label(), &found.suggestions)) }
         }
     };
     fragment(&visitor, groups)
 }
 
-fn group(kind: Kind, found: &Found) -> Markup {
+fn group(label: &str, suggestions: &[Suggestion]) -> Markup {
     html! {
-        @if !found.suggestions.is_empty() {
-            div role="group" aria-label=(kind.label()) {
-                div.search-group-name aria-hidden="true" { (kind.label()) }
-                @for suggestion in &found.suggestions {
+        @if !suggestions.is_empty() {
+            div role="group" aria-label=(label) {
+                div.search-group-name aria-hidden="true" { (label) }
+                @for suggestion in suggestions {
                     a role="option" tabindex="-1" href=(suggestion.href) {
                         (suggestion.icon)
                         span.search-label { (suggestion.label) }

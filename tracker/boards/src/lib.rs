@@ -105,6 +105,7 @@ impl Module for BoardsModule {
     fn assets(&self) -> Vec<Asset> {
         vec![
             Asset::style(include_str!("../assets/boards.css")),
+            Asset::script("board-forms.js", include_str!("../assets/board-forms.js")),
             Asset::script("boards.js", include_str!("../assets/boards.js")),
         ]
     }

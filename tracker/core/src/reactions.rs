@@ -1,7 +1,7 @@
 //! Reactions, and the vote score that they give an issue.
 
 use domain::{AccountId, DbError, Page, Repository, Slice, Viewer};
-use platform_db::{Batch, sql};
+use platform_db::{Batch, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
@@ -30,7 +30,42 @@ pub struct ReactionTotal {
     pub is_own: bool,
 }
 
-impl Post<'_> {
+/// A text that takes reactions: a [`Post`], or a comment that another module stores.
+#[derive(Clone, Copy, Debug)]
+pub struct Reactable<'a> {
+    /// The issue or pull request.
+    pub issue: &'a Issue,
+    /// The comment, or `None` for the issue's body.
+    pub comment: Option<EntryId>,
+}
+
+impl<'a> From<Post<'a>> for Reactable<'a> {
+    fn from(post: Post<'a>) -> Self {
+        Self {
+            issue: post.issue,
+            comment: post.comment_id(),
+        }
+    }
+}
+
+impl Reactable<'_> {
+    /// Returns the id of the comment, or else of the issue.
+    pub fn id(self) -> i64 {
+        self.comment.map_or(self.issue.id.0, |id| id.0)
+    }
+
+    /// Returns a statement that deletes the reactions to the comments that a query selects.
+    pub fn delete_reactions(issue: IssueId, comments: Statement) -> Statement {
+        concat([
+            sql!(
+                "DELETE FROM issue_reactions WHERE issue_id = $1 AND post_id IN (",
+                issue
+            ),
+            comments,
+            sql!(")"),
+        ])
+    }
+
     /// Returns a stable id of 53 bits for a reaction to this post. Reactions store none.
     pub fn reaction_id(self, account: AccountId, content: &str) -> i64 {
         let kind = REACTIONS.iter().position(|(name, _)| *name == content);
@@ -49,10 +84,30 @@ impl Tracker {
         content: &str,
         is_added: bool,
     ) -> Result<(Reaction, bool)> {
+        post.authorize_read(viewer, repository)?;
+        self.react_to(
+            viewer,
+            repository,
+            (post.into(), post_exists(post)),
+            content,
+            is_added,
+        )
+        .await
+    }
+
+    /// Like [`Self::react`], for any text with a guard that it exists.
+    #[boxed::future]
+    pub async fn react_to(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        (post, exists): (Reactable<'_>, Statement),
+        content: &str,
+        is_added: bool,
+    ) -> Result<(Reaction, bool)> {
         let actor = self
             .authorize_comment(viewer, repository, post.issue)
             .await?;
-        post.authorize_read(viewer, repository)?;
         if REACTIONS.iter().all(|(name, _)| *name != content) {
             let names = REACTIONS.map(|(name, _)| name).join(", ");
             return Err(TrackerError::invalid(
@@ -62,7 +117,7 @@ impl Tracker {
         }
         let (issue, id, now) = (post.issue.id, post.id(), self.db.now());
         let own = format!("{OF_POST} AND content = $3 AND account_id = $4");
-        let mut batch = Batch::from(post_exists(post));
+        let mut batch = Batch::from(exists);
         let before = batch.push(sql!(
             format!("SELECT created {own}"),
             issue,
@@ -108,7 +163,7 @@ impl Tracker {
         post: Post<'_>,
         slice: Slice,
     ) -> Result<Page<Reaction>> {
-        self.reactions_named(viewer, repository, post, None, slice)
+        self.reactions_named(viewer, repository, post.into(), None, slice)
             .await
     }
 
@@ -118,11 +173,12 @@ impl Tracker {
         &self,
         viewer: &Viewer,
         repository: &Repository,
-        post: Post<'_>,
+        post: Reactable<'_>,
         content: Option<&str>,
         slice: Slice,
     ) -> Result<Page<Reaction>> {
-        post.authorize_read(viewer, repository)?;
+        post.issue
+            .authorize(viewer, repository, domain::Action::Read)?;
         let select = format!(
             "SELECT account_id, content, created {OF_POST} AND content = coalesce($3, content) \
              ORDER BY created, content, account_id"

@@ -26,6 +26,11 @@ const REVISIONS: Counter = Counter {
     scope: 0,
 };
 
+/// The [extension](Tracker::add_extension) with the texts of issues that another module stores. Each query selects an
+/// issue's id, a position and a text, and ends with the column of that id.
+#[derive(Clone, Copy, Debug)]
+pub struct SearchedTexts(pub &'static [&'static str]);
+
 /// A frontend's index of issues. Each issue is one document with its comments.
 #[derive(Debug)]
 pub(crate) struct SearchIndex {
@@ -54,7 +59,9 @@ impl platform_resources::LocalStore for SearchIndex {
 
 impl SearchIndex {
     pub(crate) fn new(cache_directory: &Path) -> Self {
-        let path = cache_directory.join("search").join("issues.db");
+        // Release 1.0's index lacks the reviews.
+        Index::new(cache_directory.join("search/issues.db")).clear();
+        let path = cache_directory.join("search/issues-2.db");
         Self {
             index: Index::new(path.clone()),
             path,
@@ -186,16 +193,37 @@ impl Tracker {
         Err(TrackerError::Indexing)
     }
 
+    /// Returns a subquery with all texts of some issues.
+    fn texts_of(&self, ids: &[i64]) -> Statement {
+        let mut query = is_in(
+            sql!("(SELECT issue_id, sequence, body FROM issue_posts WHERE issue_id"),
+            ids,
+        );
+        for select in self.extension::<SearchedTexts>().map_or(&[][..], |it| it.0) {
+            query = concat([query, sql!("UNION ALL"), is_in(sql!(*select), ids)]);
+        }
+        concat([query, sql!(") AS texts")])
+    }
+
     /// Reads the documents of as many of the first issues as fit in one batch.
     async fn documents(&self, ids: &[i64]) -> Result<Vec<Document>, DbError> {
         const SIZES: &str = "SELECT issue_id, count(*) AS posts, CAST(sum(octet_length(body)) AS BIGINT) AS total \
-             FROM issue_posts WHERE issue_id";
+             FROM";
         const TEXTS: &str = "SELECT issue_id, body FROM (SELECT issue_id, body, \
              row_number() OVER (PARTITION BY issue_id ORDER BY sequence) AS posts, \
              sum(octet_length(body)) OVER (PARTITION BY issue_id ORDER BY sequence) AS total \
-             FROM issue_posts WHERE issue_id";
-        let sizes: Vec<(i64, u64, u64)> =
-            fetch_in(&self.db, [SIZES, "GROUP BY issue_id"], ids, INDEX_BATCH).await?;
+             FROM";
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let sizes: Vec<(i64, u64, u64)> = self
+            .db
+            .fetch_all(concat([
+                sql!(SIZES),
+                self.texts_of(ids),
+                sql!("GROUP BY issue_id"),
+            ]))
+            .await?;
         let sizes: HashMap<_, _> = sizes
             .into_iter()
             .map(|(id, posts, bytes)| (id, (posts, bytes)))
@@ -233,20 +261,18 @@ impl Tracker {
                 },
             );
         }
-        if !ids.is_empty() {
-            let within = sql!(
-                ") AS numbered WHERE posts <= $1 AND total <= $2",
-                INDEX_BATCH_COMMENTS,
-                INDEXED_COMMENT_BYTES
-            );
-            for (id, body) in self
-                .db
-                .fetch_all::<(i64, String)>(concat([is_in(sql!(TEXTS), ids), within]))
-                .await?
-            {
-                if let Some(document) = documents.get_mut(&id).filter(|it| !it.texts.is_empty()) {
-                    document.texts.push(body);
-                }
+        let within = sql!(
+            ") AS numbered WHERE posts <= $1 AND total <= $2",
+            INDEX_BATCH_COMMENTS,
+            INDEXED_COMMENT_BYTES
+        );
+        for (id, body) in self
+            .db
+            .fetch_all::<(i64, String)>(concat([sql!(TEXTS), self.texts_of(ids), within]))
+            .await?
+        {
+            if let Some(document) = documents.get_mut(&id).filter(|it| !it.texts.is_empty()) {
+                document.texts.push(body);
             }
         }
         Ok(documents.into_values().collect())

@@ -71,12 +71,17 @@ export class Completion {
     setTimeout(() => signal.aborted || this.load(signal), PAUSE_MS);
   }
 
+  /** @param {AbortSignal} signal @returns {Promise<Option[]>} */
+  find(signal) {
+    const url = new URL(this.url, location.href);
+    url.searchParams.set("word", this.word);
+    url.searchParams.set("issue", /\/(?:issues|pulls)\/(\d+)/.exec(location.pathname)?.[1] ?? "");
+    return fetch(url, { signal }).then((response) => (response.ok ? response.json() : [])).catch(() => []);
+  }
+
   /** @param {AbortSignal} signal */
   async load(signal) {
-    const issue = /\/(?:issues|pulls)\/(\d+)/.exec(location.pathname)?.[1] ?? "";
-    const request = fetch(`${this.url}?${new URLSearchParams({ word: this.word, issue })}`, { signal });
-    /** @type {Option[]} */
-    const options = await request.then((response) => (response.ok ? response.json() : [])).catch(() => []);
+    const options = await this.find(signal);
     if (signal.aborted) return;
     const chosen = this.selected > 0 ? this.options[this.selected].text : undefined;
     this.show(options, Math.max(options.findIndex(({ text }) => text === chosen), 0));

@@ -99,7 +99,7 @@ class Editor {
 
   /** Posts a form and returns the response. A refusal is thrown with its message. @param {string} route @param {FormData | URLSearchParams} body */
   async post(route, body) {
-    const response = await fetch(`${this.base}/${route}`, { method: "POST", body });
+    const response = await fetch(route, { method: "POST", body });
     if (response.redirected) throw new Error("You are signed out. Sign in again in another tab.");
     const text = await response.text();
     if (!response.ok) throw new Error(parse(text).querySelector(".error-page .lead")?.textContent ?? response.statusText);
@@ -118,6 +118,16 @@ class Editor {
     this.area.focus();
   }
 
+  /** Has the form's own handler render the text, if it can. @param {string} text */
+  requestPreview(text) {
+    const { form } = this.area;
+    const button = form && all(form, ".editor-preview")[0];
+    if (!button) return this.post(`${this.base}/preview`, new URLSearchParams({ token: csrfToken(), text }));
+    const body = form.enctype === "multipart/form-data" ? new FormData() : new URLSearchParams();
+    for (const [name, value] of new FormData(form, button)) if (typeof value === "string") body.append(name, value);
+    return this.post(form.getAttribute("action") ?? "", body);
+  }
+
   async showPreview() {
     const text = this.area.value;
     this.tabs[1].focus();
@@ -126,8 +136,8 @@ class Editor {
     const note = this.preview.appendChild(new Text(text.trim() ? "Loading…" : "Nothing to preview."));
     if (!text.trim()) return;
     try {
-      const page = parse(await this.post("preview", new URLSearchParams({ token: csrfToken(), text })));
-      note.replaceWith(...(page.querySelector(".issue-preview")?.childNodes ?? []));
+      const page = parse(await this.requestPreview(text));
+      note.replaceWith(...(page.querySelector(".issue-preview, .form-preview")?.childNodes ?? []));
     } catch (error) {
       note.data = /** @type {Error} */ (error).message;
     }
@@ -151,6 +161,7 @@ class Editor {
     if (!data?.files.length) return;
     event.preventDefault();
     this.write();
+    if (!this.root.hasAttribute("data-files")) return void (this.status.textContent = "Files cannot be pasted into this text.");
     this.uploads += 1;
     void this.upload(Array.from(data.files)).finally(() => (this.uploads -= 1));
   }
@@ -163,7 +174,7 @@ class Editor {
       body.append("token", csrfToken());
       body.append("files", file);
       try {
-        const { name, path } = JSON.parse(await this.post("attachments", body));
+        const { name, path } = JSON.parse(await this.post(`${this.base}/attachments`, body));
         const label = name.replace(/[\\[\]<>*_`]/g, "\\$&");
         const [focused, cursor] = [document.activeElement, this.area.selectionEnd];
         replace(this.area, cursor, cursor, `${file.type.startsWith("image/") ? "!" : ""}[${label}](${path})\n`);

@@ -108,6 +108,7 @@ impl Module for IssuePagesModule {
             Asset::script("list-keys.js", include_str!("../assets/list-keys.js")),
             Asset::script("issues.js", include_str!("../assets/issues.js")),
             Asset::script("editor.js", include_str!("../assets/editor.js")),
+            Asset::script("name-picker.js", include_str!("../assets/name-picker.js")),
             Asset::script(
                 "editor-completion.js",
                 include_str!("../assets/editor-completion.js"),

@@ -241,7 +241,7 @@ async fn form(context: &Context, path: &MilestonePath, input: &Input, errors: &E
         Field::textarea("description", "Description")
             .value(&input.description)
             .rows(8)
-            .hint("Markdown is supported."),
+            .markdown(&context.repo),
     )
     .submit("Save milestone")
     .cancel(context.path("milestones"));

@@ -16,7 +16,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use tracker_core::models::format_duration;
 use tracker_core::{Issue, TrackerError};
-use tracker_ui::{Context, PlanningPages, side_section};
+use tracker_ui::{Context, OptionalSection, PlanningPages};
 
 use crate::stopwatch::Stopwatch;
 use crate::times::{Timekeeper, totals};
@@ -65,7 +65,11 @@ fn stopwatch_controls(context: &Context, issue: &Issue, running: Option<Stopwatc
 
 #[async_trait]
 impl PlanningPages for SideBar {
-    async fn side_section(&self, context: &Context, issue: &Issue) -> Result<Markup, PageError> {
+    async fn side_section(
+        &self,
+        context: &Context,
+        issue: &Issue,
+    ) -> Result<OptionalSection, PageError> {
         let (tracker, viewer) = (&context.tracker, &context.visitor.viewer);
         let keeper = match Timekeeper::authorize(tracker, viewer, &context.repo, issue).await {
             Err(TrackerError::Db(error)) => return Err(error.into()),
@@ -74,11 +78,13 @@ impl PlanningPages for SideBar {
         let account = keeper.as_ref().map(|it| it.account);
         let (total, own) = totals(&tracker.db, issue, account).await?;
         if keeper.is_none() && total == 0 {
-            return Ok(html! {});
+            return Ok(OptionalSection::default());
         }
+        let mut is_used = total > 0;
         let controls = match keeper.as_ref().filter(|it| it.is_writer) {
             Some(keeper) => {
                 let running = Stopwatch::of(&tracker.db, keeper.account).await?;
+                is_used |= running.as_ref().is_some_and(|it| it.issue_id == issue.id);
                 stopwatch_controls(context, issue, running)
             }
             None => html! {},
@@ -91,7 +97,7 @@ impl PlanningPages for SideBar {
             div.issue-stopwatch { (controls) }
         };
         let editor = keeper.map(|_| editor(context, issue, own));
-        Ok(side_section("Time spent", editor, content))
+        Ok(OptionalSection::new("Time spent", editor, content, is_used))
     }
 }
 

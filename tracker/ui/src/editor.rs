@@ -3,27 +3,12 @@
 use domain::Repository;
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::request::Peer;
-use frontend_ui::components::{Button, icon};
-use frontend_ui::form::{Errors, Field, MultipartForm};
-use frontend_ui::{Icon, icons};
+use frontend_ui::form::{EditorFrame, Errors, Field, MultipartForm};
 use futures_util::stream;
 use maud::{Markup, Render, html};
 use serde::Deserialize;
 
 use crate::context::{Context, Result};
-
-/// The formatting buttons, with the script's name for each.
-const FORMATS: [(&str, Icon, &str); 9] = [
-    ("Heading", icons::LuHeading, "heading"),
-    ("Bold", icons::LuBold, "bold"),
-    ("Italic", icons::LuItalic, "italic"),
-    ("Code", icons::LuCode, "code"),
-    ("Link", icons::LuLink, "link"),
-    ("Quote", icons::LuTextQuote, "quote"),
-    ("List", icons::LuList, "list"),
-    ("Numbered list", icons::LuListOrdered, "numbers"),
-    ("Task list", icons::LuListTodo, "tasks"),
-];
 
 /// A text area for Markdown. With scripts it has formatting buttons and a preview,
 /// uploads pasted and dropped files, completes `@`, `#` and `:`, and submits its form on Ctrl+Enter.
@@ -83,28 +68,20 @@ impl<'a> Editor<'a> {
 
 impl Render for Editor<'_> {
     fn render(&self) -> Markup {
-        html! {
-            div.issue-editor.tall[self.is_tall] {
-                a.issue-editor-base href=(self.base) hidden {}
-                div.row.needs-script {
-                    div.button-group {
-                        (Button::plain("Write").small().pressed(true).class("issue-write"))
-                        (Button::plain("Preview").small().pressed(false).class("issue-show-preview"))
-                    }
-                    div.issue-formats role="group" aria-label="Formatting" {
-                        @for (label, symbol, format) in FORMATS {
-                            button type="button" title=(label) aria-label=(label) data-format=(format) { (icon(symbol)) }
-                        }
-                    }
-                    span.faint.small.end { "Markdown. Paste or drop files." }
-                }
-                textarea name=(self.name) aria-label=(self.label) placeholder=(self.placeholder) required[self.is_required] {
-                    // Browsers drop a line break that follows the start tag.
-                    @if self.value.starts_with(['\r', '\n']) { "\n" }
-                    (self.value)
-                }
+        let area = html! {
+            textarea name=(self.name) aria-label=(self.label) placeholder=(self.placeholder) required[self.is_required] {
+                // Browsers drop a line break that follows the start tag.
+                @if self.value.starts_with(['\r', '\n']) { "\n" }
+                (self.value)
             }
+        };
+        EditorFrame {
+            base: &self.base,
+            is_tall: self.is_tall,
+            takes_files: true,
+            area,
         }
+        .render()
     }
 }
 

@@ -17,9 +17,11 @@ mod parts;
 mod triage;
 
 pub use context::{Context, Result, extract, page_error, refusal};
-pub use conversation::{CommentCard, Conversation, Timeline, event_row, post_action, post_anchor};
+pub use conversation::{
+    CommentCard, Conversation, Timeline, event_row, post_action, post_anchor, reaction_bar,
+};
 pub use editor::{Editor, Uploads, files_field};
-pub use extension::{Planning, PlanningPages, TimeTracking};
+pub use extension::{OptionalSection, Planning, PlanningPages, TimeTracking};
 pub use list::dashboard::open_work;
 pub use list::filter::search_filter;
 pub use list::own_list;

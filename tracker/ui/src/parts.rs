@@ -178,7 +178,7 @@ pub fn picker(
                 @for (value, is_selected, label) in &options {
                     label id={ "pick-" (name) "-" (encode_query(value)) } { input type=(input_type) name=(name) value=(value) checked[*is_selected]; (label) }
                 }
-                @if options.is_empty() { span.faint { "Nothing to choose from yet." } }
+                @if options.is_empty() { span.faint { "No " (legend.to_lowercase()) " to choose from." } }
             }
         }
     }

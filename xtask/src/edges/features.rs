@@ -63,6 +63,7 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
         "ci-web",
         &[
             "ci-artifacts",
+            "ci-deployments",
             "ci-engine",
             "ci-logs",
             "ci-protocol",

@@ -31,6 +31,7 @@ pub(crate) const SUITES: &[Suite] = &[
     // Browsers and REST.
     suite("forms", 1, "./dev clients web forms", "e2e/forms.test.js frontend/ui"),
     suite("drafts", 1, "./dev clients web drafts", "e2e/drafts.test.js frontend/code frontend/code-ui frontend/ui frontend/wiki"),
+    suite("everyday", 1, "./dev clients web everyday", "e2e/everyday.test.js frontend/ui"),
     suite("stacks", 1, "./dev clients web stacks", "e2e/stacks.test.js review/merge review/pages"),
     suite("review", 1, "./dev clients web review", "e2e/review.test.js frontend/ui review/pages review/reviews"),
     suite("browser", 14, "./dev clients web browser", "e2e/browser.test.js e2e/browser.js e2e/pages.js e2e/server.js frontend"),

@@ -106,3 +106,48 @@ async fn recursive_missing_and_unshared_calls_fail_the_run() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_run_that_could_not_call_a_workflow_starts_again_and_still_needs_its_approval() {
+    let h = start().await;
+    let text =
+        "name: CI\non: push\njobs: {build: {uses: alice/app/.github/workflows/late.yml@later}}";
+    let mut runs = Vec::new();
+    for needs_approval in [false, true] {
+        let run = h
+            .start_run(NewRun {
+                needs_approval,
+                ..h.new_run(text)
+            })
+            .await;
+        let run = h.reload(&run).await;
+        assert_eq!(
+            (run.conclusion, &*run.name),
+            (Some(Conclusion::Failure), "CI")
+        );
+        let error = h
+            .engine
+            .rerun(&run, ci_engine::Rerun::All, None)
+            .await
+            .unwrap_err();
+        assert!(error.to_string().contains("cannot call"), "{error}");
+        runs.push(run);
+    }
+    let called = "on: workflow_call\njobs: {test: {runs-on: linux, steps: [run: x]}}";
+    h.push(
+        "alice/app",
+        "later",
+        &[(".github/workflows/late.yml", called)],
+    )
+    .await;
+    for run in &runs {
+        h.engine
+            .rerun(run, ci_engine::Rerun::All, None)
+            .await
+            .unwrap();
+    }
+    let run = h.reload(&runs[0]).await;
+    h.complete(&run, "build / test", Conclusion::Success).await;
+    assert_eq!(h.reload(&run).await.conclusion, Some(Conclusion::Success));
+    assert!(h.reload(&runs[1]).await.needs_approval);
+}

@@ -201,10 +201,13 @@ async fn render_rules(
     errors: &Errors,
 ) -> PageResult {
     let name = &page.environment()?.name;
-    let users = Field::text("users", "Reviewers").value(input.users);
+    let users = Field::text("users", "Reviewers")
+        .pick_users()
+        .value(input.users);
     let users =
         users.hint("User names, separated by commas. A job waits until one reviewer approves it.");
     let teams = Field::text("teams", "Reviewing teams")
+        .pick_teams(&page.repository()?.owner.name)
         .value(input.teams)
         .hint("Any direct member may approve.");
     let self_review = Field::checkbox(

@@ -176,7 +176,7 @@ impl Frame {
                 (self.form("rerun-failed").inline(button("Re-run failed jobs")))
             }
             @if run.status == Status::Completed {
-                @if !jobs.is_empty() { (self.form("rerun").inline(button("Re-run all jobs"))) }
+                @if !jobs.is_empty() || run.message.contains("cannot call") { (self.form("rerun").inline(button("Re-run all jobs"))) }
                 (delete)
             } @else if run.cancellations == 0 {
                 (self.form("cancel").inline(Button::submit("Cancel run").danger()))

@@ -151,6 +151,7 @@ fn side_menu(
                 }
             }
             p { "Management" }
+            (link("Deployments", "deployments", icons::LuRocket))
             (link("Caches", "actions/caches", icons::LuDatabase))
             @if context.allows(Action::Administer) { (link("Runners", "settings/actions/runners", icons::LuServer)) }
         }

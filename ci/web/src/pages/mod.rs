@@ -4,6 +4,7 @@
 //! replacing the content of the elements that have `data-live`.
 
 mod badge;
+mod deployments;
 mod forms;
 mod frame;
 mod graph;
@@ -38,6 +39,7 @@ const NO_STORE: [(header::HeaderName, &str); 1] = [(header::CACHE_CONTROL, "priv
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     let path = |rest: &str| format!("/{{owner}}/{{repo}}/actions{rest}");
     Router::new()
+        .route("/{owner}/{repo}/deployments", get(deployments::show))
         .route(&path(""), get(list::show))
         .route(
             &path("/runs/{run}"),

@@ -271,3 +271,8 @@ async fn an_import_brings_the_organisation_and_gives_only_mapped_accounts_access
 async fn rulesets_bind_and_boards_are_projects() {
     run("planning.txt").await;
 }
+
+#[tokio::test]
+async fn inline_comments_have_reactions_and_search_and_notes_name_pull_requests() {
+    run("reviews.txt").await;
+}

@@ -40,8 +40,8 @@ const LEVELS: [(&str, &str); 3] = [
     ("write", "Read and write"),
 ];
 
-/// The categories of scopes, the most used first.
-const CATEGORIES: [(Category, &str); Category::ALL.len()] = [
+/// The categories of scopes, the most used first. `activitypub` grants nothing, so it is not offered.
+const CATEGORIES: [(Category, &str); Category::ALL.len() - 1] = [
     (Category::Repository, "Repositories"),
     (Category::Package, "Packages"),
     (Category::Organization, "Organisations"),
@@ -49,7 +49,6 @@ const CATEGORIES: [(Category, &str); Category::ALL.len()] = [
     (Category::Issue, "Issues"),
     (Category::Notification, "Notifications"),
     (Category::Misc, "Miscellaneous"),
-    (Category::ActivityPub, "ActivityPub"),
     (Category::Admin, "Site administration"),
 ];
 

@@ -69,7 +69,7 @@ fn details(visitor: &Visitor, report: &ClusterReport, history: Option<History>) 
             (Stat::new("Health", health).icon(icons::LuActivity).tone(tone))
             (Stat::new("Nodes up", format!("{} of {}", report.nodes_up(), report.nodes.len())).icon(icons::LuServer))
             (Stat::new("Groups with a leader", format!("{led} of {}", report.groups.len())).icon(icons::LuLayers))
-            (Stat::new("Machine version", report.machine_version).icon(icons::LuDatabase))
+            (Stat::new("Storage format", report.machine_version).icon(icons::LuDatabase))
         }
         (Heading::section("Nodes"))
         (nodes(report))

@@ -52,7 +52,7 @@ pub(super) async fn show(
     Path((_, _, rest)): Path<(String, String, String)>,
     page: CodePage,
 ) -> Result<Response, PageError> {
-    let location = page.locate(&rest).await?;
+    let (location, _) = page.follow(&rest).await?;
     let key = (location.tip, location.path.clone());
     let load = async {
         let (tip, path) = key.clone();

@@ -260,6 +260,7 @@ impl Branch {
                     @if let Some(button) = page.pull_request_button(default, name).filter(|_| ahead > 0 && self.pull.is_none()) { (button.small()) }
                 }
                 @if let Some(pull) = &self.pull { (pull) }
+                @if page.can_write() { (page.visitor.cross_links().rename_link(&page.repo, name)) }
                 @if name != default && page.can_write() && self.protection.as_ref().is_none_or(|it| it.may_delete) {
                     (Confirm::new(&page.visitor, format!("{}/branches/delete", page.url), "Delete branch")
                         .message(html! { "Commits that only " code { (name) } " contains may be lost." })

@@ -17,7 +17,7 @@ pub(super) async fn list(
     Path((_, _, rest)): Path<(String, String, String)>,
     page: CodePage,
 ) -> Result<Response, PageError> {
-    let location = page.locate(&rest).await?;
+    let (location, _) = page.follow(&rest).await?;
     let pager = Pager::new(&page.visitor);
     let (tip, path, slice) = (location.tip, location.path.clone(), pager.slice());
     let read = page.view.run(move |services| {

@@ -76,7 +76,7 @@ pub(super) async fn show(
     respond(&page, &target, &form, &Errors::new(), html! {}, html! {}).await
 }
 
-/// `POST` to the same URL: commits the change, unless `action` is `preview`. With `delete`, it deletes the file.
+/// `POST` to the same URL: commits the change, unless `action` is `preview` or `diff`. With `delete`, it deletes the file.
 pub(super) async fn submit(
     Path((_, _, rest)): Path<(String, String, String)>,
     WritePage { mut page, writer }: WritePage,
@@ -100,17 +100,16 @@ pub(super) async fn submit(
             return Box::pin(delete(&page, &target, &file, &form)).await;
         }
         let (merged, old) = Box::pin(file.merge(&form)).await?;
-        if form.field("action") == "preview" {
-            let preview = preview(&page, &documents, &target, form.clone()).await?;
-            return respond(
-                &page,
-                &target,
-                &form,
-                &Errors::new(),
-                preview,
-                merged.conflicts,
-            )
-            .await;
+        if let action @ ("preview" | "diff") = form.field("action") {
+            let shown = match action {
+                "diff" => {
+                    file.changes(&form, target.url(&page, "src", &target.path))
+                        .await?
+                }
+                _ => preview(&page, &documents, &target, form.clone()).await?,
+            };
+            let none = &Errors::new();
+            return respond(&page, &target, &form, none, shown, merged.conflicts).await;
         }
         let Some(content) = merged.content else {
             let errors = MergedEdit::refusal();
@@ -372,10 +371,12 @@ async fn respond(
         )
         .field_if(target.tip.is_some(), new_branch)
         .submit("Commit changes");
+    if !is_new {
+        editor = editor.button(Button::submit("Show changes").value("action", "diff"));
+    }
     if is_new || has_preview(new_path(form)) {
         editor = editor.button(Button::submit("Preview").value("action", "preview"));
     }
-    let content =
-        html! { (Heading::page(&title)) (preview) div.file-editor { (editor.cancel(back)) } };
+    let content = html! { (Heading::page(&title)) div.file-editor.stack { (editor.cancel(back)) div #file-preview { (preview) } } };
     Ok((errors.status(), page.render(&title, content).await?).into_response())
 }

@@ -60,6 +60,28 @@ impl EditedFile<'_> {
         Ok(content.and_then(|content| str::from_utf8(&content).ok().map(StoredText::utf8)))
     }
 
+    /// Renders what an edit changes in the version that it started from.
+    pub(super) async fn changes(
+        &self,
+        edit: &TextEdit,
+        url: String,
+    ) -> Result<maud::Markup, PageError> {
+        let old = match edit.base {
+            Some(base) => self.read(base, self.path.as_bytes()).await?,
+            None => None,
+        };
+        let [old, new] = [
+            &old.map(|it| it.editable()).unwrap_or_default(),
+            &edit.content,
+        ]
+        .map(|it| it.replace("\r\n", "\n"));
+        let path = edit.name.clone();
+        Ok(self
+            .view
+            .read(move |_| Ok(frontend_code_ui::render_text_diff(&path, url, old, new)))
+            .await?)
+    }
+
     /// Merges an edit, and returns the file that the result replaces.
     pub(super) async fn merge(
         &self,

@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use frontend_code_ui::Location;
@@ -7,6 +8,7 @@ use frontend_content::{Download, RawFile, TreeNode};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::permission::Downloadable;
+use frontend_ui::CrossLinks;
 use git_store::View;
 
 /// `GET /{owner}/{repo}/raw/{kind}/{ref}/{path}`: downloads a file as git stores it.
@@ -15,9 +17,12 @@ pub(super) async fn raw(
     Path((_, _, rest)): Path<(String, String, String)>,
     repo: Downloadable,
     download: Download,
+    links: Option<Extension<CrossLinks>>,
 ) -> Result<Response, ApiError> {
     let view = View::open(&state.git, &repo).await?;
-    let Location { tip, path, .. } = Location::find(&view, &repo, &rest).await?;
+    let links = links.unwrap_or_default();
+    let (Location { tip, path, .. }, _) =
+        Location::follow(&view, &repo, &rest, links.source()).await?;
     let file = RawFile::read(&view, tip, &path).await?;
     download.raw(file.ok_or_else(ApiError::not_found)?)
 }
@@ -29,9 +34,12 @@ pub(super) async fn media(
     Path((_, _, rest)): Path<(String, String, String)>,
     repo: Downloadable,
     download: Download,
+    links: Option<Extension<CrossLinks>>,
 ) -> Result<Response, ApiError> {
     let view = View::open(&state.git, &repo).await?;
-    let Location { tip, path, .. } = Location::find(&view, &repo, &rest).await?;
+    let links = links.unwrap_or_default();
+    let (Location { tip, path, .. }, _) =
+        Location::follow(&view, &repo, &rest, links.source()).await?;
     let file = match RawFile::read_with(&view, tip, &path, TreeNode::follow).await? {
         None => RawFile::read(&view, tip, &path).await?,
         found => found,

@@ -120,7 +120,7 @@ async fn page(
         (Heading::page(title).description(effects))
         (Form::post(visitor, path(blocker))
             .errors(errors)
-            .field(Field::text("name", "User name").value(&form.name).autocomplete("off").required())
+            .field(Field::text("name", "User name").pick_users().value(&form.name).autocomplete("off").required())
             .field(Field::text("note", "Note").value(&form.note).hint("Optional. The blocked user does not see it."))
             .submit("Block user"))
         (Heading::section("Currently blocked"))

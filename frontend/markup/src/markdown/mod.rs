@@ -27,6 +27,8 @@ mod sanitize;
 pub(crate) mod tokens;
 mod words;
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
 use comrak::nodes::NodeValue;
 use comrak::{Arena, format_html, parse_document};
 use maud::{Markup, PreEscaped, html};
@@ -129,9 +131,20 @@ fn raw_html(text: &str, options: &Options<'_>, dialect: Dialect) -> Result<Strin
     if let Some(formulas) = &formulas {
         root = parse_document(&arena, &formulas.text, &settings);
     }
+    // Comments share a page, so the ids of their footnotes must differ.
+    let suffix = match options.hard_breaks && text.contains("[^") {
+        true => format!(
+            "-{:x}",
+            BuildHasherDefault::<DefaultHasher>::new().hash_one(text)
+        ),
+        false => String::new(),
+    };
     for node in root.descendants() {
-        if let NodeValue::WikiLink(link) = &mut node.data_mut().value {
-            link.url = links::wiki_target(&link.url);
+        match &mut node.data_mut().value {
+            NodeValue::WikiLink(link) => link.url = links::wiki_target(&link.url),
+            NodeValue::FootnoteDefinition(note) => note.name.push_str(&suffix),
+            NodeValue::FootnoteReference(mark) => mark.name.push_str(&suffix),
+            _ => {}
         }
     }
     if format_html(root, &settings, &mut html).is_err() || html.len() > MAX_HTML_BYTES {

@@ -62,6 +62,7 @@ pub(super) fn add_form(form: Form, label: &str) -> Markup {
 
 pub(super) fn user_field(form: &NameForm) -> Field {
     Field::text("name", "User name")
+        .pick_users()
         .value(&form.name)
         .autocomplete("off")
         .required()

@@ -117,6 +117,7 @@ async fn page(
     let pager = Pager::new(visitor);
     let owned = repositories_of(visitor.state(), &visitor.viewer, user, pager.slice()).await?;
     let new_owner = Field::text("new_owner", "New owner")
+        .pick_owners()
         .value(&form.new_owner)
         .hint("A user or an organisation.");
     let confirm =

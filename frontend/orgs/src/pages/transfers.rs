@@ -64,7 +64,7 @@ async fn page(
         .map(|it| it.owner)
         .filter(|it| it.id != repo.owner.id);
     let automations = transfer_preview(visitor, repo).await?;
-    let new_owner = Field::text("new_owner", "New owner")
+    let new_owner = Field::text("new_owner", "New owner").pick_owners()
         .value(&form.new_owner)
         .suggestions(owners.map(|owner| owner.name))
         .hint("A user or an organisation. Unless you may create repositories there, it has to accept.");

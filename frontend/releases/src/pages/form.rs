@@ -78,7 +78,12 @@ pub(super) async fn page(
     let list = format!("/{}/releases", repo.full_name());
     let action = old.map_or_else(|| format!("{list}/new"), |old| old.path(repo, "edit"));
     let view = View::open(&context.state.git, repo).await?;
-    let mut form = text_fields(start(visitor, action, old).errors(errors), &view, input);
+    let mut form = text_fields(
+        start(visitor, action, old).errors(errors),
+        repo,
+        &view,
+        input,
+    );
     if input.intent == Intent::Preview {
         let notes = render_notes(visitor, repo, input.tag_name.trim(), &input.body).await;
         let links = visitor.cross_links();
@@ -87,7 +92,7 @@ pub(super) async fn page(
             .await
             .remove(0);
         form = form
-            .markup(html! { section.card { header { h2 { "Preview" } } div.inside { (notes) } } });
+            .markup(html! { section.card { header { h2 { "Preview" } } div.inside.form-preview { (notes) } } });
     }
     let assets = context
         .store
@@ -130,7 +135,11 @@ pub(super) async fn page(
             },
             "draft",
         ))
-        .button(button("Preview", "preview").icon(icons::LuEye))
+        .button(
+            button("Preview", "preview")
+                .class("editor-preview")
+                .icon(icons::LuEye),
+        )
         .button(button("Generate notes", "generate").icon(icons::LuSparkles))
         .cancel(old.map_or(list, |old| old.path(repo, "tag")));
     let heading = if old.is_some() {
@@ -144,7 +153,7 @@ pub(super) async fn page(
     Ok((errors.status(), page).into_response())
 }
 
-fn text_fields(form: Form, view: &View, input: &ReleaseForm) -> Form {
+fn text_fields(form: Form, repo: &domain::Repository, view: &View, input: &ReleaseForm) -> Form {
     let refs = view.refs();
     let tags = refs
         .beginning_with("refs/tags/")
@@ -169,7 +178,7 @@ fn text_fields(form: Form, view: &View, input: &ReleaseForm) -> Form {
     let notes = Field::textarea("body", "Notes")
         .value(&input.body)
         .rows(12)
-        .monospace();
+        .markdown(repo);
     form.field(tag.required())
         .field(target)
         .field(
@@ -177,7 +186,7 @@ fn text_fields(form: Form, view: &View, input: &ReleaseForm) -> Form {
                 .value(&input.name)
                 .max_length(TITLE_CHARS),
         )
-        .field(
-            notes.hint("Markdown. “Generate notes” adds the commits since the previous release."),
-        )
+        .field(notes.hint(
+            "“Generate notes” adds the pull requests and commits since the previous release.",
+        ))
 }

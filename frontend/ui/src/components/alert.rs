@@ -1,6 +1,7 @@
 use maud::{Markup, Render, html};
 
 use crate::components::icon;
+use crate::format::starts_with_name;
 use crate::icons;
 
 /// The colour of a badge, an alert or a figure.
@@ -84,7 +85,7 @@ impl Render for Alert {
         html! {
             div class={ "alert " (self.tone.class()) } role=(role) {
                 (icon(symbol))
-                div.sentence[self.tone == Tone::Danger] { (self.content) }
+                div.sentence[self.tone == Tone::Danger].verbatim[starts_with_name(&self.content.0)] { (self.content) }
             }
         }
     }

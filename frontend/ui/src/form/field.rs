@@ -2,6 +2,7 @@ use maud::{Markup, Render, html};
 
 use crate::components::icon;
 use crate::form::Errors;
+use crate::format::starts_with_name;
 use crate::{Icon, icons};
 
 /// A control with its label, hint and error. It also renders on its own, outside a
@@ -22,6 +23,10 @@ pub struct Field {
     max_length: Option<usize>,
     rows: Option<u32>,
     suggestions: Vec<String>,
+    /// The path of the issues that a Markdown editor completes.
+    editor: Option<String>,
+    /// The query that finds the names that a picker offers.
+    picker: Option<String>,
     is_required: bool,
     is_disabled: bool,
     has_focus: bool,
@@ -209,9 +214,39 @@ impl Field {
         self
     }
 
-    /// Offers completions for a line of text.
+    /// Offers completions for a line of text, or for each line of a text area.
     pub fn suggestions(mut self, values: impl IntoIterator<Item: Into<String>>) -> Self {
         self.suggestions = values.into_iter().map(Into::into).collect();
+        self
+    }
+
+    /// Makes a text area the Markdown editor, without uploads.
+    pub fn markdown(mut self, repository: &domain::Repository) -> Self {
+        self.editor = Some(format!("/{}/issues", repository.full_name()));
+        self
+    }
+
+    /// Completes the names of users.
+    pub fn pick_users(mut self) -> Self {
+        self.picker = Some("kind=users".to_owned());
+        self
+    }
+
+    /// Completes the names of users and organisations.
+    pub fn pick_owners(mut self) -> Self {
+        self.picker = Some("kind=owners".to_owned());
+        self
+    }
+
+    /// Completes the names of an organisation's teams.
+    pub fn pick_teams(mut self, organization: &str) -> Self {
+        self.picker = Some(format!("kind=teams&owner={organization}"));
+        self
+    }
+
+    /// Completes the names of an owner's repositories.
+    pub fn pick_repositories(mut self, owner: &str) -> Self {
+        self.picker = Some(format!("kind=repositories&owner={owner}"));
         self
     }
 
@@ -258,7 +293,10 @@ impl Field {
     /// Renders the field as a part of the form with this number.
     pub(super) fn render_in(&self, form: u32, error: Option<&str>) -> Markup {
         let id = format!("{}-{form}", self.name);
-        let error = error.or(self.error.as_deref());
+        let error = error
+            .or(self.error.as_deref())
+            .map(|it| self.with_label(it));
+        let error = error.as_deref();
         let has_notes = error.is_some() || self.hint.is_some();
         let wiring = Wiring {
             notes: has_notes.then(|| format!("{id}-notes")),
@@ -269,7 +307,7 @@ impl Field {
             @if let Some(notes) = &wiring.notes {
                 div.notes id=(notes) {
                     @if let Some(error) = error {
-                        p.field-error role="alert" { (icon(icons::LuCircleAlert)) span.sentence { (error) } }
+                        p.field-error role="alert" { (icon(icons::LuCircleAlert)) span.sentence.verbatim[starts_with_name(error)] { (error) } }
                     }
                     @if let Some(hint) = &self.hint { p { (hint) } }
                 }
@@ -292,9 +330,28 @@ impl Field {
                     (notes)
                 }
             },
-            _ => html! {
-                div.field { label for=(wiring.id) { (self.label) } (self.control(&wiring)) (notes) }
-            },
+            _ => {
+                let area = self.control(&wiring);
+                let control = match &self.editor {
+                    Some(base) => super::EditorFrame {
+                        base,
+                        is_tall: true,
+                        takes_files: false,
+                        area,
+                    }
+                    .render(),
+                    None => area,
+                };
+                html! { div.field { label for=(wiring.id) { (self.label) } (control) (notes) } }
+            }
+        }
+    }
+
+    /// Puts the label where a message that the API shares has the field's identifier.
+    fn with_label(&self, message: &str) -> String {
+        match self.name.contains('_') {
+            true => message.replacen(&self.name, &format!("“{}”", self.label), 1),
+            false => message.to_owned(),
         }
     }
 
@@ -330,6 +387,7 @@ impl Field {
                 return html! {
                     textarea.mono[self.is_monospace] id=(wiring.id) name=(self.name) rows=(self.rows.unwrap_or(4))
                         placeholder=[&self.placeholder] maxlength=[self.max_length] data-secret[self.is_secret]
+                        data-picker=[&self.picker] data-options=[(!self.suggestions.is_empty()).then(|| self.suggestions.join("\n"))]
                         spellcheck=[self.is_monospace.then_some("false")] required[self.is_required]
                         disabled[self.is_disabled] autofocus[self.has_focus]
                         aria-invalid=[wiring.invalid] aria-describedby=[&wiring.notes] {
@@ -347,7 +405,7 @@ impl Field {
             input.mono[self.is_monospace] id=(wiring.id) type=(input_type) name=(self.name)
                 value=[value.filter(|_| input_type != "password")] placeholder=[&self.placeholder]
                 autocomplete=[self.autocomplete] inputmode=[self.input_mode] accept=[self.accept]
-                maxlength=[self.max_length] list=[&list] autocapitalize="none" spellcheck="false"
+                maxlength=[self.max_length] list=[&list] data-picker=[&self.picker] autocapitalize="none" spellcheck="false"
                 required[self.is_required] disabled[self.is_disabled] autofocus[self.has_focus]
                 multiple[self.is_multiple] aria-invalid=[wiring.invalid] aria-describedby=[&wiring.notes];
             @if let Some(list) = &list {

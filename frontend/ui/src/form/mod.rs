@@ -3,6 +3,7 @@
 mod builder;
 mod confirm;
 pub(crate) mod edit;
+mod editor;
 mod errors;
 mod extract;
 mod field;
@@ -12,6 +13,7 @@ pub(crate) mod submission;
 pub use builder::{Form, token_fields};
 pub use confirm::{Confirm, check_confirmation};
 pub use edit::SNAPSHOT_FIELD;
+pub use editor::EditorFrame;
 pub use errors::Errors;
 pub use extract::{CsrfForm, NoFields, check_own, equal, read_form, read_long_form};
 pub use field::{Choice, Field};

@@ -3,7 +3,7 @@
 mod document;
 mod help;
 mod owner;
-mod repository;
+pub(crate) mod repository;
 mod settings;
 mod social;
 mod top_bar;

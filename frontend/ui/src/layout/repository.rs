@@ -59,7 +59,7 @@ fn links(visitor: &Visitor, repository: &Repository, area: NavigationArea) -> Ve
     visitor.links(area, &context)
 }
 
-fn settings_menu(visitor: &Visitor, repository: &Repository) -> Vec<Link> {
+pub(crate) fn settings_menu(visitor: &Visitor, repository: &Repository) -> Vec<Link> {
     let may =
         |action| authorize_unit(&visitor.viewer, action, None, Some(repository)) == Access::Granted;
     if !may(Action::Maintain) {

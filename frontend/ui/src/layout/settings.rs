@@ -8,6 +8,25 @@ use crate::icons;
 use crate::layout::{Page, document, help};
 use crate::visitor::Visitor;
 
+/// The groups of every settings menu, with the last path segment of each page. Other pages are in the first.
+#[rustfmt::skip]
+const GROUPS: [(&str, &[&str]); 6] = [
+    ("General", &[]),
+    ("Access", &["applications", "blocked_users", "collaboration", "emails", "invitations", "keys", "passkeys", "scim", "security", "service_accounts", "sso", "two_factor", "users"]),
+    ("Code", &["advisories", "archiving", "branches", "deleted", "labels", "pulls", "registry-aliases", "repos", "security_analysis", "tags", "transfers"]),
+    ("Integrations", &["action-sources", "actions", "apps", "automations", "hooks", "mirrors", "oauth", "unserved-calls"]),
+    ("Operations", &["backups", "cluster", "jobs", "load", "storage"]),
+    ("Records", &["audit", "usage"]),
+];
+
+fn group_of(link: &Link) -> usize {
+    let page = link.href.rsplit('/').next().unwrap_or_default();
+    GROUPS
+        .iter()
+        .position(|(_, pages)| pages.contains(&page))
+        .unwrap_or(0)
+}
+
 impl Page<'_> {
     /// Renders the page beside the menu of the signed-in user's settings.
     pub fn in_user_settings(self, visitor: &Visitor) -> Response {
@@ -59,12 +78,21 @@ fn subject(symbol: impl Render, name: impl Render, caption: &str) -> Markup {
 pub(super) fn beside_menu(
     visitor: &Visitor,
     subject: &Markup,
-    menu: Vec<Link>,
+    mut menu: Vec<Link>,
     content: &Markup,
 ) -> Markup {
+    menu.sort_by_key(group_of);
     html! {
         div.with-sidebar {
-            div { (subject) nav.side-menu aria-label="Settings" { @for link in menu { (link) } } }
+            div {
+                (subject)
+                nav.side-menu aria-label="Settings" {
+                    @for links in menu.chunk_by(|a, b| group_of(a) == group_of(b)) {
+                        p.side-group { (GROUPS[group_of(&links[0])].0) }
+                        @for link in links { (link) }
+                    }
+                }
+            }
             div { (content) (help::links(visitor)) }
         }
     }

@@ -152,8 +152,7 @@ pub(super) async fn submit(
                 .unwrap_or_default();
             let (directory, source) = (page.map_or("", Page::directory), form.content.clone());
             let body = render(&visitor, &context, &index, directory, source.into()).await;
-            editor.preview =
-                html! { section.card { header { h2 { "Preview" } } div.inside { (body) } } };
+            editor.preview = html! { section.card { header { h2 { "Preview" } } div.inside.form-preview { (body) } } };
         } else if let Some(content) = &merged.content {
             let edit = PageEdit {
                 page,
@@ -194,9 +193,8 @@ async fn respond(
     let content = Field::textarea("content", "Content")
         .value(&input.content)
         .rows(20)
-        .monospace();
-    let hint =
-        "Markdown. [[Title]] links to a page. The pages _Sidebar and _Footer appear on every page.";
+        .markdown(&context.repo);
+    let hint = "[[Title]] links to a page. The pages _Sidebar and _Footer appear on every page.";
     let form = Form::post(visitor, format!("{back}?action={action}"))
         .errors(errors)
         .markup(input.base_fields(BASE_FIELD))
@@ -213,6 +211,7 @@ async fn respond(
         .button(
             Button::submit("Preview")
                 .value("preview", "true")
+                .class("editor-preview")
                 .icon(icons::LuEye),
         )
         .cancel(&back);

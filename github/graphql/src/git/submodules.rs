@@ -21,27 +21,18 @@ pub(crate) fn of_tree(
         .flatten()
         .unwrap_or_default();
     let mut found = Vec::new();
-    for section in String::from_utf8_lossy(&bytes)
-        .split("[submodule \"")
-        .skip(1)
-    {
-        let value = |key: &str| {
-            let mut pairs = section.lines().filter_map(|it| it.split_once('='));
-            pairs
-                .rfind(|it| it.0.trim().eq_ignore_ascii_case(key))
-                .map(|it| it.1.trim().trim_matches('"'))
-        };
-        if let Some((path, url)) = value("path").zip(value("url"))
-            && only.is_none_or(|it| it == path)
-        {
-            let commit = TreeNode::find_in_tree(objects, root, path)?.map(|it| it.id);
+    let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
+    for module in git_pack::submodules(&bytes) {
+        let path = text(module.path);
+        if only.is_none_or(|it| it == path) {
+            let commit = TreeNode::find_in_tree(objects, root, &path)?.map(|it| it.id);
             let record = Record::new()
-                .with("name", section.split("\"]").next())
-                .with("branch", value("branch"));
+                .with("name", text(module.name))
+                .with("branch", module.branch.map(text));
             found.push(
                 record
                     .with("path", path)
-                    .with("gitUrl", url)
+                    .with("gitUrl", text(module.url))
                     .with("subprojectCommitOid", commit)
                     .into(),
             );

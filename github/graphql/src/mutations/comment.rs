@@ -76,22 +76,48 @@ pub(super) async fn minimize(cx: &Context, input: Input<'_>) -> Result<Record> {
 #[boxed::future]
 pub(super) async fn react(cx: &Context, input: Input<'_>, is_added: bool) -> Result<Record> {
     let subject = cx.node(input.text("subjectId")).await?;
+    let name = reaction_name(input.text("content")).unwrap_or_default();
+    if let Some(node) = subject.downcast::<crate::objects::ReviewCommentNode>() {
+        let (parent, id) = (&node.parent.parent, node.comment.id);
+        let (made, _) = cx
+            .reviews()
+            .react(
+                &cx.viewer,
+                &parent.repository,
+                &parent.pull,
+                id,
+                name,
+                is_added,
+            )
+            .await?;
+        let made = reaction(
+            Link::ReviewComment,
+            id.reactable(&parent.pull),
+            made.user.id,
+            name,
+            made.created,
+        );
+        return Ok(payload("reaction", made).with("subject", subject));
+    }
     let node = subject.downcast::<CommentNode>();
     let parent = node.as_ref().map(|it| Arc::clone(&it.parent));
     let Some(parent) = parent.or_else(|| IssueNode::of(&subject)) else {
         return Err(Error::unprocessable(
-            "Only an Issue, a PullRequest or an IssueComment takes reactions.",
+            "Only an Issue, a PullRequest or a comment takes reactions.",
         ));
     };
     let (issue, comment) = (&parent.issue, node.as_ref().map(|it| &it.comment));
-    let (post, name) = (
-        Post { issue, comment },
-        reaction_name(input.text("content")).unwrap_or_default(),
-    );
+    let post = Post { issue, comment };
     let (made, _) = cx
         .tracker()
         .react(&cx.viewer, &parent.repository, post, name, is_added)
         .await?;
-    let made = reaction(&parent, comment, made.user.id, name, made.created);
+    let made = reaction(
+        comment.map_or(Link::Issue, |_| Link::Comment),
+        post.into(),
+        made.user.id,
+        name,
+        made.created,
+    );
     Ok(payload("reaction", made).with("subject", comment.map_or(link(issue), comment_link)))
 }

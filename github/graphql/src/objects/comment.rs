@@ -116,9 +116,11 @@ impl Object for CommentNode {
 
     async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
         let loading = match field.name {
-            "reactionGroups" | "reactions" => {
-                reaction::load(items.iter().map(|it| it.post()).collect(), field)
-            }
+            "reactionGroups" | "reactions" => reaction::load(
+                Link::Comment,
+                items.iter().map(|it| it.post().into()).collect(),
+                field,
+            ),
             _ => text::load(items.iter().map(|it| it.text()).collect(), field),
         };
         loading.await

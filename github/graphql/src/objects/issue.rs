@@ -197,7 +197,11 @@ impl Object for IssueNode {
             "timelineItems" | "timeline" => timeline::load(items, &[], field),
             "closedByPullRequestsReferences" => closing::pulls_of(items, field),
             "reactionGroups" | "reactions" => reaction::load(
-                items.iter().map(|it| Post::body(&it.issue)).collect(),
+                Link::Issue,
+                items
+                    .iter()
+                    .map(|it| Post::body(&it.issue).into())
+                    .collect(),
                 field,
             ),
             _ => text::load(items.iter().map(|it| it.text()).collect(), field),

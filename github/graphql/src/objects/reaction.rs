@@ -1,15 +1,15 @@
 //! Reactions to issues and comments.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use async_trait::async_trait;
 use domain::AccountId;
 use github_core::NodeId;
 use platform_db::sql;
 use runtime::Timestamp;
-use tracker_core::{Comment, Post};
+use tracker_core::Reactable;
 
-use super::{IssueNode, each};
+use super::each;
 use crate::engine::{Field, Object, Paging, Record, Result, Value};
 use crate::links::Link;
 use crate::listing::{Listing, SortKey};
@@ -31,28 +31,16 @@ pub(crate) fn reaction_name(content: &str) -> Option<&'static str> {
     CONTENTS.iter().find(|it| it.0 == content).map(|it| it.1)
 }
 
-/// Returns a `Reaction`, given its stored name.
+/// Returns a `Reaction`, given its stored name and the kind of its subject.
 pub(crate) fn reaction(
-    parent: &IssueNode,
-    comment: Option<&Comment>,
+    subject: Link,
+    post: Reactable<'_>,
     account: AccountId,
     name: &str,
     created: Timestamp,
 ) -> Value {
-    record(
-        Post {
-            issue: &parent.issue,
-            comment,
-        },
-        account,
-        name,
-        created,
-    )
-}
-
-fn record(post: Post<'_>, account: AccountId, name: &str, created: Timestamp) -> Value {
     let id = post.reaction_id(account, name);
-    let subject = post.comment.map_or(Link::Issue, |_| Link::Comment);
+
     Record::new()
         .with("id", NodeId::Reaction(post.issue.repository_id, id))
         .with("databaseId", id)
@@ -62,17 +50,19 @@ fn record(post: Post<'_>, account: AccountId, name: &str, created: Timestamp) ->
         )
         .with("createdAt", created)
         .with("user", Value::Link(Link::User, account.0))
-        .with("reactable", Value::Link(subject, post_id(post)))
+        .with("reactable", Value::Link(subject, post.id()))
         .into()
 }
 
-fn post_id(post: Post<'_>) -> i64 {
-    post.comment.map_or(post.issue.id.0, |it| it.id.0)
-}
-
-fn listing<'a>(name: Option<&str>, id: &'a str) -> Listing<'a> {
-    let from = "FROM issue_posts p JOIN issue_reactions x ON x.issue_id = p.issue_id AND x.post_id = p.id \
-         WHERE x.content = coalesce($1, x.content)";
+fn listing<'a>(subject: Link, name: Option<&str>, id: &'a str) -> Listing<'a> {
+    let posts = match subject {
+        Link::ReviewComment => {
+            "review_comments p JOIN reviews r ON r.id = p.review_id JOIN issue_reactions x ON x.issue_id = r.issue_id"
+        }
+        _ => "issue_posts p JOIN issue_reactions x ON x.issue_id = p.issue_id",
+    };
+    let from =
+        format!("FROM {posts} AND x.post_id = p.id WHERE x.content = coalesce($1, x.content)");
     Listing {
         from: sql!(from, name),
         parent: "p.id",
@@ -85,9 +75,13 @@ fn listing<'a>(name: Option<&str>, id: &'a str) -> Listing<'a> {
 
 /// Resolves `reactions` or `reactionGroups`.
 #[boxed::future]
-pub(super) async fn load(posts: Vec<Post<'_>>, field: &Field<'_>) -> Result<Vec<Value>> {
+pub(super) async fn load(
+    subject: Link,
+    posts: Vec<Reactable<'_>>,
+    field: &Field<'_>,
+) -> Result<Vec<Value>> {
     if field.name == "reactionGroups" {
-        return groups(&posts, field).await;
+        return groups(subject, &posts, field).await;
     }
     // A reaction has no id of its own. Its account and the index of its content make one.
     let cases = Vec::from_iter(
@@ -100,15 +94,16 @@ pub(super) async fn load(posts: Vec<Post<'_>>, field: &Field<'_>) -> Result<Vec<
         "(x.account_id * 8 + CASE x.content {} END)",
         cases.join(" ")
     );
-    let parents = posts.iter().map(|it| Some(post_id(*it))).collect();
+    let parents = posts.iter().map(|it| Some(it.id())).collect();
     let listing = Listing {
         is_descending: field.order().1,
-        ..listing(reaction_name(field.args.text("content")), &id)
+        ..listing(subject, reaction_name(field.args.text("content")), &id)
     };
     let pages = listing.pages(field, parents).await?;
     let mut values = pages.connections(&|index, row| {
         let created = Timestamp(row.sort_key.as_u64().unwrap_or(0));
-        record(
+        reaction(
+            subject,
             posts[index],
             AccountId(row.id >> 3),
             CONTENTS[(row.id & 7) as usize].1,
@@ -116,7 +111,7 @@ pub(super) async fn load(posts: Vec<Post<'_>>, field: &Field<'_>) -> Result<Vec<
         )
     });
     if field.selects("viewerHasReacted") {
-        for (value, all) in values.iter_mut().zip(groups(&posts, field).await?) {
+        for (value, all) in values.iter_mut().zip(groups(subject, &posts, field).await?) {
             if let (Some(page), Value::List(all)) = (value.downcast::<Record>(), all) {
                 let is_own = all
                     .iter()
@@ -129,12 +124,8 @@ pub(super) async fn load(posts: Vec<Post<'_>>, field: &Field<'_>) -> Result<Vec<
     Ok(values)
 }
 
-async fn groups(posts: &[Post<'_>], field: &Field<'_>) -> Result<Vec<Value>> {
-    let keys = Vec::from_iter(
-        posts
-            .iter()
-            .map(|it| (it.issue.id, it.comment.map(|it| it.id))),
-    );
+async fn groups(subject: Link, posts: &[Reactable<'_>], field: &Field<'_>) -> Result<Vec<Value>> {
+    let keys = Vec::from_iter(posts.iter().map(|it| (it.issue.id, it.comment)));
     let rows = field
         .cx
         .tracker()
@@ -152,10 +143,11 @@ async fn groups(posts: &[Post<'_>], field: &Field<'_>) -> Result<Vec<Value>> {
         })
         .collect();
     Ok(each(posts, |post| {
-        let post = post_id(*post);
+        let post = post.id();
         Value::list(CONTENTS.map(|(content, name)| {
             let (total, is_own) = totals.get(&(post, name)).copied().unwrap_or_default();
             Value::object(Group {
+                subject,
                 post,
                 content,
                 total,
@@ -166,6 +158,7 @@ async fn groups(posts: &[Post<'_>], field: &Field<'_>) -> Result<Vec<Value>> {
 }
 
 struct Group {
+    subject: Link,
     post: i64,
     content: &'static str,
     total: u64,
@@ -196,14 +189,21 @@ impl Object for Group {
             Link::Actor
         };
         let mut values = vec![Value::Null; items.len()];
-        for (content, name) in CONTENTS {
-            let indexes =
-                Vec::from_iter((0..items.len()).filter(|it| items[*it].content == content));
+        let subjects = BTreeSet::from_iter(items.iter().map(|it| it.subject));
+        for (subject, (content, name)) in Vec::from_iter(
+            subjects
+                .into_iter()
+                .flat_map(|subject| CONTENTS.map(|it| (subject, it))),
+        ) {
+            let indexes = Vec::from_iter(
+                (0..items.len())
+                    .filter(|it| items[*it].content == content && items[*it].subject == subject),
+            );
             let parents = indexes
                 .iter()
                 .map(|it| (items[*it].total > 0).then_some(items[*it].post))
                 .collect();
-            let lists = listing(Some(name), "x.account_id")
+            let lists = listing(subject, Some(name), "x.account_id")
                 .links(field, parents, link)
                 .await?;
             for (index, list) in indexes.into_iter().zip(lists) {

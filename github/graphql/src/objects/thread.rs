@@ -234,6 +234,9 @@ impl Object for ReviewCommentNode {
                     .map(|it| Value::Link(Link::ReviewComment, it.id.0))
                     .into()
             }
+            "viewerCanReact" => (!comment.is_pending
+                && self.parent.permissions(field.cx).participant.is_some())
+            .into(),
             "pullRequestReview" => Value::Link(Link::Review, comment.review_id.0),
             "viewerCanUpdate" | "viewerCanDelete" => {
                 self.parent.permissions(field.cx).may_edit(comment).into()
@@ -245,6 +248,13 @@ impl Object for ReviewCommentNode {
     async fn load(items: &[&Self], field: &Field<'_>) -> Result<Vec<Value>> {
         if matches!(field.name, "position" | "originalPosition") {
             return positions(items, field).await;
+        }
+        if matches!(field.name, "reactions" | "reactionGroups") {
+            let posts = items
+                .iter()
+                .map(|it| it.comment.id.reactable(&it.parent.parent.pull))
+                .collect();
+            return super::reaction::load(Link::ReviewComment, posts, field).await;
         }
         let texts = items.iter().map(|it| it.text()).collect();
         text::load(texts, field).await

@@ -13,6 +13,7 @@ use super::{InPull, InRepository, parse_commit};
 use crate::api::Api;
 use crate::input::{CommentQuery, TextInput};
 use crate::media::Json;
+use crate::reactions::{Content, ReactionPath, respond_with_added, respond_with_list};
 
 const RESOURCE: &str = "PullRequestReviewComment";
 
@@ -23,6 +24,14 @@ pub(crate) fn routes() -> Routes {
         .get(
             "/repos/{owner}/{repo}/pulls/comments/{comment_id}/reactions",
             reactions,
+        )
+        .post(
+            "/repos/{owner}/{repo}/pulls/comments/{comment_id}/reactions",
+            add_reaction,
+        )
+        .delete(
+            "/repos/{owner}/{repo}/pulls/comments/{comment_id}/reactions/{reaction_id}",
+            remove_reaction,
         )
         .patch("/repos/{owner}/{repo}/pulls/comments/{comment_id}", edit)
         .delete("/repos/{owner}/{repo}/pulls/comments/{comment_id}", delete)
@@ -217,10 +226,45 @@ async fn get(request: InPull, Path(path): Path<CommentPath>) -> Result {
     Ok(ok(&request.comment_json(path.comment_id).await?))
 }
 
-/// An inline comment has no reactions, but GitHub's model of it links to their list.
-async fn reactions(request: InPull, Path(path): Path<CommentPath>) -> Result {
-    request.comment_json(path.comment_id).await?;
-    Ok(ok(&[(); 0]))
+async fn reactions(
+    request: InPull,
+    Path(path): Path<CommentPath>,
+    Query(query): Query<Content>,
+    paging: Paging,
+) -> Result {
+    let (api, (viewer, repo, pull)) = (&request.api, request.scope());
+    api.reviews()
+        .comment(viewer, repo, pull, path.comment_id)
+        .await?;
+    respond_with_list(api, repo, path.comment_id.reactable(pull), query, paging).await
+}
+
+async fn add_reaction(
+    request: InPull,
+    Path(path): Path<CommentPath>,
+    Body(input): Body<Content>,
+) -> Result {
+    let (api, (viewer, repo, pull)) = (&request.api, request.scope());
+    let (id, content) = (path.comment_id, input.content.unwrap_or_default());
+    let added = api
+        .reviews()
+        .react(viewer, repo, pull, id, &content, true)
+        .await?;
+    Ok(respond_with_added(api, id.reactable(pull), added))
+}
+
+async fn remove_reaction(
+    request: InPull,
+    Path(path): Path<CommentPath>,
+    Path(reaction): Path<ReactionPath>,
+) -> Result {
+    let (api, (viewer, repo, pull)) = (&request.api, request.scope());
+    let content = reaction.own_content(api, path.comment_id.reactable(pull))?;
+    let (_, existed) = api
+        .reviews()
+        .react(viewer, repo, pull, path.comment_id, content, false)
+        .await?;
+    existed.then(no_content).ok_or_else(Error::not_found)
 }
 
 async fn edit(

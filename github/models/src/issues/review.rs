@@ -181,6 +181,15 @@ impl ReviewComment {
         let authors = Vec::from_iter(ids.iter().map(|id| (repository, *id)));
         let associations = tracker.associations(&cx.viewer, &authors).await?;
         let accounts = tracker.accounts(ids).await?;
+        let post = |it: &LocatedComment| {
+            (
+                it.comment.issue_id,
+                Some(tracker_core::EntryId(it.comment.id.0)),
+            )
+        };
+        let totals = tracker
+            .reaction_totals(&cx.viewer, &Vec::from_iter(page.iter().map(post)))
+            .await?;
         let model = |located: &LocatedComment| {
             let (comment, number, urls) = (&located.comment, located.pull_number, &cx.urls);
             let url = urls.repo_api(repository, format!("/pulls/comments/{}", comment.id));
@@ -198,7 +207,7 @@ impl ReviewComment {
                     html: Link::new(&html_url),
                     pull_request: Link::new(&pull_request_url),
                 },
-                reactions: Reactions::new(&url, &[], (comment.issue_id, None)),
+                reactions: Reactions::new(&url, &totals, post(located)),
                 url,
                 html_url,
                 pull_request_url,

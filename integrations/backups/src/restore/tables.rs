@@ -40,6 +40,7 @@ pub(super) const COPIED: &[(&str, &str)] = &[
     // These three restrict who may approve a commit and which commits get secrets.
     ("commit_pushers", OWN),
     ("pull_initiators", OWN),
+    ("renamed_branches", OWN),
     ("update_commits", OWN),
     ("reviews", OWN),
     ("review_threads", OWN),

@@ -6,7 +6,7 @@ use git_id::ObjectId;
 use platform_db::Batch;
 use review_pulls::Pull;
 
-use crate::credentials::{is_confined, require_deferrable};
+use crate::credentials::require_deferrable;
 use crate::error::{MergeError, Result};
 use crate::intent::busy_if_guarded;
 use crate::merge::authorize;
@@ -70,15 +70,8 @@ impl Merger {
                 ));
             }
             require_deferrable(viewer, candidate).await?;
-            let row = Pending::new(
-                self.db(),
-                pull,
-                user,
-                method,
-                &options,
-                is_confined(user, None)?,
-            )?
-            .after(parent.replace(pull.number()), &lowest.base_branch)?;
+            let row = Pending::new(self.db(), pull, (viewer, user), method, &options, None)?
+                .after(parent.replace(pull.number()), &lowest.base_branch)?;
             if !self
                 .pending_row(repository.key, pull.number())
                 .await?

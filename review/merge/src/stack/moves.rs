@@ -20,6 +20,7 @@ use tracker_core::Change;
 use super::rebase::{Rebased, foreign_commit, rebase};
 use crate::Merger;
 use crate::commit::{tip, tree};
+use crate::credentials::{changes_workflows, may_change_workflows, require_deferrable};
 use crate::error::{MergeError, Result};
 use crate::intent::{Intent, busy_if_guarded};
 use crate::limits::{BUILD_TIMEOUT, STACK_PULLS};
@@ -66,7 +67,7 @@ fn following(
     child: &Pull,
     parent: &Pull,
     base: &str,
-    actor: domain::AccountId,
+    (actor, may_change_workflows): (domain::AccountId, bool),
     replacement: Replacement,
 ) -> Restack {
     let mut replaced = child
@@ -81,6 +82,7 @@ fn following(
         replaced,
         base: base.to_owned(),
         actor,
+        may_change_workflows,
         is_requested: false,
         planned: None,
         problem: None,
@@ -110,7 +112,7 @@ fn start_of(
             pull,
             &parent.pull,
             &pull.base_branch,
-            first.actor,
+            (first.actor, first.may_change_workflows),
             Replacement { old, new },
         ),
         new,
@@ -190,7 +192,7 @@ impl Merger {
                 child,
                 pull,
                 &pull.base_branch,
-                intent.actor,
+                (intent.actor, intent.may_change_workflows),
                 replacement,
             )))?);
         }
@@ -213,10 +215,10 @@ impl Merger {
     ) -> Result<()> {
         let actor = crate::merge::authorize(viewer, repository)?.id;
         let candidate = self.candidate(repository, number).await?;
-        crate::credentials::require_deferrable(viewer, &candidate).await?;
+        require_deferrable(viewer, &candidate).await?;
         for above in self.stack(repository, &candidate.pull).await?.above {
             let above = self.candidate(repository, above.number()).await?;
-            crate::credentials::require_deferrable(viewer, &above).await?;
+            require_deferrable(viewer, &above).await?;
         }
         let restack =
             candidate.pull.restack.clone().ok_or_else(|| {
@@ -226,6 +228,7 @@ impl Merger {
             &candidate.pull,
             Restack {
                 actor,
+                may_change_workflows: may_change_workflows(viewer, None)?,
                 is_requested: true,
                 ..restack
             },
@@ -345,6 +348,8 @@ impl Merger {
         let (mut steps, mut pending) = (Vec::<Step>::new(), vec![(pull, None)]);
         let may_rewrite =
             restack.is_requested || repository.merge_settings.has(MergeOption::Restack);
+        let may_push = repository.allows(viewer, Action::Write, Unit::Code)
+            && !self.is_barred_app(viewer).await?;
         while let Some((pull, parent)) = pending.pop() {
             if steps.iter().any(|it| it.pull.number() == pull.number()) {
                 continue;
@@ -352,8 +357,13 @@ impl Merger {
             let pull = self.pulls().refresh(repository, pull).await?;
             let obstacle = match () {
                 () if !pull.is_open() => continue,
-                () if !repository.allows(viewer, Action::Write, Unit::Code) => {
-                    Some("The account that merged cannot push to its branch.")
+                () if !may_push => Some("The account that merged cannot push to its branch."),
+                () if !restack.may_change_workflows
+                    && changes_workflows(&self.view(repository).await?, &pull).await? =>
+                {
+                    Some(
+                        "It changes workflows, and the merge did not come with the permission to push them.",
+                    )
                 }
                 () if steps.len() >= STACK_PULLS => Some("The stack is too high to move at once."),
                 () => self.obstacle(repository, &pull).await?.or((!may_rewrite)

@@ -270,3 +270,50 @@ async fn a_child_that_leaves_its_stack_is_not_merged_with_it() {
     assert!(!world.is_merged(2).await);
     assert_eq!(world.take_reasons().await, ["the base branch was changed"]);
 }
+
+#[tokio::test]
+async fn a_token_that_may_not_change_workflows_moves_no_branch_that_does() {
+    for is_deferred in [false, true] {
+        let world = World::start().await;
+        world
+            .protect(json!({"required_approvals": u8::from(is_deferred)}))
+            .await;
+        world.stack(&["a", "b"]).await;
+        world
+            .send(
+                "bob",
+                "POST /contents/.github/workflows/a.yml",
+                json!({"content": "eA==", "branch": "b"}),
+                201,
+            )
+            .await;
+        let head = world.tip("alice", "refs/heads/b").await;
+        let options = json!({"name": "a", "scopes": ["contents:write", "pull-requests:write"]});
+        let token = platform_testkit::api::send(
+            &world.forge,
+            "bob",
+            "POST /users/bob/tokens",
+            options,
+            201,
+        )
+        .await
+        .json();
+        let merge =
+            platform_testkit::Request::new("POST", "/api/v1/repos/alice/project/pulls/1/merge")
+                .token(token["sha1"].as_str().unwrap());
+        merge
+            .json(&json!({"do": "squash", "merge_when_checks_succeed": true}))
+            .send(world.forge.address)
+            .await;
+        if is_deferred {
+            world.review("alice", 1, "APPROVED").await;
+        }
+        assert!(world.is_merged(1).await);
+        world.forge.run_jobs().await;
+        assert_eq!(world.tip("alice", "refs/heads/b").await, head);
+        world.refused(2, "changes workflows").await;
+        world.call("bob", "POST /pulls/2/restack", 202).await;
+        world.forge.run_jobs().await;
+        assert_eq!(world.get("/pulls/2").await["base"]["ref"], "main");
+    }
+}

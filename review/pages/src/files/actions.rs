@@ -28,6 +28,7 @@ pub(super) fn is_refusal(error: &ReviewError) -> bool {
 enum Change {
     Resolve,
     Unresolve,
+    React,
     DeleteComment,
     DeleteReview,
     Dismiss,
@@ -39,6 +40,9 @@ pub(super) struct ChangeForm {
     change: Change,
     /// The id of a comment or a review.
     id: i64,
+    /// The name of a reaction.
+    add: Option<String>,
+    remove: Option<String>,
     #[serde(default)]
     message: String,
     back: String,
@@ -60,16 +64,22 @@ pub(super) async fn change(
     );
     let origin = Origin::new(&form.back, &form.view);
     let next = match form.change {
-        Change::Resolve | Change::Unresolve => {
-            reviews
-                .resolve(
-                    viewer,
-                    repo,
-                    pull,
-                    comment,
-                    matches!(form.change, Change::Resolve),
-                )
-                .await?;
+        Change::Resolve | Change::Unresolve | Change::React => {
+            if matches!(form.change, Change::React) {
+                let name = form
+                    .add
+                    .as_deref()
+                    .or(form.remove.as_deref())
+                    .unwrap_or_default();
+                reviews
+                    .react(viewer, repo, pull, comment, name, form.add.is_some())
+                    .await?;
+            } else {
+                let is_resolved = matches!(form.change, Change::Resolve);
+                reviews
+                    .resolve(viewer, repo, pull, comment, is_resolved)
+                    .await?;
+            }
             if page.visitor().wants_fragment() {
                 return Box::pin(origin.update_thread(&page, comment)).await;
             }

@@ -11,8 +11,8 @@ use frontend_ui::format::plural;
 use frontend_ui::icons;
 use maud::{Markup, html};
 use review_reviews::{CommentId, Permissions, ReviewComment, Side, Suggestion, Thread};
-use tracker_core::Accounts;
-use tracker_ui::CommentCard;
+use tracker_core::{Accounts, EntryId, ReactionCount};
+use tracker_ui::{CommentCard, reaction_bar};
 
 use super::pending::finish_link;
 use super::query::append;
@@ -28,6 +28,7 @@ pub(super) struct ThreadView<'a> {
     pub(super) has_batch: bool,
     may_commit: bool,
     accounts: Accounts,
+    reactions: Vec<ReactionCount>,
     /// The rendered text of each comment above its suggestion, and below it.
     texts: HashMap<CommentId, [Markup; 2]>,
 }
@@ -40,6 +41,21 @@ fn is_applicable(thread: &Thread, comment: &ReviewComment) -> bool {
     let is_open =
         thread.position.is_some() && !comment.is_pending && comment.applied_commit.is_none();
     is_open && suggestion(thread, comment).is_some()
+}
+
+async fn reaction_counts(
+    page: &PullPage,
+    comments: &[CommentId],
+) -> Result<Vec<ReactionCount>, PageError> {
+    if comments.is_empty() {
+        return Ok(Vec::new());
+    }
+    let ids = Vec::from_iter(comments.iter().map(|id| EntryId(id.0)));
+    Ok(page
+        .context
+        .tracker
+        .reaction_counts(page.viewer(), &page.pull.issue, &ids)
+        .await?)
 }
 
 /// Describes the lines of a thread, such as "old lines 3–5".
@@ -143,6 +159,7 @@ impl<'a> ThreadView<'a> {
             }
             .unwrap_or_default()
         };
+        let reactions = reaction_counts(page, &ids).await?;
         let texts = ids
             .into_iter()
             .zip(sources.chunks(2))
@@ -161,6 +178,7 @@ impl<'a> ThreadView<'a> {
             has_batch,
             may_commit,
             accounts,
+            reactions,
             texts,
         })
     }
@@ -243,6 +261,12 @@ impl<'a> ThreadView<'a> {
                 .item(delete)
         });
         let [before, after] = self.texts.get(&comment.id).cloned().unwrap_or_default();
+        let may_react = self.permissions.participant.is_some() && !comment.is_pending;
+        let react = || {
+            self.form("/files/change")
+                .hidden("change", "react")
+                .hidden("id", comment.id)
+        };
         let card = CommentCard {
             anchor: comment.anchor(),
             author: &self.accounts.get(comment.author_id),
@@ -257,7 +281,12 @@ impl<'a> ThreadView<'a> {
                 @if let Some(suggestion) = suggestion(thread, comment) { (self.suggestion(thread, comment, &suggestion.text)) }
                 (after)
             },
-            footer: html! {},
+            footer: reaction_bar(
+                Some(EntryId(comment.id.0)),
+                &self.reactions,
+                may_react,
+                &react,
+            ),
         };
         card.render(visitor)
     }

@@ -168,7 +168,10 @@ pub(super) async fn show(
         .store
         .names(editor.scope.owner(), rule.lists())
         .await?;
-    let input = input_of(&BranchProtectionOption::of(rule, &names));
+    let mut input = input_of(&BranchProtectionOption::of(rule, &names));
+    if path.id.is_none() {
+        super::presets::apply(&visitor, &mut input);
+    }
     form_page(&visitor, &editor, &path, &input, &Errors::new()).await
 }
 
@@ -239,15 +242,11 @@ async fn form_page(
         let reported = visitor.state().forge.statuses.recent_contexts(repo.key);
         recent.extend(reported.await?.into_iter().take(SUGGESTED_CONTEXTS));
     }
-    let examples = match recent.is_empty() {
-        true => String::new(),
-        false => format!("Recently reported: {}", recent.join(", ")),
-    };
     let filled = Filled {
         input,
         errors,
-        has_teams: scope.owner().is_organization,
-        examples: &examples,
+        owner: scope.owner(),
+        checks: &recent,
     };
     let form = filled.add_to(Form::post(visitor, visitor.path()), &items(scope));
     let form = form
@@ -255,6 +254,6 @@ async fn form_page(
         .submit("Save rule")
         .cancel(url(scope, "branches"));
     let title = path.id.map_or("New branch rule", |_| "Edit branch rule");
-    let content = html! { (Heading::page(title)) (form) };
+    let content = html! { (Heading::page(title)) @if path.id.is_none() { (super::presets::links(visitor)) } (form) };
     render(visitor, scope, (title, content), errors).await
 }

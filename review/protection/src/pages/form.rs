@@ -117,10 +117,9 @@ pub(super) fn errors_of(error: ProtectionError, pattern_field: &str) -> Errors {
 pub(super) struct Filled<'a> {
     pub(super) input: &'a Input,
     pub(super) errors: &'a Errors,
-    /// Whether the repository belongs to an organisation.
-    pub(super) has_teams: bool,
-    /// The hint of [`Item::Lines`] ends with this.
-    pub(super) examples: &'a str,
+    pub(super) owner: &'a domain::accounts::Owner,
+    /// The names of recently reported checks.
+    pub(super) checks: &'a [String],
 }
 
 impl Filled<'_> {
@@ -147,15 +146,20 @@ impl Filled<'_> {
                     Item::Heading(title) => h2.rule-section { (title) },
                     Item::Text(name, label, hint) => (fill(Field::text(name, label).monospace(), name, hint)),
                     Item::Number(name, label, hint) => (fill(Field::input("number", name, label), name, hint)),
-                    Item::Lines(name, label, hint) => (fill(Field::textarea(name, label).monospace(), name, &format!("{hint} {}", self.examples))),
+                    Item::Lines(name, label, hint) => {
+                        @let field = Field::textarea(name, label).monospace();
+                        @if name.ends_with("repositories") { (fill(field.pick_repositories(&self.owner.name), name, hint)) }
+                        @else if self.checks.is_empty() { (fill(field, name, hint)) }
+                        @else { (fill(field.suggestions(self.checks), name, &format!("{hint} Recently reported: {}", self.checks.join(", ")))) }
+                    }
                     Item::Select(name, label, choices) => (fill(Field::select(name, label, choices.iter().copied()), name, "")),
                     Item::Switch(name, label, hint, details) => {
                         (fill(Field::checkbox(name, label, text(name) == "true"), name, hint))
                         @if !details.is_empty() { div.rule-details { (self.render(details)) } }
                     }
                     Item::People(users, teams) => {
-                        (fill(Field::text(users, "Users"), users, "Names, separated by commas."))
-                        @if self.has_teams { (fill(Field::text(teams, "Teams"), teams, "")) }
+                        (fill(Field::text(users, "Users").pick_users(), users, "Names, separated by commas."))
+                        @if self.owner.is_organization { (fill(Field::text(teams, "Teams").pick_teams(&self.owner.name), teams, "")) }
                     }
                 }
             }

@@ -2,6 +2,7 @@
 
 mod branches;
 mod form;
+mod presets;
 mod pulls;
 mod tags;
 

@@ -96,8 +96,8 @@ async fn page(
     let filled = Filled {
         input: &input.unwrap_or(stored),
         errors,
-        has_teams: scope.owner().is_organization,
-        examples: "",
+        owner: scope.owner(),
+        checks: &[],
     };
     let list = url(scope, "tags");
     let form = filled.add_to(Form::post(visitor, visitor.path()), &items_for(scope, FORM));

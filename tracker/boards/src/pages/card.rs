@@ -103,6 +103,10 @@ async fn form(
         .iter()
         .map(|it| (it.id.to_string(), it.name.as_str()));
     let form = Form::post(visitor, action("")).edit().errors(errors);
+    let form = match may_retitle(target, card) {
+        true => with_old(form, "title", Field::text("title", "Title").required()),
+        false => form,
+    };
     let place = Field::select("place", "Position", places).value(fields.text("place"));
     let mut form = with_old(form, "column", Field::select("column", "Status", columns)).field(
         place.hint("In another column, the card goes to the bottom unless you choose the top."),
@@ -127,11 +131,47 @@ pub(super) async fn show(_: CurrentUser, visitor: Visitor, target: Target) -> Re
     let (card, _) = target.card().await.map_err(page_error)?;
     let both = |all: Fields, name: &str, value: &str| all.with(name, value).with(&old(name), value);
     let mut fields = both(Fields::default(), "column", &card.column.to_string());
+    fields = both(fields, "title", &card.title);
     for field in &target.board.layout.fields {
         let value = field.stored(&card.values).unwrap_or_default();
         fields = both(fields, &control_name(field), value);
     }
     form((&visitor, &target), &card, &fields, &Errors::new()).await
+}
+
+fn may_retitle(target: &Target, card: &Card) -> bool {
+    let unit = if card.state.is_pull {
+        domain::Unit::Pulls
+    } else {
+        domain::Unit::Issues
+    };
+    card.repository
+        .allows(&target.scope.viewer, Action::Write, unit)
+}
+
+async fn apply(
+    target: &Target,
+    card: &Card,
+    title: Option<String>,
+    edit: &CardEdit,
+) -> crate::Result<()> {
+    let (tracker, viewer) = (&target.scope.tracker, &target.scope.viewer);
+    target.scope.require(Action::Write)?;
+    if title.is_some() {
+        let issue = tracker.issue(viewer, &card.repository, card.number).await?;
+        tracker
+            .edit_issue(
+                viewer,
+                &card.repository,
+                &issue,
+                tracker_core::IssueEdit {
+                    title,
+                    ..Default::default()
+                },
+            )
+            .await?;
+    }
+    target.scope.edit_card(&target.board, card, edit).await
 }
 
 /// Saves only what the user changed, so that the changes of others since the form was loaded stay.
@@ -168,7 +208,7 @@ pub(super) async fn save(
         edit.values.push((id.to_owned(), text));
     }
     if errors.is_empty() {
-        match target.scope.edit_card(&target.board, &card, &edit).await {
+        match Box::pin(apply(&target, &card, changed("title"), &edit)).await {
             Ok(()) => {
                 return Ok(redirect(target.path(&Selection::of(&visitor).query())).into_response());
             }

@@ -1,6 +1,6 @@
 //! The board view: a list of cards for each column.
 
-use frontend_ui::components::{Button, icon};
+use frontend_ui::components::Button;
 use frontend_ui::form::Form;
 use frontend_ui::icons;
 use maud::{Markup, html};
@@ -40,7 +40,6 @@ fn render_column(shown: &Shown<'_>, column: &Column) -> Markup {
         Some(_) => cards.len(),
         None => CARDS_PER_COLUMN,
     };
-    let add = shown.target.path(&format!("/add?column={}", column.id));
     html! {
         section.board-column data-column=(column.id) aria-label=(column.name) {
             header {
@@ -55,7 +54,7 @@ fn render_column(shown: &Shown<'_>, column: &Column) -> Markup {
                 a.board-add href=(shown.visitor.query_with("all", "1")) { "Show " (cards.len() - limit) " more" }
             }
             @if shown.is_writer {
-                a.board-add href=(add) aria-label={ "Add item to " (column.name) } { (icon(icons::LuPlus)) "Add item" }
+                (super::new_card::form(shown, column))
             }
         }
     }

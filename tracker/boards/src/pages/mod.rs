@@ -6,6 +6,7 @@ mod card;
 mod columns;
 mod forms;
 mod list;
+mod new_card;
 mod parts;
 mod settings;
 mod side_bar;
@@ -64,6 +65,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
                 &board("/cards/{id}"),
                 get(card::show).merge(post(card::save)),
             )
+            .route(&board("/new-card"), post(new_card::save))
             .route(&board("/cards/{id}/move"), post(card::drop_at))
             .route(&board("/cards/{id}/remove"), post(card::remove))
             .route(

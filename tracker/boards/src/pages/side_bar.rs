@@ -9,7 +9,7 @@ use frontend_ui::redirect::{redirect, redirect_back};
 use frontend_ui::visitor::CurrentUser;
 use maud::{Markup, Render, html};
 use tracker_core::{Issue, TrackerError};
-use tracker_ui::{Context, PlanningPages, picker, side_section};
+use tracker_ui::{Context, OptionalSection, PlanningPages, picker};
 
 use super::parts::{chip, faint_icon};
 use super::{Result, Submitted, page_error};
@@ -64,19 +64,17 @@ fn row(scope: &Scope, board: &Placement) -> Option<Markup> {
 
 #[async_trait]
 impl PlanningPages for SideBar {
-    async fn side_section(&self, context: &Context, issue: &Issue) -> Result<Markup> {
+    async fn side_section(&self, context: &Context, issue: &Issue) -> Result<OptionalSection> {
         let all = placements(context, issue).await?;
         let rows = Vec::from_iter(all.iter().filter_map(|(scope, board)| row(scope, board)));
         let editor = editor(context, issue, &all);
-        Ok(match rows.is_empty() {
-            true if editor.is_none() => html! {},
-            true => side_section("Projects", editor, "None"),
-            false => side_section(
-                "Projects",
-                editor,
-                html! { ul.issue-files { @for row in &rows { (row) } } },
-            ),
-        })
+        let content = html! { @if rows.is_empty() { "None" } @else { ul.issue-files { @for row in &rows { (row) } } } };
+        Ok(OptionalSection::new(
+            "Projects",
+            editor,
+            content,
+            !rows.is_empty(),
+        ))
     }
 }
 

@@ -4,6 +4,7 @@ mod delivery;
 mod findings;
 mod inbox;
 mod mail;
+mod reviews;
 mod runs;
 
 use frontend_core::config::Config;

@@ -201,42 +201,50 @@ impl Conversation {
     }
 
     fn reactions(&self, post: Post<'_>, counts: &[ReactionCount]) -> Markup {
-        let (id, may_react) = (
-            post.comment.map(|comment| comment.id),
+        let form = || self.form(&post_action(post, "react")).fragment();
+        reaction_bar(
+            post.comment.map(|it| it.id),
+            counts,
             self.permissions.comment,
-        );
-        let (mut given, mut all) = (Vec::new(), Vec::new());
-        for (name, emoji) in REACTIONS {
-            let count = counts
-                .iter()
-                .find(|count| count.comment == id && count.content == name);
-            let is_own = count.is_some_and(|count| count.is_own);
-            let button = |label: String| {
-                Button::submit(label)
-                    .value(if is_own { "remove" } else { "add" }, name)
-                    .pressed(is_own)
-            };
-            all.push(button(emoji.to_owned()).aria_label(name));
-            given.extend(count.map(|count| {
-                button(format!("{emoji} {}", count.total))
-                    .small()
-                    .disabled(!may_react)
-            }));
-        }
-        let form = |buttons: &[Button]| {
-            self.form(&post_action(post, "react"))
-                .fragment()
-                .inline(html! { @for button in buttons { (button) } })
+            &form,
+        )
+    }
+}
+
+/// Renders the reactions to a text. Its buttons send the name of one as `add` or `remove`.
+pub fn reaction_bar(
+    id: Option<tracker_core::EntryId>,
+    counts: &[ReactionCount],
+    may_react: bool,
+    form: &dyn Fn() -> frontend_ui::form::Form,
+) -> Markup {
+    let (mut given, mut all) = (Vec::new(), Vec::new());
+    for (name, emoji) in REACTIONS {
+        let count = counts
+            .iter()
+            .find(|count| count.comment == id && count.content == name);
+        let is_own = count.is_some_and(|count| count.is_own);
+        let button = |label: String| {
+            Button::submit(label)
+                .value(if is_own { "remove" } else { "add" }, name)
+                .pressed(is_own)
         };
-        html! {
-            @if may_react {
-                div.row.issue-reactions {
-                    (Menu::icon_only(icons::LuSmilePlus, "Add a reaction").class("quiet small").item(form(&all)))
-                    @if !given.is_empty() { (form(&given)) }
-                }
-            } @else if !given.is_empty() {
-                div.row.issue-reactions { @for button in &given { (button) } }
+        all.push(button(emoji.to_owned()).aria_label(name));
+        given.extend(count.map(|count| {
+            button(format!("{emoji} {}", count.total))
+                .small()
+                .disabled(!may_react)
+        }));
+    }
+    let form = |buttons: &[Button]| form().inline(html! { @for button in buttons { (button) } });
+    html! {
+        @if may_react {
+            div.row.issue-reactions {
+                (Menu::icon_only(icons::LuSmilePlus, "Add a reaction").class("quiet small").item(form(&all)))
+                @if !given.is_empty() { (form(&given)) }
             }
+        } @else if !given.is_empty() {
+            div.row.issue-reactions { @for button in &given { (button) } }
         }
     }
 }

@@ -28,7 +28,7 @@ use crate::context::{Context, Result, extract, page_error};
 use crate::editor::{Editor, Uploads, files_field};
 use crate::parts::IssueState;
 
-pub use self::card::{CommentCard, post_action, post_anchor};
+pub use self::card::{CommentCard, post_action, post_anchor, reaction_bar};
 pub use self::events::event_row;
 pub use self::timeline::Timeline;
 

@@ -10,6 +10,7 @@ use tracker_core::{IssueDetails, Relation};
 use super::Conversation;
 use super::events::issue_link;
 use crate::context::Result;
+use crate::extension::OptionalSection;
 use crate::extension::{Planning, TimeTracking};
 use crate::limits::RELATED;
 use crate::parts::{
@@ -43,16 +44,24 @@ impl Conversation {
         );
         let parent = Box::pin(self.parent_section()).await?;
         let related: Vec<_> = related?.into_iter().map(|page| page.items).collect();
+        let closing = Box::pin(self.closing_section()).await?;
+        let optional = [
+            planning?,
+            self.due_section(),
+            time?,
+            self.relations_section(&related),
+        ];
         Ok(html! {
             aside.issue-side id="issue-side" aria-label="Details" {
                 (before)
                 (self.triage_sections(triage?))
-                (planning?)
-                (self.due_section())
-                (time?)
+                (closing)
+                @for section in &optional { (section.shown) }
                 @if !issue.git_ref.is_empty() { (side_section("Branch or tag", None, html! { code { (issue.git_ref) } })) }
                 (parent)
-                (self.relations_section(&related))
+                @if optional.iter().any(|it| !it.folded.0.is_empty()) {
+                    details #issue-more { summary { "More fields" } @for section in &optional { (section.folded) } }
+                }
                 (subscription?)
                 (side_section("Participants", None, avatars(&participants?)))
                 (self.moderation())
@@ -60,17 +69,37 @@ impl Conversation {
         })
     }
 
-    async fn planning_section(&self) -> Result<Markup> {
+    /// Lists the issues of its repository that a pull request closes.
+    async fn closing_section(&self) -> Result<Markup> {
+        let (tracker, viewer, repo, pull) = self.parts();
+        if !pull.is_pull {
+            return Ok(html! {});
+        }
+        let numbers = tracker.closing_numbers(repo, pull).await?;
+        let found = futures_util::future::join_all(
+            numbers
+                .into_iter()
+                .map(|it| tracker.issue(viewer, repo, it)),
+        )
+        .await;
+        let issues = Vec::from_iter(found.into_iter().flatten().filter(|it| !it.is_pull));
+        let list = html! { ul.issue-files { @for issue in &issues {
+            li { (crate::parts::state_icon(issue)) a.issue-link href=(issue.path(repo)) { (issue.title) " " span.faint { "#" (issue.number) } } }
+        } } };
+        Ok(OptionalSection::new("Closes", None, list, !issues.is_empty()).shown)
+    }
+
+    async fn planning_section(&self) -> Result<OptionalSection> {
         match self.context.tracker.extension::<Planning>() {
             Some(Planning(pages)) => pages.side_section(&self.context, self.issue()).await,
-            None => Ok(html! {}),
+            None => Ok(OptionalSection::default()),
         }
     }
 
-    async fn time_section(&self) -> Result<Markup> {
+    async fn time_section(&self) -> Result<OptionalSection> {
         match self.context.tracker.extension::<TimeTracking>() {
             Some(TimeTracking(pages)) => pages.side_section(&self.context, self.issue()).await,
-            None => Ok(html! {}),
+            None => Ok(OptionalSection::default()),
         }
     }
 
@@ -150,7 +179,7 @@ impl Conversation {
             .submit("Save")
     }
 
-    fn due_section(&self) -> Markup {
+    fn due_section(&self) -> OptionalSection {
         let issue = self.issue();
         let form = self
             .permissions
@@ -159,7 +188,12 @@ impl Conversation {
         let date = issue
             .due
             .map(|due| due_date(&self.context.visitor, due, !issue.is_closed));
-        side_section("Due date", form, date.unwrap_or_else(|| html! { "None" }))
+        OptionalSection::new(
+            "Due date",
+            form,
+            date.unwrap_or_else(|| html! { "None" }),
+            issue.due.is_some(),
+        )
     }
 
     /// Creates the form that adds a relation to another issue.
@@ -176,7 +210,7 @@ impl Conversation {
             .submit("Add")
     }
 
-    fn relations_section(&self, related: &[Vec<IssueDetails>]) -> Markup {
+    fn relations_section(&self, related: &[Vec<IssueDetails>]) -> OptionalSection {
         let remove = |relation: Relation, other: &IssueDetails| {
             let name = format!("{}#{}", other.repository.full_name(), other.issue.number);
             let button = Button::submit(format!("Remove {name}"))
@@ -202,12 +236,13 @@ impl Conversation {
             }
             @if related.iter().all(Vec::is_empty) { "None" }
         };
-        side_section(
+        OptionalSection::new(
             "Relations",
             self.permissions
                 .manage
                 .then(|| self.relation_form(Relation::BlockedBy, "").render()),
             content,
+            related.iter().any(|it| !it.is_empty()),
         )
     }
 

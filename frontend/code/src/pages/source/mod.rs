@@ -102,7 +102,12 @@ pub(super) async fn show(
     page: CodePage,
     documents: Documents,
 ) -> Result<Response, PageError> {
-    let location = page.locate(&rest).await?;
+    let (location, is_renamed) = page.follow(&rest).await?;
+    if is_renamed {
+        return Ok(frontend_ui::redirect::redirect(location.url_of("src"))
+            .success(format!("The branch is now named {}.", location.name))
+            .into_response());
+    }
     if page.visitor.wants_fragment() {
         return tree::entries(&page, location).await;
     }
