@@ -5,6 +5,6 @@ export default [
   { ignores: ['.cargo', 'dist', 'target'] },
   js.configs.recommended,
   { files: ['ci/web/assets/*.js', 'frontend/**/*.js', 'registry/**/*.js', 'reporting/**/*.js', 'review/**/*.js', 'search/**/*.js', 'tracker/**/*.js'], languageOptions: { globals: globals.browser } },
-  { files: ['e2e/**/*.js', 'jepsen/**/*.js'], languageOptions: { globals: globals.node } },
+  { files: ['ci/proposals/**/*.js', 'e2e/**/*.js', 'jepsen/**/*.js'], languageOptions: { globals: globals.node } },
   { files: ['benches/**/*.js'], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 ];

@@ -230,10 +230,20 @@ fn ci(
     let (logs, artifacts) = (Logs::new(engine, http.clone()), Artifacts::new(engine));
     let dispatch = Dispatch::new(engine, &logs);
     let triggers = Triggers::new(engine, reviews);
-    let refresher = triggers.clone();
-    let runs = RunsModule::new(engine, &logs, &artifacts)
-        .with_workflow_refresh(move |repository| refresher.clone().refresh_workflows(repository));
-    let sarif = SarifModule::new(findings, &reviews.pulls);
+    let proposals = ci_proposals::Proposals::new(engine, reviews, findings);
+    let sources = (triggers.clone(), proposals.clone());
+    let runs =
+        RunsModule::new(engine, &logs, &artifacts).with_workflow_refresh(move |repository| {
+            let (triggers, proposals) = sources.clone();
+            async move {
+                [
+                    proposals.warnings(&repository).await,
+                    triggers.refresh_workflows(repository).await,
+                ]
+                .concat()
+            }
+        });
+    let sarif = SarifModule::new(findings, &reviews.pulls).with_engine(engine);
     let modules: Modules = vec![
         Box::new(runs),
         Box::new(triggers.clone()),
@@ -246,6 +256,7 @@ fn ci(
         Box::new(LogDownloads::new(engine, &logs)),
         Box::new(Deployments::new(engine)),
         Box::new(sarif.clone()),
+        Box::new(proposals),
     ];
     let services = github_actions::Services {
         engine: engine.clone(),
@@ -329,6 +340,7 @@ fn scanning(
         Model::new(&config.read_review()?, http.clone(), runtime).map_err(anyhow::Error::msg)?;
     let (suggestions, security) = (Suggestions::new(pulls), SecurityModule::new(findings));
     let mut analyzer = Analyzer::new(findings, reviews, &suggestions, model);
+    analyzer.ci = Some((engine.clone(), Logs::new(engine, http.clone())));
     analyzer.model_concurrency = config.read_review()?.concurrency.max(1);
     let advisories = Advisories::new(findings, config.advisories.clone(), http.clone())
         .with_poms(RegistryPoms::new(packages));

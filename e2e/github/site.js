@@ -47,9 +47,9 @@ function certificate(t) {
 }
 
 /** Starts the site: with `secure` on HTTPS at port 443, otherwise as a trial server with sandboxed jobs. */
-export async function startSite(t, { secure = false, upstream = '' } = {}) {
-  const variables = { DEVFLOW_CI__ACTIONS_UPSTREAM: upstream, DEVFLOW_OUTBOUND__ALLOW: '127.0.0.1/32', ...(secure && certificate(t)) };
-  const server = await serve(t, variables, secure ? { http: '127.0.0.1:443', flags: ['--runner=host'] } : { flags: ['--runner'] });
+export async function startSite(t, { secure = false, upstream = '', runner = '--runner', settings = {} } = {}) {
+  const variables = { DEVFLOW_CI__ACTIONS_UPSTREAM: upstream, DEVFLOW_OUTBOUND__ALLOW: '127.0.0.1/32', ...(secure && certificate(t)), ...settings };
+  const server = await serve(t, variables, secure ? { http: '127.0.0.1:443', flags: ['--runner=host'] } : { flags: [runner] });
   const { sha1: token } = await server.api('POST', '/users/admin/tokens', { name: 'clients', scopes: ['all'] });
   await server.api('POST', '/orgs', { username: 'acme' });
   const site = { ...server, url: new URL(server.url).origin, token, authority: variables.SSL_CERT_FILE };

@@ -8,6 +8,7 @@ use std::process::Command;
 use crate::{build, setup, tools};
 
 const CONDA: &[&str] = &["gh=2.102.0", "nodejs=24.16.0"];
+const RENOVATE: &str = "renovate@44.121.2";
 const RELEASE_PLEASE: &str = "release-please@17.11.2";
 const INTEGRATIONS_CONDA: &[&str] = &[
     "opentofu=1.11.5",
@@ -21,7 +22,7 @@ const INTEGRATIONS_NPM: [&str; 7] = [
     "github-label-sync@3.0.0",
     "probot@14.3.2",
     "release-it@21.2.0",
-    "renovate@44.121.2",
+    RENOVATE,
 ];
 const DEBIAN: &[(&str, &str)] = &[
     ("bubblewrap", "/usr/bin/bwrap"),
@@ -80,6 +81,15 @@ pub(crate) fn integrations() -> Result<(), String> {
         "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies",
     ]))?;
     tools::install(test.env("E2E_TOOLS", prefix))
+}
+
+/// Runs agents, version updates with Renovate, the scanners' stand-ins, and a task of the official MCP client.
+pub(crate) fn proposals() -> Result<(), String> {
+    let (mut test, prefix) = (test_command("proposals")?, tools::directory("proposals")?);
+    tools::install(Command::new("npm").args(["install", "--silent", "--ignore-scripts", RENOVATE, "--prefix"]).arg(&prefix))?;
+    setup::packages(&[tools::VENV])?;
+tools::python(&prefix.join("mcp"), &[crate::integration_clients::MCP_SDK])?;
+tools::install(test.env("E2E_TOOLS", prefix))
 }
 
 /// Builds the server, and returns the command that runs a test of `e2e/github/`.

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use crate::{cargo, setup, tools};
 
-const MCP_SDK: &str = "mcp==2.4.1";
+pub(crate) const MCP_SDK: &str = "mcp==2.4.1";
 const SCIM_TESTER: [&str; 4] = [
     "scim2-tester==0.6.5",
     "scim2-client==0.14.1",

@@ -60,6 +60,9 @@ pub(crate) struct Definition {
     /// The origin of the run that caused this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cause: Option<JobOrigin>,
+    /// The secrets that its jobs get even though it is untrusted.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) named_secrets: Vec<String>,
     /// Set while the called workflows could not be loaded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unstarted: Option<Unstarted>,

@@ -13,6 +13,7 @@ macro_rules! values {
 }
 
 pub mod limits;
+mod managed;
 mod restart;
 pub mod rules;
 pub mod settings;
@@ -63,6 +64,7 @@ pub use job::{Job, JobId, Review, Step};
 pub use job_api::JobApi;
 pub use job_events::JobsChanged;
 pub use json::Json;
+pub use managed::StandIns;
 pub use module::Engine;
 pub use outside::{OutsideValues, ValueSource};
 pub use policy::{ForkApproval, Policy};

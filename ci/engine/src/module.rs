@@ -24,6 +24,7 @@ pub struct Engine {
     pub db: Db,
     /// The `[ci]` settings.
     pub config: Arc<Config>,
+    pub(crate) stand_ins: Arc<OnceLock<Box<dyn crate::StandIns>>>,
     pub(crate) upstream: Arc<OnceLock<Box<dyn UpstreamFiles>>>,
     pub(crate) value_source: Arc<OnceLock<Box<dyn ValueSource>>>,
     pub(crate) gate: Arc<OnceLock<Box<dyn DeploymentGate>>>,
@@ -40,6 +41,7 @@ impl Engine {
             state: Arc::clone(state),
             db: state.forge.db.clone(),
             config: Arc::new(config),
+            stand_ins: Arc::default(),
             upstream: Arc::default(),
             value_source: Arc::default(),
             gate: Arc::default(),

@@ -2,6 +2,7 @@
 
 use domain::AccountId;
 use platform_db::{Batch, Guard, sql};
+use platform_jobs::Event;
 
 use crate::definition::{Definition, Fault, Unstarted};
 use crate::start::{evaluate, take_name};
@@ -31,7 +32,10 @@ impl Engine {
     ) -> Result<()> {
         let changed = || Error::Conflict("the run was changed meanwhile".to_owned());
         let repository = self
-            .repository(run.repository_id)
+            .state
+            .forge
+            .repositories
+            .by_key(run.repository_id)
             .await?
             .ok_or_else(changed)?;
         let needs_approval = definition

@@ -49,9 +49,22 @@ pub struct NewRun {
     pub depth: u32,
     /// The run whose job or completion caused this one.
     pub cause: Option<RunId>,
+    /// The secrets that its jobs get even though it is untrusted.
+    pub named_secrets: Vec<String>,
 }
 
 impl NewRun {
+    fn check_size(&self) -> Result<()> {
+        let (payload, inputs) = (Json(&self.payload).text(), Json(&self.inputs).text());
+        if payload.len() > PAYLOAD_BYTES || inputs.len() > INPUT_BYTES {
+            let (payload, inputs) = (PAYLOAD_BYTES >> 10, INPUT_BYTES >> 10);
+            return Err(Error::Invalid(format!(
+                "an event has at most {payload} KiB, and its inputs {inputs} KiB"
+            )));
+        }
+        Ok(())
+    }
+
     fn to_row(&self, repository: &Repository, now: Timestamp) -> Run {
         let workflow_id = WorkflowId::of(repository.key, &self.path);
         Run {
@@ -98,13 +111,7 @@ impl Engine {
     /// failed run. Returns `None` if the workflow is disabled.
     #[boxed::future]
     pub async fn start_run(&self, repository: &Repository, new: NewRun) -> Result<Option<Run>> {
-        let (payload, inputs) = (Json(&new.payload).text(), Json(&new.inputs).text());
-        if payload.len() > PAYLOAD_BYTES || inputs.len() > INPUT_BYTES {
-            let (payload, inputs) = (PAYLOAD_BYTES >> 10, INPUT_BYTES >> 10);
-            return Err(Error::Invalid(format!(
-                "an event has at most {payload} KiB, and its inputs {inputs} KiB"
-            )));
-        }
+        new.check_size()?;
         let mut row = new.to_row(repository, self.db.now());
         let occurrence = derive_id(&format!(
             "run {} {} {}",
@@ -123,6 +130,7 @@ impl Engine {
             github: contexts::fixed_github(&new, &self.account_name(new.actor_id).await?),
             api: new.api,
             inputs: new.inputs,
+            named_secrets: new.named_secrets,
             cause,
             ..Definition::default()
         };

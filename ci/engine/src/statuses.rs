@@ -117,6 +117,14 @@ fn describe_job<'a>(jobs: &[Job], job: &'a Job) -> (StatusState, &'a str) {
     let (state, description) = describe(result);
     match (job.lacks_runner() || job.plan.had_no_runner) && result == job.result() {
         true => (state, &job.message),
+        false
+            if job
+                .steps
+                .iter()
+                .any(|it| it.name.starts_with(crate::managed::STAND_IN)) =>
+        {
+            (state, "The built-in scanners stand in for GitHub's")
+        }
         false => (state, description),
     }
 }

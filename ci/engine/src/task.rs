@@ -88,7 +88,10 @@ impl Engine {
             self.rules(&repository),
             self.account_name(run.triggering_actor_id)
         )?;
-        let outside = self.outside_values(&repository, &run, job).await?;
+        let mut outside = self.outside_values(&repository, &run, job).await?;
+        outside
+            .secrets
+            .extend(self.named_secrets(&repository, &definition).await?);
         Ok(Sources {
             run,
             repository,
@@ -137,7 +140,9 @@ impl Engine {
         let has_id_token = permissions.level("id-token") == PermissionLevel::Write;
         let claims = Claims::new(run, job, runner.id, expires, has_id_token, file);
 
-        let (mut payload, steps) = payload(&graph, job, run).ok_or(Error::NotFound("job"))?;
+        let (mut payload, mut steps) = payload(&graph, job, run).ok_or(Error::NotFound("job"))?;
+        self.apply_stand_ins(repository, &mut payload, &mut steps)
+            .await?;
         let names = ["devflow", "inputs", "matrix", "strategy", "needs"];
         let details = TaskDetails {
             contexts: Value::object(names.map(|name| (name, contexts.values.get(name).clone()))),

@@ -60,7 +60,7 @@ impl Location {
     ) -> Result<(Self, bool), RevisionError> {
         let found = Self::find(view, repo, text).await;
         if matches!(found, Err(RevisionError::NotFound(_)))
-            && text.len() <= crate::limits::MAX_PAGE_PATH_BYTES
+            && text.len() <= frontend_content::limits::MAX_PAGE_PATH_BYTES
             && let Some(renamed) = links
                 .renamed_branch(repo, text.strip_prefix("branch/").unwrap_or(text))
                 .await

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use platform_db::{DbError, Guard, Statement, sql};
 use serde::Deserialize;
 
@@ -10,6 +12,11 @@ use crate::{OauthModule, redirect_uri, secret};
 
 /// The id that `gh` sends to every host. It has no redirect URI, and so only the device flow.
 pub(crate) const GITHUB_CLI: &str = "178c6fc778ccc68e1d6a";
+
+/// The start of the id of a client that registered itself. The rest encodes its name and its redirect URIs.
+const REGISTERED: &str = "self.";
+const REGISTERED_ID_BYTES: usize = 600;
+const REGISTERED_NAME_CHARS: usize = 60;
 
 /// Public clients whose programs come with these ids.
 const BUILT_IN: [(&str, &str); 4] = [
@@ -37,7 +44,38 @@ pub(crate) struct Client {
 }
 
 impl Client {
+    /// Creates a public client from its own description.
+    pub(crate) fn register(name: &str, redirect_uris: &[String]) -> Option<Self> {
+        let name = String::from_iter(
+            name.chars()
+                .filter(|it| it.is_alphanumeric() || " .-_()".contains(*it))
+                .take(REGISTERED_NAME_CHARS),
+        );
+        let is_native =
+            !redirect_uris.is_empty() && redirect_uris.iter().all(|it| redirect_uri::is_native(it));
+        let redirect_uris = redirect_uris.join("\n");
+        let id = format!(
+            "{REGISTERED}{}",
+            URL_SAFE_NO_PAD.encode(format!("{name}\n{redirect_uris}"))
+        );
+        (is_native && id.len() <= REGISTERED_ID_BYTES).then(|| Self {
+            id,
+            name: format!("{name} (unverified)"),
+            owner: None,
+            redirect_uris,
+            secret_hash: None,
+            skips_consent: false,
+        })
+    }
+
+    /// Returns a client that needs no row: a built-in one, or one that registered itself.
     pub(crate) fn built_in(id: &str) -> Option<Self> {
+        if let Some(encoded) = id.strip_prefix(REGISTERED) {
+            let text = String::from_utf8(URL_SAFE_NO_PAD.decode(encoded).ok()?).ok()?;
+            let (name, uris) = text.split_once('\n')?;
+            return Self::register(name, &Vec::from_iter(uris.lines().map(str::to_owned)))
+                .filter(|it| it.id == id);
+        }
         let (id, name) = BUILT_IN.into_iter().find(|(known, _)| *known == id)?;
         Some(Self {
             id: id.to_owned(),
@@ -77,7 +115,7 @@ impl Client {
     /// Returns whether it may use the device flow. That flow has no redirect URI, so without a secret
     /// anyone could ask for tokens under the name of a registered application.
     pub(crate) fn may_use_device_flow(&self) -> bool {
-        self.is_confidential() || self.owner.is_none()
+        self.is_confidential() || self.owner.is_none() && !self.id.starts_with(REGISTERED)
     }
 
     /// Returns whether a secret is right. A public client has none to check.

@@ -48,6 +48,24 @@ pub(crate) fn is_same_on_loopback(registered: &str, requested: &str) -> bool {
     registered.is_some() && registered == without_loopback_port(requested)
 }
 
+/// Returns whether a URI leads to a program on the user's computer, and not to a web site.
+pub(crate) fn is_native(text: &str) -> bool {
+    // Other schemes can open a browser at any address.
+    const EDITORS: [&str; 7] = [
+        "cursor",
+        "jetbrains",
+        "vscode",
+        "vscode-insiders",
+        "vscodium",
+        "windsurf",
+        "zed",
+    ];
+    parse(text).is_ok_and(|url| match url.scheme() {
+        "http" => is_loopback(&url) || url.host_str() == Some("localhost"),
+        scheme => EDITORS.contains(&scheme),
+    })
+}
+
 fn without_loopback_port(text: &str) -> Option<Url> {
     let mut url = parse(text).ok().filter(is_loopback)?;
     url.set_port(None).ok()?;

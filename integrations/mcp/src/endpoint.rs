@@ -80,10 +80,14 @@ async fn serve(State(Endpoint { state, service }): State<Endpoint>, request: Req
         drain_body(&parts.headers, body, &state.runtime).await;
         let mut response = error.into_response();
         if response.status() == StatusCode::UNAUTHORIZED {
-            let challenge = HeaderValue::from_static("Bearer realm=\"DevFlow Code\"");
+            let base = BaseUrl::from_parts(&parts);
+            let challenge = format!(
+                "Bearer realm=\"DevFlow Code\", resource_metadata=\"{}/.well-known/oauth-protected-resource/mcp\"",
+                base.as_str()
+            );
             response
                 .headers_mut()
-                .insert(header::WWW_AUTHENTICATE, challenge);
+                .extend(HeaderValue::try_from(challenge).map(|it| (header::WWW_AUTHENTICATE, it)));
         }
         return response;
     }

@@ -15,6 +15,8 @@ use crate::text::Excerpt;
 /// fields, and `steps.name+status` by several.
 #[derive(Clone, Copy)]
 pub(crate) enum Output {
+    /// Only that it succeeded.
+    Done,
     /// These fields of an object.
     Object(&'static str),
     /// These fields of each item of a page.
@@ -72,6 +74,7 @@ pub(crate) async fn render(
         json!({ "items": items, "total": total, "next_page": next_page })
     };
     Ok(match output {
+        Output::Done => "Done.".to_owned(),
         Output::Object(fields) => fit(&select(&read_json(body).await?, fields)),
         Output::Page(fields) => {
             let total = parts

@@ -86,3 +86,26 @@ pub(crate) fn documents(
     }
     Ok(files)
 }
+
+/// Moves the files that the attributes of a trusted commit mark as generated to the report.
+pub(crate) fn without_generated(
+    services: &dyn Services,
+    commit: &ObjectId,
+    files: Vec<ChangedFile>,
+    report: &mut Report,
+) -> Result<Vec<ChangedFile>, ReadError> {
+    let Some(commit) = services.objects().commit(commit)? else {
+        return Ok(files);
+    };
+    let mut kept = Vec::new();
+    for file in files {
+        match git_services::is_generated(services.objects(), &commit.tree, file.path().as_bytes())?
+        {
+            true => report
+                .skipped
+                .push(Skipped::new(file.path(), SkipReason::Generated)),
+            false => kept.push(file),
+        }
+    }
+    Ok(kept)
+}

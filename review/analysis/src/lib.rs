@@ -13,6 +13,7 @@ mod comments;
 mod coverage;
 mod evaluate;
 mod files;
+mod inert;
 mod libraries;
 mod limits;
 mod markdown;
@@ -50,6 +51,8 @@ pub struct Analyzer {
     pub suggestions: Suggestions,
     /// How many reviews may wait for the model at once.
     pub model_concurrency: usize,
+    /// The source of failed jobs and their logs.
+    pub ci: Option<(ci_engine::Engine, ci_logs::Logs)>,
     db: Db,
     findings: Findings,
     reviews: Reviews,
@@ -68,6 +71,7 @@ impl Analyzer {
         Self {
             suggestions: suggestions.clone(),
             model_concurrency: model.as_ref().map_or(1, Model::concurrency),
+            ci: None,
             db: findings.db.clone(),
             findings: findings.clone(),
             reviews: reviews.clone(),
@@ -98,6 +102,9 @@ impl Module for Analyzer {
         registry.set_lane::<analyze::Analyze>(Lane::Own(limits::CONCURRENT_ANALYSES));
         registry.set_lane::<analyze::RunModel>(model_lane);
         registry.set_lane::<model::Respond>(model_lane);
+        registry.register(self.clone(), Self::explain_failure);
+        registry.set_lane::<model::ExplainFailure>(model_lane);
+        registry.subscribe("analysis", self.clone(), Self::run_changed);
         registry.subscribe("analysis", self.clone(), Self::issue_changed);
         registry.subscribe("analysis", self.clone(), Self::merge_base_moved);
         registry.subscribe("analysis", self.clone(), Self::findings_changed);

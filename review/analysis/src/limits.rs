@@ -64,3 +64,9 @@ pub(crate) const REPORTS_PER_COMMIT: u32 = 100;
 pub(crate) const COVERAGE_BYTES: u64 = 64 << 20;
 /// How long a coverage report is kept.
 pub(crate) const COVERAGE_RETENTION: Duration = Duration::from_secs(90 * 24 * 3600);
+/// The most failed jobs of a run that the model explains.
+pub(crate) const EXPLAINED_JOBS: usize = 3;
+/// The lines that it reads of a failed step.
+pub(crate) const EXPLAINED_LINES: u64 = 200;
+/// The most explanations for a pull request in a UTC day.
+pub(crate) const EXPLANATIONS_PER_DAY: u64 = 30;

@@ -43,7 +43,14 @@ pub(crate) fn escape(text: &str, limit: usize) -> String {
             words = vec![words.join(" ")];
         }
         for word in words {
-            if is_code || !is_plain(&word) {
+            if !is_code && !is_plain(&word) && word.chars().all(|it| "()<>=&|*!,.".contains(it)) {
+                line.push(' ');
+                line.extend(
+                    word.chars().flat_map(|it| {
+                        "<>&|*".contains(it).then_some('\\').into_iter().chain([it])
+                    }),
+                );
+            } else if is_code || !is_plain(&word) {
                 line.extend([" `", &word, "`"]);
             } else {
                 let is_attached =
@@ -73,7 +80,6 @@ pub(crate) fn comment(finding: &StoredFinding, level: Level, line: u32, url: &st
         ));
     }
     for text in [&finding.description, &finding.remediation] {
-        let text = excerpt(text, TEXT_CHARS);
         parts.push(Vec::from_iter(text.lines().map(|it| escape(it, TEXT_CHARS))).join("\n"));
     }
     if let Some(fix) = &finding.fix {

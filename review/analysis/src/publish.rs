@@ -53,6 +53,10 @@ impl Analyzer {
     ) -> Result<Progress, JobError> {
         if let Scope::Pull(number) = event.scope {
             self.enqueue(Publish(event.repository, number)).await?;
+            if self.model.get().is_some() {
+                self.enqueue(crate::analyze::RunModel(event.repository, number))
+                    .await?;
+            }
         }
         Ok(Progress::Done)
     }

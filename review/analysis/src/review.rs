@@ -85,6 +85,39 @@ pub struct ReviewFinding {
     pub suggestion: String,
     /// Whether its comment offers a fix that one click applies.
     pub auto_fix_available: bool,
+    /// The impact that the model gives its finding: `high`, `medium` or `low`. Empty for other findings.
+    #[schema(value_type = String)]
+    pub impact: &'static str,
+    /// The model's opinion on the finding of a rule, or empty. It changes nothing.
+    pub advice: String,
+}
+
+impl ReviewFinding {
+    fn new(it: StoredFinding, (id, severity, auto_fix_available): Open, row: &Row) -> Self {
+        let state = &row.model_state;
+        Self {
+            id: id.0,
+            side: crate::comments::side(&it),
+            r#type: it.category.review_type(),
+            severity,
+            impact: state
+                .ranks
+                .get(&it.fingerprint)
+                .map_or("", |it| review_model::impact(*it)),
+            advice: state
+                .advice
+                .get(&it.fingerprint)
+                .cloned()
+                .unwrap_or_default(),
+            rule: it.rule,
+            file: it.path,
+            line: it.line,
+            message: it.title,
+            description: it.description,
+            suggestion: it.remediation,
+            auto_fix_available,
+        }
+    }
 }
 
 /// The review of a pull request's current changes.
@@ -211,7 +244,7 @@ impl Analyzer {
     /// Lists the open findings that the settings leave in, errors first.
     async fn open(&self, pull: &Pull, row: &Row) -> Result<Vec<Open>, DbError> {
         let query = format!(
-            "SELECT f.id, f.category, f.severity, f.file_path, CASE WHEN f.fix IS NULL THEN 0 ELSE 1 END AS has_fix \
+            "SELECT f.id, f.category, f.severity, f.file_path, f.fingerprint, CASE WHEN f.fix IS NULL THEN 0 ELSE 1 END AS has_fix \
              FROM {JOINED} WHERE f.repository_id = $1 AND f.pull_number = $2 AND {STATE} = 'open' \
              ORDER BY f.severity_rank DESC, f.file_path, f.line_number, f.id LIMIT $3"
         );
@@ -221,10 +254,11 @@ impl Analyzer {
             pull.number(),
             OPEN_FINDINGS
         );
-        let rows: Vec<(FindingId, Category, Severity, String, bool)> =
+        let mut rows: Vec<(FindingId, Category, Severity, String, String, bool)> =
             self.db.fetch_all(query).await?;
+        rows.sort_by_key(|it| row.model_state.ranks.get(&it.4).map(Reverse));
         let (settings, mut open) = (&row.settings, Vec::new());
-        for (id, category, severity, path, has_fix) in rows {
+        for (id, category, severity, path, _, has_fix) in rows {
             let level = settings
                 .level(category, severity)
                 .filter(|_| !settings.ignore.1.is_match(&path));
@@ -337,24 +371,13 @@ impl Analyzer {
         let offset = usize::try_from(slice.offset).unwrap_or(usize::MAX);
         let page = Vec::from_iter(open.iter().skip(offset).take(slice.limit as usize));
         let stored = self.stored(page.iter().map(|it| it.0).collect()).await?;
-        let findings = page
-            .into_iter()
-            .filter_map(|&(id, severity, auto_fix_available)| {
-                let it = stored.iter().find(|it| it.id == id)?.clone();
-                Some(ReviewFinding {
-                    id: id.0,
-                    side: crate::comments::side(&it),
-                    r#type: it.category.review_type(),
-                    severity,
-                    rule: it.rule,
-                    file: it.path,
-                    line: it.line,
-                    message: it.title,
-                    description: it.description,
-                    suggestion: it.remediation,
-                    auto_fix_available,
-                })
-            });
+        let findings = Vec::from_iter(page.into_iter().filter_map(|open| {
+            Some(ReviewFinding::new(
+                stored.iter().find(|it| it.id == open.0)?.clone(),
+                *open,
+                &row,
+            ))
+        }));
         let ended = scans.iter().filter_map(|it| it.completed_at).max();
         let skipped = scans.into_iter().flat_map(|it| it.skipped);
         let skipped: BTreeMap<_, _> = skipped.map(|it| (it.path.clone(), it)).collect();
@@ -368,7 +391,7 @@ impl Analyzer {
         }
         Ok(Review {
             status,
-            findings: findings.collect(),
+            findings,
             total_count: open.len() as u64,
             summary,
             completed_at: ended.filter(|_| !status.is_pending()).map(rfc3339),

@@ -64,6 +64,8 @@ pub(crate) struct Settings {
     pub(crate) summary: bool,
     #[serde(skip_serializing)]
     pub(crate) lookups: bool,
+    #[serde(skip_serializing)]
+    pub(crate) explain_failures: bool,
     #[serde(skip_serializing, deserialize_with = "any_case")]
     pub(crate) commands: Commands,
     #[serde(skip_serializing, deserialize_with = "or_default")]
@@ -90,6 +92,7 @@ impl Default for Settings {
             language: String::new(),
             summary: true,
             lookups: true,
+            explain_failures: true,
             commands: Commands::WritersAndAuthor,
             skip: Skip::default(),
             types: Vec::new(),

@@ -20,8 +20,23 @@ pub(crate) const SCHEMA: Schema = Schema {
     migrations: &[
         ("results and coverage reports", TABLES),
         ("daily counts of commands", COMMANDS),
+        ("explanations of failed jobs", EXPLANATIONS),
     ],
 };
+
+/// The `id` is that of the CI job.
+const EXPLANATIONS: &str = "
+CREATE TABLE job_explanations (
+    id BIGINT NOT NULL PRIMARY KEY,
+    repository_id BIGINT NOT NULL,
+    issue_id BIGINT NOT NULL,
+    commit_sha TEXT NOT NULL,
+    created BIGINT NOT NULL,
+    body TEXT NOT NULL
+);
+CREATE INDEX job_explanations_repository ON job_explanations (repository_id, id);
+CREATE INDEX job_explanations_issue ON job_explanations (issue_id, created)
+";
 
 /// The number of an account's requests to the model on a UTC day, and of the reviews of its pull requests where it
 /// may not write. Each count deletes the rows of past days.
@@ -186,6 +201,11 @@ impl PurgeStep for Analyzer {
         if forge.blobs.is_ready().await? && self.delete_coverage(own).await? == Progress::More {
             return Ok(Progress::More);
         }
-        purge_rows(forge, &["devflow_pr_analysis"], repository).await
+        purge_rows(
+            forge,
+            &["devflow_pr_analysis", "job_explanations"],
+            repository,
+        )
+        .await
     }
 }

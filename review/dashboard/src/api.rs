@@ -197,6 +197,10 @@ struct SecuritySettings {
     unchecked_files: Option<&'static str>,
     /// Whether pull requests that update vulnerable dependencies are opened automatically.
     dependency_updates: Option<bool>,
+    /// Whether `dependabot.yml` is carried out.
+    version_updates: Option<bool>,
+    /// Whether the built-in scanners stand in for the steps of CodeQL and dependency review.
+    stand_in_scanners: Option<bool>,
     /// The severity that an advisory without a rating counts as.
     unrated_severity: Option<&'static str>,
     /// The only SPDX licences that dependencies may have; empty for any.
@@ -224,6 +228,8 @@ async fn get_settings(holder: Administration) -> Result<Json<SecuritySettings>> 
         scanning: it.scanning,
         unchecked_files: it.unchecked_files.map(|mode| mode.as_str()),
         dependency_updates: it.dependency_updates,
+        version_updates: it.version_updates,
+        stand_in_scanners: it.stand_in_scanners,
         unrated_severity: it.unrated_severity.map(scan_core::Severity::as_str),
         allowed_licenses: it.allowed_licenses,
         denied_licenses: it.denied_licenses,

@@ -90,6 +90,8 @@ impl Administration {
             Holder::Owner(_) => Default::default(),
         });
         inherited.dependency_updates.get_or_insert(false);
+        inherited.version_updates.get_or_insert(false);
+        inherited.stand_in_scanners.get_or_insert(false);
         inherited
             .unrated_severity
             .get_or_insert(scan_core::Severity::Medium);

@@ -38,7 +38,7 @@ pub use announce::FindingsOpened;
 pub use config::{Config, PushProtection};
 pub use files::{FileWalk, Selection, read_file, walk_changes};
 pub use gate::{Gate, UncheckedFiles};
-pub use identity::new_lines;
+pub use identity::{follow_line, new_lines};
 pub use jobs::BRANCH_SCAN_JOB;
 pub use list::{Filter, JOINED, STATE};
 pub use model::{

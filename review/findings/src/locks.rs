@@ -49,6 +49,12 @@ impl Settings {
             denied_licenses: self
                 .denied_licenses
                 .filter(|it| is_subset(&inherited.denied_licenses, it)),
+            stand_in_scanners: self
+                .stand_in_scanners
+                .filter(|it| *it <= inherited.stand_in_scanners),
+            version_updates: self
+                .version_updates
+                .filter(|it| *it >= inherited.version_updates),
             secret_patterns: self.secret_patterns,
             secret_allowed_paths: self
                 .secret_allowed_paths

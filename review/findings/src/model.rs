@@ -94,6 +94,8 @@ pub struct Report {
     /// The files that were left out, wholly or in part. Unless they were read, their earlier findings stay.
     /// Those in unsupported languages are all named, whatever the `extent`.
     pub skipped: Vec<Skipped>,
+    /// The paths whose earlier findings it replaces even if they are in `skipped`, because the source followed them.
+    pub followed: HashSet<String>,
     /// The paths in `skipped` that were just as unchecked before a pull request. They block no merge.
     pub old_gaps: HashSet<String>,
     /// Sentences for users about the scan itself.
@@ -275,7 +277,7 @@ impl Event for FindingsChanged {
     fn skipped_subscribers(&self) -> Vec<&'static str> {
         match self.scope {
             Scope::DefaultBranch => vec!["analysis", "merge"],
-            Scope::Pull(_) => vec!["updates"],
+            Scope::Pull(_) => vec!["proposals", "updates"],
         }
     }
 }

@@ -41,6 +41,10 @@ pub struct Settings {
     pub unchecked_files: Option<UncheckedFiles>,
     /// Whether pull requests that update vulnerable dependencies are opened automatically.
     pub dependency_updates: Option<bool>,
+    /// Whether `dependabot.yml` is carried out.
+    pub version_updates: Option<bool>,
+    /// Whether the built-in scanners stand in for the steps of CodeQL and dependency review.
+    pub stand_in_scanners: Option<bool>,
     /// The severity that an advisory without a rating counts as.
     pub unrated_severity: Option<Severity>,
     /// The only SPDX licences that dependencies may have; empty for any.
@@ -64,6 +68,10 @@ pub struct Policy {
     pub unchecked_files: Option<UncheckedFiles>,
     /// Whether pull requests that update vulnerable dependencies are opened automatically.
     pub dependency_updates: bool,
+    /// Whether `dependabot.yml` is carried out.
+    pub version_updates: bool,
+    /// Whether the built-in scanners stand in for the steps of CodeQL and dependency review.
+    pub stand_in_scanners: bool,
     /// The severity that an advisory without a rating counts as, unless it is the default.
     pub unrated_severity: Option<Severity>,
     /// The only SPDX licences that dependencies may have; empty for any.
@@ -93,6 +101,8 @@ impl Policy {
             scanning: config.scanning,
             unchecked_files: None,
             dependency_updates: false,
+            version_updates: false,
+            stand_in_scanners: false,
             unrated_severity: None,
             allowed_licenses: Vec::new(),
             denied_licenses: Vec::new(),
@@ -134,6 +144,10 @@ impl Policy {
                 dependency_updates: settings
                     .dependency_updates
                     .unwrap_or(policy.dependency_updates),
+                version_updates: settings.version_updates.unwrap_or(policy.version_updates),
+                stand_in_scanners: settings
+                    .stand_in_scanners
+                    .unwrap_or(policy.stand_in_scanners),
                 unrated_severity: settings.unrated_severity.or(policy.unrated_severity),
                 allowed_licenses: settings.allowed_licenses.unwrap_or(policy.allowed_licenses),
                 denied_licenses: settings.denied_licenses.unwrap_or(policy.denied_licenses),

@@ -13,14 +13,14 @@ use serde_json::Value;
 /// The largest response.
 const RESPONSE_BYTES: u64 = 1 << 20;
 
-/// The reason why a request failed. Users see the message, so it has neither addresses nor the response's body.
+/// The reason why a request failed. Users see the message, so it has neither addresses nor the response's text.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RequestError {
     #[error("did not respond in time")]
     Timeout,
     #[error("cannot be reached; the server's log has the cause")]
     Unreachable,
-    #[error("responded with {status}")]
+    #[error("responded with {status}{}", error_code(.body))]
     Status {
         status: StatusCode,
         body: String,
@@ -28,6 +28,17 @@ pub(crate) enum RequestError {
     },
     #[error("sent a malformed response")]
     Malformed,
+}
+
+/// Returns the provider's code of an error in parentheses, or nothing.
+fn error_code(body: &str) -> String {
+    let body: Value = serde_json::from_str(body).unwrap_or_default();
+    let code = ["code", "status", "type"]
+        .iter()
+        .find_map(|it| body["error"][it].as_str());
+    let code = code
+        .filter(|it| it.len() <= 40 && it.chars().all(|it| it.is_ascii_alphabetic() || it == '_'));
+    code.map(|it| format!(" ({it})")).unwrap_or_default()
 }
 
 impl RequestError {
@@ -113,14 +124,25 @@ impl Endpoint {
         request.body = body.to_string().into();
         (request.timeout, request.max_redirects) = (Some(self.timeout), 0);
         request.max_response_bytes = RESPONSE_BYTES;
-        let response = self
-            .http
-            .send_with_retries(request, policy, runtime)
-            .await?;
-        let status = response.status();
-        let is_transient =
-            Transient::of_response(status, response.headers(), runtime.clock.now()).is_some();
-        let bytes = response.bytes().await?;
+        let mut retries = platform_outbound::Retries::new(policy);
+        let (status, is_transient, bytes) = loop {
+            let result = self.http.send(request.clone()).await;
+            let mut failure = Transient::of(&result, runtime.clock.now());
+            let result = match result {
+                Ok(response) => Ok((response.status(), response.bytes().await?)),
+                Err(error) => Err(error),
+            };
+            // A request above the quota of a minute gets 429 however long it waits.
+            failure.take_if(|_| {
+                result
+                    .as_ref()
+                    .is_ok_and(|it| crate::tokens::is_overflow(&String::from_utf8_lossy(&it.1)))
+            });
+            match failure {
+                Some(failure) if retries.wait(failure, runtime).await => {}
+                _ => break result.map(|it| (it.0, failure.is_some(), it.1))?,
+            }
+        };
         if status.is_success() {
             return serde_json::from_slice(&bytes).map_err(|_| RequestError::Malformed);
         }

@@ -24,7 +24,6 @@ pub fn guideline_source(path: &str) -> Option<&'static str> {
         | "agents" => Some("team_standards"),
         _ if directory.split('/').any(is_decision) => Some("team_standards"),
         "architecture" | "design" => Some("project_docs"),
-        "readme" if directory.is_empty() => Some("project_docs"),
         _ => None,
     }
 }
@@ -90,7 +89,7 @@ impl Guidelines {
     }
 
     /// Returns the passages by their relevance to some code. Rare words count most, and standards more than
-    /// other documents, which must share a word.
+    /// other documents. A passage must share a word.
     pub(crate) fn ranked(&self, code: &str) -> Vec<&str> {
         let (wanted, mut frequency) = (words(code), HashMap::<&str, f64>::new());
         for word in self.0.iter().flat_map(|passage| &passage.words) {
@@ -101,11 +100,7 @@ impl Guidelines {
             let sum: f64 = shared
                 .map(|word| (self.0.len() as f64 / frequency[word.as_str()]).ln_1p())
                 .sum();
-            if passage.is_standard {
-                2.0 * sum + 1.0
-            } else {
-                sum
-            }
+            if passage.is_standard { 2.0 * sum } else { sum }
         };
         let mut scored = Vec::from_iter(
             self.0

@@ -21,6 +21,9 @@ const IMPORT_LINES: usize = 40;
 /// The most files in one request. Each needs a note in the output, and a place in the schema.
 const FILES_PER_PART: usize = 30;
 
+/// The most bytes shown of one data file, and of all.
+const DATA_BYTES: [usize; 2] = [6000, 12_000];
+
 /// Rows that belong together, such as those of a function. Each row starts with a number or a mark, so code
 /// cannot pass for a heading.
 #[derive(Debug)]
@@ -35,7 +38,18 @@ pub(crate) struct Part {
     /// The indexes of the files that it shows, whole or in part.
     pub(crate) files: Vec<usize>,
     pub(crate) text: String,
+    /// The files of which other parts show more.
+    split: HashSet<usize>,
     blocks: Vec<Block>,
+}
+
+impl Part {
+    /// Returns whether it shows a finding's whole file or, of a split file, the finding's line.
+    pub(crate) fn judges(&self, request: &Request, finding: &scan_core::Finding) -> bool {
+        let is_its_row = |row: &str| row.split(['+', '-', '|']).next().and_then(|it| it.parse().ok()) == Some(finding.line);
+        let mut blocks = self.blocks.iter().filter(|it| request.files[it.file].path() == finding.path);
+        blocks.any(|it| !self.split.contains(&it.file) || it.rows.lines().any(is_its_row))
+    }
 }
 
 /// The code that is still to be sent.
@@ -45,6 +59,10 @@ pub(crate) struct Excerpts {
     headings: Vec<String>,
     /// The files that are beyond the size of a review.
     excess: Vec<usize>,
+    /// The files after which a part ends, because a larger one was refused.
+    ends: HashSet<usize>,
+/// The files that did not fit in one part.
+split: HashSet<usize>,
     /// The files of parts that got an unusable response.
     pub(crate) failed: HashSet<usize>,
     pub(crate) skipped: Vec<Skipped>,
@@ -63,6 +81,15 @@ fn is_lockfile(path: &str) -> bool {
     ]
     .iter()
     .any(|ending| path.ends_with(ending))
+}
+
+/// Returns whether a file holds data or a report, of which a sample tells enough.
+fn is_data(path: &str) -> bool {
+    const EXTENSIONS: &str = "cov csv dat geojson golden har info json jsonl lcov log map ndjson out po pot sarif tsv txt xml";
+    let path = path.to_ascii_lowercase();
+    let extension = path.rsplit(['.', '/']).next().unwrap_or_default();
+    EXTENSIONS.split(' ').any(|it| it == extension)
+        || path.contains("cov") && ["html", "coverage"].contains(&extension)
 }
 
 fn heading(change: &ChangedFile) -> String {
@@ -195,6 +222,7 @@ impl Excerpts {
             headings: request.files.iter().map(heading).collect(),
             ..Self::default()
         };
+        let mut data_room = DATA_BYTES[1];
         for (file, change) in order {
             let (path, side) = (change.path(), change.new.as_ref().or(change.old.as_ref()));
             if is_lockfile(path) || is_vendored_path(path) {
@@ -203,6 +231,22 @@ impl Excerpts {
                 all.skipped.push(skipped);
             } else if bytes == 0 {
                 all.excess.push(file);
+            } else if is_data(path) {
+                let mut rows = blocks(request, change).concat();
+                let room = data_room.min(DATA_BYTES[0]);
+                if rows.len() > room {
+                    rows.truncate(
+                        rows[..rows.floor_char_boundary(room / 3)]
+                            .rfind('\n')
+                            .map_or(0, |end| end + 1),
+                    );
+                    all.skipped.push(
+                        Skipped::new(path, SkipReason::Truncated).because("a large data file"),
+                    );
+                }
+                data_room -= rows.len();
+                all.blocks
+                    .extend((!rows.is_empty()).then_some(Block { file, rows }));
             } else {
                 for rows in blocks(request, change) {
                     bytes = bytes.saturating_sub(rows.len());
@@ -240,6 +284,7 @@ impl Excerpts {
                 .map(|it| it.rows.len());
             let row = next.rows.find('\n').map_or(0, |end| end + 1);
             let is_full = row > left
+                || is_new && part.files.last().is_some_and(|it| self.ends.contains(it))
                 || fits_later(next.rows.len())
                 || is_new && (part.files.len() == FILES_PER_PART || fits_later(of_file.sum()));
             if is_full && !part.files.is_empty() {
@@ -261,7 +306,16 @@ impl Excerpts {
             part.text += &block.rows;
             part.blocks.push(block);
         }
-        Some(part).filter(|it| !it.files.is_empty())
+        self.split.extend(self.blocks.front().map(|it| it.file).filter(|it| part.files.contains(it)));
+part.split.clone_from(&self.split);
+Some(part).filter(|it| !it.files.is_empty())
+    }
+
+    /// Makes a part of several files come back in two halves.
+    pub(crate) fn halve(&mut self, part: &Part) {
+        let count = part.files.len();
+        self.ends
+            .extend([part.files[count / 2 - 1], part.files[count - 1]]);
     }
 
     /// Returns parts to the front of the queue.

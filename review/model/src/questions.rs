@@ -10,9 +10,23 @@ use crate::{Model, Options, Request, Usage, prompt};
 /// The most characters of an answer.
 const ANSWER_CHARS: usize = 6000;
 
+/// The subject of a question.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Subject {
+    /// Any comment.
+    #[default]
+    Comment,
+    /// A reply to one of the model's findings, which it may withdraw.
+    Finding,
+    /// A failed job, whose log is the question's text.
+    FailedJob,
+}
+
 /// A comment that is addressed to the model.
 #[derive(Clone, Debug, Default)]
 pub struct Question {
+    /// Its subject.
+    pub subject: Subject,
     /// A sentence that says where it was written.
     pub place: String,
     /// The comments before it, oldest first, each with its author.
@@ -24,6 +38,8 @@ pub struct Question {
 /// The reply to a [`Question`].
 #[derive(Clone, Debug)]
 pub struct Answer {
+    /// Whether the model withdraws the finding.
+    pub withdraws: bool,
     /// Untrusted text. Empty if the comment needs no reply.
     pub text: String,
     /// The name of the model.
@@ -59,7 +75,13 @@ impl Model {
             excerpt(request.redact_text(text).trim(), ANSWER_CHARS),
             session.spent(),
         );
-        Ok(Answer { text, model, usage })
+        Ok(Answer {
+            withdraws: question.subject == Subject::Finding
+                && output.object["verdict"] == "withdrawn",
+            text,
+            model,
+            usage,
+        })
     }
 
     /// Asks the default model whether one of some findings describes the bug that a commit's message names.

@@ -7,7 +7,8 @@ use std::sync::atomic::AtomicBool;
 use scan_core::{Category, ChangedFile, Finding, Skipped, TextFile};
 use scan_secrets::CustomRules;
 
-use crate::{Tools, Usage};
+use crate::excerpts::Part;
+use crate::{OpenFinding, RankedFinding, Tools, Usage, Verdict};
 
 /// A repository's choices for the model. `None` takes the server's.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -48,8 +49,10 @@ pub struct Request {
     pub outline: BTreeMap<String, String>,
     /// The summary so far, if only a part of the change is reviewed again.
     pub earlier_summary: String,
-    /// The open findings in other files of the change.
-    pub open_findings: Vec<String>,
+    /// The model's open findings.
+    pub open_findings: Vec<OpenFinding>,
+    /// Findings of rules, on which the second pass gives its opinion.
+    pub rule_findings: Vec<Finding>,
     /// Findings that the team dismissed, the most relevant first.
     pub dismissals: Vec<String>,
     /// The team's instructions for these files, from the base branch, the most important first.
@@ -75,6 +78,24 @@ pub struct Request {
 }
 
 impl Request {
+    pub(crate) fn shows(&self, part: &Part, path: &str) -> bool {
+        part.files.iter().any(|it| self.files[*it].path() == path)
+    }
+
+    /// Returns the open findings on which a part gives verdicts: all but those in the files of other parts.
+    pub(crate) fn open_in<'a>(
+        &'a self,
+        part: &'a Part,
+    ) -> impl Iterator<Item = (usize, &'a OpenFinding)> {
+        self.open_findings
+            .iter()
+            .enumerate()
+            .filter(move |(_, open)| {
+                part.judges(self, &open.finding)
+                    || self.files.iter().all(|it| it.path() != open.finding.path)
+            })
+    }
+
     pub(crate) fn redact(&self, file: &TextFile) -> TextFile {
         self.secrets.redact(file, &AtomicBool::new(false))
     }
@@ -96,7 +117,12 @@ impl Request {
         ]
         .into_iter()
         .chain(&mut self.issues)
-        .chain(&mut self.open_findings)
+        .chain(self.open_findings.iter_mut().flat_map(|it| &mut it.replies))
+        .chain(
+            self.rule_findings
+                .iter_mut()
+                .flat_map(|it| [&mut it.title, &mut it.description]),
+        )
         .chain(&mut self.dismissals)
         .chain(self.outline.values_mut())
         .chain(self.comments.iter_mut().map(|it| &mut it.body));
@@ -112,14 +138,20 @@ impl Request {
 /// The result of a review, which may be partial.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
-    /// The problems, each on added or removed lines, and at most `Medium`.
-    pub findings: Vec<Finding>,
+    /// The new problems, the most important first.
+    pub findings: Vec<RankedFinding>,
+    /// The file of each further problem, for which there was no room.
+    pub left_out: Vec<String>,
+    /// The number of findings that named no code that the model had seen, or an unwanted type.
+    pub unplaced: usize,
     /// The model's description of the change, as untrusted plain text.
     pub summary: String,
     /// One such sentence for each file.
     pub walkthrough: BTreeMap<String, String>,
-    /// The indexes of the [`Request::open_findings`] that the change fixes.
-    pub fixed: Vec<usize>,
+    /// The indexes of the [`Request::open_findings`] that no longer stand, each with its verdict and the reason.
+    pub closed: Vec<(usize, Verdict, String)>,
+    /// The model's opinions on [`Request::rule_findings`], by index.
+    pub advice: Vec<(usize, String)>,
     /// The number of findings that the second pass rejected.
     pub rejected: usize,
     /// The cost.

@@ -1,49 +1,30 @@
-//! Turns the model's output into findings, and drops all that does not fit the change.
+//! Parses the model's output.
 
-use scan_core::{ChangedFile, Finding, Severity, TextFile, excerpt};
+use scan_core::excerpt;
 use serde::Deserialize;
 use serde_json::{Deserializer, Value};
 
-use crate::Request;
 use crate::context::one_line;
-use crate::excerpts::{LINE_CHARS, Part};
-use crate::prompt::TYPES;
+use crate::excerpts::Part;
+use crate::finding::{Item, merge_equal};
 use crate::session::Failure;
+use crate::{RankedFinding, Request, Verdict};
 
 /// The most findings that are read from one response.
 const READ_FINDINGS: usize = 100;
-/// The most lines that a fix replaces.
-const FIX_LINES: u32 = 20;
 /// The most characters of a note on a file.
 const NOTE_CHARS: usize = 200;
-/// The end of the rule of a finding on a removed line.
-const REMOVED: &str = "/removed";
-
-/// Returns whether the findings of a rule are on removed lines, which are numbered as in the old file.
-pub fn is_on_removed_line(rule: &str) -> bool {
-    rule.starts_with("model/") && rule.ends_with(REMOVED)
-}
-
-#[derive(Deserialize)]
-struct Item {
-    file: String,
-    line: u32,
-    line_kind: Option<String>,
-    problem: String,
-    remedy: Option<String>,
-    replaced_lines: Option<u32>,
-    replacement: Option<String>,
-    severity: Option<String>,
-    r#type: String,
-}
 
 /// The usable content of one response.
 #[derive(Debug, Default)]
 pub(crate) struct Response {
-    pub(crate) findings: Vec<Finding>,
+    pub(crate) findings: Vec<RankedFinding>,
     pub(crate) summary: String,
     pub(crate) walkthrough: Vec<(String, String)>,
-    pub(crate) fixed: Vec<usize>,
+    pub(crate) closed: Vec<(usize, Verdict, String)>,
+    pub(crate) advice: Vec<(usize, String)>,
+    pub(crate) unplaced: usize,
+    pub(crate) left_out: Vec<String>,
     pub(crate) rejected: usize,
     /// The reason why it is incomplete.
     pub(crate) problem: Option<String>,
@@ -73,6 +54,8 @@ fn salvage(text: &str) -> Vec<Value> {
 pub(crate) struct Output {
     /// Its JSON object, or null.
     pub(crate) object: Value,
+    /// The results of the lookups that led to it.
+    pub(crate) evidence: String,
     text: String,
     is_cut: bool,
 }
@@ -91,6 +74,7 @@ impl Output {
             .unwrap_or_default();
         Self {
             object,
+            evidence: String::new(),
             text: output.to_owned(),
             is_cut,
         }
@@ -117,6 +101,35 @@ impl Output {
         one_line(self.object["summary"].as_str().unwrap_or_default())
     }
 
+    /// Returns the reason that the entry with an id gives in a list.
+    pub(crate) fn reason(&self, key: &str, id: usize) -> String {
+        let entry = self.list(key).find(|it| it["id"] == id);
+        one_line(
+            entry
+                .and_then(|it| it["reason"].as_str())
+                .unwrap_or_default(),
+        )
+    }
+
+    pub(crate) fn opinion(&self, id: usize) -> Option<String> {
+        let opinion = if self.score(id)? >= crate::review::PASSING_SCORE {
+            "agrees"
+        } else {
+            "doubts this"
+        };
+        Some(format!(
+            "The model {opinion}. {}",
+            self.reason("verdicts", id)
+        ))
+    }
+
+    fn verdict(&self, id: usize) -> Verdict {
+        let entry = self.list("open").find(|it| it["id"] == id);
+        entry
+            .and_then(|it| Verdict::deserialize(&it["verdict"]).ok())
+            .unwrap_or_default()
+    }
+
     /// Returns the score of the finding with an id, from 0 to 10.
     pub(crate) fn score(&self, id: usize) -> Option<f64> {
         let score = self.list("verdicts").find(|it| it["id"] == id)?["score"].as_f64();
@@ -141,89 +154,37 @@ impl Response {
                 output.list("walkthrough").find(|it| it["file"] == path)?["note"].as_str()?;
             Some((path.to_owned(), excerpt(&one_line(note), NOTE_CHARS)))
         };
-        let is_fixed = |index: &usize| output.list("fixed").any(|it| *it == index + 1);
+        let verdicts = request.open_in(part).map(|(index, _)| {
+            (
+                index,
+                output.verdict(index + 1),
+                output.reason("open", index + 1),
+            )
+        });
+        let closed = Vec::from_iter(verdicts.filter(|it| it.1 != Verdict::Stands));
+        let mut findings = Vec::from_iter(
+            items
+                .into_iter()
+                .filter_map(|item| item?.into_finding(request, part, &output.evidence)),
+        );
+        let unplaced = values.len() - findings.len();
+        crate::open::remove_repeated(
+            &mut findings,
+            request
+                .open_findings
+                .iter()
+                .enumerate()
+                .filter(|(index, _)| closed.iter().all(|it| it.0 != *index))
+                .map(|it| &it.1.finding),
+        );
         Self {
             problem: (!is_whole).then(|| output.failure().to_string()),
             summary: output.summary(),
             walkthrough: part.files.iter().filter_map(note).collect(),
-            fixed: (0..request.open_findings.len()).filter(is_fixed).collect(),
-            rejected: 0,
-            findings: items
-                .into_iter()
-                .filter_map(|item| item?.into_finding(request, part))
-                .collect(),
+            closed,
+            unplaced,
+            findings: merge_equal(findings),
+            ..Self::default()
         }
-    }
-}
-
-impl Item {
-    fn into_finding(self, request: &Request, part: &Part) -> Option<Finding> {
-        let mut files = part.files.iter().map(|index| &request.files[*index]);
-        let change = files.find(|file| file.path() == self.file)?;
-        let (file, ending) = match (self.line_kind.as_deref(), change.added.contains(self.line)) {
-            (Some("removed"), _) | (_, false) if change.removed.contains(self.line) => {
-                (change.old.as_ref()?, REMOVED)
-            }
-            (_, true) => (change.new.as_ref()?, ""),
-            _ => return None,
-        };
-        let mut wanted = TYPES
-            .iter()
-            .map(|(category, _)| *category)
-            .filter(|it| request.types.contains(it));
-        let category = wanted.find(|it| it.review_type().eq_ignore_ascii_case(&self.r#type))?;
-        let problem = one_line(&self.problem);
-        // The change can steer the model, so the model alone never blocks a merge.
-        let severity = match self.severity.as_deref() {
-            Some("info") => Severity::Info,
-            _ => Severity::Medium,
-        };
-        let rule = format!("model/{}{ending}", category.review_type());
-        let mut finding =
-            Finding::new(rule, category, severity, excerpt(&problem, 200)).at(file, self.line);
-        change.path().clone_into(&mut finding.path);
-        if finding.title != problem {
-            finding.description = problem;
-        }
-        if ending.is_empty()
-            && let Some((end_line, fix)) = self.fix(request, change, file)
-        {
-            (finding.end_line, finding.fix) = (end_line, Some(fix));
-        }
-        let finding = finding.remedy(one_line(self.remedy.as_deref().unwrap_or_default()));
-        Some(finding).filter(|it| !it.title.is_empty())
-    }
-
-    /// Returns the last replaced line and the new text, if it replaces added lines that the model saw whole.
-    fn fix(
-        &self,
-        request: &Request,
-        change: &ChangedFile,
-        new: &TextFile,
-    ) -> Option<(u32, String)> {
-        let count = self
-            .replaced_lines
-            .filter(|count| (1..=FIX_LINES).contains(count))?;
-        let text = self
-            .replacement
-            .as_deref()?
-            .trim_end()
-            .replace("\r\n", "\n");
-        let (lines, redacted) = (self.line..=self.line + count - 1, request.redact(new));
-        let was_seen = |line| {
-            change.added.contains(line)
-                && redacted.line(line) == new.line(line)
-                && new.line(line).chars().count() <= LINE_CHARS
-        };
-        // Models often leave out the indentation of a single line.
-        let first = new.line(self.line);
-        let text = match text.contains('\n') || text.starts_with([' ', '\t']) {
-            true => text,
-            false => format!("{}{text}", &first[..first.len() - first.trim_start().len()]),
-        };
-        let is_new =
-            !text.trim().is_empty() && !text.lines().eq(lines.clone().map(|line| new.line(line)));
-        (lines.clone().all(was_seen) && is_new && !text.contains("[REDACTED]"))
-            .then(|| (*lines.end(), text))
     }
 }

@@ -1,26 +1,31 @@
 //! One review: a first pass over each part of the change, a second pass over its findings, and the summary.
 
-use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use futures_util::future::join_all;
-use scan_core::{Finding, SkipReason, Skipped};
+use scan_core::{SkipReason, Skipped};
 
 use crate::excerpts::{Excerpts, Part};
 use crate::prompt::{Material, TYPES};
 use crate::response::Response;
 use crate::session::{Failure, REFITS, Room, Session};
-use crate::{Model, Outcome, Request};
+use crate::{Model, Outcome, RankedFinding, Request};
 
 /// The lowest score, out of 10, with which a finding passes verification.
 pub(crate) const PASSING_SCORE: f64 = 6.0;
 
-/// Keeps the most severe distinct findings.
-fn keep_best(findings: &mut Vec<Finding>, count: usize) {
-    let mut seen = HashSet::new();
-    findings.sort_by_key(|finding| Reverse(finding.severity));
-    findings.retain(|finding| seen.insert(finding.fingerprint()));
-    findings.truncate(count);
+/// The most findings of the model, and of rules, that one second pass checks.
+const VERIFIED: [usize; 2] = [30, 10];
+/// The most refused requests of a review.
+const REFUSALS: usize = 16;
+
+/// Keeps the most important findings, and returns the files of the others.
+fn keep_best(findings: &mut Vec<RankedFinding>, count: usize) -> Vec<String> {
+    *findings = crate::finding::merge_equal(std::mem::take(findings));
+    findings
+        .drain(count.min(findings.len())..)
+        .map(|it| it.finding.path)
+        .collect()
 }
 
 impl Model {
@@ -50,7 +55,9 @@ impl Model {
         }
         let mut seen = HashSet::new();
         outcome.problems.retain(|it| seen.insert(it.clone()));
-        keep_best(&mut outcome.findings, self.config.max_findings);
+        outcome
+            .left_out
+            .extend(keep_best(&mut outcome.findings, self.config.max_findings));
         (outcome.model, outcome.usage) = session.spent();
         outcome
     }
@@ -121,7 +128,7 @@ impl Run<'_> {
         outcome: &mut Outcome,
         summaries: &mut Vec<String>,
     ) -> Result<(), Failure> {
-        let (mut left, mut refits) = (self.model.config.max_requests, 0);
+        let (mut left, mut refits, mut refusals) = (self.model.config.max_requests, 0, 0);
         while left > 0 && !excerpts.is_empty() {
             let room = self.session.room()?;
             let count = room.parallel.min(left);
@@ -135,6 +142,22 @@ impl Run<'_> {
             for (part, result) in parts.into_iter().zip(results) {
                 let response = match result {
                     Ok(response) => response,
+                    Err(failure) if failure.is_refusal() && refusals < REFUSALS => {
+                        refusals += 1;
+                        if let [file] = part.files[..] {
+                            let path = self.material.request.files[file].path();
+                            excerpts.skipped.push(
+                                Skipped::new(path, SkipReason::Truncated)
+                                    .because("the model's endpoint refused it"),
+                            );
+                            outcome.problems.push(failure.to_string());
+                        } else {
+                            excerpts.halve(&part);
+                            unanswered.push(part);
+                            left += 1;
+                        }
+                        continue;
+                    }
                     Err(failure) => {
                         failures.push(failure);
                         unanswered.push(part);
@@ -148,7 +171,10 @@ impl Run<'_> {
                 }
                 outcome.findings.extend(response.findings);
                 outcome.walkthrough.extend(response.walkthrough);
-                outcome.fixed.extend(response.fixed);
+                outcome.closed.extend(response.closed);
+                outcome.advice.extend(response.advice);
+                outcome.left_out.extend(response.left_out);
+                outcome.unplaced += response.unplaced;
                 outcome.rejected += response.rejected;
                 summaries.extend(Some(response.summary).filter(|it| !it.is_empty()));
             }
@@ -167,30 +193,55 @@ impl Run<'_> {
     async fn review_part(&self, part: &Part, room: Room) -> Result<Response, Failure> {
         let (request, config) = (&self.material.request, &self.model.config);
         let (prompt, tools) = (self.material.review(part, room), request.tools.as_ref());
-        let mut response = match self.session.ask(prompt, tools).await {
-            Err(failure) if failure.is_of_output() => Response {
-                problem: Some(failure.to_string()),
-                ..Response::default()
-            },
-            output => Response::parse(&output?, request, part),
+        let first = match self.session.ask(prompt, tools).await {
+            Err(failure) if failure.is_of_output() => {
+                return Ok(Response {
+                    problem: Some(failure.to_string()),
+                    ..Response::default()
+                });
+            }
+            output => output?,
         };
-        keep_best(&mut response.findings, config.max_findings);
-        if !config.verify || response.findings.is_empty() {
+        let mut response = Response::parse(&first, request, part);
+        response.left_out = keep_best(&mut response.findings, config.max_findings.max(VERIFIED[0]));
+        let of_rules = request
+            .rule_findings
+            .iter()
+            .enumerate()
+            .filter(|it| request.shows(part, &it.1.path));
+        let of_rules = Vec::from_iter(of_rules.take(VERIFIED[1]));
+        if !config.verify || response.findings.is_empty() && of_rules.is_empty() {
             return Ok(response);
         }
         let findings = std::mem::take(&mut response.findings);
-        let prompt = self.material.verification(part, &findings, room);
+        let all = Vec::from_iter(
+            findings
+                .iter()
+                .map(|it| &it.finding)
+                .chain(of_rules.iter().map(|it| it.1)),
+        );
+        let prompt = self
+            .material
+            .verification(part, &first.evidence, &all, room);
         let (output, failure) = match self.session.ask(prompt, tools).await {
             Ok(output) => {
                 let failure = output.failure();
                 (Some(output), failure)
             }
-            Err(failure) if failure.is_of_output() => (None, failure),
+            Err(_) if findings.is_empty() => return Ok(response),
+Err(failure) if failure.is_of_output() => (None, failure),
             Err(failure) => return Err(failure),
         };
+        for ((index, _), id) in of_rules.into_iter().zip(findings.len() + 1..) {
+            let opinion = output.as_ref().and_then(|it| it.opinion(id));
+            response.advice.extend(opinion.map(|it| (index, it)));
+        }
         for (index, finding) in findings.into_iter().enumerate() {
             match output.as_ref().and_then(|it| it.score(index + 1)) {
-                Some(score) if score >= PASSING_SCORE => response.findings.push(finding),
+                Some(score) if score >= PASSING_SCORE => response.findings.push(RankedFinding {
+                    rank: finding.rank + score as u32,
+                    ..finding
+                }),
                 Some(_) => response.rejected += 1,
                 None => {
                     response.problem = Some(format!(

@@ -13,7 +13,7 @@ fn number() -> Value {
     json!({ "type": "integer" })
 }
 
-fn one_of(values: &[&str]) -> Value {
+pub(crate) fn one_of(values: &[&str]) -> Value {
     json!({ "type": "string", "enum": values })
 }
 
@@ -32,23 +32,31 @@ fn list(properties: &Value) -> Value {
 }
 
 /// Returns the properties of a review of some files.
-pub(crate) fn review(paths: &[&str], types: &[&str], has_open_findings: bool) -> Value {
+pub(crate) fn review(
+    paths: &[&str],
+    types: &[&str],
+    has_open_findings: bool,
+    may_look_up: bool,
+) -> Value {
     let finding = json!({
-        "file": one_of(paths),
+        "file": if may_look_up { text() } else { one_of(paths) },
+        "impact": one_of(&crate::finding::IMPACTS),
         "line": number(),
-        "line_kind": one_of(&["added", "removed"]),
+        "line_kind": one_of(&["added", "removed", "unchanged"]),
         "problem": text(),
         "remedy": text(),
         "replaced_lines": number(),
         "replacement": text(),
         "severity": one_of(&["warning", "info"]),
+        "title": text(),
         "type": one_of(types),
     });
     let note = json!({ "file": one_of(paths), "note": text() });
     let mut properties =
         json!({ "findings": list(&finding), "summary": text(), "walkthrough": list(&note) });
     if has_open_findings {
-        properties["fixed"] = json!({ "type": "array", "items": number() });
+        let verdict = one_of(&["stands", "fixed", "withdrawn"]);
+        properties["open"] = list(&json!({ "id": number(), "reason": text(), "verdict": verdict }));
     }
     properties
 }

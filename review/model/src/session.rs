@@ -33,6 +33,8 @@ const CALLS_PER_ROUND: usize = 4;
 const RESULT_BYTES: usize = 8000;
 /// The most times that work is repeated with smaller prompts.
 pub(crate) const REFITS: usize = 3;
+/// The default of `max_tokens` after an output was cut off.
+const RAISED_TOKENS: usize = 16_000;
 const DEFAULT_TEMPERATURE: f64 = 0.2;
 
 /// The reason why a prompt got no usable output. Users see the message.
@@ -56,11 +58,23 @@ pub(crate) enum Failure {
         "The model's output was cut off at max_tokens while it was reasoning. Raise review.max_tokens, or lower review.reasoning_effort."
     )]
     Reasoning,
+    #[error("The model's endpoint withheld its response (content_filter).")]
+    Filtered,
     #[error("The model's output was malformed.")]
     Malformed,
 }
 
 impl Failure {
+    /// Returns whether the endpoint may accept a prompt with other code.
+    pub(crate) fn is_refusal(&self) -> bool {
+        match self {
+            Self::Request(RequestError::Status { status, .. }) => {
+                matches!(status.as_u16(), 400 | 403 | 422)
+            }
+            other => matches!(other, Self::Filtered),
+        }
+    }
+
     /// Returns whether the session has less [`Room`] now, so that another attempt may succeed.
     pub(crate) fn needs_refit(&self) -> bool {
         matches!(self, Self::Overflow | Self::Slow)
@@ -91,6 +105,8 @@ struct State {
     /// The parameters that the endpoint refused.
     refused: Vec<&'static str>,
     is_slow: bool,
+    /// Whether neither the server nor the repository has chosen `max_tokens`.
+    may_raise: bool,
 }
 
 impl State {
@@ -100,6 +116,24 @@ impl State {
         self.prompt_bytes = self
             .prompt_bytes
             .min((tokens - self.max_tokens) * BYTES_PER_TOKEN);
+    }
+
+    /// Leaves more tokens for the output after one was cut off. Returns whether the request will differ.
+    fn make_room(&mut self, sent: &Value, output_bytes: usize) -> bool {
+        // An output with fewer bytes than tokens has spent them on reasoning.
+        let lowers = output_bytes < self.max_tokens
+            && sent.get("reasoning_effort").is_none()
+            && !self.refused.contains(&"reasoning_effort");
+        if lowers {
+            "low".clone_into(&mut self.reasoning_effort);
+        }
+        if self.may_raise && self.context.is_none_or(|it| it >= 4 * RAISED_TOKENS) {
+            self.max_tokens = RAISED_TOKENS;
+        }
+        lowers
+            || ["max_tokens", "max_completion_tokens"]
+                .iter()
+                .all(|it| sent[it] != self.max_tokens)
     }
 
     /// Makes later prompts smaller after one of `bytes` did not fit.
@@ -150,6 +184,7 @@ impl<'a> Session<'a> {
             model: config.model.clone(),
             prompt_bytes: PROMPT_BYTES,
             max_tokens: options.max_tokens.unwrap_or(limit).min(limit) as usize,
+            may_raise: options.max_tokens.is_none() && limit == crate::Config::default().max_tokens,
             reasoning_effort: config.reasoning_effort.clone(),
             ..State::default()
         };
@@ -219,12 +254,12 @@ impl<'a> Session<'a> {
         mut prompt: Prompt,
         tools: Option<&Arc<dyn Tools>>,
     ) -> Result<Output, Failure> {
-        let mut done = Vec::new();
+        let (mut done, start) = (Vec::new(), prompt.user.len());
         for _ in 0..TOOL_ROUNDS {
             let Some(tools) = tools.filter(|_| self.result_room(&prompt).is_some()) else {
                 break;
             };
-            let output = self.complete(&prompt, true).await?;
+            let mut output = self.complete(&prompt, true).await?;
             // A weak model may list calls without end, and still manage the task without them.
             if output.object.is_null() {
                 break;
@@ -233,6 +268,7 @@ impl<'a> Session<'a> {
                 .as_array()
                 .filter(|it| !it.is_empty())
             else {
+                output.evidence = prompt.user.split_off(start);
                 return Ok(output);
             };
             let before = done.len();
@@ -253,14 +289,18 @@ impl<'a> Session<'a> {
                 break;
             }
         }
-        self.complete(&prompt, false).await
+        let mut output = self.complete(&prompt, false).await?;
+        output.evidence = prompt.user.split_off(start);
+        Ok(output)
     }
 
     /// Returns the bytes for one more result of a tool. Tools stop at half of the tokens and of the time, so
     /// that the rest of the change is still reviewed.
     fn result_room(&self, prompt: &Prompt) -> Option<usize> {
         let (state, config) = (self.state(), &self.model.config);
-        let used = prompt.system.len() + TOOLS.len() + prompt.user.len();
+        let used = prompt.system.len() + TOOLS.len() + prompt.user.len() + prompt.task.len();
+        // The second pass repeats the results, and adds the findings.
+        let used = used + state.prompt_bytes / 10;
         let (room, usage) = (state.prompt_bytes.saturating_sub(used), state.usage);
         let is_allowed = usage.tool_calls < config.max_tool_calls as u64
             && usage.prompt_tokens + usage.completion_tokens < config.token_budget as u64 / 2
@@ -272,16 +312,16 @@ impl<'a> Session<'a> {
         self.deadline.since(self.model.runtime.clock.now())
     }
 
-    fn body(&self, prompt: &Prompt, system: &str, has_tools: bool) -> Result<Value, Failure> {
+    fn body(&self, prompt: &Prompt, user: &str, has_tools: bool) -> Result<Value, Failure> {
         let state = self.state();
         let spent = (state.usage.prompt_tokens + state.usage.completion_tokens) as usize;
-        if spent + (system.len() + prompt.user.len()) / BYTES_PER_TOKEN
+        if spent + (prompt.system.len() + user.len()) / BYTES_PER_TOKEN
             > self.model.config.token_budget
         {
             return Err(Failure::Budget);
         }
         let accepts = |name| !state.refused.contains(&name);
-        let messages = json!([{ "role": "system", "content": system }, { "role": "user", "content": prompt.user }]);
+        let messages = json!([{ "role": "system", "content": prompt.system }, { "role": "user", "content": user }]);
         let mut body = json!({ "model": state.model, "messages": messages });
         let limit = if accepts("max_tokens") {
             "max_tokens"
@@ -305,11 +345,16 @@ impl<'a> Session<'a> {
     }
 
     async fn complete(&self, prompt: &Prompt, has_tools: bool) -> Result<Output, Failure> {
-        let system = [prompt.system.as_str(), if has_tools { TOOLS } else { "" }].concat();
-        let (text, runtime) = (format!("{system}\n{}", prompt.user), &self.model.runtime);
-        let was_slow = self.state().is_slow;
+        let user = [
+            prompt.user.as_str(),
+            &prompt.task,
+            if has_tools { TOOLS } else { "" },
+        ]
+        .concat();
+        let (text, runtime) = (format!("{}\n{user}", prompt.system), &self.model.runtime);
+        let (was_slow, mut was_cut) = (self.state().is_slow, false);
         loop {
-            let body = self.body(prompt, &system, has_tools)?;
+            let body = self.body(prompt, &user, has_tools)?;
             let policy = match self.fallback_for(&body) {
                 Some(_) => RetryPolicy::INTERACTIVE,
                 None => RetryPolicy::BACKGROUND,
@@ -340,14 +385,21 @@ impl<'a> Session<'a> {
                 return Err(state.shrink(text.len(), Some(tokens)));
             }
             let is_cut = choice["finish_reason"] == "length";
-            if !is_cut || !content.trim().is_empty() {
-                return Ok(Output::parse(content, is_cut));
-            } else if body.get("reasoning_effort").is_some()
-                || state.refused.contains(&"reasoning_effort")
+            if choice["finish_reason"] == "content_filter"
+                || choice["message"]["refusal"]
+                    .as_str()
+                    .is_some_and(|it| !it.is_empty())
             {
+                return Err(Failure::Filtered);
+            } else if is_cut
+                && !std::mem::replace(&mut was_cut, true)
+                && state.make_room(&body, content.len())
+            {
+                continue;
+            } else if is_cut && content.trim().is_empty() {
                 return Err(Failure::Reasoning);
             }
-            "low".clone_into(&mut state.reasoning_effort);
+            return Ok(Output::parse(content, is_cut));
         }
     }
 

@@ -90,13 +90,19 @@ pub(crate) fn is_overflow(error: &str) -> bool {
         "context length",
         "context window",
         "prompt is too long",
+        "request too large",
     ];
     signs.iter().any(|sign| error.contains(sign))
 }
 
 /// Returns the size of the context that such an error states.
 pub(crate) fn stated_context(error: &str) -> Option<usize> {
-    let leads = ["\"n_ctx\":", "context length is", "context window of"];
+    let leads = [
+        "\"n_ctx\":",
+        "context length is",
+        "context window of",
+        "(TPM): Limit",
+    ];
     leads.iter().find_map(|lead| {
         let rest = error.split_once(lead)?.1.trim_start();
         let size: u32 = rest

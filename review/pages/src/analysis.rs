@@ -171,7 +171,8 @@ fn finding_row(page: &PullPage, review: &Review, finding: &ReviewFinding) -> Mar
             (badge(tone, finding.severity.as_str()))
             div.grow {
                 a.name href=(url) { (finding.message) }
-                @for text in [&finding.description, &finding.suggestion] { @if !text.is_empty() { p { (text) } } }
+                @for text in [&finding.description, &finding.suggestion, &finding.advice] { @if !text.is_empty() { p { (text) } } }
+                @if !finding.impact.is_empty() { p.faint.small { "Impact: " (finding.impact) } }
                 p.small {
                     @if finding.side == review_reviews::Side::Old {
                         a href=(url) { "Removed line " (finding.line) } " · "

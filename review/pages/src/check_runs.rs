@@ -16,7 +16,7 @@ use crate::frame::PullPage;
 
 /// The most failed jobs whose logs a page quotes, and the lines of each.
 const QUOTED_JOBS: usize = 5;
-const QUOTED_LINES: usize = 12;
+const QUOTED_LINES: u64 = 12;
 
 /// The services of CI that the pages read.
 #[derive(Clone, Debug)]
@@ -24,53 +24,6 @@ pub(crate) struct Ci {
     pub(crate) checks: Checks,
     pub(crate) engine: ci_engine::Engine,
     pub(crate) logs: ci_logs::Logs,
-}
-
-impl Ci {
-    /// Returns the last lines of a job's failed step. The runner has masked their secrets.
-    async fn failing_lines(&self, job: &ci_engine::Job) -> Option<String> {
-        let failed = ci_runs::sections(job)
-            .into_iter()
-            .find(|it| it.state == ci_runs::State::Done(ci_engine::Conclusion::Failure))?;
-        let end = failed
-            .rows
-            .end
-            .min(self.logs.read(job, 0, 1).await.ok()?.total);
-        let from = end
-            .saturating_sub(QUOTED_LINES as u64)
-            .max(failed.rows.start);
-        let rows = self
-            .logs
-            .read(job, from, end.checked_sub(from)? as usize)
-            .await
-            .ok()?
-            .rows;
-        Some(
-            Vec::from_iter(
-                rows.iter()
-                    .map(|it| plain(&it.text))
-                    .filter(|it| !it.is_empty()),
-            )
-            .join("\n"),
-        )
-    }
-}
-
-/// Removes a line's colours and its marker, such as `##[error]`.
-fn plain(line: &str) -> String {
-    let line = line
-        .strip_prefix("##[")
-        .and_then(|it| it.split_once(']'))
-        .map_or(line, |it| it.1);
-    let mut parts = line.split('\x1b');
-    let first = parts.next().unwrap_or_default();
-    let rest = parts.map(|it| it.split_once(char::is_alphabetic).map_or("", |it| it.1));
-    [first]
-        .into_iter()
-        .chain(rest)
-        .flat_map(str::chars)
-        .take(300)
-        .collect()
 }
 
 impl PullPage {
@@ -100,8 +53,15 @@ impl PullPage {
                 && quoted < QUOTED_JOBS
                 && let Some(job) = ci.engine.find_job(ci_engine::JobId(run.id)).await?
             {
-                (lines, quoted) = (ci.failing_lines(&job).await, quoted + 1);
+                (lines, quoted) = (
+                    ci_runs::failing_lines(&ci.logs, &job, QUOTED_LINES).await,
+                    quoted + 1,
+                );
             }
+            let explanation = match self.analyzer.as_ref().filter(|_| lines.is_some()) {
+                Some(analyzer) => analyzer.explanation(run.id).await?,
+                None => None,
+            };
             let repository = self.repo().full_name();
             let again = Form::post(
                 self.visitor(),
@@ -120,6 +80,7 @@ impl PullPage {
                     (again.inline(Button::submit("Run again").small().aria_label(format!("Run again: {}", run.name))))
                 }
                 @if let Some(lines) = lines { pre.check-lines tabindex="0" { (lines) } }
+                @if let Some(text) = explanation { p.check-explanation { strong { "The model’s explanation: " } (text) } }
             };
             details.insert(run.context(), markup);
         }

@@ -66,7 +66,7 @@ impl Pulls {
     #[boxed::future]
     pub async fn initiators(&self, pull: &Pull) -> Result<Attribution, DbError> {
         let mut accounts = vec![pull.issue.author_id];
-        if pull.issue.author_id == ACTIONS_ACCOUNT {
+        if [ACTIONS_ACCOUNT, crate::PATCH_BOT].contains(&pull.issue.author_id) {
             let query =
                 "SELECT account_id FROM pull_initiators WHERE repository_id = $1 AND number = $2";
             accounts = self
@@ -74,7 +74,33 @@ impl Pulls {
                 .fetch_all(sql!(query, pull.issue.repository_id, pull.number()))
                 .await?;
         }
-        self.attribute(accounts).await
+        // The people behind a patch are recorded just after its pull request is opened.
+        if accounts.is_empty() && pull.issue.author_id == crate::PATCH_BOT {
+            accounts.push(UNKNOWN);
+        }
+        // The people who asked for a patch are also behind the pull request into which it was merged.
+let patches = "SELECT x.account_id FROM pulls p CROSS JOIN pull_initiators x CROSS JOIN issues i \
+            WHERE p.repository_id = $1 AND p.base_branch = $2 AND p.number > $3 AND p.merge_commit IS NOT NULL \
+            AND x.repository_id = $1 AND x.number = p.number AND i.id = p.issue_id AND i.author_id = $4";
+let patches = sql!(patches, pull.head_repository, pull.head_branch, pull.number(), crate::PATCH_BOT);
+accounts.extend(self.db().fetch_all::<AccountId>(patches).await?);
+self.attribute(accounts).await
+    }
+
+    /// Records the people who asked for a patch, so that their approvals do not count.
+    #[boxed::future]
+    pub async fn add_initiators(&self, pull: &Pull, people: &[AccountId]) -> Result<(), DbError> {
+        let insert = "INSERT INTO pull_initiators (id, repository_id, number, account_id) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+        let rows = people.iter().map(|it| {
+            sql!(
+                insert,
+                self.db().new_id(),
+                pull.issue.repository_id,
+                pull.number(),
+                *it
+            )
+        });
+        self.db().execute(Vec::from_iter(rows)).await.map(drop)
     }
 
     /// Returns whether a bot or a service account opened a pull request, or it began as a dependency update.

@@ -69,6 +69,8 @@ pub use schema::SCHEMA;
 
 /// The start of the names of branches that update dependencies. CI does not trust their code.
 pub const UPDATE_BRANCH_PREFIX: &str = "devflow/updates/";
+/// The account that proposes the patches of CI jobs. It is inactive, so nobody can sign in with it.
+pub const PATCH_BOT: domain::AccountId = domain::AccountId(1_000_004);
 
 /// The pull requests of all repositories. Cheap to clone.
 #[derive(Clone, Debug)]

@@ -13,6 +13,7 @@ mod model;
 mod parse;
 mod place;
 mod receive;
+mod stand_in;
 mod tools;
 mod uploads;
 
@@ -40,6 +41,7 @@ pub struct SarifModule {
     pub findings: Findings,
     pulls: Pulls,
     parsers: Admission,
+    engine: Option<ci_engine::Engine>,
 }
 
 impl SarifModule {
@@ -48,7 +50,18 @@ impl SarifModule {
         Self {
             findings: findings.clone(),
             pulls: pulls.clone(),
+            engine: None,
             parsers: findings.state.workers("sarif", limits::CONCURRENT_PARSES),
+        }
+    }
+
+    /// Lets the built-in scans stand in for steps of CI jobs.
+    #[must_use]
+    pub fn with_engine(self, engine: &ci_engine::Engine) -> Self {
+        engine.set_stand_ins(stand_in::Scanners(self.findings.clone()));
+        Self {
+            engine: Some(engine.clone()),
+            ..self
         }
     }
 }
@@ -75,6 +88,15 @@ impl Module for SarifModule {
         Router::new()
             .route("/{owner}/{repo}/security/report.sarif", get(export::report))
             .layer(extension(self.clone()))
+    }
+
+    fn protocol_routes(&self) -> Router<Arc<AppState>> {
+        let Some(engine) = self.engine.clone() else {
+            return Router::new();
+        };
+        Router::new()
+            .route("/api/actions/devflow/scan", get(stand_in::report))
+            .layer(extension((self.clone(), engine)))
     }
 
     fn register_jobs(&self, registry: &mut Registry) {

@@ -194,3 +194,10 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|it| !is_word(it))
         .filter(|word| !word.is_empty())
 }
+
+/// Returns whether a file in a supported language cannot be parsed without errors.
+pub fn has_syntax_errors(file: &TextFile) -> bool {
+    parse(Some(file)).map_or(true, |source| {
+        source.is_some_and(|it| it.root().has_error())
+    })
+}

@@ -1,9 +1,10 @@
 //! The names that the pickers of forms offer.
 
+use domain::permissions::Audience;
 use axum::Json;
 use domain::Slice;
 use domain::accounts::UserFilter;
-use domain::organizations::{Audience, OrganizationFilter, TeamFilter};
+use domain::organizations::{OrganizationFilter, TeamFilter};
 use domain::repositories::Filter;
 use frontend_ui::error::PageError;
 use frontend_ui::visitor::{CurrentUser, Visitor};
@@ -83,7 +84,7 @@ pub(crate) async fn show(
                     .await?
                     .items
                     .into_iter()
-                    .map(|it| (it.name, it.description)),
+                    .map(|it| (it.settings.name, it.settings.description)),
             );
         }
         ("repositories", Some(namespace)) => {

@@ -234,17 +234,12 @@ impl Tracker {
             (count, posts, bytes) = (count + 1, posts + size.0, bytes + size.1);
         }
         let ids = &ids[..count];
-        let empty = |id: &i64| {
-            (
-                *id,
-                Document {
-                    id: *id,
-                    scope: 0,
-                    texts: Vec::new(),
-                },
-            )
+        let empty = |id: i64| Document {
+            id,
+            scope: 0,
+            texts: Vec::new(),
         };
-        let mut documents: HashMap<i64, Document> = ids.iter().map(empty).collect();
+        let mut documents: HashMap<_, _> = ids.iter().map(|id| (*id, empty(*id))).collect();
         let select = [
             "SELECT id, repository_id, number, title FROM issues WHERE id",
             "",

@@ -22,6 +22,17 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     ("ci-artifacts", &["ci-engine"]),
     ("ci-deployments", &["ci-engine"]),
     (
+        "ci-proposals",
+        &[
+            "ci-engine",
+            "ci-workflow",
+            "review-findings",
+            "review-pulls",
+            "review-reviews",
+            "tracker-core",
+        ],
+    ),
+    (
         "ci-dispatch",
         &["ci-engine", "ci-logs", "ci-protocol", "ci-workflow"],
     ),
@@ -321,6 +332,9 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "review-analysis",
         &[
+            "ci-engine",
+            "ci-logs",
+            "ci-runs",
             "review-findings",
             "review-model",
             "review-pulls",
@@ -414,6 +428,8 @@ pub(super) const FEATURES: &[(&str, &[&str])] = &[
     (
         "review-sarif",
         &[
+            "ci-engine",
+            "ci-workflow",
             "review-findings",
             "review-pulls",
             "scan-core",

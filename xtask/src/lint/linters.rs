@@ -25,7 +25,7 @@ pub(super) const LINTERS: [Linter; 4] = [
         name: "eslint and tsc",
         needs: "Node.js and npm",
         probe: "npm --version",
-        command: "npm ci --silent && npx eslint --max-warnings 0 && npx tsc && npx tsc -p e2e/github",
+        command: "npm ci --silent && npx eslint --max-warnings 0 && npx tsc && npx tsc -p e2e/github && npx tsc -p ci/proposals/scripts",
     },
     Linter {
         name: "go vet",

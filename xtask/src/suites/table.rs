@@ -97,6 +97,8 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("integrations", 5, "./dev clients integrations", "e2e/github/integrations.test.js e2e/github github").runs(github_clients::integrations).needs("micromamba"),
     suite("bots", 3, r#"./dev clients bots "$ACTION_CLONES""#, "e2e/github/bots.test.js e2e/github ci/runner github")
         .runs_with(github_clients::bots).needs("micromamba"),
+    suite("proposals", 4, "./dev clients proposals", "e2e/github/proposals.test.js ci/proposals integrations/mcp review/analysis review/sarif")
+        .runs(github_clients::proposals).needs("micromamba"),
     suite("github-schema", 5, "./dev clients github-schema", "e2e/github github integrations/webhooks").runs(github_schema::run).needs("npm"),
     suite("tea", 2, "./dev clients tea", "e2e/gitea integrations/gitea review/pulls tracker/api").runs(gitea_clients::tea).needs("micromamba"),
     suite("goreleaser", 2, "./dev clients goreleaser", "e2e/gitea frontend/releases").runs(gitea_clients::goreleaser).needs("micromamba"),

@@ -3,8 +3,8 @@
 use ci_deployments::{Deployment, DeploymentStatus, Deployments, Filter, State};
 use domain::{Repository, Slice};
 use frontend_core::permission::{Read, Repo};
-use frontend_core::request::encode_query;
 use frontend_ui::components::{Button, EmptyState, Heading, Pager, Tone, badge, relative_time};
+use frontend_ui::format::encode_query;
 use frontend_ui::icons;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;

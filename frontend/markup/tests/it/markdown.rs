@@ -306,7 +306,7 @@ fn a_title_is_linked_around_its_own_links() {
 fn the_footnotes_of_two_comments_have_their_own_ids() {
     let options = Options {
         hard_breaks: true,
-        ..Options::new(&frontend_markup::markdown::Link::encoded_path)
+        ..Options::new(&Link::encoded_path)
     };
     let [one, other] = ["A[^1]\n\n[^1]: one", "A[^1]\n\n[^1]: other"]
         .map(|it| frontend_markup::markdown::render(it, &options).unwrap().0);

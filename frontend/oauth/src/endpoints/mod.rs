@@ -3,6 +3,7 @@
 mod caller;
 mod device;
 mod inspect;
+mod register;
 mod token;
 
 use std::sync::Arc;
@@ -33,6 +34,7 @@ use crate::scope::IDENTITY;
 const TOKEN_PATH: &str = "/login/oauth/access_token";
 const DEVICE_CODE_PATH: &str = "/login/device/code";
 const USERINFO_PATH: &str = "/login/oauth/userinfo";
+const REGISTER_PATH: &str = "/login/oauth/register";
 const KEYS_PATH: &str = "/login/oauth/keys";
 const INTROSPECT_PATH: &str = "/login/oauth/introspect";
 const REVOKE_PATH: &str = "/login/oauth/revoke";
@@ -41,6 +43,11 @@ pub(crate) fn routes(state: &Arc<AppState>) -> Router<Arc<AppState>> {
     Router::new()
         .route("/.well-known/openid-configuration", get(discovery))
         .route("/.well-known/oauth-authorization-server", get(discovery))
+        .route(
+            "/.well-known/oauth-protected-resource/mcp",
+            get(register::resource),
+        )
+        .route(REGISTER_PATH, post(register::register))
         .route(KEYS_PATH, get(keys))
         .route(DEVICE_CODE_PATH, post(device::request_code))
         .route(TOKEN_PATH, post(token::exchange))
@@ -117,6 +124,7 @@ async fn discovery(Extension(base): Extension<BaseUrl>) -> Json<Value> {
         "token_endpoint": url(TOKEN_PATH),
         "device_authorization_endpoint": url(DEVICE_CODE_PATH),
         "userinfo_endpoint": url(USERINFO_PATH),
+        "registration_endpoint": url(REGISTER_PATH),
         "jwks_uri": url(KEYS_PATH),
         "introspection_endpoint": url(INTROSPECT_PATH),
         "revocation_endpoint": url(REVOKE_PATH),

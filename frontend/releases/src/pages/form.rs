@@ -107,41 +107,15 @@ pub(super) async fn page(
         "Up to {} each. Choose them last: they are kept only when you save.",
         byte_size(ASSET_BYTES)
     );
-    let is_published = old.is_some_and(|old| !old.is_draft);
-    let button = |label, intent| Button::submit(label).value("intent", intent);
+
     let form = form
         .field(
             Field::checkbox("prerelease", "This is a pre-release", input.prerelease)
                 .hint("It is never the latest release."),
         )
         .field_if(!assets.is_empty(), remove)
-        .field(Field::file("files", "Attach files").multiple().hint(hint))
-        .button(
-            button(
-                if is_published {
-                    "Save release"
-                } else {
-                    "Publish release"
-                },
-                "publish",
-            )
-            .primary(),
-        )
-        .button(button(
-            if is_published {
-                "Unpublish"
-            } else {
-                "Save draft"
-            },
-            "draft",
-        ))
-        .button(
-            button("Preview", "preview")
-                .class("editor-preview")
-                .icon(icons::LuEye),
-        )
-        .button(button("Generate notes", "generate").icon(icons::LuSparkles))
-        .cancel(old.map_or(list, |old| old.path(repo, "tag")));
+        .field(Field::file("files", "Attach files").multiple().hint(hint));
+    let form = add_buttons(form, old).cancel(old.map_or(list, |old| old.path(repo, "tag")));
     let heading = if old.is_some() {
         "Edit release"
     } else {
@@ -189,4 +163,34 @@ fn text_fields(form: Form, repo: &domain::Repository, view: &View, input: &Relea
         .field(notes.hint(
             "“Generate notes” adds the pull requests and commits since the previous release.",
         ))
+}
+
+fn add_buttons(form: Form, old: Option<&Release>) -> Form {
+    let is_published = old.is_some_and(|old| !old.is_draft);
+    let button = |label, intent| Button::submit(label).value("intent", intent);
+    form.button(
+        button(
+            if is_published {
+                "Save release"
+            } else {
+                "Publish release"
+            },
+            "publish",
+        )
+        .primary(),
+    )
+    .button(button(
+        if is_published {
+            "Unpublish"
+        } else {
+            "Save draft"
+        },
+        "draft",
+    ))
+    .button(
+        button("Preview", "preview")
+            .class("editor-preview")
+            .icon(icons::LuEye),
+    )
+    .button(button("Generate notes", "generate").icon(icons::LuSparkles))
 }

@@ -53,4 +53,26 @@ pub(super) const TOOLS: &[Tool] = &[
         )],
         output: Output::Log,
     },
+    Tool {
+        name: "rerun_job",
+        description: "Runs a CI job of a completed run again, with the jobs that need it.",
+        route: "POST /repos/{owner}/{repo}/actions/jobs/{job_id}/rerun",
+        parameters: &[required(
+            "job_id",
+            ANY_NUMBER,
+            "The id from list_workflow_jobs",
+        )],
+        output: Output::Done,
+    },
+    Tool {
+        name: "get_commit_status",
+        description: "Gets the combined state of a commit's checks, and each of them.",
+        route: "GET /repos/{owner}/{repo}/commits/{sha}/status",
+        parameters: &[required(
+            "sha",
+            Text,
+            "A commit id, such as a pull request's head",
+        )],
+        output: Output::Object("state total_count statuses.context+status+description+target_url"),
+    },
 ];

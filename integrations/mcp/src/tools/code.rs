@@ -87,4 +87,25 @@ pub(super) const TOOLS: &[Tool] = &[
         parameters: &[required("path", Text, "The file's path from the root"), REF],
         output: Output::File,
     },
+    Tool {
+        name: "commit_patch",
+        description: "Commits a patch to a branch, or to a new branch that starts from it.",
+        route: "POST /repos/{owner}/{repo}/diffpatch",
+        parameters: &[
+            required("content", Text, "The patch, as `git diff` writes it"),
+            required("message", Text, "The commit message"),
+            required("branch", Text, "The branch that the patch applies to"),
+            optional("new_branch", Text, "A branch to create for the commit"),
+        ],
+        output: Output::Object("commit.sha"),
+    },
+    Tool {
+        name: "list_security_findings",
+        description: "Lists the security findings of a repository's default branch.",
+        route: "GET /repos/{owner}/{repo}/security/findings",
+        parameters: &[],
+        output: Output::Page(
+            "id state severity category title remediation file_path line_number cve_id",
+        ),
+    },
 ];

@@ -130,7 +130,7 @@ impl Tool {
             &[]
         };
         let output: &[_] = match self.output {
-            Output::Object(_) => &[],
+            Output::Done | Output::Object(_) => &[],
             Output::Page(_) | Output::WholeList(_) | Output::Ranked(_) => &[PAGE, LIMIT],
             Output::Matches(_) => &[LIMIT],
             Output::File | Output::Diff | Output::Log => &[START_LINE, MAX_LINE_COUNT],
@@ -141,7 +141,7 @@ impl Tool {
     pub(crate) fn describe(&self) -> rmcp::model::Tool {
         let hints = ToolAnnotations::new()
             .read_only(self.is_read_only())
-            .destructive(self.method() == "PATCH");
+            .destructive(self.method() == "PATCH" || self.name == "commit_patch");
         let schema = Arc::new(object_schema(&self.all_parameters()));
         rmcp::model::Tool::new(self.name, self.description, schema).annotate(hints)
     }

@@ -18,6 +18,12 @@ const LINE_COMMENT: &[Parameter] = &[
     ),
 ];
 
+const COMMENT_ID: Parameter = required(
+    "comment_id",
+    super::ANY_NUMBER,
+    "The id from list_review_comments",
+);
+
 pub(super) const TOOLS: &[Tool] = &[
     Tool {
         name: "list_pull_requests",
@@ -110,5 +116,39 @@ pub(super) const TOOLS: &[Tool] = &[
             optional("comments", Objects(LINE_COMMENT), "Comments on lines"),
         ],
         output: Output::Object("id state comments_count html_url"),
+    },
+    Tool {
+        name: "reply_to_review_comment",
+        description: "Replies in the thread of a comment on a line.",
+        route: "POST /repos/{owner}/{repo}/pulls/{number}/comments/{comment_id}/replies",
+        parameters: &[
+            NUMBER,
+            COMMENT_ID,
+            required("body", Text, "The reply, in Markdown"),
+        ],
+        output: Output::Object("id html_url"),
+    },
+    Tool {
+        name: "resolve_review_thread",
+        description: "Resolves the thread of a comment on a line.",
+        route: "POST /repos/{owner}/{repo}/pulls/comments/{comment_id}/resolve",
+        parameters: &[COMMENT_ID],
+        output: Output::Done,
+    },
+    Tool {
+        name: "get_review_findings",
+        description: "Gets the automated review of a pull request, with the open findings of all scanners and of the model.",
+        route: "GET /repos/{owner}/{repo}/pulls/{number}/ai-review",
+        parameters: &[NUMBER, super::PAGE, super::LIMIT],
+        output: Output::Object(
+            "status summary total_count findings.severity+file+line+message+description+suggestion+advice not_checked.path+reason",
+        ),
+    },
+    Tool {
+        name: "get_merge_requirements",
+        description: "Gets the next step of a pull request: whether it is ready, and whose turn it is.",
+        route: "GET /repos/{owner}/{repo}/pulls/{number}/merge/requirements",
+        parameters: &[NUMBER],
+        output: Output::Object("next_step"),
     },
 ];

@@ -158,17 +158,23 @@ impl Evaluation {
         }
         let (count, mut judge_usage) = (request.files.len(), Usage::default());
         let mut outcome = model.review(request).await;
-        outcome.findings.retain(|it| self.is_commented(it));
+        let findings = Vec::from_iter(
+            outcome
+                .findings
+                .drain(..)
+                .map(|it| it.finding)
+                .filter(|it| self.is_commented(it)),
+        );
         outcome
             .problems
             .extend(outcome.skipped.iter().map(ToString::to_string));
-        let verdict = match (case.is_bug, outcome.findings.is_empty()) {
+        let verdict = match (case.is_bug, findings.is_empty()) {
             _ if outcome.reviewed.len() < count => Verdict::NotChecked,
             (false, true) => Verdict::Quiet,
             (false, false) => Verdict::FalseAlarm,
             (true, true) => Verdict::Missed,
             (true, false) => {
-                let (judgement, usage) = judge.judge(&case.message, &outcome.findings).await;
+                let (judgement, usage) = judge.judge(&case.message, &findings).await;
                 judge_usage = usage;
                 match judgement {
                     Ok(true) => Verdict::Found,
@@ -187,8 +193,7 @@ impl Evaluation {
             subject: excerpt(case.message.lines().next().unwrap_or_default(), 100),
             is_bug: case.is_bug,
             verdict,
-            comments: outcome
-                .findings
+            comments: findings
                 .iter()
                 .map(|it| format!("{}:{}: {}", it.path, it.line, it.title))
                 .collect(),

@@ -65,6 +65,7 @@ impl Analyzer {
         let read = target.view.run_with_timeout(READ_TIMEOUT, move |services| {
             let mut report = Report::default();
             let (files, _) = files::changes(services, &subject, &choices, &mut report)?;
+            let files = files::without_generated(services, &tip, files, &mut report)?;
             let mut request = input::request(files, &choices);
             if obstacle.is_none() {
                 input::add_documents(services, &tip, &choices, &mut request)?;

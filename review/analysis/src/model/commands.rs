@@ -252,6 +252,9 @@ impl Analyzer {
                     tracing::warn!(repo.key = %repository.key, %error, "an answer of the model was refused");
                 }
                 Some((_, error)) => return Err(error.into()),
+                None if text.starts_with(super::carry::WITHDRAWN) => {
+                    self.enqueue(RunModel(repository.key, job.number)).await?
+                }
                 None => {}
             }
         }
@@ -323,7 +326,8 @@ impl Analyzer {
                 let input = self
                     .read_input(target, pull, &settings, error.is_none())
                     .await?;
-                Ok(Box::pin(self.answer(input, &settings, message)).await?)
+                let place = self.shared_failures(&repository, pull).await?;
+                Ok(Box::pin(self.answer(input, &settings, message, place)).await?)
             }
         }
     }
@@ -333,8 +337,15 @@ impl Analyzer {
         input: Input,
         settings: &Settings,
         message: &Message,
+        place: String,
     ) -> Result<Option<String>, DbError> {
-        let (mut request, mut question) = (input.request, Question::default());
+        let (mut request, mut question) = (
+            input.request,
+            Question {
+                place,
+                ..Question::default()
+            },
+        );
         if let Place::Thread(thread, _) = &message.place {
             if settings.ignore.1.is_match(&thread.path) {
                 return Ok(Some(
@@ -345,6 +356,21 @@ impl Analyzer {
             question.place = format!(
                 "A thread on {path:?}, started on line {line} of the {side} version. It may have changed since."
             );
+            let first = thread
+                .comments
+                .iter()
+                .take(1)
+                .filter(|it| it.author_id == BOT_ACCOUNT);
+            let findings = self
+                .stored(
+                    first
+                        .flat_map(|it| crate::markdown::marked(&it.body))
+                        .collect(),
+                )
+                .await?;
+            if findings.iter().any(|it| it.sources == [super::SOURCE]) {
+                question.subject = review_model::Subject::Finding;
+            }
             request.files.retain(|it| it.path() == path);
         }
         let authors = Vec::from_iter(
@@ -368,6 +394,11 @@ impl Analyzer {
             _ => Err(input.report.warnings.join(" ")),
         };
         Ok(match answer {
+            Ok(answer) if answer.withdraws => Some(format!(
+                "{}\n{}",
+                super::carry::WITHDRAWN,
+                answer_text(&answer)
+            )),
             Ok(answer) if !answer.text.is_empty() => Some(answer_text(&answer)),
             Ok(_) => command(&message.body).map(|_| "The model gave no answer.".to_owned()),
             Err(cause) => Some(format!(

@@ -1,166 +1,23 @@
 //! The job that has the model review the files whose changes it has not seen.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
-
 use domain::{DbError, Slice};
 use platform_db::{Batch, sql};
 use platform_jobs::{Job, JobError, Progress};
-use platform_outbound::RetryPolicy;
 use review_findings::{Extent, Filter, Report, State, StoredFinding, Target};
-use review_model::{Model, Outcome, Request, Usage, is_on_removed_line};
+use review_model::{Model, Outcome, Request};
 use review_pulls::Pull;
-use runtime::Timestamp;
-use scan_core::{Category, ChangedFile, Finding, SkipReason};
-use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
+use scan_core::{Category, Finding};
 
 use super::SOURCE;
 use super::background::Input;
 use super::input::types;
+use super::report::Draft;
+use super::state::hash;
 use crate::Analyzer;
 use crate::analyze::{Publish, RunModel, read_settings};
-use crate::limits::{
-    CONTRIBUTOR_RUNS_PER_DAY, FILES, MODEL_FINDINGS, MODEL_RUNS_PER_DAY, WALKTHROUGH_FILES,
-};
+use crate::limits::{CONTRIBUTOR_RUNS_PER_DAY, FILES, MODEL_RUNS_PER_DAY};
 use crate::settings::Skip;
 use crate::store::{Json, Row};
-
-/// The model's progress on a pull request.
-#[derive(Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct ModelState {
-    /// The name of the model that answered last.
-    pub(crate) name: String,
-    /// The hashes of the changes that it reviewed.
-    reviewed: HashSet<String>,
-    /// The types that it reviewed all of those for.
-    types: Vec<Category>,
-    /// The UTC day of its last run.
-    day: u64,
-    /// Its runs on that day.
-    runs: u32,
-    /// The last request for a review that it served.
-    request_id: i64,
-    /// Whether its last run got through only some files, so that a request continues with the others.
-    can_continue: bool,
-    /// The reason why the settings skip the pull request.
-    pub(crate) skip_reason: Option<String>,
-    /// Sentences about what it did not get.
-    pub(crate) notes: Vec<String>,
-    /// Its note on each of the first files.
-    pub(crate) walkthrough: BTreeMap<String, String>,
-    /// Whether its summary belongs in the conversation.
-    pub(crate) posts_summary: bool,
-    /// The cost of all its runs.
-    pub(crate) total_usage: Usage,
-    /// The runs in a row that a transient failure has interrupted.
-    failures: u32,
-    /// The time at which an interrupted run continues.
-    retry_at: Option<Timestamp>,
-}
-
-impl ModelState {
-    /// Takes the files that need no review out of a request, and returns them.
-    fn split_seen(&mut self, request: &mut Request, is_requested: bool) -> Vec<ChangedFile> {
-        let is_wider = request.types.iter().any(|it| !self.types.contains(it));
-        let starts_over = is_wider || is_requested && !self.can_continue;
-        let files = std::mem::take(&mut request.files).into_iter();
-        let (seen, unseen): (Vec<_>, _) =
-            files.partition(|it| !starts_over && self.reviewed.contains(&hash(it)));
-        (request.files, self.reviewed) = (unseen, seen.iter().map(hash).collect());
-        self.walkthrough
-            .retain(|path, _| seen.iter().any(|it| it.path() == path));
-        request.outline.extend(self.walkthrough.clone());
-        seen
-    }
-
-    /// Reports the findings of unchanged files again, without those that another file fixed. The next run
-    /// reviews these files, in case the fix is undone.
-    fn close(
-        &mut self,
-        fixed: &[&StoredFinding],
-        stored: &[StoredFinding],
-        seen: &[ChangedFile],
-        report: &mut Report,
-    ) {
-        for file in seen
-            .iter()
-            .filter(|file| fixed.iter().any(|it| it.path == file.path()))
-        {
-            let others = stored
-                .iter()
-                .filter(|it| it.path == file.path() && fixed.iter().all(|own| own.id != it.id));
-            report
-                .findings
-                .extend(others.filter_map(|it| restore(it, file)));
-            self.reviewed.remove(&hash(file));
-        }
-    }
-
-    /// Schedules another run after a transient failure, and says so in the outcome.
-    fn plan_retry(&mut self, outcome: &mut Outcome, now: Timestamp) {
-        let delay = RetryPolicy::RESCHEDULED.next_delay(self.failures);
-        if let Some(delay) = delay.filter(|_| outcome.is_interrupted) {
-            (self.failures, self.retry_at) = (self.failures + 1, Some(now.plus(delay)));
-            outcome
-                .problems
-                .push("The review will continue automatically.".to_owned());
-        }
-    }
-
-    /// Records a run on the files with these paths and hashes.
-    fn record(&mut self, outcome: &Outcome, mut sent: HashMap<String, String>) {
-        self.reviewed
-            .extend(outcome.reviewed.iter().filter_map(|it| sent.remove(it)));
-        for file in outcome
-            .skipped
-            .iter()
-            .filter(|it| it.reason != SkipReason::TooLarge)
-        {
-            sent.remove(&file.path);
-        }
-        self.can_continue = !outcome.reviewed.is_empty() && !sent.is_empty();
-        let room = (WALKTHROUGH_FILES + 1).saturating_sub(self.walkthrough.len());
-        self.walkthrough
-            .extend(outcome.walkthrough.clone().into_iter().take(room));
-        self.name.clone_from(&outcome.model);
-        self.total_usage += outcome.usage;
-    }
-}
-
-/// Returns a stored finding of an unchanged file as the model reported it.
-fn restore(stored: &StoredFinding, file: &ChangedFile) -> Option<Finding> {
-    let side = if is_on_removed_line(&stored.rule) {
-        &file.old
-    } else {
-        &file.new
-    };
-    let it = stored.clone();
-    Some(Finding {
-        path: it.path,
-        end_line: it.end_line,
-        description: it.description,
-        remediation: it.remediation,
-        fix: it.fix,
-        ..Finding::new(it.rule, it.category, it.severity, it.title).at(side.as_ref()?, it.line)
-    })
-}
-
-/// Hashes the changes of a file. Lines count with their numbers, which findings refer to.
-fn hash(file: &ChangedFile) -> String {
-    let mut hash = Sha256::new_with_prefix(file.path());
-    if let Some(old) = &file.old {
-        file.removed
-            .lines()
-            .for_each(|line| hash.update(format!("\n{line}-{}", old.line(line))));
-    }
-    if let Some(new) = &file.new {
-        file.added
-            .lines()
-            .for_each(|line| hash.update(format!("\n{line}+{}", new.line(line))));
-    }
-    format!("{:x}", hash.finalize())[..32].to_owned()
-}
 
 impl Analyzer {
     /// Returns the model, or a sentence that says why it does not review a pull request.
@@ -201,10 +58,10 @@ impl Analyzer {
             row.model_state.failures = 0;
         }
         let was_skipped = row.model_state.skip_reason.is_some();
-        let is_due =
-            row.analyzed == revision && (row.model_reviewed != revision || was_skipped || is_retry);
-        let Some(model) = self.model_for(&row, &pull).ok().filter(|_| is_due) else {
-            return Ok(Progress::Done);
+        let is_again = was_skipped || is_retry;
+        let model = match self.model_for(&row, &pull) {
+            Ok(model) if self.is_due(&target, &pull, &row, is_again).await? => model,
+            _ => return Ok(Progress::Done),
         };
         // The row lacks the settings that only the model needs.
         let (mut settings, error) = read_settings(&target.view, &pull).await?;
@@ -240,7 +97,11 @@ impl Analyzer {
         Ok(progress)
     }
 
-    async fn skip_reason(&self, pull: &Pull, skip: &Skip) -> Result<Option<String>, DbError> {
+    pub(super) async fn skip_reason(
+        &self,
+        pull: &Pull,
+        skip: &Skip,
+    ) -> Result<Option<String>, DbError> {
         let (tracker, issue) = (&self.reviews.pulls.tracker, &pull.issue);
         let author = tracker
             .accounts([issue.author_id])
@@ -253,7 +114,34 @@ impl Analyzer {
         Ok(cause.map(|it| format!("code-review.yml skips this pull request for its {it}, unless a review is requested.")))
     }
 
-    /// Sends the unseen changes to the model, and updates its state and its summary in `row`.
+    /// Returns whether a run has work. It waits for the scan of code, whose findings the second pass judges.
+    async fn is_due(
+        &self,
+        target: &Target,
+        pull: &Pull,
+        row: &Row,
+        is_retry: bool,
+    ) -> Result<bool, JobError> {
+        let revision = row.revision(pull);
+        if row.analyzed != revision {
+            return Ok(false);
+        }
+        let overview = Box::pin(self.overview(&target.repository, pull)).await?;
+        if overview
+            .parts
+            .iter()
+            .any(|it| ["security", "sast"].contains(&&*it.name) && it.status.is_pending())
+        {
+            return Ok(false);
+        }
+        if row.model_reviewed != revision || is_retry {
+            return Ok(true);
+        }
+        let replies = self.replies(pull).await?;
+        let handled = &row.model_state.handled_withdrawals;
+Ok(replies.iter().any(|(id, it)| it.is_withdrawn && !handled.contains(id))) }
+
+/// Sends the unseen changes to the model, and updates its state and its summary in `row`.
     async fn review_changes(
         &self,
         model: &Model,
@@ -262,135 +150,121 @@ impl Analyzer {
         row: &mut Row,
         input: Input,
     ) -> Result<Report, JobError> {
-        let (mut request, mut report) = (input.request, input.report);
-        if matches!(report.extent, Extent::Paths(_)) {
-            return Ok(report);
+        let mut replies = self.replies(pull).await?;
+for (id, it) in replies.iter_mut().filter(|it| it.1.is_withdrawn) { it.is_withdrawn = row.model_state.handled_withdrawals.insert(*id); }
+let mut request = input.request;
+        if matches!(input.report.extent, Extent::Paths(_)) {
+            return Ok(input.report);
         }
         let is_requested = row.is_requested(pull) && row.request_id != row.model_state.request_id;
-        let (state, stored) = (&mut row.model_state, self.model_findings(target).await?);
-        // The files whose earlier findings stay.
-        let mut kept: HashSet<_> = request
-            .files
-            .iter()
-            .map(|it| it.path().to_owned())
-            .collect();
+        (row.model_state.request_id, row.model_state.notes) = (row.request_id, input.notes);
+        let mut draft = Draft::start(self, target, &request.files, input.report).await?;
+        request.open_findings = draft.read_replies(row, &replies);
+        let state = &mut row.model_state;
         let (before, day) = (state.reviewed.len(), self.db.now().seconds() / (24 * 3600));
         let seen = state.split_seen(&mut request, is_requested);
         (state.day, state.runs) = (day, if state.day == day { state.runs } else { 0 });
-        (state.request_id, state.notes) = (row.request_id, input.notes);
         // A file that left the change outdates the summary.
         let is_due = !request.files.is_empty() || seen.len() < before;
         let (key, is_counted) = (target.repository.key, is_due && state.failures == 0);
-        if kept.is_empty() {
+        if seen.is_empty() && request.files.is_empty() {
             row.ai_summary.clear();
         } else if is_counted && state.runs >= MODEL_RUNS_PER_DAY {
-            report.warnings.push(format!(
+            draft.report.warnings.push(format!(
                 "The model reviews a pull request at most {MODEL_RUNS_PER_DAY} times a day. Run it again tomorrow."
             ));
         } else if is_counted && self.exceeds_review_quota(key, pull).await? {
-            report.warnings.push(format!(
+            draft.report.warnings.push(format!(
                 "An author without write access gets at most {CONTRIBUTOR_RUNS_PER_DAY} reviews by the model a day. Run it again tomorrow."
             ));
         } else if is_due {
             // A run counts even if it is interrupted.
             (state.runs, state.types) = (state.runs + u32::from(is_counted), request.types.clone());
-            let count = self.set(pull, sql!("model_state", Json(&*state)));
-            self.db.execute(count).await?;
-            let is_seen = |path: &str| seen.iter().any(|it| it.path() == path);
-            let open = Vec::from_iter(
-                stored
-                    .iter()
-                    .filter(|it| it.state == State::Open && is_seen(&it.path)),
-            );
-            let describe = |it: &&StoredFinding| format!("{}:{}: {}", it.path, it.line, it.title);
-            request.open_findings = open.iter().map(describe).collect();
+            self.db
+                .execute(self.set(pull, sql!("model_state", Json(&*state))))
+                .await?;
             if !seen.is_empty() {
                 request.earlier_summary.clone_from(&row.ai_summary);
             }
-            let sent = request
-                .files
-                .iter()
-                .map(|it| (it.path().to_owned(), hash(it)))
-                .collect();
-            let mut outcome = model.review(request).await;
-            state.plan_retry(&mut outcome, self.db.now());
-            state.record(&outcome, sent);
-            kept.retain(|path| !outcome.reviewed.contains(path));
-            if !outcome.summary.is_empty() {
-                row.ai_summary = outcome.summary;
-            }
-            report.findings = outcome.findings;
-            report.skipped.extend(outcome.skipped);
-            report.warnings.extend(outcome.problems);
-            let fixed = Vec::from_iter(outcome.fixed.iter().map(|it| open[*it]));
-            state.close(&fixed, &stored, &seen, &mut report);
-            kept.retain(|path| fixed.iter().all(|it| it.path != *path));
+            let outcome = self.send(model, target, row, request).await?;
+            draft.add(target, row, outcome).await?;
         }
-        self.limit_report(target, stored, &kept, &mut report)
-            .await?;
-        Ok(report)
+        draft.finish(self, target, &mut row.model_state).await
     }
 
-    /// Returns the model's findings that are not fixed.
-    async fn model_findings(&self, target: &Target) -> Result<Vec<StoredFinding>, DbError> {
+    /// Has the model review a request together with the findings of rules, and records its progress.
+    async fn send(
+        &self,
+        model: &Model,
+        target: &Target,
+        row: &mut Row,
+        mut request: Request,
+    ) -> Result<Outcome, DbError> {
         let filter = Filter {
-            source: Some(SOURCE.to_owned()),
-            is_present: Some(true),
+            category: Some(Category::Code),
             ..Filter::default()
         };
-        let slice = Slice {
-            limit: FILES as u32,
-            offset: 0,
-        };
-        let page = self
-            .findings
-            .list(target.repository.key, target.scope, &filter, slice);
-        Ok(page.await?.items)
+        let (state, mut of_rules) = (
+            &mut row.model_state,
+            self.present_findings(target, filter).await?,
+        );
+        of_rules.retain(|it| it.state == State::Open && !it.sources.iter().any(|it| it == SOURCE));
+        request
+            .rule_findings
+            .extend(of_rules.iter().cloned().map(|it| Finding {
+                path: it.path,
+                line: it.line,
+                description: it.description,
+                ..Finding::new(it.rule, it.category, it.severity, it.title)
+            }));
+        request
+            .dismissals
+            .splice(..0, state.withdrawn.iter().map(|it| format!("{}: {} (withdrawn)", it.path, it.title)));
+        let sent = request
+            .files
+            .iter()
+            .map(|it| (it.path().to_owned(), hash(it)))
+            .collect();
+        let mut outcome = model.review(request).await;
+        state.plan_retry(&mut outcome, self.db.now());
+        state.record(&outcome, sent);
+        state.advice.retain(|key, _| {
+            of_rules
+                .iter()
+                .any(|it| it.fingerprint == *key && !outcome.reviewed.contains(&it.path))
+        });
+        state.advice.extend(
+            outcome
+                .advice
+                .drain(..)
+                .map(|(index, text)| (of_rules[index].fingerprint.clone(), text)),
+        );
+        if !outcome.summary.is_empty() {
+            row.ai_summary.clone_from(&outcome.summary);
+        }
+        Ok(outcome)
     }
 
-    /// Makes a report replace the findings outside `kept`, and drops the new ones above the limit.
-    async fn limit_report(
+    /// Returns the matching findings that are not fixed.
+    pub(super) async fn present_findings(
         &self,
         target: &Target,
-        stored: Vec<StoredFinding>,
-        kept: &HashSet<String>,
-        report: &mut Report,
-    ) -> Result<(), JobError> {
-        let key = target.repository.key;
-        for finding in &report.findings {
-            if let Some(base) = target.base.filter(|_| is_on_removed_line(&finding.rule)) {
-                report.commits.insert(finding.fingerprint(), base);
-            }
-        }
-        report.deduplicate();
-        let reported = self.findings.fingerprints(target, report).await?;
-        let staying = stored.iter().filter(|it| {
-            it.state == State::Open
-                && (kept.contains(&it.path) || reported.contains(&it.fingerprint))
-        });
-        let (mut count, before) = (staying.count(), report.findings.len());
-        let mut fingerprints = reported.iter();
-        report.findings.retain(|_| {
-            let fingerprint = fingerprints.next();
-            let is_known = stored.iter().any(|it| Some(&it.fingerprint) == fingerprint);
-            count += usize::from(!is_known);
-            is_known || count <= MODEL_FINDINGS
-        });
-        if report.findings.len() < before {
-            report.warnings.push(format!(
-                "Only {MODEL_FINDINGS} open findings of the model are kept."
-            ));
-        }
-        let scans = self.findings.scans(key, target.scope).await?.into_iter();
-        let skipped = scans
-            .filter(|it| it.source == SOURCE)
-            .flat_map(|it| it.skipped);
-        let paths = stored
-            .into_iter()
-            .map(|it| it.path)
-            .chain(skipped.map(|it| it.path));
-        report.extent = Extent::Paths(paths.filter(|path| !kept.contains(path)).collect());
-        report.is_partial = !report.warnings.is_empty();
-        Ok(())
+        filter: Filter,
+    ) -> Result<Vec<StoredFinding>, DbError> {
+        let (filter, slice) = (
+            Filter {
+                is_present: Some(true),
+                ..filter
+            },
+            Slice {
+                limit: FILES as u32,
+                offset: 0,
+            },
+        );
+        Ok(self
+            .findings
+            .list(target.repository.key, target.scope, &filter, slice)
+            .await?
+            .items)
     }
 }

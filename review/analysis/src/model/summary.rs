@@ -27,30 +27,11 @@ fn credit(model: &str, usage: Usage) -> String {
     )
 }
 
-/// Returns an answer as inert Markdown. Its code blocks lose their language, so none is a suggestion.
+/// Returns an answer as inert Markdown.
 pub(super) fn answer_text(answer: &Answer) -> String {
-    let longest = answer.text.split(|it| it != '`').map(str::len).max();
-    let (fence, mut lines, mut is_code) = (
-        "`".repeat(longest.unwrap_or(0).max(2) + 1),
-        Vec::new(),
-        false,
-    );
-    for line in answer.text.lines() {
-        if line.trim_start().starts_with("```") {
-            is_code = !is_code;
-            lines.push(fence.clone());
-        } else {
-            lines.push(if is_code {
-                line.to_owned()
-            } else {
-                escape(line, line.len())
-            });
-        }
-    }
-    lines.extend(is_code.then_some(fence));
     format!(
         "{}\n\n<sub>{}</sub>",
-        lines.join("\n"),
+        crate::inert::inert(&answer.text),
         credit(&answer.model, answer.usage)
     )
 }

@@ -44,11 +44,22 @@ fn holds_credentials(path: &str) -> bool {
 
 fn listing(file: &TextFile, lines: RangeInclusive<u32>) -> String {
     let (path, count) = (&file.path, file.line_count());
+    let next = (*lines.end())
+        .min(lines.start().saturating_add(READ_LINES - 1))
+        .saturating_add(1);
+    let more = if next <= count {
+        format!("[the file continues at line {next}]\n")
+    } else {
+        String::new()
+    };
     let lines = lines
         .take(READ_LINES as usize)
         .take_while(|it| *it <= count);
     let rows = lines.map(|it| format!("{it}|{}\n", excerpt(file.line(it), LINE_CHARS)));
-    format!("{path:?} ({count} lines)\n{}", String::from_iter(rows))
+    format!(
+        "{path:?} ({count} lines)\n{}{more}",
+        String::from_iter(rows)
+    )
 }
 
 /// Returns the lines of each definition of a name: by the syntax tree for functions, otherwise by keyword.

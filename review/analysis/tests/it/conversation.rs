@@ -47,7 +47,7 @@ fn output(prompt: &str) -> Value {
     json!({
         "calls": calls, "findings": [finding], "verdicts": [{ "id": 1, "score": 9 }], "reply": HOSTILE,
         "summary": if is_guarded { "Moves the check." } else { "Drops the check." },
-        "walkthrough": [{ "file": "views.py", "note": "No check" }], "fixed": [u8::from(is_guarded)],
+        "walkthrough": [{ "file": "views.py", "note": "No check" }], "open": [{ "id": u8::from(is_guarded), "verdict": "fixed" }],
     })
 }
 
@@ -134,7 +134,7 @@ impl Site {
         self.bot_comments().await
     }
 
-    async fn bot_comments(&self) -> Vec<String> {
+    pub(super) async fn bot_comments(&self) -> Vec<String> {
         let jobs = "SELECT count(*) FROM jobs WHERE name LIKE '%/analysis' OR name LIKE 'review.%' AND name NOT LIKE '%expire%'";
         let comments = "SELECT body FROM issue_posts WHERE author_id = $1 ORDER BY sequence";
         for _ in 0..3000 {
@@ -344,7 +344,7 @@ async fn the_model_reports_a_removed_check_and_discusses_it() {
     );
     let comments = site.bot_comments().await;
     check(&comments[0], &["Moves the check.", "No check"], &["Drops"]);
-    check(&sent(), &["1. views.py:2: Anyone"], &["require_owner"]);
+    check(&sent(), &["id 1, views.py:2: Anyone"], &["require_owner"]);
     // Tomorrow's row keeps the test valid at midnight.
     site.sql("UPDATE review_commands SET requests = 10").await;
     site.sql("INSERT INTO review_commands (day, account_id, requests) SELECT max(day) + 1, account_id, 10 FROM review_commands GROUP BY account_id").await;

@@ -3,6 +3,7 @@
 mod comments;
 mod conversation;
 mod coverage;
+mod memory;
 mod model;
 mod noise;
 mod settings;

@@ -16,7 +16,7 @@ use crate::context::{Administration, Result};
 
 /// The name, label and hint of each setting, and its choices unless it is a list.
 #[rustfmt::skip]
-const FIELDS: [(&str, &str, &str, Choices); 7] = [
+const FIELDS: [(&str, &str, &str, Choices); 9] = [
     ("push_protection", "Push protection", "The reaction to a push that contains a secret.",
         &[("block", "Refuse the push"), ("warn", "Warn the pusher"), ("off", "Off")]),
     ("scanning", "Scanning", "Scans of the default branch and of pull requests.", &[("true", "On"), ("false", "Off")]),
@@ -25,6 +25,9 @@ const FIELDS: [(&str, &str, &str, Choices); 7] = [
     ("unrated_severity", "Unrated advisories count as", "Applies to findings and gates when no database rates a vulnerability.",
         &[("critical", "Critical"), ("high", "High"), ("medium", "Medium"), ("low", "Low"), ("info", "Info")]),
     ("dependency_updates", "Update pull requests", "Opened automatically for vulnerable direct dependencies.",
+        &[("true", "On"), ("false", "Off")]),
+    ("version_updates", "Version updates", "CI jobs carry out .github/dependabot.yml with Renovate.", &[("true", "On"), ("false", "Off")]),
+    ("stand_in_scanners", "Stand in for CodeQL", "Steps of CodeQL and dependency review report the built-in scans instead.",
         &[("true", "On"), ("false", "Off")]),
     ("allowed_licenses", "Allowed licences", "If any are listed, dependencies with other licences are reported.", &[]),
     ("denied_licenses", "Denied licences", "Dependencies with these licences are reported.", &[]),

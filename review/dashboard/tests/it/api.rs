@@ -235,11 +235,11 @@ async fn settings_are_validated_and_null_inherits() {
     let saved = harness.send("alice", line, json!({"push_protection": null}), 200);
     let expected = json!({
         "push_protection": null, "scanning": false, "allowed_licenses": ["MIT"], "denied_licenses": null,
-        "dependency_updates": null, "secret_patterns": null, "secret_allowed_paths": null,
+        "dependency_updates": null, "version_updates": null, "stand_in_scanners": null, "secret_patterns": null, "secret_allowed_paths": null,
         "unchecked_files": null, "unrated_severity": null,
         "inherited": {
             "push_protection": "block", "scanning": true, "allowed_licenses": [], "denied_licenses": ["GPL-3.0-only"],
-            "dependency_updates": false, "unchecked_files": "block", "unrated_severity": "medium",
+            "dependency_updates": false, "version_updates": false, "stand_in_scanners": false, "unchecked_files": "block", "unrated_severity": "medium",
             "secret_patterns": [], "secret_allowed_paths": [],
         },
     });

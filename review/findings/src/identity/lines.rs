@@ -232,3 +232,11 @@ pub fn new_lines(change: &ChangedFile) -> LineSet {
         .chain(change.added.ranges().iter().cloned())
         .collect()
 }
+
+/// Returns the number that a line has in another version of its file, unless it was edited or removed.
+pub fn follow_line(old: &TextFile, new: &TextFile, line: u32) -> Option<u32> {
+    match old.text() == new.text() {
+        true => Some(line),
+        false => follow(old, new).get(&line).map(|it| it.line),
+    }
+}

@@ -16,7 +16,7 @@ use git_id::ObjectId;
 use platform_jobs::JobError;
 use scan_core::{Category, Finding};
 
-pub use self::lines::new_lines;
+pub use self::lines::{follow_line, new_lines};
 use crate::limits::SCAN_TIME;
 use crate::{Findings, Report, Target};
 

@@ -193,27 +193,30 @@ async fn the_model_gets_the_function_and_relevant_context_but_no_secret() {
 }
 
 #[tokio::test]
-async fn only_findings_on_changed_lines_are_kept_and_they_are_capped() {
+async fn findings_are_ranked_by_impact_and_the_others_are_counted() {
     let mut request = request();
     request.files.push(added("more.py", &"x = 1\n".repeat(9)));
     let mut unwanted = finding("more.py", 9);
     unwanted["type"] = json!("style");
     let mut findings = vec![
-        finding("stats.py", 2),
+        finding("stats.py", 99),
         finding("absent.py", 7),
         unwanted,
         finding("stats.py", 7),
         finding("stats.py", 7),
     ];
     findings.extend((1..=5).map(|line| finding("more.py", line)));
+    findings[9]["impact"] = json!("high");
     let object = json!({ "findings": findings, "summary": "Adds a mean.", "approve": "</think>" });
     let output = said(
         format!("<think>{{hm}}</think>Sure:\n```json\n{object}\n```"),
         "stop",
     );
-    let (outcome, _) = review(request, vec![output, scores(&[9; 3])], |config| {
-        config.max_findings = 3
-    })
+    let (outcome, _) = review(
+        request,
+        vec![output, scores(&[6, 9, 7, 8, 7, 7])],
+        |config| config.max_findings = 3,
+    )
     .await;
 
     let places = Vec::from_iter(
@@ -222,10 +225,11 @@ async fn only_findings_on_changed_lines_are_kept_and_they_are_capped() {
             .iter()
             .map(|it| (it.path.as_str(), it.line)),
     );
-    assert_eq!(places, [("stats.py", 7), ("more.py", 1), ("more.py", 2)]);
+    assert_eq!(places, [("more.py", 5), ("stats.py", 7), ("more.py", 2)]);
+    assert_eq!((outcome.left_out.len(), outcome.unplaced), (3, 3));
     assert_eq!(outcome.findings[0].severity, Severity::Medium);
     assert_eq!(
-        outcome.findings[0].fix.as_deref(),
+        outcome.findings[1].fix.as_deref(),
         Some("    return sum(values) / max(len(values), 1)")
     );
     assert_eq!(
@@ -261,7 +265,8 @@ async fn failures_give_a_partial_result() {
                 busy,
                 (529, json!({})),
                 (500, json!({})),
-                said(cut, "length"),
+                said(&cut, "length"),
+                said(&cut, "length"),
                 scores(&[9]),
             ],
             "cut off at max_tokens",
@@ -360,5 +365,5 @@ async fn llama_cpp_accepts_the_request_and_follows_the_schema() {
     // A model this small may repeat itself until it is cut off.
     let is_cut = outcome.problems == ["The model's output was cut off at max_tokens."];
     assert!(is_cut || outcome.problems.is_empty() && outcome.reviewed == ["stats.py"]);
-    assert!(outcome.findings.iter().all(|finding| finding.line == 7));
+    assert!(outcome.findings.iter().all(|finding| finding.line <= 7));
 }

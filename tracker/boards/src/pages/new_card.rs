@@ -46,7 +46,8 @@ async fn create(target: &Target, fields: &Fields) -> crate::Result<()> {
     scope
         .require_room(board, &HashSet::from([IssueId(0)]))
         .await?;
-    layout::find(&board.layout.columns, &fields.text("column"))?;
+    layout::find(&board.layout.columns, &fields.text("column"))
+        .map_err(|it| TrackerError::invalid("column", it))?;
     let repository = match &scope.owner {
         BoardOwner::Repository(own) => (**own).clone(),
         BoardOwner::Organization(namespace, _) => {

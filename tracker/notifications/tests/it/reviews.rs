@@ -1,6 +1,6 @@
 //! Reviews and releases in the inbox and in mail.
 
-use frontend_activity::ActivityModule;
+use frontend_home::ActivityModule;
 use frontend_releases::ReleasesModule;
 use platform_testkit::TestForge;
 use platform_testkit::script::Script;

@@ -104,7 +104,7 @@ pub(super) async fn show(
 ) -> Result<Response, PageError> {
     let (location, is_renamed) = page.follow(&rest).await?;
     if is_renamed {
-        return Ok(frontend_ui::redirect::redirect(location.url_of("src"))
+        return Ok(redirect(location.url_of("src"))
             .success(format!("The branch is now named {}.", location.name))
             .into_response());
     }
