@@ -243,7 +243,8 @@ fn ci(
                 .concat()
             }
         });
-    let sarif = SarifModule::new(findings, &reviews.pulls).with_engine(engine);
+    let sarif = SarifModule::new(findings, &reviews.pulls)
+        .with_engine(engine, SecurityModule::new(findings).scanners());
     let modules: Modules = vec![
         Box::new(runs),
         Box::new(triggers.clone()),

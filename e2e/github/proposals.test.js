@@ -31,6 +31,7 @@ async function agent(t, site, { api, get, text, commit, finish, workflow }) {
   const { title, body, user, head } = await get('/pulls/2');
   assert.deepEqual([title, user.login, body.split('\n')[0]], ['Fill the tank', 'devflow[bot]', 'Closes #1.']);
   assert.ok((await text(`/raw/task.txt?ref=${head.sha}`)).includes('${{ secrets.DEPLOY }} $(id)'));
+  assert.equal(await text(`/raw/blob?ref=${head.sha}`), 'a\0b');
   assert.match(await finish('pull_request'), /^secret: \[\]\nproposing: 403$/m);
   for (const [person, isReady] of [['writer', false], ['admin', true]]) {
     await api('POST', `/pulls/2/reviews?sudo=${person}`, { event: 'APPROVED' });
@@ -108,6 +109,10 @@ async function scanners(t, site, { api, get, commit, finish, workflow, propose }
   await eventually('the status', async () => (await get('/commits/topic/status')).statuses.some((it) => it.description.includes('stand in')), 30);
   await commit('Depend', { 'requirements.txt': 'rocket==1.0\n' }, { branch: 'topic' });
   assert.match(await finish('pull_request', 'failure'), /Open findings: 1/);
+  await workflow('push', {}, [{ uses: actions[2] }]);
+  assert.match(await finish('push'), /on the Security tab/);
+  await commit('Serve', { 'a.php': '<?php system($_GET["a"]);' }, { new_branch: 'stable' });
+  assert.match(await finish('push'), /warning\]a.php:1/);
 }
 
 async function failure(t, site, { api, get, finish, workflow, propose }) {

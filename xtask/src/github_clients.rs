@@ -86,10 +86,20 @@ pub(crate) fn integrations() -> Result<(), String> {
 /// Runs agents, version updates with Renovate, the scanners' stand-ins, and a task of the official MCP client.
 pub(crate) fn proposals() -> Result<(), String> {
     let (mut test, prefix) = (test_command("proposals")?, tools::directory("proposals")?);
-    tools::install(Command::new("npm").args(["install", "--silent", "--ignore-scripts", RENOVATE, "--prefix"]).arg(&prefix))?;
+    tools::install(
+        Command::new("npm")
+            .args([
+                "install",
+                "--silent",
+                "--ignore-scripts",
+                RENOVATE,
+                "--prefix",
+            ])
+            .arg(&prefix),
+    )?;
     setup::packages(&[tools::VENV])?;
-tools::python(&prefix.join("mcp"), &[crate::integration_clients::MCP_SDK])?;
-tools::install(test.env("E2E_TOOLS", prefix))
+    tools::python(&prefix.join("mcp"), &[crate::integration_clients::MCP_SDK])?;
+    tools::install(test.env("E2E_TOOLS", prefix))
 }
 
 /// Builds the server, and returns the command that runs a test of `e2e/github/`.

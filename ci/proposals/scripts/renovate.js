@@ -13,6 +13,7 @@ import path from 'node:path';
 const VERSION = '44.121.2';
 const { TOKEN, PROPOSALS, RUNNER_TEMP = '', GITHUB_SHA = '', GITHUB_REF_NAME, DEPENDABOT_TOOLS } = process.env;
 const REMOTE = path.join(RUNNER_TEMP, 'remote.git');
+const REPORT = path.join(RUNNER_TEMP, 'report.json');
 /** @type {{input: {config: object, warnings: string[]}, branch: string, limit: number, known: Known[]}} */
 const { input, branch: prefix, limit, known } = JSON.parse(fs.readFileSync(path.join(RUNNER_TEMP, 'input'), 'utf8'));
 const open = known.filter((pull) => pull.is_open);
@@ -49,6 +50,7 @@ const platform = (initGit) => ({
     const isDeclined = state === '!open' && known.some((pull) => !pull.is_open && pull.branch === branchName && pull.title === prTitle);
     return isDeclined ? { number: 0, sourceBranch: branchName, title: prTitle, state: 'closed' } : null;
   },
+  getPr: async () => ({ state: 'closed' }),
   async createPr(/** @type {{sourceBranch: string, prTitle: string, prBody: string}} */ { sourceBranch, prTitle, prBody }) {
     updates.push({ number: updates.length + 1, sourceBranch, title: prTitle, body: prBody.replaceAll(/<!--.*?-->/gs, ''), state: 'open' });
     return updates.at(-1);
@@ -67,7 +69,7 @@ async function renovate() {
     platform: 'gitea', token: 'unused-token', repositories: ['local/repository'], baseDir: path.join(RUNNER_TEMP, 'renovate'),
     onboarding: false, requireConfig: 'ignored', binarySource: 'global', exposeAllEnv: true, fetchChangeLogs: 'off', githubTokenWarn: false,
     gitAuthor: 'Renovate <renovate@localhost.invalid>', branchPrefix: prefix, prHourlyLimit: 0, prConcurrentLimit: 0, branchConcurrentLimit: most,
-    prBodyTemplate: '{{{table}}}{{{notes}}}', ...input.config,
+    prBodyTemplate: '{{{table}}}{{{notes}}}', reportType: 'file', reportPath: REPORT, ...input.config,
   };
   const withSecrets = (/** @type {string} */ _key, /** @type {unknown} */ value) =>
     typeof value === 'string' ? value.replaceAll(/\$\{\{\s*secrets\.(\w+)\s*\}\}/g, (_, name) => process.env[`DEPENDABOT_${name.toUpperCase()}`] ?? '') : value;
@@ -81,8 +83,12 @@ async function renovate() {
   const platforms = (await load('modules/platform/api')).default;
   platforms.set('gitea', { ...platforms.get('local'), ...platform((await load('util/git/index')).initRepo) });
   if (await start()) report('error', 'Renovate failed. Its messages are above.');
-  const problems = logger.getProblems();
-  for (const { msg } of problems) report('warning', `Renovate: ${msg}`);
+  /** @type {string[]} A registry on an internal host is usual here. */
+  const problems = logger.getProblems().map((/** @type {{msg: string}} */ { msg }) => msg).filter((/** @type {string} */ msg) => !msg.includes('internalHostAccess'));
+  // Without any update, only the report has the dependencies whose lookup failed.
+  JSON.parse(fs.readFileSync(REPORT, 'utf8'), (key, value) => (key === 'warnings' && value[0]?.message ? problems.push(value[0].message) : value));
+  for (const problem of new Set(problems)) report('warning', `Renovate: ${problem}`);
+  if (problems.some((text) => text.includes('empty commit'))) report('error', 'A lockfile was not updated. Check that its package manager works on this runner.');
   return !process.exitCode && problems.length === 0 && updates.length < most;
 }
 
@@ -101,5 +107,5 @@ if (await renovate()) {
 }
 for (const { sourceBranch, title, body, failure } of updates) {
   if (failure) report('error', `${title}: the package manager failed, so nothing is proposed.\n${failure}`);
-  else await send('POST', sourceBranch, new Blob([`${title}\n\n${body}\0`, git('-C', REMOTE, 'diff-tree', '--patch', '--binary', GITHUB_SHA, sourceBranch)]));
+  else await send('POST', sourceBranch, new Blob([`${title}\n\n${body}\0`, git('-C', REMOTE, 'diff-tree', '--patch', '--text', GITHUB_SHA, sourceBranch)]));
 }

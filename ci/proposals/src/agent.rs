@@ -24,9 +24,9 @@ pub(crate) struct Agent {
     #[serde(default)]
     secrets: Vec<String>,
     assignee: Option<String>,
-/// Whether it may run unreviewed versions of dependencies with its secrets.
-#[serde(default)]
-fix_updates: bool,
+    /// Whether it may run unreviewed versions of dependencies with its secrets.
+    #[serde(default)]
+    fix_updates: bool,
 }
 
 /// A change that may start the agent.
@@ -45,13 +45,24 @@ fn command(body: &str) -> Option<&str> {
 }
 
 impl Agent {
-/// Refuses code that should not run with the agent's secrets.
-fn check_trust(&self, pull: &review_pulls::Pull) -> Result<()> {
- let is_update = pull.head_branch.strip_prefix(UPDATE_BRANCH_PREFIX).is_some_and(|it| !it.starts_with("agent/"));
- if pull.is_from_fork() { Err(ApiError::invalid("the code of a fork would get the agent's secrets")) }
- else if is_update && !self.fix_updates && !self.secrets.is_empty() { Err(ApiError::invalid("an unreviewed version would get the agent's secrets; allow that with fix-updates in agent.yml")) }
- else { Ok(()) }
-}
+    /// Refuses code that should not run with the agent's secrets.
+    fn check_trust(&self, pull: &review_pulls::Pull) -> Result<()> {
+        let is_update = pull
+            .head_branch
+            .strip_prefix(UPDATE_BRANCH_PREFIX)
+            .is_some_and(|it| !it.starts_with("agent/"));
+        if pull.is_from_fork() {
+            Err(ApiError::invalid(
+                "the code of a fork would get the agent's secrets",
+            ))
+        } else if is_update && !self.fix_updates && !self.secrets.is_empty() {
+            Err(ApiError::invalid(
+                "an unreviewed version would get the agent's secrets; allow that with fix-updates in agent.yml",
+            ))
+        } else {
+            Ok(())
+        }
+    }
 
     /// Returns its job, and the secrets that the job names.
     fn job(&self) -> Result<(Value, Vec<String>)> {
@@ -192,8 +203,10 @@ impl Proposals {
             Request::Assignment(_) => return Ok(None),
         };
         let (number, pull) = (issue.number, self.reviews.pulls.by_id(issue.id).await?);
-        if let Some(pull) = &pull { agent.check_trust(pull)?; }
-let base = pull.as_ref().map(|it| it.head_branch.as_str());
+        if let Some(pull) = &pull {
+            agent.check_trust(pull)?;
+        }
+        let base = pull.as_ref().map(|it| it.head_branch.as_str());
         let own =
             base.filter(|it| issue.author_id == PATCH_BOT && it.starts_with(UPDATE_BRANCH_PREFIX));
         let (kind, keyword) = if issue.is_pull {

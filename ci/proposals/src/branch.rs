@@ -37,6 +37,58 @@ fn changed_configuration(
     Ok(None)
 }
 
+/// A patch for the commit `base`, which replaces the tip `old`.
+struct Patch {
+    text: Vec<u8>,
+    base: ObjectId,
+    old: Option<ObjectId>,
+    author: git_pack::Signature,
+    message: Vec<u8>,
+}
+
+impl Patch {
+    /// Returns its commit, or `None` if the tip has the same files.
+    fn commit(
+        self,
+        draft: &git_pack::Draft,
+        cancel: &std::sync::atomic::AtomicBool,
+    ) -> Result<Option<(ObjectId, git_pack::DraftPack)>> {
+        let failed = |error: ReadError| CommitWriteError::from(error);
+        let tree_of = |id: ObjectId| {
+            draft
+                .objects()
+                .commit(&id)
+                .map(|it| it.map(|it| it.tree))
+                .map_err(failed)
+        };
+        let before = tree_of(self.base)?.ok_or_else(ApiError::not_found)?;
+        let tree =
+            apply_patch(draft, &before, &self.text, cancel).map_err(CommitWriteError::from)?;
+        if let Some(path) =
+            changed_configuration(draft.objects(), [before, tree]).map_err(failed)?
+        {
+            return Err(ApiError::invalid(format!(
+                "a proposal may not change {path}"
+            )));
+        } else if self.old.map(tree_of).transpose()?.flatten() == Some(tree) {
+            return Ok(None);
+        }
+        let commit = Commit {
+            tree,
+            parents: vec![self.base],
+            committer: self.author.clone(),
+            author: self.author,
+            encoding: None,
+            message: self.message,
+        };
+        let new = draft.make_commit(&commit).map_err(CommitWriteError::from)?;
+        Ok(Some((
+            new,
+            draft.pack(&[new], cancel).map_err(CommitWriteError::from)?,
+        )))
+    }
+}
+
 impl Caller {
     /// Returns a writer, unless a rule protects the branch: the server's own pushes would bypass it.
     async fn branch_writer(&self) -> Result<CommitWriter> {
@@ -99,46 +151,16 @@ impl Caller {
             format!("{title}\n").into_bytes(),
         );
         let signer = SiteSigner::for_committer(&state.forge, &author, false).await?;
+        let patch = Patch {
+            text: patch,
+            base,
+            old,
+            author,
+            message,
+        };
         let build = view.run(move |services| {
             let draft = services.draft().with_signer(signer);
-            let build = || -> Result<_> {
-                let failed = |error: ReadError| CommitWriteError::from(error);
-                let tree_of = |id: ObjectId| {
-                    services
-                        .objects
-                        .commit(&id)
-                        .map(|it| it.map(|it| it.tree))
-                        .map_err(failed)
-                };
-                let before = tree_of(base)?.ok_or_else(ApiError::not_found)?;
-                let tree = apply_patch(&draft, &before, &patch, services.cancel)
-                    .map_err(CommitWriteError::from)?;
-                if let Some(path) =
-                    changed_configuration(draft.objects(), [before, tree]).map_err(failed)?
-                {
-                    return Err(ApiError::invalid(format!(
-                        "a proposal may not change {path}"
-                    )));
-                } else if old.map(tree_of).transpose()?.flatten() == Some(tree) {
-                    return Ok(None);
-                }
-                let commit = Commit {
-                    tree,
-                    parents: vec![base],
-                    committer: author.clone(),
-                    author,
-                    encoding: None,
-                    message,
-                };
-                let new = draft.make_commit(&commit).map_err(CommitWriteError::from)?;
-                Ok(Some((
-                    new,
-                    draft
-                        .pack(&[new], services.cancel)
-                        .map_err(CommitWriteError::from)?,
-                )))
-            };
-            Ok(build())
+            Ok(patch.commit(&draft, services.cancel))
         });
         if let Some((new, pack)) = build.await?? {
             for outcome in writer

@@ -92,14 +92,9 @@ impl Caller {
             .await?)
     }
 
-    /// Opens or updates the pull request of a patch, and returns a sentence for the job's log.
-    pub(crate) async fn propose(&self, description: &str, patch: Vec<u8>) -> Result<String> {
-        let (pulls, repository, run, known) = (
-            &self.module.reviews.pulls,
-            &self.repository,
-            &self.run,
-            self.known().await?,
-        );
+    /// Returns the title and the description of the pull request.
+    fn texts(&self, description: &str) -> (String, String) {
+        let (repository, run) = (&self.repository, &self.run);
         let (title, body) = description.split_once('\n').unwrap_or((description, ""));
         let title = format!(
             "{:.200}",
@@ -118,6 +113,19 @@ impl Caller {
             repository.full_name(),
             run.page_path()
         );
+        (title, body)
+    }
+
+    /// Opens or updates the pull request of a patch, and returns a sentence for the job's log.
+    pub(crate) async fn propose(&self, description: &str, patch: Vec<u8>) -> Result<String> {
+        let (pulls, repository, run, known) = (
+            &self.module.reviews.pulls,
+            &self.repository,
+            &self.run,
+            self.known().await?,
+        );
+        let (title, body) = self.texts(description);
+        let base = self.module.engine.state.base_url();
         let people = Vec::from_iter(
             [Some(PATCH_BOT), run.actor_id, run.triggering_actor_id]
                 .into_iter()

@@ -256,7 +256,10 @@ impl Findings {
             }
         }
         let reported: HashSet<_> = identities.iter().map(|it| &it.fingerprint).collect();
-        let unread = report.skipped.iter().filter(|file| !file.reason.was_read() && !report.followed.contains(&file.path));
+        let unread = report
+            .skipped
+            .iter()
+            .filter(|file| !file.reason.was_read() && !report.followed.contains(&file.path));
         let skipped: HashSet<_> = unread.map(|file| &file.path).collect();
         for stored in all.iter().filter(|it| it.resolved_at.is_none()) {
             let is_covered = match &report.extent {

@@ -46,8 +46,16 @@ pub(crate) struct Part {
 impl Part {
     /// Returns whether it shows a finding's whole file or, of a split file, the finding's line.
     pub(crate) fn judges(&self, request: &Request, finding: &scan_core::Finding) -> bool {
-        let is_its_row = |row: &str| row.split(['+', '-', '|']).next().and_then(|it| it.parse().ok()) == Some(finding.line);
-        let mut blocks = self.blocks.iter().filter(|it| request.files[it.file].path() == finding.path);
+        let is_its_row = |row: &str| {
+            row.split(['+', '-', '|'])
+                .next()
+                .and_then(|it| it.parse().ok())
+                == Some(finding.line)
+        };
+        let mut blocks = self
+            .blocks
+            .iter()
+            .filter(|it| request.files[it.file].path() == finding.path);
         blocks.any(|it| !self.split.contains(&it.file) || it.rows.lines().any(is_its_row))
     }
 }
@@ -61,8 +69,8 @@ pub(crate) struct Excerpts {
     excess: Vec<usize>,
     /// The files after which a part ends, because a larger one was refused.
     ends: HashSet<usize>,
-/// The files that did not fit in one part.
-split: HashSet<usize>,
+    /// The files that did not fit in one part.
+    split: HashSet<usize>,
     /// The files of parts that got an unusable response.
     pub(crate) failed: HashSet<usize>,
     pub(crate) skipped: Vec<Skipped>,
@@ -306,9 +314,14 @@ impl Excerpts {
             part.text += &block.rows;
             part.blocks.push(block);
         }
-        self.split.extend(self.blocks.front().map(|it| it.file).filter(|it| part.files.contains(it)));
-part.split.clone_from(&self.split);
-Some(part).filter(|it| !it.files.is_empty())
+        self.split.extend(
+            self.blocks
+                .front()
+                .map(|it| it.file)
+                .filter(|it| part.files.contains(it)),
+        );
+        part.split.clone_from(&self.split);
+        Some(part).filter(|it| !it.files.is_empty())
     }
 
     /// Makes a part of several files come back in two halves.

@@ -229,7 +229,7 @@ impl Run<'_> {
                 (Some(output), failure)
             }
             Err(_) if findings.is_empty() => return Ok(response),
-Err(failure) if failure.is_of_output() => (None, failure),
+            Err(failure) if failure.is_of_output() => (None, failure),
             Err(failure) => return Err(failure),
         };
         for ((index, _), id) in of_rules.into_iter().zip(findings.len() + 1..) {

@@ -79,12 +79,18 @@ impl Pulls {
             accounts.push(UNKNOWN);
         }
         // The people who asked for a patch are also behind the pull request into which it was merged.
-let patches = "SELECT x.account_id FROM pulls p CROSS JOIN pull_initiators x CROSS JOIN issues i \
+        let patches = "SELECT x.account_id FROM pulls p CROSS JOIN pull_initiators x CROSS JOIN issues i \
             WHERE p.repository_id = $1 AND p.base_branch = $2 AND p.number > $3 AND p.merge_commit IS NOT NULL \
             AND x.repository_id = $1 AND x.number = p.number AND i.id = p.issue_id AND i.author_id = $4";
-let patches = sql!(patches, pull.head_repository, pull.head_branch, pull.number(), crate::PATCH_BOT);
-accounts.extend(self.db().fetch_all::<AccountId>(patches).await?);
-self.attribute(accounts).await
+        let patches = sql!(
+            patches,
+            pull.head_repository,
+            pull.head_branch,
+            pull.number(),
+            crate::PATCH_BOT
+        );
+        accounts.extend(self.db().fetch_all::<AccountId>(patches).await?);
+        self.attribute(accounts).await
     }
 
     /// Records the people who asked for a patch, so that their approvals do not count.

@@ -42,6 +42,7 @@ pub struct SarifModule {
     pulls: Pulls,
     parsers: Admission,
     engine: Option<ci_engine::Engine>,
+    code_scanner: Option<Arc<dyn review_findings::Scanner>>,
 }
 
 impl SarifModule {
@@ -51,16 +52,22 @@ impl SarifModule {
             findings: findings.clone(),
             pulls: pulls.clone(),
             engine: None,
+            code_scanner: None,
             parsers: findings.state.workers("sarif", limits::CONCURRENT_PARSES),
         }
     }
 
     /// Lets the built-in scans stand in for steps of CI jobs.
     #[must_use]
-    pub fn with_engine(self, engine: &ci_engine::Engine) -> Self {
+    pub fn with_engine(
+        self,
+        engine: &ci_engine::Engine,
+        scanners: Vec<Arc<dyn review_findings::Scanner>>,
+    ) -> Self {
         engine.set_stand_ins(stand_in::Scanners(self.findings.clone()));
         Self {
             engine: Some(engine.clone()),
+            code_scanner: scanners.into_iter().find(|it| it.source() == "sast"),
             ..self
         }
     }

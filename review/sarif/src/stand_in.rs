@@ -1,5 +1,7 @@
 //! Lets the built-in scans stand in for the steps of CodeQL and of dependency review.
 
+use std::sync::Arc;
+
 use async_trait::async_trait;
 use axum::Extension;
 use axum::extract::Query;
@@ -7,9 +9,10 @@ use ci_engine::{Engine, Run, StandIns};
 use ci_workflow::Value;
 use domain::{DbError, Repository, Slice};
 use frontend_core::api::ApiError;
+use git_services::Services;
 use http::StatusCode;
 use http::request::Parts;
-use review_findings::{Filter, Findings, Scan, ScanStatus, Scope, State};
+use review_findings::{Filter, Findings, Policy, Scan, ScanStatus, Scope, State, Target};
 use review_pulls::By;
 use scan_core::{Category, Severity};
 use serde::Deserialize;
@@ -27,6 +30,9 @@ done
 printf '%s\n' "${report:=::error::Not checked: the built-in scan did not end within 30 minutes.}"
 case "$report" in *::error::*) exit 1 ;; esac
 "#;
+const FAILED: &str = "::error::Not checked: the built-in scan failed.";
+/// The most warnings in a log.
+const LISTED: usize = 100;
 /// The inputs of dependency review that forbid something, so that ignoring them would weaken the check.
 const RESTRICTIONS: [&str; 5] = [
     "allow-licenses",
@@ -104,6 +110,9 @@ pub(crate) async fn report(
         .await?
         .filter(|_| policy.scanning)
     else {
+        if policy.scanning && options.source == "sast" {
+            return Box::pin(module.scan_branch(repository, &run, &policy)).await;
+        }
         return Ok("::error::Not checked: scans must be on, and cover only the default branch and the heads of open pull requests.".to_owned());
     };
     let scans = module.findings.scans(repository.key, scope).await?;
@@ -115,15 +124,65 @@ pub(crate) async fn report(
             Some(scan) if scan.status == ScanStatus::Completed => {
                 module.describe(&repository, scope, scan, &options).await?
             }
-            Some(scan) if scan.status == ScanStatus::Failed => {
-                "::error::Not checked: the built-in scan failed.".to_owned()
-            }
+            Some(scan) if scan.status == ScanStatus::Failed => FAILED.to_owned(),
             _ => String::new(),
         },
     )
 }
 
 impl SarifModule {
+    /// Scans what a commit without stored findings adds to the default branch, and lists the results.
+    async fn scan_branch(
+        &self,
+        repository: Repository,
+        run: &Run,
+        policy: &Policy,
+    ) -> Result<String, ApiError> {
+        let _permit = self.parsers.enter_step().await?;
+        let (scanner, commit) = self
+            .code_scanner
+            .as_ref()
+            .zip(run.head_sha.parse().ok())
+            .ok_or_else(ApiError::not_found)?;
+        let view = Arc::new(git_store::View::open(&self.findings.state.git, &repository).await?);
+        let head = view.refs().head_id().ok_or_else(ApiError::not_found)?;
+        let base = view
+            .run(move |services| services.merge_bases(&head, &commit))
+            .await?
+            .first()
+            .copied();
+        let target = Target {
+            repository,
+            view,
+            scope: Scope::Pull(0),
+            commit,
+            base,
+        };
+        let Ok(report) = scanner.scan(&target, policy).await else {
+            return Ok(FAILED.to_owned());
+        };
+        let found = report
+            .findings
+            .iter()
+            .map(|it| format!("{}:{}: {}", it.path, it.line, it.title));
+        let lines = Vec::from_iter(
+            found
+                .chain(report.skipped.iter().map(|it| format!("Not checked: {it}")))
+                .chain(report.warnings.iter().cloned()),
+        );
+        let text = format!(
+            "::notice::The built-in scanner stood in for CodeQL, on the changes since the default branch. Warnings: {}.",
+            lines.len()
+        );
+        let warnings = lines.iter().take(LISTED).map(|it| {
+            format!(
+                "\n::warning::{}",
+                it.replace(['\r', '\n', '%'], " ").replace("::", ": ")
+            )
+        });
+        Ok(text + &String::from_iter(warnings))
+    }
+
     /// Returns the scope that covers a run, and the commit that its scan must have reached.
     async fn scope_of(
         &self,

@@ -23,7 +23,7 @@ use crate::rules::{Hit, regex};
 pub use crate::unpinned::fold_unpinned;
 
 /// The version of the rules. Raising it makes servers scan everything again.
-pub const VERSION: &str = "2";
+pub const VERSION: &str = "3";
 
 /// The most findings of one file. The most severe ones are kept.
 pub const MAX_FINDINGS: usize = 50;

@@ -1,10 +1,10 @@
 //! The names that the pickers of forms offer.
 
-use domain::permissions::Audience;
 use axum::Json;
 use domain::Slice;
 use domain::accounts::UserFilter;
 use domain::organizations::{OrganizationFilter, TeamFilter};
+use domain::permissions::Audience;
 use domain::repositories::Filter;
 use frontend_ui::error::PageError;
 use frontend_ui::visitor::{CurrentUser, Visitor};
@@ -39,37 +39,7 @@ pub(crate) async fn show(
         organizations.namespace(viewer, &owner).await?,
     ) {
         ("users" | "owners", _) => {
-            let exact = organizations
-                .namespace(viewer, text)
-                .await?
-                .map(|it| it.owner);
-            found.extend(
-                exact
-                    .filter(|it| kind == "owners" || !it.is_organization)
-                    .map(|it| (it.name, it.full_name)),
-            );
-            let users = forge
-                .accounts
-                .list(
-                    viewer,
-                    UserFilter {
-                        text,
-                        ..UserFilter::default()
-                    },
-                    OFFERED,
-                )
-                .await?;
-            found.extend(users.items.into_iter().map(|it| (it.name, it.full_name)));
-            if kind == "owners" {
-                let page = organizations
-                    .list(viewer, &OrganizationFilter { text, member: None }, OFFERED)
-                    .await?;
-                found.extend(
-                    page.items
-                        .into_iter()
-                        .map(|it| (it.owner.name, it.owner.full_name)),
-                );
-            }
+            found = accounts(&visitor, text, kind == "owners").await?;
         }
         ("teams", Some(namespace)) if namespace.includes(viewer, Audience::Members) => {
             let filter = TeamFilter {
@@ -109,4 +79,46 @@ pub(crate) async fn show(
             .map(|(text, detail)| Completion { text, detail })
             .collect(),
     ))
+}
+
+/// Returns the names and full names of matching accounts.
+async fn accounts(
+    visitor: &Visitor,
+    text: &str,
+    has_organizations: bool,
+) -> Result<Vec<(String, String)>, PageError> {
+    let (forge, viewer) = (&visitor.state().forge, &visitor.viewer);
+    let (organizations, mut found) = (&forge.organizations, Vec::new());
+    let exact = organizations
+        .namespace(viewer, text)
+        .await?
+        .map(|it| it.owner);
+    found.extend(
+        exact
+            .filter(|it| has_organizations || !it.is_organization)
+            .map(|it| (it.name, it.full_name)),
+    );
+    let users = forge
+        .accounts
+        .list(
+            viewer,
+            UserFilter {
+                text,
+                ..UserFilter::default()
+            },
+            OFFERED,
+        )
+        .await?;
+    found.extend(users.items.into_iter().map(|it| (it.name, it.full_name)));
+    if has_organizations {
+        let page = organizations
+            .list(viewer, &OrganizationFilter { text, member: None }, OFFERED)
+            .await?;
+        found.extend(
+            page.items
+                .into_iter()
+                .map(|it| (it.owner.name, it.owner.full_name)),
+        );
+    }
+    Ok(found)
 }

@@ -50,8 +50,13 @@ impl Event for IssueChanged {
         if !matches!(self.change, Change::Deleted { .. }) {
             skipped.push("time");
         }
-        if !matches!(self.change, Change::Assigned { .. } | Change::Commented | Change::ReviewSubmitted { .. }) { skipped.push("proposals"); }
-if !activity::is_affected_by(self) {
+        if !matches!(
+            self.change,
+            Change::Assigned { .. } | Change::Commented | Change::ReviewSubmitted { .. }
+        ) {
+            skipped.push("proposals");
+        }
+        if !activity::is_affected_by(self) {
             skipped.push("activity");
         }
         skipped

@@ -121,15 +121,8 @@ async fn a_run_that_could_not_call_a_workflow_starts_again_and_still_needs_its_a
             })
             .await;
         let run = h.reload(&run).await;
-        assert_eq!(
-            (run.conclusion, &*run.name),
-            (Some(Conclusion::Failure), "CI")
-        );
-        let error = h
-            .engine
-            .rerun(&run, ci_engine::Rerun::All, None)
-            .await
-            .unwrap_err();
+        assert_eq!((run.conclusion, &*run.name), (Some(Failure), "CI"));
+        let error = h.engine.rerun(&run, Rerun::All, None).await.unwrap_err();
         assert!(error.to_string().contains("cannot call"), "{error}");
         runs.push(run);
     }
@@ -141,13 +134,10 @@ async fn a_run_that_could_not_call_a_workflow_starts_again_and_still_needs_its_a
     )
     .await;
     for run in &runs {
-        h.engine
-            .rerun(run, ci_engine::Rerun::All, None)
-            .await
-            .unwrap();
+        h.engine.rerun(run, Rerun::All, None).await.unwrap();
     }
     let run = h.reload(&runs[0]).await;
-    h.complete(&run, "build / test", Conclusion::Success).await;
-    assert_eq!(h.reload(&run).await.conclusion, Some(Conclusion::Success));
+    h.complete(&run, "build / test", Success).await;
+    assert_eq!(h.reload(&run).await.conclusion, Some(Success));
     assert!(h.reload(&runs[1]).await.needs_approval);
 }

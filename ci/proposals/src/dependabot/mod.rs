@@ -193,7 +193,7 @@ fn entry(
         "ignorePaths": Vec::from_iter(below.flat_map(|path| directories.iter().map(move |it| format!("{it}{path}")))),
         "postUpdateOptions": ["gomodTidy"], "packageRules": rules, "hostRules": hosts,
     });
-    rules::add_options(item, &mut config);
+    rules::add_options(ecosystem, item, &mut config);
     let secrets = Vec::from_iter(hosts.to_string().split("${{").skip(1).filter_map(|it| {
         Some(
             it.split_once("}}")?

@@ -167,7 +167,16 @@ pub(super) fn translate(entry: &mut Value, warnings: &mut Vec<String>) -> Vec<Va
     [rules, groups].concat()
 }
 
-pub(super) fn add_options(entry: &mut Value, config: &mut Value) {
+pub(super) fn add_options(ecosystem: &str, entry: &mut Value, config: &mut Value) {
+    if ["pip", "uv"].contains(&ecosystem) {
+        // Their ranges are mostly open, so that only the lockfile changes.
+        config["rangeStrategy"] = json!("update-lockfile");
+        // Renovate reaches a dependency without any range only by renewing the whole lockfile.
+        let is_free = ["allow", "ignore", "cooldown"]
+            .iter()
+            .all(|it| entry[it].is_null());
+        config["lockFileMaintenance"] = json!({ "enabled": is_free, "schedule": ["at any time"] });
+    }
     if let Some(prefix) = text(entry, "commit-message/prefix") {
         let scope = text(entry, "commit-message/include").map_or("", |_| "(deps)");
         config["commitMessagePrefix"] = format!("{}{scope}:", prefix.trim_end_matches(':')).into();

@@ -35,10 +35,15 @@ pub(super) struct Replies {
 }
 
 impl Carried {
-pub(super) fn rejected(&self) -> super::state::Rejected {
- let (path, line) = self.place.clone();
- super::state::Rejected { path, line, anchor: self.finding.anchor.clone(), title: self.finding.title.clone() }
-}
+    pub(super) fn rejected(&self) -> super::state::Rejected {
+        let (path, line) = self.place.clone();
+        super::state::Rejected {
+            path,
+            line,
+            anchor: self.finding.anchor.clone(),
+            title: self.finding.title.clone(),
+        }
+    }
 
     pub(super) fn for_model(&self, replies: Option<&Replies>) -> OpenFinding {
         let (path, line) = self.place.clone();
@@ -78,29 +83,46 @@ fn edited_line(stored: &StoredFinding, old: &TextFile, new: &TextFile) -> Option
         !change.removed.contains(stored.line) && new.line(*it) == old.line(stored.line)
     });
     // A formatter may have spread it over several lines.
-let letters = |text: &str| String::from_iter(text.chars().filter(|it| it.is_alphanumeric()));
-let wanted = letters(old.line(stored.line));
-let wrapped = change.added.ranges().iter().filter(|it| !wanted.is_empty() && String::from_iter((*it).clone().map(|it| letters(new.line(it)))).contains(&wanted));
-similar.chain(wrapped.map(|it| *it.start())).filter(|_| count(new) <= count(old))
+    let letters = |text: &str| String::from_iter(text.chars().filter(|it| it.is_alphanumeric()));
+    let wanted = letters(old.line(stored.line));
+    let wrapped = change.added.ranges().iter().filter(|it| {
+        !wanted.is_empty()
+            && String::from_iter((*it).clone().map(|it| letters(new.line(it)))).contains(&wanted)
+    });
+    similar
+        .chain(wrapped.map(|it| *it.start()))
+        .filter(|_| count(new) <= count(old))
         .chain(equal)
         .min_by_key(|it| it.abs_diff(stored.line))
 }
 
 /// Returns the place of a line that has moved to another file since the commit `seen`, alone or with its whole file.
-fn moved_line(objects: &Objects, seen: ObjectId, files: &[ChangedFile], (old, line): (&TextFile, u32), is_file_gone: bool) -> Result<Option<(String, u32)>, ReadError> {
- let text = old.line(line).trim();
- for (change, file) in files.iter().filter_map(|it| Some((it, it.new.as_ref()?))) {
-  let mut similar = change.added.lines().filter(|it| is_similar(text, file.line(*it))).peekable();
-  if file.path != old.path && similar.peek().is_some() {
-   let before = read(objects, seen, &file.path)?;
-   let is_moved = |line: &u32| match &before {
-     Some(before) => file.line(*line).trim() == text && !before.text().contains(text),
-     None => is_file_gone || file.line(*line).trim() == text,
-   };
-   if let Some(line) = similar.find(is_moved) { return Ok(Some((file.path.clone(), line))); }
-  }
- }
- Ok(None)
+fn moved_line(
+    objects: &Objects,
+    seen: ObjectId,
+    files: &[ChangedFile],
+    (old, line): (&TextFile, u32),
+    is_file_gone: bool,
+) -> Result<Option<(String, u32)>, ReadError> {
+    let text = old.line(line).trim();
+    for (change, file) in files.iter().filter_map(|it| Some((it, it.new.as_ref()?))) {
+        let mut similar = change
+            .added
+            .lines()
+            .filter(|it| is_similar(text, file.line(*it)))
+            .peekable();
+        if file.path != old.path && similar.peek().is_some() {
+            let before = read(objects, seen, &file.path)?;
+            let is_moved = |line: &u32| match &before {
+                Some(before) => file.line(*line).trim() == text && !before.text().contains(text),
+                None => is_file_gone || file.line(*line).trim() == text,
+            };
+            if let Some(line) = similar.find(is_moved) {
+                return Ok(Some((file.path.clone(), line)));
+            }
+        }
+    }
+    Ok(None)
 }
 
 /// Finds the code of a finding in the target.
@@ -158,9 +180,11 @@ pub(super) fn carry(
         }));
     }
     // A file that left the change has lost its edits.
-let new = new.filter(|_| change.is_some() || is_elsewhere(&stored.rule));
-let mut place = new.and_then(|new| Some((new.path.clone(), edited_line(&stored, &old, new)?)));
-if place.is_none() && !is_removed { place = moved_line(objects, seen, files, (&old, stored.line), new.is_none())?; }
+    let new = new.filter(|_| change.is_some() || is_elsewhere(&stored.rule));
+    let mut place = new.and_then(|new| Some((new.path.clone(), edited_line(&stored, &old, new)?)));
+    if place.is_none() && !is_removed {
+        place = moved_line(objects, seen, files, (&old, stored.line), new.is_none())?;
+    }
     Ok(place.map(|place| Carried {
         finding: finding.at(&old, stored.line),
         stored,

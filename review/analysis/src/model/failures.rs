@@ -120,7 +120,6 @@ impl Analyzer {
             && self.db.fetch_one::<u64>(count).await? < EXPLANATIONS_PER_DAY
             && let Some(job) = engine.find_job(task.job).await?
             && let Some(text) = ci_runs::failing_lines(logs, &job, EXPLAINED_LINES).await
-            
         {
             let input = self.read_input(&target, &pull, &settings, true).await?;
             let question = Question {
@@ -130,10 +129,13 @@ impl Analyzer {
                 text,
             };
             let body = match model.answer(input.request, question).await {
- Ok(answer) if !answer.text.is_empty() => answer.text,
- other => { tracing::warn!(job = %job.id, cause = other.err(), "the model did not explain a failed job"); return Ok(Progress::Done); }
-};
-let insert = "INSERT INTO job_explanations (id, repository_id, issue_id, commit_sha, created, body) \
+                Ok(answer) if !answer.text.is_empty() => answer.text,
+                other => {
+                    tracing::warn!(job = %job.id, cause = other.err(), "the model did not explain a failed job");
+                    return Ok(Progress::Done);
+                }
+            };
+            let insert = "INSERT INTO job_explanations (id, repository_id, issue_id, commit_sha, created, body) \
                 VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING";
             let mut batch = sql!(
                 insert,

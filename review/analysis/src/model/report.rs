@@ -33,7 +33,9 @@ pub(super) struct Draft {
     replaced: HashSet<String>,
 }
 
-fn is_blocking(row: &Row, it: &Carried) -> bool { row.settings.level(it.stored.category, it.stored.severity) == Some(Level::Error) }
+fn is_blocking(row: &Row, it: &Carried) -> bool {
+    row.settings.level(it.stored.category, it.stored.severity) == Some(Level::Error)
+}
 
 impl Draft {
     /// Starts with the stored findings whose code is still there.
@@ -89,7 +91,7 @@ impl Draft {
             .filter(|it| it.stored.state == State::Open);
         self.asked = open.clone().map(|it| it.stored.id).collect();
         // Only the code decides about a finding that blocks a merge.
-open.map(|it| it.for_model(replies.get(&it.stored.id).filter(|_| !is_blocking(row, it))))
+        open.map(|it| it.for_model(replies.get(&it.stored.id).filter(|_| !is_blocking(row, it))))
             .collect()
     }
 
@@ -98,8 +100,8 @@ open.map(|it| it.for_model(replies.get(&it.stored.id).filter(|_| !is_blocking(ro
             return;
         };
         let is_blocking = is_blocking(row, &self.carried[index]);
-let (it, state) = (&self.carried[index].stored, &mut row.model_state);
-        
+        let (it, state) = (&self.carried[index].stored, &mut row.model_state);
+
         // Anybody can argue in a thread, so only a dismissal or other code ends a finding that blocks a merge.
         if is_blocking && (verdict == Verdict::Withdrawn || row.model_reviewed.contains(&self.head))
         {
@@ -116,7 +118,7 @@ let (it, state) = (&self.carried[index].stored, &mut row.model_state);
         state.notes.push(format!("{word}: {} {reason}", it.title));
         if verdict == Verdict::Withdrawn {
             state.withdrawn.push(self.carried[index].rejected());
-} else if let Some(hash) = self.hashes.get(&it.path) {
+        } else if let Some(hash) = self.hashes.get(&it.path) {
             // Another file may have the fix, and may lose it again.
             state.reviewed.remove(hash);
         }
@@ -132,12 +134,22 @@ let (it, state) = (&self.carried[index].stored, &mut row.model_state);
         for (index, verdict, reason) in &outcome.closed {
             self.close(row, self.asked[*index], *verdict, reason);
         }
-        let dismissed = self.carried.iter().filter(|it| it.stored.state != State::Open).map(Carried::rejected);
-for old in dismissed.chain(row.model_state.withdrawn.clone()) {
-  let repeats = outcome.findings.iter().enumerate().filter(|it| old.is_repeated_by(it.1));
-  if let Some((index, _)) = repeats.min_by_key(|it| it.1.line.abs_diff(old.line)) { outcome.findings.remove(index); }
-}
-for mut new in outcome.findings {
+        let dismissed = self
+            .carried
+            .iter()
+            .filter(|it| it.stored.state != State::Open)
+            .map(Carried::rejected);
+        for old in dismissed.chain(row.model_state.withdrawn.clone()) {
+            let repeats = outcome
+                .findings
+                .iter()
+                .enumerate()
+                .filter(|it| old.is_repeated_by(it.1));
+            if let Some((index, _)) = repeats.min_by_key(|it| it.1.line.abs_diff(old.line)) {
+                outcome.findings.remove(index);
+            }
+        }
+        for mut new in outcome.findings {
             if is_elsewhere(&new.rule) {
                 let (commit, path, line) = (target.commit, new.path.clone(), new.line);
                 let file = target
@@ -176,8 +188,9 @@ for mut new in outcome.findings {
         Ok(())
     }
 
-fn with_all_findings(&mut self, target: &Target) -> Report {        let mut report = std::mem::take(&mut self.report);
-report.followed = self.hashes.keys().cloned().collect();
+    fn with_all_findings(&mut self, target: &Target) -> Report {
+        let mut report = std::mem::take(&mut self.report);
+        report.followed = self.hashes.keys().cloned().collect();
         let base = |rule: &str| {
             target
                 .base
@@ -198,7 +211,8 @@ report.followed = self.hashes.keys().cloned().collect();
         }
         report.commits.retain(|_, commit| *commit != target.commit);
         report.deduplicate();
-report }
+        report
+    }
 
     /// Returns the report, with the most important new findings that fit.
     pub(super) async fn finish(
@@ -207,7 +221,7 @@ report }
         target: &Target,
         state: &mut ModelState,
     ) -> Result<Report, JobError> {
-let mut report = self.with_all_findings(target);
+        let mut report = self.with_all_findings(target);
         let fingerprints = analyzer.findings.fingerprints(target, &report).await?;
         let mut count = self
             .carried
@@ -225,7 +239,6 @@ let mut report = self.with_all_findings(target);
                 .iter()
                 .find(|it| !is_carried && it.finding == finding)
             {
-                
                 Some(_) if count >= MODEL_FINDINGS => self.left_out.push(finding.path),
                 Some(new) => {
                     count += 1;

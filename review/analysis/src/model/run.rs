@@ -139,9 +139,12 @@ impl Analyzer {
         }
         let replies = self.replies(pull).await?;
         let handled = &row.model_state.handled_withdrawals;
-Ok(replies.iter().any(|(id, it)| it.is_withdrawn && !handled.contains(id))) }
+        Ok(replies
+            .iter()
+            .any(|(id, it)| it.is_withdrawn && !handled.contains(id)))
+    }
 
-/// Sends the unseen changes to the model, and updates its state and its summary in `row`.
+    /// Sends the unseen changes to the model, and updates its state and its summary in `row`.
     async fn review_changes(
         &self,
         model: &Model,
@@ -151,8 +154,10 @@ Ok(replies.iter().any(|(id, it)| it.is_withdrawn && !handled.contains(id))) }
         input: Input,
     ) -> Result<Report, JobError> {
         let mut replies = self.replies(pull).await?;
-for (id, it) in replies.iter_mut().filter(|it| it.1.is_withdrawn) { it.is_withdrawn = row.model_state.handled_withdrawals.insert(*id); }
-let mut request = input.request;
+        for (id, it) in replies.iter_mut().filter(|it| it.1.is_withdrawn) {
+            it.is_withdrawn = row.model_state.handled_withdrawals.insert(*id);
+        }
+        let mut request = input.request;
         if matches!(input.report.extent, Extent::Paths(_)) {
             return Ok(input.report);
         }
@@ -217,9 +222,13 @@ let mut request = input.request;
                 description: it.description,
                 ..Finding::new(it.rule, it.category, it.severity, it.title)
             }));
-        request
-            .dismissals
-            .splice(..0, state.withdrawn.iter().map(|it| format!("{}: {} (withdrawn)", it.path, it.title)));
+        request.dismissals.splice(
+            ..0,
+            state
+                .withdrawn
+                .iter()
+                .map(|it| format!("{}: {} (withdrawn)", it.path, it.title)),
+        );
         let sent = request
             .files
             .iter()

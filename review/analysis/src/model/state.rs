@@ -48,19 +48,26 @@ pub(crate) struct ModelState {
     /// Its opinion on findings of rules, by fingerprint.
     pub(crate) advice: BTreeMap<String, String>,
     /// The findings that it withdrew. It does not report them again.
-pub(super) withdrawn: Vec<Rejected>,
-/// The findings whose withdrawal in a thread has been acted on.
-pub(super) handled_withdrawals: HashSet<review_findings::FindingId>,
+    pub(super) withdrawn: Vec<Rejected>,
+    /// The findings whose withdrawal in a thread has been acted on.
+    pub(super) handled_withdrawals: HashSet<review_findings::FindingId>,
 }
 
 /// A finding that was withdrawn or dismissed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Rejected { pub(super) path: String, pub(super) line: u32, pub(super) anchor: String, pub(super) title: String }
+pub(super) struct Rejected {
+    pub(super) path: String,
+    pub(super) line: u32,
+    pub(super) anchor: String,
+    pub(super) title: String,
+}
 
 impl Rejected {
     pub(super) fn is_repeated_by(&self, new: &scan_core::Finding) -> bool {
         let is_near = self.line.abs_diff(new.line) <= 1 || self.anchor == new.anchor;
-        self.path == new.path && is_near && review_model::is_similar(&self.title, &format!("{} {}", new.title, new.description))
+        self.path == new.path
+            && is_near
+            && review_model::is_similar(&self.title, &format!("{} {}", new.title, new.description))
     }
 }
 

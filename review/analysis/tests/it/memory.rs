@@ -137,7 +137,7 @@ async fn no_finding_closes_without_a_verdict_or_the_removal_of_its_code() {
                 _ => (json!({ "findings": [] }), None),
             };
             expected.retain(|bug, _| verdict.is_none_or(|it| it.0 != bug || it.1 == "stands"));
-            
+
             *script.lock().unwrap() = Script {
                 output,
                 verdict,
@@ -186,7 +186,10 @@ async fn a_reply_reaches_the_next_review_and_can_withdraw_only_a_warning() {
         );
         assert_eq!(site.run("carol", json!({})).await["total_count"], 1);
         let prompts = script.lock().unwrap().prompts.clone();
-        assert!(prompts.contains("Reply by carol: It is ripe.") == (left == 0) && !prompts.contains("GENERATED"));
+        assert!(
+            prompts.contains("Reply by carol: It is ripe.") == (left == 0)
+                && !prompts.contains("GENERATED")
+        );
         script.lock().unwrap().output["verdict"] = json!("withdrawn");
         site.send("carol", &line, json!({ "body": "Really." }), 201)
             .await;

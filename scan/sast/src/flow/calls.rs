@@ -98,8 +98,8 @@ impl<'a> Flow<'a> {
         if let Some(braces) = last.filter(|it| it.kind() == "initializer_expression") {
             self.csharp_initializer(braces, &callee.name);
         }
-        self.context.is_host_checked |=
-            callee.name == "parse_url" || PARSED_HOST.is_match(&callee.name);
+        self.context.is_host_checked |= callee.name == "parse_url" && self.names_host(node)
+            || PARSED_HOST.is_match(&callee.name);
         let is_command = self.report(line, &callee, &arguments);
         let mut result = self.result(&callee, &arguments);
         if is_command {
@@ -131,6 +131,20 @@ impl<'a> Flow<'a> {
         }
         self.apply_effects(node, &callee, nodes.into_iter().zip(&arguments), &result);
         result
+    }
+
+    /// Returns whether the function around a call of PHP's `parse_url` reads the host, and not only another part.
+    fn names_host(&self, call: Node<'a>) -> bool {
+        let is_scope = |it: &Node<'a>| {
+            matches!(
+                it.kind(),
+                "function_definition" | "method_declaration" | "program"
+            )
+        };
+        let text = self.text(std::iter::successors(call.parent(), Node::parent).find(is_scope));
+        ["PHP_URL_HOST", "'host'", "\"host\""]
+            .iter()
+            .any(|it| text.contains(it))
     }
 
     /// Returns the callee of `new`, which is named `TYPE.new`.
