@@ -53,6 +53,8 @@ test('pages are live', NEEDS_BROWSER, async (t) => {
     await appears('wants to merge 2 commits', post('/contents/late.txt', { content: 'YQo=', branch: 'thrust' }));
     await alice.press('Confirm merge');
     await alice.sees('review the new commits');
+    await appears('Please wait.', post('/issues/1/comments', { body: 'Please wait.' }));
+    assert.equal(await page.getByText('review the new commits').count(), 1, 'a refresh keeps the error');
   });
 
   await t.test('a conflict appears and is resolved', async () => {
@@ -63,7 +65,7 @@ test('pages are live', NEEDS_BROWSER, async (t) => {
     await page.reload();
     await check('conflicts');
     await alice.submit('Commit merge');
-    await alice.sees('Ready to merge');
+    await alice.sees('no conflicts with its base');
     assert.equal((await api('GET', `${REPO}/contents/src/launch.py?ref=thrust`)).content, code(75));
   });
 

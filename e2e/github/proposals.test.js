@@ -58,7 +58,7 @@ async function fix(t, site, { api, get, commit, finish, merge, propose }) {
   assert.equal((await get('/pulls/2')).base.ref, 'topic');
   await merge(2);
   await api('POST', '/pulls/1/reviews?sudo=writer', { event: 'APPROVED' });
-  await assert.rejects(api('POST', '/pulls/1/merge?sudo=writer', { do: 'merge' }), /approval/);
+  await assert.rejects(api('POST', '/pulls/1/merge?sudo=writer', { do: 'merge' }), /0 of 1 required approval/);
   await propose('Update', { b: '2' }, 'devflow/updates/b');
   await api('POST', '/issues/3/comments', { body: '/fix' });
   await eventually('the refusal', async () => (await get('/issues/3/comments')).some((it) => it.body.includes('fix-updates')), 30);

@@ -22,8 +22,18 @@ export function toast(alert) {
   setTimeout(() => box.remove(), TOAST_MS);
 }
 
+/** @type {WeakMap<Element, Element>} The error of each refused form, which may stand outside it. */
+const keptErrors = new WeakMap();
+
+/** Protects an error that the server rendered from refreshes of the page. @param {Element} form @param {Element} alert */
+export function keepError(form, alert) {
+  alert.setAttribute("data-keep", "");
+  keptErrors.set(form, alert);
+}
+
 /** @param {Element} place */
 export function clearError(place) {
+  keptErrors.get(place)?.remove();
   for (const alert of all(place, ".request-error")) alert.remove();
 }
 

@@ -2,7 +2,7 @@
 
 import { ROOT, all, closest, create, csrfToken, emit, fieldsOf, formKey, resetField, userOf, valueOf } from "./ui-dom.js";
 import { clearDrafts, discardDraft, saveDraft } from "./ui-drafts.js";
-import { clearError, showError } from "./ui-feedback.js";
+import { clearError, keepError, showError } from "./ui-feedback.js";
 import { morphElement, resetDetails } from "./ui-morph.js";
 import { addressOf, follow, holdRefreshes, refresh, setAddress, showPage, watchDeparture } from "./ui-navigation.js";
 import { OFFLINE, errorOf, get, isPageAddress, loadFully, needsFullLoad, request, usablePage, withProgress } from "./ui-request.js";
@@ -80,11 +80,13 @@ function showRefusal(form, reply) {
   page.getElementById("flash")?.remove();
   // The page may explain a conflict outside the form. A page that has only this form must not replace the others.
   const isSamePage = page.title === document.title;
+  const known = all(document, ".alert");
   if (isSamePage) morphPage(page, options);
   else if (next.className === form.className) update(() => morphElement(form, next, options));
   saveDraft(form);
   const alerts = all(document, "main [role=alert]").filter((alert) => alert.checkVisibility());
   const alert = alerts.find((alert) => form.contains(alert)) ?? alerts.find((alert) => alert.textContent === message);
+  if (alert?.matches(".alert") && !known.includes(alert)) keepError(form, alert);
   if (alert) alert.scrollIntoView({ block: "nearest" });
   else showError(form, message);
   all(form, "[aria-invalid]")[0]?.focus();

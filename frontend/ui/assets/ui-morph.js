@@ -22,9 +22,9 @@ const isKept = (node) => node instanceof Element && node.hasAttribute("data-keep
 /** @param {Element} element */
 const hasTypedText = (element) => all(element, "textarea, input[type=text]").filter(isField).some(isEdited);
 
-/** Returns whether an element is an edit form with changes. Its values must stay with their base. @param {Element} element */
+/** Returns whether an element is a changed form whose values must stay with their base or their errors. @param {Element} element */
 function isBeingEdited(element) {
-  return element instanceof HTMLFormElement && element.matches(":has([name=_rendered], [data-base-of])") && fieldsOf(element).some(isEdited);
+  return element instanceof HTMLFormElement && element.matches(":has([name=_rendered], [data-base-of], .field-error)") && fieldsOf(element).some(isEdited);
 }
 
 /** Returns an element's id, unless it holds the number of a form, which shifts. @param {Element} element */
@@ -143,7 +143,7 @@ export function morphElement(old, next, options = {}) {
   if (old.matches("dialog[open]") && !isInvolved) return void (old.id = next.id);
   if (next instanceof HTMLDetailsElement && renderedOpen.get(old) !== next.open) {
     renderedOpen.set(old, next.open);
-    if (next.open || !hasTypedText(old)) resetDetails(old);
+    if (next.open || !(hasTypedText(old) || old.querySelector(".alert[data-keep]"))) resetDetails(old);
   }
   copyAttributes(old, next);
   if (old instanceof HTMLTemplateElement && next instanceof HTMLTemplateElement) old.content.replaceChildren(next.content);

@@ -256,6 +256,10 @@ impl Pulls {
         viewer: &Viewer,
         pull: &Pull,
     ) -> Result<Vec<Statement>, DbError> {
+        // The patch bot has no token from which to learn them, and calls `add_initiators`.
+        if pull.issue.author_id == crate::PATCH_BOT {
+            return Ok(Vec::new());
+        }
         let insert = "INSERT INTO pull_initiators (id, repository_id, number, account_id) VALUES ($1, $2, $3, $4)";
         let people = behind_job(&self.state().forge, viewer).await?.into_iter();
         let row = |account: AccountId| {
