@@ -20,7 +20,8 @@ pub(crate) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
         budget: serde_saphyr::budget! { max_nodes: NODES, max_depth: 16 },
     };
     options.alias_limits.max_total_replayed_events = NODES;
-    serde_saphyr::from_str_with_options(&frontend_markup::text::decode_lossy(bytes), options)
+    let file = frontend_markup::text::decode(bytes).ok_or("it is not a text file")?;
+    serde_saphyr::from_str_with_options(&file.text, options)
         .map_err(|error| format!("{:.300}", error.to_string()))
 }
 

@@ -25,6 +25,7 @@ pub(super) const TESTED_BY: &[(&str, &[&str])] = &[
     ("ci-checks", &["github-actions"]),
     ("ci-deployments", &["github-actions"]),
     ("ci-management", &["ci-settings", "github-actions"]),
+    ("ci-proposals", &["devflow"]),
     ("ci-runs", &["ci-web", "github-actions"]),
     (
         "domain",

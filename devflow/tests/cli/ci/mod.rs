@@ -4,6 +4,7 @@ mod converted;
 mod isolation;
 mod platform;
 mod projects;
+mod proposals;
 mod runners;
 
 use jepsen::harness::{ADMINISTRATOR, Git, Http, Process, free_address};

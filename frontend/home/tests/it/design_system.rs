@@ -188,7 +188,7 @@ async fn pages_know_the_visitor_and_load_cacheable_assets() {
     );
     for (name, content) in [
         ("style.css", ".sample {}"),
-        ("sample.js", "// sample"),
+        ("site.js", "// sample"),
         ("logo.svg", "<svg"),
     ] {
         let html = page.text();

@@ -35,11 +35,15 @@ async fn any_frontend_answers_a_caller_with_a_token() {
     assert_eq!(
         writing,
         [
+            "commit_patch",
             "create_issue",
             "update_issue",
             "add_comment",
             "create_pull_request",
-            "create_review"
+            "create_review",
+            "reply_to_review_comment",
+            "resolve_review_thread",
+            "rerun_job"
         ]
     );
 
