@@ -5,6 +5,18 @@ use serde_json::json;
 
 use crate::integrations_mcp::{Site, in_app, request};
 
+const WRITING_TOOLS: [&str; 9] = [
+    "commit_patch",
+    "create_issue",
+    "update_issue",
+    "add_comment",
+    "create_pull_request",
+    "create_review",
+    "reply_to_review_comment",
+    "resolve_review_thread",
+    "rerun_job",
+];
+
 #[tokio::test]
 async fn any_frontend_answers_a_caller_with_a_token() {
     let site = Site::start().await;
@@ -32,20 +44,7 @@ async fn any_frontend_answers_a_caller_with_a_token() {
         );
         writing.extend((tool["annotations"]["readOnlyHint"] == false).then_some(name));
     }
-    assert_eq!(
-        writing,
-        [
-            "commit_patch",
-            "create_issue",
-            "update_issue",
-            "add_comment",
-            "create_pull_request",
-            "create_review",
-            "reply_to_review_comment",
-            "resolve_review_thread",
-            "rerun_job"
-        ]
-    );
+    assert_eq!(writing, WRITING_TOOLS);
 
     for refused in [
         list(),
