@@ -175,7 +175,7 @@ impl Proposals {
         Ok(Progress::Done)
     }
 
-    /// Starts the entries that are due, or all for a person who asks.
+    /// Starts the scheduled entries, or all entries on a manual request.
     async fn start_updates(
         &self,
         repository: &Repository,
