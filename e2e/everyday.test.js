@@ -88,8 +88,18 @@ test('shared controls and small forms', NEEDS_BROWSER, async (t) => {
       await page.locator('.issue-editor textarea').fill('fuel');
       await page.keyboard.press('Control+a');
       await alice.press('Bold');
+      await page.keyboard.press('Control+End');
+      await page.locator('.issue-editor textarea').evaluate(async (area) => {
+        const canvas = new OffscreenCanvas(160, 40);
+        canvas.getContext('2d').fillRect(0, 0, 160, 40);
+        const clipboardData = new DataTransfer();
+        clipboardData.items.add(new File([await canvas.convertToBlob()], 'tank.png', { type: 'image/png' }));
+        area.dispatchEvent(new ClipboardEvent('paste', { clipboardData }));
+      });
+      await page.waitForFunction(() => document.querySelector('.issue-editor textarea').value.includes('/attachments/'));
       await alice.press('Preview');
       await page.locator('.issue-preview strong').getByText('fuel').waitFor();
+      await page.waitForFunction(() => document.querySelector('.issue-preview img')?.naturalWidth === 160);
     }
     await check('release');
   });

@@ -7,6 +7,7 @@
 #![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures real time")]
 
+mod chart;
 mod ci;
 mod clients;
 mod figures;
@@ -25,7 +26,9 @@ mod review;
 mod scale;
 mod space;
 mod stores;
+mod storm;
 mod tags;
+mod team;
 mod web;
 
 use std::process::ExitCode;
@@ -73,6 +76,12 @@ enum Command {
     Mixed(scale::mixed::Options),
     /// Thousands of users who browse, clone, push and install through several frontends.
     Users(scale::users::Options),
+    /// A team's varied, signed-in work on a cluster, on one server and on Gitea.
+    Team(team::Options),
+    /// Many CI jobs that clone and pull what was just pushed, beside git and docker-registry.
+    Storm(storm::Options),
+    /// Draws the bold ratios of BENCHMARKS.md as a chart.
+    Chart,
     /// The storage tier beside other stores and the bare disk.
     Figures(figures::Options),
     /// What a figure starts beside itself.
@@ -101,6 +110,9 @@ fn main() -> ExitCode {
         Command::Scale(options) => scale::run(&options),
         Command::Mixed(options) => scale::mixed::run(&options),
         Command::Users(options) => scale::users::run(&options),
+        Command::Team(options) => team::run(&options),
+        Command::Storm(options) => storm::run(&options),
+        Command::Chart => chart::run(),
         Command::Figures(options) => figures::run(&options),
         Command::Synchronise(arguments) => figures::synchronise(&arguments),
         Command::Send(arguments) => figures::send(&arguments),

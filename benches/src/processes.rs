@@ -116,3 +116,33 @@ fn status_mib(process: u32, key: &str) -> anyhow::Result<u64> {
         .with_context(|| format!("no {key}"))?;
     Ok(kib.parse::<u64>()? / 1024)
 }
+
+/// Returns the sum of the [`processor_time`] of several servers.
+pub(crate) fn total_time(processes: &[u32]) -> anyhow::Result<Duration> {
+    processes.iter().map(|id| processor_time(*id)).sum()
+}
+
+/// Returns the processes of a cluster.
+pub(crate) fn of_cluster(cluster: &jepsen::harness::Cluster) -> Vec<u32> {
+    cluster
+        .frontends
+        .iter()
+        .chain(&cluster.nodes)
+        .filter_map(|it| it.id())
+        .collect()
+}
+
+/// Waits until servers have used under a fifth of a core for two seconds in a row, or for five minutes.
+pub(crate) fn wait_until_quiet(processes: &[u32]) -> anyhow::Result<()> {
+    let mut was_quiet = false;
+    for _ in 0..300 {
+        let before = total_time(processes)?;
+        std::thread::sleep(Duration::from_secs(1));
+        let is_quiet = total_time(processes)?.saturating_sub(before) < Duration::from_millis(200);
+        if is_quiet && was_quiet {
+            return Ok(());
+        }
+        was_quiet = is_quiet;
+    }
+    anyhow::bail!("the servers stayed busy for five minutes")
+}

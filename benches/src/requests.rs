@@ -19,10 +19,10 @@ use crate::registry::client::{Content, Image, pull};
 use crate::report::{Goal, Report};
 use crate::web::client;
 
-const TARGET_RATIO: f64 = 5.0;
+const TARGET_RATIO: f64 = 4.0;
 const FILE_BYTES: usize = 4096;
 
-/// The packages of the row that misses the query cache. One write follows each pass over them.
+/// The packages of the row that misses the query cache. A publication follows each pass over them.
 const PACKAGES: usize = 200;
 
 /// The protocol v2 request for all refs.
@@ -40,6 +40,9 @@ pub(crate) struct Options {
     /// The duration of each measurement. The kernel counts CPU time in steps of 10 ms.
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u16).range(100..))]
     millis: u16,
+    /// The comments per second beside the requests to DevFlow. Their own CPU time is subtracted.
+    #[arg(long, default_value_t = 20)]
+    writes: u32,
 }
 
 /// Sends one request, given its number within the measurement, and checks the response.
@@ -72,8 +75,9 @@ impl<'a> Case<'a> {
         })
     }
 
-    /// Returns the CPU time of the server's processes per request, in microseconds.
-    fn measure(&self, server: u32, options: &Options) -> Result<f64> {
+    /// Returns the CPU time of the server's processes per request, in microseconds. `writes` names the site that
+    /// gets comments meanwhile, and the seconds of CPU that they take alone.
+    fn measure(&self, server: u32, options: &Options, writes: Option<(&Site, f64)>) -> Result<f64> {
         (self.send)(&mut Connection::open(&self.target)?, 0)?;
         let (sent, duration) = (
             AtomicUsize::new(0),
@@ -81,7 +85,11 @@ impl<'a> Case<'a> {
         );
         let (_, seconds) = spent(server, || {
             let started = Instant::now();
-            concurrently(options.clients.into(), || {
+            let clients = AtomicUsize::new(0);
+            concurrently(usize::from(options.clients) + 1, || {
+                if clients.fetch_add(1, Ordering::Relaxed) == 0 {
+                    return writes.map_or(Ok(()), |(site, _)| write_comments(site, options));
+                }
                 let mut connection = Connection::open(&self.target)?;
                 while started.elapsed() < duration {
                     (self.send)(&mut connection, sent.fetch_add(1, Ordering::Relaxed))?;
@@ -89,7 +97,7 @@ impl<'a> Case<'a> {
                 Ok(())
             })
         })?;
-        Ok(seconds * 1e6 / sent.into_inner() as f64)
+        Ok((seconds - writes.map_or(0.0, |it| it.1)) * 1e6 / sent.into_inner() as f64)
     }
 }
 
@@ -112,11 +120,20 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     cases.extend(git_cases(&site)?);
     cases.extend(package_cases(&site, &packages)?);
 
+    client::post(
+        &mut Connection::open(&site.owner)?,
+        &format!("/repos/{ADMINISTRATOR}/refs/issues"),
+        &json!({ "title": "Writes" }),
+    )?;
     let mut pairs = vec![Vec::new(); cases.len()];
     for _ in 0..options.rounds {
-        let theirs = baseline.measure(nginx.server.process, options)?;
+        let theirs = baseline.measure(nginx.server.process, options, None)?;
+        let ((), alone) = spent(process, || write_comments(&site, options))?;
         for (case, pairs) in cases.iter().zip(&mut pairs) {
-            pairs.push((case.measure(process, options)?, theirs));
+            pairs.push((
+                case.measure(process, options, Some((&site, alone)))?,
+                theirs,
+            ));
         }
     }
     let title = format!("Server CPU time per request, {} clients", options.clients);
@@ -125,6 +142,23 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         report.pairs(case.name, "µs", pairs, Goal::Most(TARGET_RATIO));
     }
     report.print();
+    Ok(())
+}
+
+/// Comments at even intervals for the duration of a measurement.
+fn write_comments(site: &Site, options: &Options) -> Result<()> {
+    let (mut connection, start) = (Connection::open(&site.owner)?, Instant::now());
+    let route = format!("/repos/{ADMINISTRATOR}/refs/issues/1/comments");
+    for number in 0..options.writes * u32::from(options.millis) / 1000 {
+        std::thread::sleep(
+            (Duration::from_secs(number.into()) / options.writes).saturating_sub(start.elapsed()),
+        );
+        client::post(
+            &mut connection,
+            &route,
+            &json!({ "body": "It fails again." }),
+        )?;
+    }
     Ok(())
 }
 
@@ -147,10 +181,15 @@ fn package_cases<'a>(site: &'a Site, packages: &'a [Package]) -> Result<[Case<'a
     };
     connection.send(upload, |_| Ok(()))?;
     let same = move |connection: &mut Connection, _: usize| site.download(connection, &packages[0]);
+    let versions = AtomicUsize::new(0);
     let different = move |connection: &mut Connection, number: usize| {
         let index = number % PACKAGES;
         if index == 0 {
-            site.allow_public_publish(ADMINISTRATOR)?;
+            let minor = versions.fetch_add(1, Ordering::Relaxed);
+            site.publish(
+                &mut Connection::open(&site.owner)?,
+                &Package::new(PACKAGES, minor, 0..0)?,
+            )?;
         }
         site.download(connection, &packages[index])
     };

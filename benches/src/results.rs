@@ -43,7 +43,14 @@ pub(crate) fn write(directory: &Path, title: &str, rows: &[Row]) -> std::io::Res
     fs::create_dir_all(directory)?;
     let name = file_name(title);
     fs::write(directory.join(format!("{name}.csv")), table(rows))?;
-    fs::write(directory.join(format!("{name}.svg")), chart(title, rows))
+    fs::write(
+        directory.join(format!("{name}.svg")),
+        chart(
+            title,
+            "ours divided by theirs; a blue line is the goal",
+            rows,
+        ),
+    )
 }
 
 /// What a title begins with, in letters, digits and dashes.
@@ -69,7 +76,7 @@ fn table(rows: &[Row]) -> String {
 }
 
 /// A bar from 1, which is the other side, to each ratio, on a logarithmic scale, and a mark at the goal.
-fn chart(title: &str, rows: &[Row]) -> String {
+pub(crate) fn chart(title: &str, legend: &str, rows: &[Row]) -> String {
     let bars: Vec<(&Row, f64)> = rows
         .iter()
         .filter_map(|row| Some((row, row.ratio()?)))
@@ -80,7 +87,7 @@ fn chart(title: &str, rows: &[Row]) -> String {
     let (low, high) = (low.fold(-1.0, f64::min), high.fold(1.0, f64::max));
     let x = |ratio: f64| LEFT + (decade(ratio) - low) / (high - low) * (WIDTH - LEFT - RIGHT);
     let height = TOP + ROW * bars.len() as f64 + 8.0;
-    let mut svg = head(title, height);
+    let mut svg = head(title, legend, height);
     let mut line = low;
     while line <= high {
         let (at, ratio) = (x(10f64.powf(line)), 10f64.powf(line));
@@ -100,7 +107,7 @@ fn chart(title: &str, rows: &[Row]) -> String {
     svg
 }
 
-fn head(title: &str, height: f64) -> String {
+fn head(title: &str, legend: &str, height: f64) -> String {
     let title = escaped(title);
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {height}\" role=\"img\">\n\
@@ -108,7 +115,7 @@ fn head(title: &str, height: f64) -> String {
          .missed{{fill:#cf222e}}.none{{fill:#6e7781}}.goal{{stroke:#0969da;stroke-width:2}}\
          @media(prefers-color-scheme:dark){{text{{fill:#9198a1}}.grid{{stroke:#30363d}}}}</style>\n\
          <text x=\"4\" y=\"16\" font-weight=\"bold\">{title}</text>\
-         <text x=\"4\" y=\"32\">ours divided by theirs; a blue line is the goal</text>\n"
+         <text x=\"4\" y=\"32\">{legend}</text>\n"
     )
 }
 

@@ -77,7 +77,7 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
         Some((first, rest)) if first == "packages" => {
             benches("packages", &[&tools::package_peers()?, rest].concat())
         }
-        Some((first, rest)) if first == "neighbours" => {
+        Some((first, rest)) if ["neighbours", "team", "users"].contains(&first.as_str()) => {
             benches(first, &[&tools::gitea()?, rest].concat())
         }
         Some((first, rest)) if first == "space" => {
@@ -88,12 +88,13 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
         }
         Some((first, rest))
             if [
-                "ci-start", "regions", "requests", "review", "scale", "mixed", "tags", "users",
+                "ci-start", "regions", "requests", "review", "scale", "mixed", "storm", "tags",
             ]
             .contains(&first.as_str()) =>
         {
             benches(first, rest)
         }
+        Some((first, _)) if first == "chart" => benches(first, &["--quick-build".to_owned()]),
         Some((first, rest)) if first == "web" => {
             let gh = crate::github_clients::install()?.join("bin/gh");
             let gh = [format!("--gh={}", gh.display())];

@@ -39,8 +39,9 @@ const PGBOUNCER: [&str; 2] = ["/usr/sbin/pgbouncer", "/usr/local/lib/devflow/pgb
 /// With a pseudo-terminal, dpkg would stop a background job.
 const APT_OPTIONS: &str = "-y -qq --no-install-recommends -o Dpkg::Use-Pty=0";
 
-/// Turns off statistics that nothing reads, for which SQLite takes one global lock in each allocation.
-const SQLITE_FLAGS: &str = "-DSQLITE_DEFAULT_MEMSTATUS=0";
+/// Turns off statistics that nothing reads, for which SQLite takes one global lock in each allocation, and the
+/// page cache that all connections share, for which it takes one on each page.
+const SQLITE_FLAGS: &str = "-DSQLITE_DEFAULT_MEMSTATUS=0 -USQLITE_ENABLE_MEMORY_MANAGEMENT";
 
 const MARK: &str = "# Written by `./dev setup`; delete it to have it written again.";
 

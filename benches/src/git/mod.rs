@@ -4,7 +4,7 @@
 //! Processor time is that of all of a server's processes. git's side is a repository as a
 //! careful operator keeps it: one pack, bitmaps, a multi-pack-index and a commit-graph.
 
-mod apache;
+pub(crate) mod apache;
 mod certificate;
 pub(crate) mod child;
 pub(crate) mod commits;
@@ -12,7 +12,7 @@ mod figures;
 mod forge;
 mod ground;
 pub(crate) mod http;
-mod installed;
+pub(crate) mod installed;
 pub(crate) mod nginx;
 pub(crate) mod protocol;
 pub(crate) mod server;

@@ -17,7 +17,7 @@ pub(crate) fn devflow(process: &Process) -> anyhow::Result<Image> {
 }
 
 /// Starts Debian's docker-registry, without authentication or an access log.
-pub(super) fn docker_registry(directory: &Path) -> anyhow::Result<(Daemon, Image)> {
+pub(crate) fn docker_registry(directory: &Path) -> anyhow::Result<(Daemon, Image)> {
     let address = free_address()?.to_string();
     let path = directory.join("docker-registry.yml");
     let config = format!(

@@ -57,7 +57,7 @@ fn analyze(server: &Postgres) -> Result<()> {
     let programs = Postgres::find_programs().context("PostgreSQL is not installed")?;
     let mut psql = Command::new(programs.join("psql"));
     psql.env_clear()
-        .args(["-X", "-qc", "ANALYZE", &server.url()]);
+        .args(["-X", "-qc", "VACUUM ANALYZE", &server.url()]);
     ensure!(psql.status()?.success(), "ANALYZE failed");
     Ok(())
 }

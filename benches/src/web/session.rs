@@ -60,18 +60,23 @@ impl<'a> Visitor<'a> {
 
 /// Returns the `Cookie` header of DevFlow's administrator.
 pub(crate) fn of_devflow(address: &str) -> anyhow::Result<String> {
+    of_user(address, ADMINISTRATOR)
+}
+
+/// Returns the `Cookie` header of one of DevFlow's users.
+pub(crate) fn of_user(address: &str, user: &str) -> anyhow::Result<String> {
     let mut visitor = Visitor::new(address);
     let page = visitor.send("GET /login", "")?;
     let rest = page.split_once(r#"name="token" value=""#);
     let token = rest.and_then(|(_, rest)| rest.split('"').next());
     let token = token.context("the sign-in page has no form")?;
     let password = PASSWORD.replace(' ', "+");
-    let form = format!("token={token}&name={ADMINISTRATOR}&password={password}");
+    let form = format!("token={token}&name={user}&password={password}");
     visitor.sign_in("POST /login", &form)
 }
 
 /// Returns the `Cookie` header of Gitea's user.
-pub(super) fn of_gitea(address: &str) -> anyhow::Result<String> {
+pub(crate) fn of_gitea(address: &str) -> anyhow::Result<String> {
     let form = format!("user_name={}&password={}", gitea::USER, gitea::PASSWORD);
     Visitor::new(address).sign_in("POST /user/login", &form)
 }

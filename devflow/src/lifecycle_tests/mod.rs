@@ -11,6 +11,7 @@ mod interfaces;
 mod outside;
 mod script;
 mod site;
+mod statements;
 mod table;
 
 use std::sync::Arc;

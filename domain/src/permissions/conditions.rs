@@ -12,11 +12,12 @@ use crate::{AccountId, Viewer};
 
 const IS_PUBLIC: &str = "r.is_private = 0 AND u.visibility = 'public'";
 
-/// Returns the condition that the account `$1` has any of `rights` throughout the owner `column`.
+/// Returns the condition that the account `$1` has any of `rights` throughout the owner `column`. Without `+ 0`,
+/// SQLite reads such grants of every account of the site.
 fn on_owner(column: &str, rights: Rights) -> String {
     format!(
         "{column} IN (SELECT a.owner_id FROM access a WHERE a.account_id = $1 \
-         AND a.repository_id = 0 AND (a.rights & {}) <> 0 AND {ACCESS_IN_EFFECT})",
+         AND a.repository_id + 0 = 0 AND (a.rights & {}) <> 0 AND {ACCESS_IN_EFFECT})",
         rights.0
     )
 }

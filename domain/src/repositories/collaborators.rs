@@ -177,8 +177,8 @@ impl Repositories {
         rights: Rights,
         slice: Slice,
     ) -> Result<Page<User>, DbError> {
-        let from = "FROM users u WHERE u.is_active = 1 AND (u.id = $1 OR u.id IN \
-             (SELECT a.account_id FROM access a WHERE a.repository_id IN (0, $2) \
+        let from = "FROM users u WHERE u.is_active = 1 AND (u.id IN (SELECT ALL $1 \
+             UNION SELECT a.account_id FROM access a WHERE a.repository_id IN (0, $2) \
              AND a.owner_id = $1 AND (a.rights & $3) <> 0))";
         let from = sql!(from, repository.owner.id, repository.key, rights);
         page_of_accounts(&self.db, USER_COLUMNS, from, slice, read_user).await

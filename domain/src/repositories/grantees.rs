@@ -37,8 +37,8 @@ impl Repositories {
             "FROM access a WHERE a.owner_id = $1 AND a.repository_id IN (0, $2) AND {ACCESS_IN_EFFECT}"
         );
         let from = format!(
-            "FROM users u WHERE u.is_active = 1 AND (u.id = $1 OR u.id IN \
-             (SELECT a.account_id {grants} AND (a.rights & $3) <> 0))"
+            "FROM users u WHERE u.is_active = 1 AND (u.id IN (SELECT ALL $1 \
+             UNION SELECT a.account_id {grants} AND (a.rights & $3) <> 0))"
         );
         let mut from = SqlBuilder::new(sql!(from, owner, key, wanted));
         if let Some(account) = filter.account {

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 
+use super::repository::select_few_rows;
 use crate::limits::SEARCH_ALTERNATIVES;
 use crate::permissions::{
     Rights, granted_repositories, listed_owners, visible_accounts, visible_repositories,
@@ -139,7 +140,12 @@ impl Repositories {
             ),
             (sort, _) => sql!(format!("ORDER BY {}", sort.column())),
         };
-        let query = select(select_rows(viewer.into()), viewer, filter)
+        let rows = if filter.granted_to.is_some() {
+            select_few_rows
+        } else {
+            select_rows
+        };
+        let query = select(rows(viewer.into()), viewer, filter)
             .push(key)
             .push(sql!(format!("{direction}, r.id")))
             .push(sql!("LIMIT $1 OFFSET $2", slice.limit, slice.offset))
@@ -157,7 +163,7 @@ impl Repositories {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
-        let query = select(select_rows(viewer.into()), viewer, &Filter::default())
+        let query = select(select_few_rows(viewer.into()), viewer, &Filter::default())
             .push_in("AND r.id", keys)
             .build();
         self.fetch(viewer, query).await

@@ -212,6 +212,15 @@ pub(crate) fn select_rows(subject: Subject<'_>) -> SqlBuilder {
     query
 }
 
+/// Like [`select_rows`], for conditions that find few repositories without the columns of their owners.
+pub(crate) fn select_few_rows(subject: Subject<'_>) -> SqlBuilder {
+    let mut query = select_columns("r.state", subject);
+    query.push(sql!(
+        "FROM repositories r CROSS JOIN users u ON u.id = r.owner_id"
+    ));
+    query
+}
+
 pub(crate) fn read_row(row: &mut Columns) -> Result<Row, DbError> {
     let count = |row: &mut Columns| row.integer().map(|count| count.max(0).unsigned_abs());
     let repository = Repository {

@@ -159,6 +159,20 @@ impl Social {
         day: Option<Timestamp>,
         slice: Slice,
     ) -> Result<Page<Activity>, DbError> {
+        self.feed_counting(viewer, feed, day, slice, FEED_WINDOW)
+            .await
+    }
+
+    /// Like [`Self::feed`], with a total that need only reach about `beyond` activities past the page.
+    #[boxed::future]
+    pub async fn feed_counting(
+        &self,
+        viewer: &Viewer,
+        feed: Feed,
+        day: Option<Timestamp>,
+        slice: Slice,
+        beyond: u64,
+    ) -> Result<Page<Activity>, DbError> {
         let Page { items: rows, total } = match day {
             Some(start) => {
                 let end = start.plus(DAY);
@@ -166,7 +180,7 @@ impl Social {
                 let query = feed.select_rows(viewer, period);
                 self.db.fetch_page::<Row>(query, slice).await?
             }
-            None => Box::pin(self.latest(viewer, feed, slice)).await?,
+            None => Box::pin(self.latest(viewer, feed, slice, beyond)).await?,
         };
         let keys: Vec<_> = rows.iter().map(|row| row.repository_id).collect();
         let (repositories, actors) =
@@ -194,9 +208,10 @@ impl Social {
         viewer: &Viewer,
         feed: Feed,
         slice: Slice,
+        beyond: u64,
     ) -> Result<Page<Row>, DbError> {
         let end = slice.offset.saturating_add(slice.limit.into());
-        let mut window = end.saturating_add(FEED_WINDOW);
+        let mut window = end.saturating_add(beyond.max(1));
         loop {
             let start = self.window_start(feed, window).await?;
             let period = sql!("AND e.created >= $1", start.unwrap_or(0));
@@ -211,15 +226,19 @@ impl Social {
 
     /// Returns the latest time since which a source of the feed has more than `count` activities.
     async fn window_start(&self, feed: Feed, count: u64) -> Result<Option<i64>, DbError> {
-        let mut start: Option<i64> = None;
+        let mut starts = SqlBuilder::new(sql!(
+            "SELECT max(created) FROM (SELECT CAST(NULL AS BIGINT) AS created"
+        ));
         for source in feed.sources() {
             let query = SqlBuilder::new(sql!("SELECT e.created FROM activities e WHERE"))
                 .push(source)
                 .push(sql!("ORDER BY e.created DESC LIMIT 1 OFFSET $1", count))
                 .build();
-            start = start.max(self.db.fetch_optional::<i64>(query).await?);
+            starts.push(sql!("UNION ALL SELECT")).push_subquery(query);
         }
-        Ok(start)
+        self.db
+            .fetch_one(starts.push(sql!(") AS starts")).build())
+            .await
     }
 
     async fn actors(&self, rows: &[Row]) -> Result<Vec<Owner>, DbError> {

@@ -54,7 +54,7 @@ impl OauthModule {
         };
         let is_listed = format!(
             "{is_listed} AND o.id IN (SELECT a.owner_id FROM access a WHERE a.account_id = $1 \
-             AND a.repository_id = 0 AND {ACCESS_IN_EFFECT})"
+             AND a.repository_id + 0 = 0 AND {ACCESS_IN_EFFECT})"
         );
         let query = format!(
             "SELECT o.name AS name FROM organization_members m \

@@ -16,7 +16,7 @@ use crate::policy::may_show_secrets;
 use crate::visitor::Visitor;
 
 const GZIP_HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
-const LEVEL: u32 = 4;
+const LEVEL: u32 = 2;
 
 pub(crate) fn accepts_gzip(headers: &HeaderMap) -> bool {
     let lines = headers.get_all(header::ACCEPT_ENCODING).iter();

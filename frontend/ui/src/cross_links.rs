@@ -26,6 +26,17 @@ pub trait LinkSource: Debug + Send + Sync {
         texts
     }
 
+    /// Keeps the viewer's uploads that a text links to, for the readers of a unit. Call it before saving the text.
+    async fn keep_uploads(
+        &self,
+        _viewer: &domain::Viewer,
+        _repository: &Repository,
+        _unit: domain::Unit,
+        _text: &str,
+    ) -> Result<(), domain::DbError> {
+        Ok(())
+    }
+
     /// Renders a link to each pull request that has a commit.
     async fn pulls_of_commit(
         &self,

@@ -3,6 +3,9 @@ use storage_node_api::metadata::Statement;
 use crate::ToValue;
 use crate::sql_text::append_renumbered;
 
+/// The longest list that is padded.
+const MAX_PADDED: usize = 64;
+
 /// Assembles a statement from fragments, each of which numbers its own placeholders from `$1`.
 #[derive(Clone, Debug)]
 pub struct SqlBuilder(Statement);
@@ -28,7 +31,22 @@ impl SqlBuilder {
         prefix: &str,
         values: impl IntoIterator<Item = T>,
     ) -> &mut Self {
-        let params: Vec<_> = values.into_iter().map(|value| value.to_value()).collect();
+        let mut params: Vec<_> = values.into_iter().map(|value| value.to_value()).collect();
+        // Each length is another statement for the database to compile, so lists of ids repeat one to share a few lengths.
+        if let count @ 5..=MAX_PADDED = params.len()
+            && let Some(id) = params[0].as_integer()
+        {
+            params.resize(count.next_power_of_two(), id.to_value());
+        }
+        self.push_exact_in(prefix, params)
+    }
+
+    /// Like [`push_in`](Self::push_in), with exactly one parameter for each value.
+    pub fn push_exact_in(
+        &mut self,
+        prefix: &str,
+        params: Vec<storage_node_api::metadata::Value>,
+    ) -> &mut Self {
         let list = match params.len() {
             0 => "NULL".to_owned(),
             count => placeholders(count),

@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use runtime::{BoxFuture, Runtime, Timestamp};
 use serde::de::DeserializeOwned;
@@ -6,6 +7,7 @@ use storage_node_api::metadata::{self, ExecuteError, MigrateError, Rows, Stateme
 use storage_node_api::{Effect, ReadPoint, RequestId, Retry, Storage, scope};
 
 use crate::decode::{at_most_one, decode_rows, exactly_one};
+use crate::watch::OwnNotifications;
 use crate::{
     Batch, BatchResults, Columns, DbError, Page, ReadSet, Schema, Slice, SqlBuilder, WRITE_TIMEOUT,
     Watch, random_id, sql,
@@ -18,6 +20,7 @@ pub struct Db {
     runtime: Runtime,
     point: ReadPoint,
     pub(crate) sequence: Arc<crate::ids::Sequence>,
+    notifications: Arc<OwnNotifications>,
 }
 
 impl Db {
@@ -27,6 +30,7 @@ impl Db {
             storage,
             runtime,
             sequence: Arc::default(),
+            notifications: Arc::default(),
             point: ReadPoint::Linearizable,
         }
     }
@@ -73,6 +77,11 @@ impl Db {
     /// Returns a handle that waits for batches that [`notify`](Batch::notify) `topic`.
     pub fn watch(&self, topic: &str) -> Watch {
         Watch::new(Arc::clone(&self.storage), topic)
+    }
+
+    /// Returns a number that rises when this process sends a batch that notifies `topic`, and sometimes for other topics.
+    pub fn own_notifications(&self, topic: &str) -> u64 {
+        self.notifications.of(topic).load(Ordering::Relaxed)
     }
 
     /// Runs a `SELECT` and decodes each row: a struct by column name, a tuple by position, any other
@@ -210,6 +219,9 @@ impl Db {
         crate::residency::note_write();
         let id = RequestId::random(&*self.runtime.random);
         let Batch { statements, topics } = batch;
+        for topic in &topics {
+            self.notifications.of(topic).fetch_add(1, Ordering::Relaxed);
+        }
         let batch = metadata::Batch::new(id, statements).with_topics(topics);
         let clock = &self.runtime.clock;
         let deadline = clock.monotonic() + WRITE_TIMEOUT;

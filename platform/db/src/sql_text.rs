@@ -1,5 +1,7 @@
 //! The little that the client reads from SQL text: result column names, placeholders and tables.
 
+use std::fmt::Write;
+
 use crate::DbError;
 
 /// Keywords that end a select list.
@@ -52,7 +54,7 @@ pub(crate) fn append_renumbered(out: &mut String, sql: &str, offset: usize) {
     }
     for token in tokens(sql) {
         match token.strip_prefix('$').map(str::parse::<usize>) {
-            Some(Ok(number)) => out.push_str(&format!("${}", number + offset)),
+            Some(Ok(number)) => _ = write!(out, "${}", number + offset),
             _ => out.push_str(token),
         }
     }

@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use storage_node_api::Storage;
@@ -29,5 +30,15 @@ impl Watch {
         let previous = self.cursor;
         self.cursor = self.storage.watch(&self.topic, previous, timeout).await;
         self.cursor > previous
+    }
+}
+
+/// Counts the batches of this process that have named each topic. Topics share a few counters.
+#[derive(Debug, Default)]
+pub(crate) struct OwnNotifications([AtomicU64; 32]);
+
+impl OwnNotifications {
+    pub(crate) fn of(&self, topic: &str) -> &AtomicU64 {
+        &self.0[topic.bytes().map(usize::from).sum::<usize>() % self.0.len()]
     }
 }

@@ -76,3 +76,13 @@ pub const TENANT_PAGES: usize = 4;
 
 /// The least time between two such searches while only one tenant has due jobs.
 pub const TENANT_SEARCH_INTERVAL: Duration = Duration::from_millis(25);
+
+/// The room in each read of the queue for deliveries that share a worker.
+pub const SHARED_DELIVERIES: usize = 16;
+
+/// How long a finished delivery waits for the others of its event, so that one write stores their outcomes. An
+/// urgent one, which holds a reserved worker meanwhile, waits a fifth of it.
+pub const OUTCOME_WAIT: Duration = Duration::from_millis(100);
+
+/// How long a worker leaves new jobs to the process that enqueued them, once they have competed for a job.
+pub const HEAD_START: Duration = Duration::from_millis(40);

@@ -62,7 +62,7 @@ pub(crate) struct Relay {
     db: Db,
     holder: i64,
     metrics: Metrics,
-    /// The cursors as last read. The stored ones are never behind these.
+    /// The cursors as last read or written. The stored ones are never behind these.
     cached: Mutex<Cursors>,
 }
 
@@ -73,6 +73,7 @@ struct Step {
     payload_bytes: usize,
     relayed: u64,
     missed: u64,
+    cursors: Cursors,
 }
 
 impl Step {
@@ -227,6 +228,7 @@ impl Relay {
                 from
             );
             step.batch.push(advance.guarded(Guard::Rows(1)));
+            step.cursors.insert(feed.slot.0, to);
         }
         Ok(to)
     }
@@ -252,6 +254,10 @@ impl Relay {
             Err(error) if error.failed_guard().is_some() => return Ok(false),
             Err(error) => return Err(error),
         }
+        self.cached
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .extend(step.cursors);
         self.metrics.relayed.inc_by(step.relayed);
         if step.missed > 0 {
             self.metrics.missed.inc_by(step.missed);

@@ -31,6 +31,7 @@ FROM tables t LEFT JOIN constraints k ON k.conrelid = t.oid ORDER BY t.oid";
 #[derive(Debug, Default)]
 pub(crate) struct Catalog {
     pub(crate) tables: Vec<Table>,
+    pub(crate) translations: crate::sql::Translations,
 }
 
 #[derive(Debug, Default)]

@@ -207,6 +207,8 @@ impl Server {
             "standard_conforming_strings = on",
             "client_min_messages = warning",
             "jit = off",
+            // The statements are written for SQLite, which also plans without their parameters.
+            "plan_cache_mode = force_generic_plan",
         ];
         match purpose {
             Purpose::Standby => settings.push(timeout.as_str()),

@@ -209,7 +209,7 @@ pub(crate) fn query_error(failure: Failure) -> QueryError {
 #[async_trait]
 impl Metadata for Postgres {
     async fn query(&self, _: ReadPoint, statement: Statement) -> Result<Rows, QueryError> {
-        let sql = sql::translate(&statement, Mode::Query, &self.catalog.get());
+        let sql = sql::translate_cached(&statement, Mode::Query, &self.catalog.get());
         let sql = sql.map_err(query_error)?;
         self.read(&sql, &statement.params)
             .await

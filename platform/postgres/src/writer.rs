@@ -256,7 +256,7 @@ async fn run_statements(
         } else {
             &mut bytes_left
         };
-        let result = match sql::translate(statement, Mode::Batch, catalog) {
+        let result = match sql::translate_cached(statement, Mode::Batch, catalog) {
             Ok(sql) => statement::run(connection, &sql, &statement.params, limit).await,
             Err(failure) => Err(failure),
         };

@@ -21,6 +21,7 @@ use crate::region::Region;
 pub struct QueryLog {
     database: Arc<dyn Metadata>,
     queries: Mutex<Vec<String>>,
+    writes: Mutex<Vec<String>>,
     /// The queries that time out, each with the number of calls that still succeed.
     failing: Mutex<Vec<(String, usize)>>,
     pause: Mutex<Option<Pause>>,
@@ -44,6 +45,7 @@ impl QueryLog {
         let log = Arc::new(Self {
             database,
             queries: Mutex::default(),
+            writes: Mutex::default(),
             failing: Mutex::default(),
             pause: Mutex::default(),
             region: Region::default(),
@@ -106,6 +108,11 @@ impl QueryLog {
         queries.retain(|sql| !sql.contains(" jobs ") && !sql.contains(" job_"));
         queries
     }
+
+    /// Returns the statements of batches since the last call, with those of the job queue.
+    pub fn take_writes(&self) -> Vec<String> {
+        std::mem::take(&mut *self.writes.lock().unwrap())
+    }
 }
 
 #[async_trait]
@@ -118,6 +125,10 @@ impl Metadata for QueryLog {
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
+        self.writes
+            .lock()
+            .unwrap()
+            .extend(batch.statements.iter().map(|it| it.sql.clone()));
         self.region.before_batch().await?;
         if let Some(pause) = self.take_pause(&batch) {
             let (resume, resumed) = oneshot::channel();
@@ -125,6 +136,10 @@ impl Metadata for QueryLog {
             resumed.await.ok();
         }
         self.database.execute(batch).await
+    }
+
+    async fn dump(&self) -> Result<Box<dyn storage_node_api::dump::Dump>, QueryError> {
+        self.database.dump().await
     }
 
     async fn migrate(&self, migrations: &[Migration]) -> Result<(), MigrateError> {

@@ -55,6 +55,8 @@ struct Replica {
     /// The last term in which this node led and handed its leadership on.
     handed_on: AtomicU64,
     lapse: Mutex<resign::Lapse>,
+    /// The other members of the last quorum that reported its logs, if they responded quickly.
+    near_quorum: Mutex<Vec<NodeId>>,
     config: Checked,
     runtime: Runtime,
     metrics: Metrics,
@@ -99,6 +101,7 @@ impl Group {
                 sleep: Sleep::new(parts.metrics.clone()),
                 handed_on: AtomicU64::new(0),
                 lapse: Mutex::default(),
+                near_quorum: Mutex::default(),
                 config: parts.config,
                 runtime: parts.runtime,
                 metrics: parts.metrics,

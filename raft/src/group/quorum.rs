@@ -13,7 +13,8 @@
 //! wait for that alone.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -24,6 +25,9 @@ use super::Replica;
 use crate::id::NodeId;
 use crate::net::Lane;
 use crate::net::message::{Answer, Message};
+
+/// A quorum that responds within this time is near. The next read gives it as long before it asks the other voters.
+pub(super) const NEAR: Duration = Duration::from_millis(8);
 
 /// Where a replica's log ends, and the last change of members in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,8 +59,13 @@ impl Replica {
             .filter(|(id, _)| voters.contains(*id) && **id != self.node)
             .map(|(id, peer)| (*id, Arc::from(peer.address.as_str())))
             .collect();
+        let (near, clock) = (&self.near_quorum().clone(), &self.runtime.clock);
+        let began = clock.monotonic();
         let mut answers: FuturesUnordered<_> = (peers.into_iter())
             .map(async |(id, address)| {
+                if !near.is_empty() && !near.contains(&id) {
+                    clock.sleep(NEAR).await;
+                }
                 let message = Message::End;
                 let answer = self
                     .outboxes
@@ -81,7 +90,18 @@ impl Replica {
                 Ok(_) | Err(_) => {}
             }
         }
+        let is_near = clock.monotonic().saturating_sub(began) < NEAR;
+        *self.near_quorum() = heard
+            .into_iter()
+            .filter(|id| is_near && *id != self.node)
+            .collect();
         Some(point)
+    }
+
+    fn near_quorum(&self) -> MutexGuard<'_, Vec<NodeId>> {
+        self.near_quorum
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Answers another replica's question.

@@ -10,6 +10,7 @@ use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{LinearizableReadError, RaftError};
 
+use super::quorum::NEAR;
 use super::{Group, Replica};
 use crate::error::{Leader, ReadError};
 use crate::hibernate::Wake;
@@ -158,17 +159,37 @@ impl Replica {
             .0
     }
 
-    /// On a node that may lead itself. Whoever confirms it has one question to each member under way at a time: where
-    /// they are far, the next one may wait for most of a round before it leaves.
+    /// Reads on a node that may lead, by a quorum's logs or by confirming the leadership, whichever ends first.
+    ///
+    /// The logs have a head start while no write is pending: they need half the messages and wake no group.
+    /// Otherwise the leadership has it, because it does not wait for that write. Its confirmations go to each member
+    /// one at a time, so with distant members the logs can still be quicker.
     async fn read_as_leader(&self) -> Result<u64, ReadError> {
+        let (applied, voters) = {
+            let metrics = self.core.metrics();
+            let metrics = metrics.borrow_watched();
+            (
+                metrics.last_applied,
+                metrics.membership_config.membership().voter_ids().count(),
+            )
+        };
+        let prefers_quorum = voters > 1 && self.log.last() == applied;
         let by_quorum = async {
-            self.runtime.clock.sleep(OWN_PATIENCE).await;
+            if !prefers_quorum {
+                self.runtime.clock.sleep(OWN_PATIENCE).await;
+            }
             match self.quorum_point().await {
                 Some(point) => self.applied_at_least(point).await,
                 None => std::future::pending().await,
             }
         };
-        select(pin!(self.read_by_leader()), pin!(by_quorum))
+        let by_leader = async {
+            if prefers_quorum {
+                self.runtime.clock.sleep(2 * NEAR).await;
+            }
+            self.read_by_leader().await
+        };
+        select(pin!(by_leader), pin!(by_quorum))
             .await
             .factor_first()
             .0

@@ -7,7 +7,7 @@
 //! the group stays awake. Instead, nodes send each other a [`Message::Beat`] each heartbeat
 //! interval, one for a pair of nodes and direction, whatever the number of groups.
 //!
-//! What wakes a group ([`Wake`]): a proposal, a linearizable read, a change of members or a transfer
+//! What wakes a group ([`Wake`]): a proposal, a read that needs the leader, a change of members or a transfer
 //! wakes the leader, which has its leadership confirmed by a quorum in one round. That round, like
 //! every message of the group but a ballot, wakes the members. A ballot wakes a leader. A member
 //! wakes, and stands for election after a random wait, when its leader's node is lost: when for the

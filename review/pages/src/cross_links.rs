@@ -52,6 +52,19 @@ impl LinkSource for Source {
         optional(linked).unwrap_or(texts)
     }
 
+    async fn keep_uploads(
+        &self,
+        viewer: &domain::Viewer,
+        repository: &Repository,
+        unit: Unit,
+        text: &str,
+    ) -> Result<(), domain::DbError> {
+        self.0
+            .tracker
+            .keep_uploads(viewer, repository, unit, text)
+            .await
+    }
+
     async fn pulls_of_commit(
         &self,
         visitor: &Visitor,

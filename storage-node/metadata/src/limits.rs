@@ -77,14 +77,17 @@ pub const MAX_CASCADE_DEPTH: u32 = 32;
 /// The most queries that run at once on one replica; more wait.
 pub const MAX_READERS: usize = 8;
 
-/// How many prepared statements each reading connection keeps.
-pub(crate) const PREPARED_STATEMENTS: usize = 64;
+/// How many prepared statements each connection keeps.
+pub(crate) const PREPARED_STATEMENTS: usize = 384;
+
+/// The longest text of a statement that is kept.
+pub(crate) const MAX_PREPARED_BYTES: usize = 16 << 10;
 
 /// The page cache of each reading connection, in KiB. SQLite discards it after every write.
 pub(crate) const READER_CACHE_KIB: i32 = 1024;
 
 /// The most memory that one replica's cached query results take.
-pub(crate) const RESULT_CACHE_BYTES: usize = 2 << 20;
+pub(crate) const RESULT_CACHE_BYTES: usize = 16 << 20;
 
 /// The largest query result that is cached, with its parameters.
 pub(crate) const MAX_CACHED_RESULT_BYTES: usize = 128 << 10;

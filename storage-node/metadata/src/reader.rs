@@ -5,14 +5,16 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::{Either, select};
 use runtime::Clock;
+use rusqlite::Connection;
 use storage_node_api::metadata::{QueryError, Rows, Statement, Value, WatchCursor};
 use storage_node_api::migrations::APPLIED_IN_MODULE;
 
 use crate::limits::{MAX_QUERY_OPS, MAX_QUERY_RESULT_BYTES};
 use crate::machine::{SqliteMachine, marker, state_hash};
 use crate::rules::Rules;
-use crate::sql::gate::Mode;
+use crate::sql::gate::{Gate, Mode};
 use crate::sql::statement::{Runner, Stop};
+use crate::sql::tables::Tables;
 use crate::store::Store;
 use crate::{FactsDump, Fault, modules};
 
@@ -60,6 +62,16 @@ impl Reader {
         statement: &Statement,
         caller: Option<Weak<()>>,
     ) -> Result<Rows, ReadFailure> {
+        self.run(statement, caller, &mut Tables::All)
+    }
+
+    /// Runs a query, and adds the tables that it reads to `tables`.
+    fn run(
+        &self,
+        statement: &Statement,
+        caller: Option<Weak<()>>,
+        tables: &mut Tables,
+    ) -> Result<Rows, ReadFailure> {
         if statement.guard.is_some() {
             let message = "only statements of a batch have guards".to_owned();
             return Err(QueryError::BadStatement { message }.into());
@@ -68,9 +80,14 @@ impl Reader {
             let rows = self
                 .store
                 .read_between_migrations(|connection| modules::applied(connection, module))?;
+            *tables = Tables::All;
             return Ok(rows.map_err(Fault::sqlite("query"))?);
         }
         let rows = self.store.read(|connection, gate| {
+            // A view can hide a join whose tables the gate does not see.
+            if follow_schema(connection, gate, self.store.results.schema()).map_err(Stop::Fault)? {
+                *tables = Tables::All;
+            }
             gate.allow_ops(MAX_QUERY_OPS);
             let mode = Mode::Query;
             let bytes_left = MAX_QUERY_RESULT_BYTES;
@@ -80,7 +97,7 @@ impl Reader {
                 gate,
                 mode,
                 rules: &Rules::QUERY,
-                keep_prepared: true,
+                tables,
                 bytes_left,
             }
             .run(statement);
@@ -104,8 +121,8 @@ impl Reader {
     }
 
     /// Returns what [`query`](Self::query) would return now, if
-    /// [`query_and_cache`](Self::query_and_cache) has run the statement since the last change of the
-    /// state. Does not block.
+    /// [`query_and_cache`](Self::query_and_cache) has run the statement since the last change of its
+    /// tables. Does not block.
     pub fn cached(&self, statement: &Statement) -> Option<Rows> {
         self.store.results.get(statement)
     }
@@ -117,8 +134,9 @@ impl Reader {
         caller: Option<Weak<()>>,
     ) -> Result<Rows, ReadFailure> {
         let began = self.store.results.generation();
-        let rows = self.query_for(&statement, caller)?;
-        self.store.results.insert(began, statement, &rows);
+        let mut tables = Tables::default();
+        let rows = self.run(&statement, caller, &mut tables)?;
+        self.store.results.insert(began, statement, tables, &rows);
         Ok(rows)
     }
 
@@ -184,4 +202,18 @@ impl Reader {
             Ok((marker(&point)?, state_hash(&point)?))
         })?
     }
+}
+
+/// Drops a connection's plans unless they are of this generation of the schema. Returns whether the schema has views.
+fn follow_schema(connection: &Connection, gate: &Gate, schema: u64) -> rusqlite::Result<bool> {
+    if gate.plans().schema != schema {
+        gate.forget_plans(connection);
+    }
+    let mut plans = gate.plans();
+    plans.schema = schema;
+    if plans.has_views.is_none() {
+        let select = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'view')";
+        plans.has_views = Some(connection.query_row(select, [], |row| row.get(0))?);
+    }
+    Ok(plans.has_views != Some(false))
 }

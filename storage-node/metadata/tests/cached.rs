@@ -95,3 +95,104 @@ fn concurrent_readers_never_see_an_older_value_than_was_written_or_read() {
         }
     });
 }
+
+const FAMILY: &str = "CREATE TABLE child (id INTEGER PRIMARY KEY, t BIGINT REFERENCES t (id) ON DELETE CASCADE);
+    CREATE TABLE grandchild (id INTEGER PRIMARY KEY, child BIGINT REFERENCES child (id) ON DELETE SET NULL)";
+
+fn migrate(machine: &SqliteMachine, number: u32, sql: &'static str) {
+    let migration = Migration {
+        number,
+        name: number.to_string(),
+        sql: sql.into(),
+    };
+    apply(machine, 1, migration.into_batch());
+}
+
+fn execute(machine: &SqliteMachine, id: u8, sql: &str) {
+    apply(
+        machine,
+        id.into(),
+        Batch::new(RequestId([id; 16]), vec![Statement::new(sql, [])]),
+    );
+}
+
+#[test]
+fn a_write_keeps_the_results_of_other_tables() {
+    let machine = create(SqliteMachine::in_memory().unwrap());
+    migrate(&machine, 2, FAMILY);
+    get(&machine.reader());
+    execute(&machine, 1, "INSERT INTO child VALUES (1, 1)");
+    execute(&machine, 2, "UPDATE t SET v = 1 WHERE id = 7");
+    assert!(machine.reader().cached(&select()).is_some());
+}
+
+#[test]
+fn every_way_to_write_a_table_outdates_every_way_to_read_it() {
+    let mut queries = vec![
+        "SELECT count(*) FROM child",
+        "SELECT child FROM \"GrandChild\"",
+        "SELECT 1 WHERE EXISTS (SELECT 1 FROM child)",
+        "SELECT t.v FROM t JOIN child USING (id)",
+        "SELECT t.v FROM t NATURAL JOIN child",
+        "SELECT t.v FROM t, child",
+        "SELECT count(*) FROM (SELECT 1 FROM child UNION ALL SELECT 1 FROM grandchild) AS u",
+        "WITH c AS (SELECT 1 AS one FROM child) SELECT one FROM c",
+    ];
+    let writes = [
+        "INSERT INTO t VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET v = v + 1",
+        "WITH n AS (SELECT 1 AS n) INSERT INTO CHILD SELECT n, n FROM n RETURNING id",
+        "INSERT INTO grandchild VALUES (1, 1)",
+        "INSERT INTO t VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET v = v + 1",
+        "DELETE FROM t",
+        "DELETE FROM grandchild",
+    ];
+    let directory = tempfile::tempdir().unwrap();
+    let machine = create(SqliteMachine::open(directory.path()).unwrap());
+    migrate(&machine, 2, FAMILY);
+    let (reader, mut hits) = (machine.reader(), 0);
+    for (id, write) in (0..30).zip(writes.iter().cycle()) {
+        if id == 18 {
+            migrate(
+                &machine,
+                3,
+                "CREATE VIEW joined AS SELECT t.v FROM t JOIN child USING (id)",
+            );
+            queries.push("SELECT v FROM joined");
+        }
+        execute(&machine, id, write);
+        for query in queries.iter().map(|it| Statement::new(*it, [])) {
+            let (cached, rows) = (
+                reader.cached(&query),
+                reader.query_and_cache(query.clone(), None).unwrap(),
+            );
+            hits += usize::from(cached.is_some());
+            assert!(
+                cached.is_none_or(|it| it == rows),
+                "{} after {write}",
+                query.sql
+            );
+        }
+    }
+    assert!(hits > 30, "{hits}");
+}
+
+#[test]
+fn a_kept_statement_learns_of_a_new_cascade() {
+    let machine = create(SqliteMachine::in_memory().unwrap());
+    (1..4).for_each(|id| execute(&machine, id, "DELETE FROM t WHERE v = 9"));
+    migrate(&machine, 2, FAMILY);
+    execute(&machine, 4, "INSERT INTO child VALUES (1, 1)");
+    set(&machine, 9);
+    let children = Statement::new("SELECT id FROM child", []);
+    assert_eq!(
+        machine
+            .reader()
+            .query_and_cache(children.clone(), None)
+            .unwrap()
+            .rows
+            .len(),
+        1
+    );
+    execute(&machine, 5, "DELETE FROM t WHERE v = 9");
+    assert_eq!(machine.reader().cached(&children), None);
+}

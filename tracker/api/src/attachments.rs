@@ -5,7 +5,7 @@ use axum::extract::{Path, Request};
 use frontend_core::admission::{Cost, Tenant};
 use frontend_core::api::json::Body;
 use frontend_core::api::{ApiError, Query};
-use frontend_core::permission::Read;
+use frontend_core::permission::{Administer, Read, Repo};
 use frontend_core::request::Peer;
 use frontend_core::routes;
 use frontend_core::routing::ApiRoute;
@@ -14,7 +14,7 @@ use frontend_ui::form::MultipartForm;
 use futures_util::stream;
 use http::{StatusCode, header};
 use serde::Deserialize;
-use tracker_core::{AttachmentId, models};
+use tracker_core::{AttachmentId, Tracker, models};
 use utoipa::ToSchema;
 
 use crate::context::{ApiResult, Created, Edit, Target, created};
@@ -39,6 +39,7 @@ pub(crate) fn routes() -> Vec<ApiRoute> {
         one.alias(&format!("{path}/{{attachment_id}}"), &one_ids),
         all,
         one,
+        routes!(delete_pasted),
     ]
 }
 
@@ -190,5 +191,19 @@ async fn delete(cx: Target<Edit>, Path(path): Path<AttachmentPath>) -> ApiResult
     cx.tracker
         .delete_attachment(&cx.viewer, &cx.repo, cx.post(), id)
         .await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Deletes a file that was pasted into a wiki page, release notes or a milestone.
+#[utoipa::path(
+    delete, path = "/repos/{owner}/{repo}/attachments/{uuid}",
+    operation_id = "repoDeletePastedFile", responses((status = 204)),
+)]
+async fn delete_pasted(
+    repo: Repo<Administer>,
+    tracker: Tracker,
+    Path((_, _, uuid)): Path<(String, String, String)>,
+) -> ApiResult<StatusCode> {
+    tracker.delete_kept_upload(&repo, &uuid).await?;
     Ok(StatusCode::NO_CONTENT)
 }

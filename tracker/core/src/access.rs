@@ -316,7 +316,7 @@ pub(crate) fn is_granted(repository: &Repository, kind: Kind) -> Statement {
 }
 
 fn granted(repository: &Repository, rights: Statement) -> Statement {
-    let start = "(u.id = $1 OR u.id IN (SELECT a.account_id FROM access a \
+    let start = "(u.id IN (SELECT ALL $1 UNION SELECT a.account_id FROM access a \
          WHERE a.owner_id = $1 AND a.repository_id IN (0, $2) AND (a.rights &";
     concat([
         sql!(start, repository.owner.id, repository.key),

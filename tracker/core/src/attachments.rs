@@ -13,8 +13,8 @@ use futures_util::Stream;
 use platform_blobs::{BlobError, Blobs, Expected, Reference, StagedBlob, WriteOptions};
 use platform_db::{Batch, Guard, Statement, sql};
 
-use crate::access::{authorize_participant, either_kind};
 use crate::error::Result;
+use crate::kept_uploads::authorize_upload;
 use crate::limits::{ATTACHMENT_BYTES, ATTACHMENTS, ROWS_PER_QUERY, TITLE_CHARS};
 use crate::posts::post_exists;
 use crate::query::{concat, distinct, fetch_in, has_room, is_in};
@@ -104,7 +104,7 @@ impl Tracker {
     ) -> Result<Attachment> {
         let uploader = match post {
             Some(post) => post.authorize_edit(viewer, repository)?,
-            None => either_kind(|kind| authorize_participant(viewer, repository, kind))?,
+            None => authorize_upload(viewer, repository)?,
         };
         let (kind, author) = post.map_or((Kind::Issue, uploader), |it| {
             (it.issue.kind(), it.issue.author_id)

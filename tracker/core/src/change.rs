@@ -56,6 +56,9 @@ impl Event for IssueChanged {
         ) {
             skipped.push("proposals");
         }
+        if matches!(self.change, Change::Commented) {
+            skipped.push("boards");
+        }
         if !activity::is_affected_by(self) {
             skipped.push("activity");
         }

@@ -20,8 +20,9 @@ use storage_node_api::DedupDomain;
 
 use crate::attachments::{SELECT, is_uuid};
 use crate::error::Result;
+use crate::kept_uploads::NO_ISSUE;
 use crate::limits::{COUNTED_ATTACHMENTS, ROWS_PER_QUERY};
-use crate::{Attachment, AttachmentId, Tracker, TrackerError, authorize_any};
+use crate::{Attachment, AttachmentId, Tracker, TrackerError, authorize_any, authorize_upload};
 
 /// The downloads that this frontend has not yet written.
 #[derive(Debug, Default)]
@@ -122,7 +123,9 @@ async fn find(tracker: &Tracker, viewer: &Viewer, uuid: &str) -> Result<Attachme
         .db
         .fetch_optional(sql!(format!("{SELECT} uuid = $1"), uuid))
         .await?;
-    let attachment: Attachment = found.ok_or(TrackerError::NotFound)?;
+    let Some(attachment) = found.filter(|it: &Attachment| it.issue_id != Some(NO_ISSUE)) else {
+        return tracker.kept_upload(viewer, uuid).await;
+    };
     let repository = tracker
         .state
         .forge
@@ -137,7 +140,11 @@ async fn find(tracker: &Tracker, viewer: &Viewer, uuid: &str) -> Result<Attachme
             .await?
             .authorize(viewer, &repository, Action::Read)?,
         None if viewer.account() == Some(attachment.uploader_id) => {
-            authorize_any(viewer, &repository, Action::Read)?
+            authorize_any(viewer, &repository, Action::Read).or_else(|error| {
+                authorize_upload(viewer, &repository)
+                    .map(drop)
+                    .or(Err(error))
+            })?
         }
         None => return Err(TrackerError::NotFound),
     }

@@ -32,6 +32,7 @@ mod filter;
 pub mod imported;
 mod input;
 mod issues;
+mod kept_uploads;
 mod label_names;
 mod labels;
 pub mod limits;
@@ -92,6 +93,7 @@ pub use input::{
 pub use issues::names::{ForbiddenTriage, LabelKey, MissingLabels};
 pub use issues::transfer::TransferStep;
 pub use issues::{IssueParts, PreparedPull, has_draft_prefix, set_pull_key, update_pull_key};
+pub use kept_uploads::authorize_upload;
 pub use labels::{LABEL_SETS, LabelSet, label_set};
 pub use minimize::MinimizedReason;
 pub use reactions::{Reactable, ReactionTotal};
@@ -121,6 +123,7 @@ pub const SCHEMA: Schema = Schema {
         ("sub-issues", sub_issues::MIGRATION),
         ("issue redirects", issues::transfer::MIGRATION),
         ("topic changes", topic::MIGRATION),
+        ("kept uploads", kept_uploads::MIGRATION),
     ],
 };
 

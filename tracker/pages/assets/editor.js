@@ -161,7 +161,6 @@ class Editor {
     if (!data?.files.length) return;
     event.preventDefault();
     this.write();
-    if (!this.root.hasAttribute("data-files")) return void (this.status.textContent = "Files cannot be pasted into this text.");
     this.uploads += 1;
     void this.upload(Array.from(data.files)).finally(() => (this.uploads -= 1));
   }

@@ -11,14 +11,14 @@ use http::StatusCode;
 use maud::html;
 use serde::{Deserialize, Deserializer};
 use serde_json::json;
-use tracker_core::authorize_any;
+use tracker_core::{authorize_any, authorize_upload};
 use tracker_ui::{Context, Result};
 
 use crate::limits::TEXT_FORM_BYTES;
 
 /// `POST /{owner}/{repo}/issues/attachments`, for the editor's script.
 pub(crate) async fn upload(_: CurrentUser, context: Context, mut body: MultipartForm) -> Result {
-    authorize_any(context.viewer(), &context.repo, Action::Read)?;
+    authorize_upload(context.viewer(), &context.repo)?;
     let (uploads, errors) = context.receive_files(&mut body).await?;
     if let Some(message) = errors.get("files") {
         return Err(PageError::new(errors.status(), message));

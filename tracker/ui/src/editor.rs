@@ -78,7 +78,7 @@ impl Render for Editor<'_> {
         EditorFrame {
             base: &self.base,
             is_tall: self.is_tall,
-            takes_files: true,
+
             area,
         }
         .render()

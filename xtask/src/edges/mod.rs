@@ -296,6 +296,8 @@ const WALLS: &[(&str, &[&str])] = &[
     (
         "rusqlite",
         &[
+            // A test reads the plans of queries.
+            "devflow",
             "integrations-backups",
             "platform-search",
             "review-images",

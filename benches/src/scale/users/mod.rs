@@ -4,10 +4,12 @@
 //! from that time.
 
 mod operations;
+mod peer;
 mod population;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -17,6 +19,7 @@ use clap::Args;
 use platform_db::sql;
 
 use self::operations::{MIX, Operation};
+use self::peer::Peer;
 use self::population::{MEMBERS, Population};
 use super::site::Site;
 use crate::clients::concurrently;
@@ -46,11 +49,14 @@ pub(crate) struct Options {
     #[arg(long)]
     postgres: bool,
     /// The operations per second of each phase.
-    #[arg(long, value_delimiter = ',', default_value = "30,60,120", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(long, value_delimiter = ',', default_value = "100,200,300", value_parser = clap::value_parser!(u16).range(1..))]
     rates: Vec<u16>,
     /// The duration of each phase.
     #[arg(long, default_value_t = 24, value_parser = clap::value_parser!(u16).range(1..))]
     seconds: u16,
+    /// Gitea's program. It runs the same mix afterwards, at a tenth of each rate.
+    #[arg(long)]
+    gitea: Option<PathBuf>,
 }
 
 /// One operation's outcome.
@@ -75,7 +81,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         let numbers = first..first + usize::from(rate) * usize::from(options.seconds);
         first = numbers.end;
         let (before, start) = (cpu_times(&processes)?, Instant::now());
-        let samples = drive(&site, population, numbers, rate)?;
+        let samples = drive(&site.addresses()?, None, population, numbers, rate)?;
         let (after, elapsed) = (cpu_times(&processes)?, start.elapsed());
         users.extend(samples.iter().map(|sample| sample.user));
         println!("\n### {rate} operations per second, which took {elapsed:.1?}\n");
@@ -98,6 +104,33 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     }
     let (active, all) = (users.len(), population.users());
     println!("\n{active} of {all} users took part.");
+    drop(site);
+    options.gitea.as_ref().map_or(Ok(()), |program| {
+        run_peer(options, program, directory.path())
+    })
+}
+
+fn run_peer(options: &Options, program: &Path, directory: &Path) -> Result<()> {
+    let (peer, mut first) = (Peer::start(program, directory)?, 0);
+    for rate in options.rates.iter().map(|it| it.div_ceil(10)) {
+        let numbers = first..first + usize::from(rate) * usize::from(options.seconds);
+        first = numbers.end;
+        let before = processor_time(peer.server.id())?;
+        let samples = drive(
+            std::slice::from_ref(&peer.target.address),
+            Some(&peer),
+            peer::POPULATION,
+            numbers,
+            rate,
+        )?;
+        let spent = millis(processor_time(peer.server.id())?.saturating_sub(before));
+        let done = samples.iter().filter(|it| it.result.is_ok()).count();
+        println!(
+            "\n### Gitea at {rate} operations per second, with {:.1} ms of CPU each\n",
+            spent / done as f64
+        );
+        print_latencies(&samples);
+    }
     Ok(())
 }
 
@@ -125,12 +158,13 @@ fn cpu_times(processes: &[(String, u32)]) -> Result<Vec<Duration>> {
 
 /// Runs the operations with these numbers.
 fn drive(
-    site: &Site,
+    frontends: &[String],
+    peer: Option<&Peer>,
     population: Population,
     numbers: Range<usize>,
     rate: u16,
 ) -> Result<Vec<Sample>> {
-    let (frontends, package) = (site.addresses()?, Package::new(0, 0, 0..0)?);
+    let package = Package::new(0, 0, 0..0)?;
     let (next, start) = (AtomicUsize::new(0), Instant::now());
     let samples = concurrently(CLIENTS, || {
         let mut samples = Vec::new();
@@ -139,7 +173,8 @@ fn drive(
             if index >= numbers.len() {
                 return Ok(samples);
             }
-            let operation = Operation::new(numbers.start + index, population, &frontends, &package);
+            let operation = Operation::new(numbers.start + index, population, frontends, &package);
+            let operation = peer.into_iter().fold(operation, Operation::on_peer);
             let due = start + Duration::from_secs(index as u64) / u32::from(rate);
             sleep(due.saturating_duration_since(Instant::now()));
             let result = match due.elapsed() < MAX_DELAY {

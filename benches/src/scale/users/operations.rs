@@ -5,6 +5,7 @@ use std::time::Instant;
 use anyhow::{Result, ensure};
 use serde_json::json;
 
+use super::peer::Peer;
 use super::population::{
     ISSUES, Population, REPOSITORIES, commit, first_commit, push_branch, registry, secret,
 };
@@ -69,6 +70,7 @@ pub(super) struct Operation<'a> {
     target: Target,
     /// The package that every organisation has published.
     package: &'a Package,
+    peer: Option<&'a Peer>,
 }
 
 impl<'a> Operation<'a> {
@@ -101,6 +103,16 @@ impl<'a> Operation<'a> {
                 authorization: Some(format!("token {}", secret("access", user))),
             },
             package,
+            peer: None,
+        }
+    }
+
+    /// Returns the same operation for Gitea's one user.
+    pub(super) fn on_peer(self, peer: &'a Peer) -> Self {
+        Self {
+            target: peer.target.clone(),
+            peer: Some(peer),
+            ..self
         }
     }
 
@@ -108,11 +120,12 @@ impl<'a> Operation<'a> {
     fn issue(&self) -> String {
         let round = 1 + self.number % (ISSUES - 1);
         let copy = self.repository_number + self.population.repositories() * round;
-        format!("/issues/{}", copy + 1)
+        format!("/issues/{}", self.peer.map_or(copy + 1, |_| round))
     }
 
     fn page(&self, path: &str) -> Result<()> {
         let cookie = format!("devflow_session={}", secret("session", self.user));
+        let cookie = self.peer.map_or(&cookie, |it| &it.cookie);
         let mut connection = Connection::open(&client::anonymous(&self.target.address))?;
         let headers = [("Cookie", cookie.as_str()), ("Accept-Encoding", "gzip")];
         get(&mut connection, path, &headers)
@@ -167,7 +180,10 @@ impl<'a> Operation<'a> {
             0 => self.population.repositories(),
             number => number,
         };
-        let path = format!("/api/packages/org{}/npm/copy{copy}", self.organization);
+        let name = self
+            .peer
+            .map_or(format!("copy{copy}"), |_| "package-1".to_owned());
+        let path = format!("/api/packages/org{}/npm/{name}", self.organization);
         get(&mut Connection::open(&self.target)?, &path, ABBREVIATED)
     }
 

@@ -34,7 +34,13 @@ pub(super) async fn render(
     );
     let day = visitor.query("date").as_deref().and_then(parse_day);
     let page = social
-        .feed(&visitor.viewer, feed, day, pager.slice())
+        .feed_counting(
+            &visitor.viewer,
+            feed,
+            day,
+            pager.slice(),
+            2 * u64::from(FEED_ROWS),
+        )
         .await?;
     Ok(html! {
         @if page.items.is_empty() { (empty) }

@@ -35,6 +35,13 @@ pub struct Link {
 }
 
 impl Link {
+    /// Returns the address of the uploaded file that it names, if any.
+    pub fn upload(&self) -> Option<String> {
+        let uuid = self.path.strip_prefix("attachments/")?;
+        (uuid.len() == 36 && uuid.bytes().all(|it| it.is_ascii_hexdigit() || it == b'-'))
+            .then(|| format!("/{}", self.path))
+    }
+
     /// Returns the path, percent-encoded.
     pub fn encoded_path(&self) -> String {
         encode(&self.path)

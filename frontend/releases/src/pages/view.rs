@@ -5,7 +5,7 @@ use axum::response::{IntoResponse, Response};
 use domain::{Action, Repository, Unit};
 use frontend_core::permission::Read;
 use frontend_core::request::encode_path;
-use frontend_markup::markdown::{self, Options, RepositoryLinks};
+use frontend_markup::markdown::{self, Options, RepositoryLinks, Resolver};
 use frontend_ui::components::{
     Alert, Avatar, Button, EmptyState, Heading, Link, Pager, Tone, badge, breadcrumbs, copy_button,
     counter, icon, relative_time,
@@ -117,9 +117,10 @@ pub(super) async fn render_notes(
     };
     let notes = notes.to_owned();
     let render = move || {
+        let resolver = |link: &markdown::Link| link.upload().unwrap_or_else(|| links.resolve(link));
         let options = Options {
             hard_breaks: true,
-            ..Options::new(&links)
+            ..Options::new(&resolver)
         };
         markdown::render(&notes, &options).map_err(|error| error.to_string())
     };

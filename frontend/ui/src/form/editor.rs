@@ -27,8 +27,6 @@ pub struct EditorFrame<'a> {
     pub base: &'a str,
     /// Whether it has room for a long text.
     pub is_tall: bool,
-    /// Whether the text keeps the uploads that it links to.
-    pub takes_files: bool,
     /// The text area.
     pub area: Markup,
 }
@@ -36,7 +34,7 @@ pub struct EditorFrame<'a> {
 impl Render for EditorFrame<'_> {
     fn render(&self) -> Markup {
         html! {
-            div.issue-editor.tall[self.is_tall] data-files[self.takes_files] {
+            div.issue-editor.tall[self.is_tall] {
                 a.issue-editor-base href=(self.base) hidden {}
                 div.row.needs-script {
                     div.button-group {
@@ -48,7 +46,7 @@ impl Render for EditorFrame<'_> {
                             button type="button" title=(label) aria-label=(label) data-format=(format) { (icon(symbol)) }
                         }
                     }
-                    span.faint.small.end { "Markdown" @if self.takes_files { ". Paste or drop files." } }
+                    span.faint.small.end { "Markdown. Paste or drop files." }
                 }
                 (self.area)
             }

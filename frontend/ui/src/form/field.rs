@@ -336,7 +336,7 @@ impl Field {
                     Some(base) => super::EditorFrame {
                         base,
                         is_tall: true,
-                        takes_files: false,
+
                         area,
                     }
                     .render(),

@@ -23,7 +23,10 @@ pub(super) async fn render<P>(
     let (root, index) = (context.root(), Arc::clone(index));
     let directory = directory.trim_end_matches('/').to_owned();
     let render = move || {
-        let resolver = |link: &Link| resolve(&root, &index, link);
+        let resolver = |link: &Link| {
+            link.upload()
+                .unwrap_or_else(|| resolve(&root, &index, link))
+        };
         let options = Options {
             directory: &directory,
             wiki_links: true,

@@ -3,8 +3,8 @@
 //!
 //! Who asks first has the pack made on another thread, into memory or a file, and reads it as
 //! it grows like all who come later; none holds up another, and the pack waits for the fastest of
-//! them. A pack that was asked for once is forgotten when it was sent; of those that were asked for
-//! again, the ones used last are kept up to a limit. Where the answer turns out to be a stored
+//! them. A pack that was asked for once is forgotten when it was sent, unless it is a shallow clone; of the
+//! others, the ones used last are kept up to a limit. Where the answer turns out to be a stored
 //! pack, all are sent that.
 
 mod flight;
@@ -139,6 +139,10 @@ impl Shared {
             }
             Entered::Make(flight) => {
                 answers.counts.made.fetch_add(1, Ordering::Relaxed);
+                // The jobs of a CI run make the same shallow clone, but not always at the same time.
+                if order.selection.haves.is_empty() && !order.selection.boundary.is_empty() {
+                    answers.table().keep(key, &flight);
+                }
                 flight.listen(progress);
                 let maker = Maker {
                     answers: Arc::clone(answers),

@@ -8,6 +8,9 @@ use super::key::Key;
 /// How many requests are remembered of which nothing is kept, to know them the second time.
 const REMEMBERED: usize = 4096;
 
+/// The most packs that are kept without a reader. Each holds a file descriptor or some memory.
+const KEPT: usize = 256;
+
 /// The packs that are being made or kept. Not more bytes than the limit are promised to them.
 #[derive(Debug)]
 pub(super) struct Table {
@@ -102,6 +105,13 @@ impl Table {
         Entered::Make(flight)
     }
 
+    /// Keeps a pack as if it had been requested twice.
+    pub(super) fn keep(&mut self, key: Key, flight: &Arc<Flight>) {
+        if let Some(slot) = self.slot(key, flight) {
+            slot.is_wanted_again = true;
+        }
+    }
+
     /// One reads it no more.
     pub(super) fn leave(&mut self, key: Key, flight: &Arc<Flight>) {
         let Some(slot) = self.slot(key, flight) else {
@@ -139,7 +149,9 @@ impl Table {
 
     /// Drops what was not used for longest and nobody reads, until there is room.
     fn make_room(&mut self, bytes: u64) -> bool {
-        while self.promised.saturating_add(bytes) > self.limit {
+        while self.promised.saturating_add(bytes) > self.limit
+            || self.flights.values().filter(|it| it.readers == 0).count() >= KEPT
+        {
             let idle = self.flights.iter().filter(|(_, slot)| slot.readers == 0);
             let Some((key, _)) = idle.min_by_key(|(_, slot)| slot.last_use) else {
                 return false;
@@ -205,6 +217,18 @@ mod tests {
         assert_eq!(table.promised, 10);
         table.settle(key(b"a"), &again, &Outcome::Whole(Written::default()));
         assert_eq!(table.promised, 0);
+    }
+
+    #[test]
+    fn the_number_of_kept_packs_is_bounded() {
+        let mut table = Table::new(u64::MAX);
+        for key in (0..1000_u32).map(|it| key(&it.to_le_bytes())) {
+            let flight = made(enter(&mut table, key, 1));
+            table.keep(key, &flight);
+            table.settle(key, &flight, &Outcome::Whole(Written::default()));
+            table.leave(key, &flight);
+        }
+        assert_eq!(table.flights.len(), super::KEPT);
     }
 
     #[test]

@@ -178,6 +178,15 @@ fn what_is_asked_for_again_is_kept_and_others_ask_for_something_else() {
     let shallow = world.read(world.ask("one", world.request(&["deepen 1"])));
     assert!(shallow.len() < first.len());
     assert_eq!(world.made_and_shared(), (4, 1));
+    assert_eq!(
+        world.read(world.ask("one", world.request(&["deepen 1"]))),
+        shallow
+    );
+    assert_eq!(
+        world.made_and_shared(),
+        (4, 2),
+        "a shallow clone is built once"
+    );
 }
 
 #[test]

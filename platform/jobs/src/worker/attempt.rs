@@ -11,9 +11,10 @@ use platform_resources::{Class, TenantId, Work};
 use runtime::Timestamp;
 use tokio_util::sync::CancellationToken;
 
+use super::siblings::Siblings;
 use super::{Candidate, Worker};
 use crate::claim::Claim;
-use crate::limits::{BACKLOG_TURN, LEASE_RENEWAL};
+use crate::limits::{BACKLOG_TURN, LEASE_RENEWAL, OUTCOME_WAIT};
 use crate::registry::Handler;
 use crate::{JobError, Lane, Progress, error_chain};
 
@@ -35,6 +36,7 @@ impl Worker {
         &self,
         job: &Candidate,
         followers: usize,
+        siblings: Siblings,
         shutdown: &CancellationToken,
     ) -> Result<bool, DbError> {
         let claims = Claim::acquire(
@@ -64,6 +66,18 @@ impl Worker {
             outcomes.append(outcome);
             if shutdown.is_cancelled() {
                 break;
+            }
+        }
+        if has_claimed && followers == 0 {
+            let wait = if self.is_urgent(&job.name) {
+                OUTCOME_WAIT / 5
+            } else {
+                OUTCOME_WAIT
+            };
+            tokio::select! {
+                biased;
+                () = siblings.finish() => {}
+                () = self.sleep(wait) => {}
             }
         }
         self.store(outcomes, &mut waiting).await?;

@@ -1,6 +1,7 @@
 //! Chooses the next jobs: tenants take turns by their usage, and within a tenant the names take turns.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -9,33 +10,46 @@ use platform_resources::TenantId;
 use runtime::Timestamp;
 use tokio_util::sync::CancellationToken;
 
+use super::siblings::Siblings;
 use super::{Candidate, Worker, standby};
 use crate::limits::{
-    BULK_WORKERS, COUNT_INTERVAL, ERROR_PAUSE, POLL_INTERVAL, SHUTDOWN_TIMEOUT, TENANT_PAGES,
-    TENANT_SEARCH_INTERVAL,
+    BULK_WORKERS, COUNT_INTERVAL, ERROR_PAUSE, HEAD_START, POLL_INTERVAL, SHARED_DELIVERIES,
+    SHUTDOWN_TIMEOUT, TENANT_PAGES, TENANT_SEARCH_INTERVAL,
 };
 use crate::{JobId, Lane, TOPIC};
 
-/// The state of the loop for the urgent lane, or of that for all other lanes.
+/// What the deliveries of one event have in common: its name, their tenant and their time.
+type Occurrence = (&'static str, i64, Timestamp);
+
+/// A job that has been started.
+struct Active {
+    job: Candidate,
+    lane: Lane,
+    /// The first job of its worker. The deliveries of one event share a worker.
+    first: JobId,
+}
+
+/// The state of the loop that starts jobs.
 struct Dispatcher<'a> {
     worker: &'a Worker,
     names: Vec<&'a String>,
     watch: Watch,
-    active: BTreeMap<JobId, (Lane, Candidate)>,
+    active: BTreeMap<JobId, Active>,
+    /// The count of this process's notifications at the last wake-up.
+    own_notifications: u64,
     /// The names that have had their turn, until no other name has a due job.
     served: BTreeSet<String>,
     /// Nothing can start before this time unless the topic is notified.
     next_poll: Option<Timestamp>,
-    /// The tenant after which the next search for other tenants begins.
-    cursor: i64,
+    /// The tenant after which the next search for other tenants begins, among other jobs and among urgent ones.
+    cursors: [i64; 2],
     /// The time of the last search that found only one tenant.
     searched: Option<Timestamp>,
 }
 
 impl Worker {
-    pub(super) async fn dispatch(&self, is_urgent: bool, shutdown: &CancellationToken) {
-        let mut names = self.job_names();
-        names.retain(|it| (self.registry.handlers[*it].lane == Lane::Urgent) == is_urgent);
+    pub(super) async fn dispatch(&self, shutdown: &CancellationToken) {
+        let names = self.job_names();
         if names.is_empty() {
             return;
         }
@@ -45,9 +59,10 @@ impl Worker {
             names,
             watch: self.db.watch(TOPIC),
             active: BTreeMap::new(),
+            own_notifications: 0,
             served: BTreeSet::new(),
             next_poll: None,
-            cursor: i64::MIN,
+            cursors: [i64::MIN; 2],
             searched: None,
         };
         loop {
@@ -60,7 +75,11 @@ impl Worker {
                     dispatcher.next_poll = None;
                 }
                 jobs = dispatcher.next() => {
-                    running.extend(jobs.into_iter().map(|job| self.attempt_or_pause(job, shutdown)));
+                    let mut events = BTreeMap::<_, Siblings>::new();
+                    for job in jobs {
+                        let siblings = self.occurrence(&job).map(|it| events.entry(it).or_default().clone());
+                        running.push(self.attempt_or_pause(job, siblings.unwrap_or_default(), shutdown));
+                    }
                 }
             }
         }
@@ -68,6 +87,18 @@ impl Worker {
             _ = running.count() => {}
             () = self.sleep(SHUTDOWN_TIMEOUT) => {}
         }
+    }
+
+    fn occurrence(&self, job: &Candidate) -> Option<Occurrence> {
+        Some((
+            self.registry.handlers[&job.name].event?,
+            job.tenant,
+            job.run_at,
+        ))
+    }
+
+    pub(super) fn is_urgent(&self, name: &str) -> bool {
+        self.registry.handlers[name].lane == Lane::Urgent
     }
 }
 
@@ -77,9 +108,7 @@ impl Dispatcher<'_> {
         let worker = self.worker;
         loop {
             if let Some(time) = self.next_poll.take() {
-                self.watch
-                    .wait(time.since(worker.db.now()).min(POLL_INTERVAL))
-                    .await;
+                self.wait_until(time).await;
             }
             let mut names = self.names.clone();
             if !worker.holds_confined_content() {
@@ -95,7 +124,7 @@ impl Dispatcher<'_> {
                 Ok(jobs) if jobs.is_empty() => {
                     // The other names of a full lane have not had their turn yet.
                     let mut served = std::mem::take(&mut self.served);
-                    served.retain(|name| self.in_lane(name).count() >= self.capacity(name));
+                    served.retain(|name| self.busy(name, None) >= self.capacity(name));
                     self.served = served;
                 }
                 Ok(jobs) => return jobs,
@@ -107,12 +136,55 @@ impl Dispatcher<'_> {
         }
     }
 
+    /// Waits for a time or for new jobs. The process that enqueued them goes first: it has their data in its caches, and
+    /// a lost claim costs a commit.
+    async fn wait_until(&mut self, time: Timestamp) {
+        let worker = self.worker;
+        if self
+            .watch
+            .wait(time.since(worker.db.now()).min(POLL_INTERVAL))
+            .await
+        {
+            let own = worker.db.own_notifications(TOPIC);
+            if std::mem::replace(&mut self.own_notifications, own) == own
+                && worker.has_competitor.load(Ordering::Relaxed)
+            {
+                worker.sleep(HEAD_START).await;
+            }
+        }
+    }
+
+    /// Adds urgent jobs to a page that has none, because other jobs may have filled it.
+    async fn add_urgent(
+        &self,
+        jobs: &mut Vec<Candidate>,
+        names: &[&String],
+    ) -> Result<(), DbError> {
+        let is_urgent = |name: &String| self.worker.is_urgent(name);
+        let urgent = Vec::from_iter(
+            names
+                .iter()
+                .copied()
+                .filter(|it| is_urgent(it) && self.busy(it, None) < self.capacity(it)),
+        );
+        if !urgent.is_empty() && !jobs.iter().any(|it| is_urgent(&it.name)) {
+            let found = self.worker.candidates(urgent, self.page_size()).await?;
+            let now = self.worker.db.now();
+            jobs.extend(
+                found
+                    .into_iter()
+                    .filter(|it| it.run_at <= now && !self.active.contains_key(&it.id)),
+            );
+        }
+        Ok(())
+    }
+
     /// Reads the oldest due jobs of the lanes with a free worker. If that may hide some, it adds other tenants' jobs.
     async fn read_due(&mut self, mut names: Vec<&String>) -> Result<Vec<Candidate>, DbError> {
         let (db, limit) = (&self.worker.db, self.page_size());
-        names.retain(|name| self.in_lane(name).count() <= self.capacity(name));
+        names.retain(|name| self.busy(name, None) <= self.capacity(name));
         let mut open = names.clone();
-        open.retain(|name| self.in_lane(name).count() < self.capacity(name));
+        open.retain(|name| self.busy(name, None) < self.capacity(name));
         let has_full_lane = open.len() < names.len();
         let skips_names = open.iter().any(|name| self.served.contains(*name));
         open.retain(|name| !self.served.contains(*name));
@@ -125,6 +197,9 @@ impl Dispatcher<'_> {
         let later = jobs.iter().map(|job| job.run_at).find(|at| *at > now);
         jobs.retain(|job| job.run_at <= now);
         let has_seen_all = !skips_names && (later.is_some() || !is_cut_off);
+        if !has_seen_all && !jobs.is_empty() {
+            self.add_urgent(&mut jobs, &names).await?;
+        }
         let mut pause = POLL_INTERVAL;
         if has_full_lane || !has_seen_all && !jobs.is_empty() {
             pause = TENANT_SEARCH_INTERVAL;
@@ -132,14 +207,17 @@ impl Dispatcher<'_> {
                 .searched
                 .is_none_or(|it| now < it || now.since(it) >= TENANT_SEARCH_INTERVAL)
             {
-                let mut found = self.search_tenants(&names).await?;
+                // A tenant's other jobs must not hide its urgent ones.
+                let mut found = self.search_tenants(&names, false).await?;
+                found.extend(self.search_tenants(&names, true).await?);
+                let queue = |job: &Candidate| (job.tenant, self.worker.is_urgent(&job.name));
                 self.searched = found
                     .iter()
                     .all(|it| it.tenant == found[0].tenant)
                     .then_some(now);
                 found.retain(|it| {
                     !self.active.contains_key(&it.id)
-                        && jobs.iter().all(|job| job.tenant != it.tenant)
+                        && jobs.iter().all(|job| queue(job) != queue(it))
                 });
                 jobs.append(&mut found);
                 pause = COUNT_INTERVAL;
@@ -151,9 +229,26 @@ impl Dispatcher<'_> {
     }
 
     /// Reads the oldest due jobs of the next few tenants. Each page skips the rest of its last tenant's backlog.
-    async fn search_tenants(&mut self, names: &[&String]) -> Result<Vec<Candidate>, DbError> {
-        let (db, limit, mut jobs, mut cursor) =
-            (&self.worker.db, self.page_size(), Vec::new(), self.cursor);
+    async fn search_tenants(
+        &mut self,
+        names: &[&String],
+        is_urgent: bool,
+    ) -> Result<Vec<Candidate>, DbError> {
+        let names = &Vec::from_iter(
+            names
+                .iter()
+                .copied()
+                .filter(|it| self.worker.is_urgent(it) == is_urgent),
+        );
+        if names.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (db, limit, mut jobs, mut cursor) = (
+            &self.worker.db,
+            self.page_size(),
+            Vec::new(),
+            self.cursors[usize::from(is_urgent)],
+        );
         for _ in 0..TENANT_PAGES {
             // `+ 0` keeps the planner on the index by tenant.
             let filter = "AND tenant > $1 AND run_at + 0 <= $2 ORDER BY tenant, run_at LIMIT $3";
@@ -169,7 +264,7 @@ impl Dispatcher<'_> {
                 break;
             }
         }
-        self.cursor = cursor;
+        self.cursors[usize::from(is_urgent)] = cursor;
         Ok(jobs)
     }
 
@@ -185,23 +280,25 @@ impl Dispatcher<'_> {
         let mut chosen = Vec::new();
         loop {
             let ranked = due.iter().enumerate().filter_map(|(index, job)| {
-                let own = self
-                    .in_lane(&job.name)
-                    .filter(|it| it.tenant == job.tenant)
-                    .count();
-                let has_worker = self.in_lane(&job.name).count()
-                    < self.capacity(&job.name) + usize::from(own == 0);
+                let own = self.busy(&job.name, Some(job.tenant));
+                let has_worker =
+                    self.busy(&job.name, None) < self.capacity(&job.name) + usize::from(own == 0);
                 has_worker.then(|| (own, usage[&job.tenant], job.run_at, index))
             });
             let Some((.., index)) = ranked.min() else {
                 break;
             };
-            let job = due.remove(index);
-            self.active.insert(
-                job.id,
-                (self.worker.registry.handlers[&job.name].lane, job.clone()),
+            let jobs = self.with_siblings(due.remove(index), &mut due);
+            let (first, lane) = (
+                jobs[0].id,
+                self.worker.registry.handlers[&jobs[0].name].lane,
             );
-            chosen.push(job);
+            self.active.extend(
+                jobs.iter()
+                    .cloned()
+                    .map(|job| (job.id, Active { job, lane, first })),
+            );
+            chosen.extend(jobs);
         }
         if !chosen.is_empty() && !due.is_empty() {
             self.next_poll = None;
@@ -213,21 +310,39 @@ impl Dispatcher<'_> {
         chosen
     }
 
+    /// Returns a job and the deliveries of its event to the other subscribers in its lane, which it takes from `due`.
+    fn with_siblings(&self, job: Candidate, due: &mut Vec<Candidate>) -> Vec<Candidate> {
+        let key = |job: &Candidate| {
+            Some((
+                self.worker.occurrence(job)?,
+                self.worker.registry.handlers[&job.name].lane,
+            ))
+        };
+        let shared = key(&job).filter(|it| matches!(it.1, Lane::Ordinary | Lane::Urgent));
+        let mut names = BTreeSet::from([job.name.clone()]);
+        let siblings = due.extract_if(.., |it| {
+            shared.is_some() && key(it) == shared && names.insert(it.name.clone())
+        });
+        std::iter::once(job).chain(siblings).collect()
+    }
+
     /// Returns the number of jobs to read at once. Active jobs appear as due until their claims are committed.
     fn page_size(&self) -> usize {
         self.worker
             .concurrency
             .saturating_mul(2)
-            .saturating_add(self.active.len())
+            .saturating_add(self.active.len() + SHARED_DELIVERIES)
     }
 
-    /// Returns the active jobs that share their workers with a name.
-    fn in_lane(&self, name: &str) -> impl Iterator<Item = &Candidate> {
+    /// Counts the busy workers of a name's lane, or only those of one tenant.
+    fn busy(&self, name: &str, tenant: Option<i64>) -> usize {
         let lane = self.worker.registry.handlers[name].lane;
-        let shares = move |it: &&(Lane, Candidate)| {
-            it.0 == lane && (!matches!(lane, Lane::Own(_)) || it.1.name == name)
+        let counts = |it: &&Active| {
+            it.lane == lane
+                && (!matches!(lane, Lane::Own(_)) || it.job.name == name)
+                && tenant.is_none_or(|tenant| it.job.tenant == tenant)
         };
-        self.active.values().filter(shares).map(|it| &it.1)
+        BTreeSet::from_iter(self.active.values().filter(counts).map(|it| it.first)).len()
     }
 
     fn capacity(&self, name: &str) -> usize {

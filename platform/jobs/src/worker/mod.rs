@@ -3,10 +3,12 @@
 mod attempt;
 mod dispatch;
 mod residency;
+mod siblings;
 mod standby;
 mod writer;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use platform_db::scope::Readers;
@@ -17,6 +19,7 @@ use serde::Deserialize;
 use tokio::sync::{OnceCell, watch};
 use tokio_util::sync::CancellationToken;
 
+use self::siblings::Siblings;
 pub(crate) use self::writer::Writer;
 use crate::limits::{BACKLOG_DELAY, BACKLOG_FOLLOWERS, COUNT_INTERVAL, ERROR_PAUSE, POLL_INTERVAL};
 use crate::metrics::Metrics;
@@ -26,7 +29,8 @@ use crate::{Backlog, JobId, Registry, SCHEMA, TOPIC, error_chain};
 /// The settings of a [`Worker`].
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The most ordinary jobs that run at once in this process, and the most urgent ones.
+    /// The most ordinary jobs that run at once in this process, and the most urgent ones. The deliveries of one
+    /// event count as one job.
     pub concurrency: usize,
 }
 
@@ -76,6 +80,8 @@ pub struct Worker {
     scheduler: Scheduler,
     metrics: Metrics,
     installed: OnceCell<()>,
+    /// Whether it has ever lost a claim to another worker.
+    has_competitor: AtomicBool,
 }
 
 /// A job that can be claimed from `run_at` on.
@@ -104,6 +110,7 @@ impl Worker {
             backlog: Backlog::default(),
             metrics,
             installed: OnceCell::new(),
+            has_competitor: AtomicBool::new(false),
         }
     }
 
@@ -183,8 +190,7 @@ impl Worker {
         };
         if let Some(pause) = shutdown.run_until_cancelled(install).await {
             tokio::join!(
-                self.dispatch(false, &shutdown),
-                self.dispatch(true, &shutdown),
+                self.dispatch(&shutdown),
                 shutdown.run_until_cancelled(self.relay_unless_standby()),
                 shutdown.run_until_cancelled(self.follow_home(pause)),
                 shutdown.run_until_cancelled(self.report_depth()),
@@ -207,7 +213,7 @@ impl Worker {
                 self.metrics.refresh_depth(&self.db).await?;
                 return Ok(attempts);
             };
-            attempts += usize::from(self.attempt(&job, 0, &never).await?);
+            attempts += usize::from(self.attempt(&job, 0, Siblings::default(), &never).await?);
         }
     }
 
@@ -237,7 +243,12 @@ impl Worker {
         self.db.fetch_all(select).await
     }
 
-    async fn attempt_or_pause(&self, job: Candidate, shutdown: &CancellationToken) -> JobId {
+    async fn attempt_or_pause(
+        &self,
+        job: Candidate,
+        siblings: Siblings,
+        shutdown: &CancellationToken,
+    ) -> JobId {
         let is_delivery = self.registry.handlers[&job.name].event.is_some();
         let is_late = self.db.now().since(job.run_at) >= BACKLOG_DELAY;
         let followers = if is_delivery && is_late {
@@ -245,7 +256,10 @@ impl Worker {
         } else {
             0
         };
-        if let Err(error) = self.attempt(&job, followers, shutdown).await {
+        let attempt = self.attempt(&job, followers, siblings, shutdown).await;
+        self.has_competitor
+            .fetch_or(matches!(attempt, Ok(false)) && !is_late, Ordering::Relaxed);
+        if let Err(error) = attempt {
             tracing::warn!(job.name, job.id = job.id.0, %error, "cannot update the job queue");
             shutdown.run_until_cancelled(self.sleep(ERROR_PAUSE)).await;
         }

@@ -71,14 +71,27 @@ async fn enqueue(world: &World, job: impl Job) {
 #[tokio::test]
 async fn the_deliveries_of_an_event_share_one_claim_and_one_completion() {
     let world = World::new().await;
-    start(&subscribed(&world, &["a", "b", "c", "d"], 4).await);
+    start(&subscribed(&world, &["a", "b", "c", "d"], 1).await);
     settle().await;
     world.storage.sql_writes.store(0, Ordering::Relaxed);
+    let slow = world.script.then_wait();
     publish(&world, "x").await;
+    settle().await;
+    slow.send(Ok(Progress::Done)).unwrap();
     settle().await;
     assert_eq!(world.script.runs(), ["x"; 3]);
     assert!(world.states().await.is_empty());
     assert_eq!(world.storage.sql_writes.load(Ordering::Relaxed), 1 + 2);
+}
+
+#[tokio::test]
+async fn a_slow_delivery_holds_back_the_outcomes_of_the_others_only_briefly() {
+    let world = World::new().await;
+    start(&subscribed(&world, &["a", "b", "c"], 1).await);
+    let _slow = world.script.then_wait();
+    publish(&world, "x").await;
+    world.pass(SECOND).await;
+    assert_eq!(world.states().await, ["running"]);
 }
 
 #[tokio::test]

@@ -49,6 +49,32 @@ async fn another_tenant_passes_a_backlog_that_holds_every_worker() {
     }
 }
 
+#[derive(Serialize, Deserialize)]
+struct Endless;
+
+impl platform_jobs::Job for Endless {
+    const NAME: &'static str = "test.endless";
+    const LANE: Lane = Lane::Bulk;
+}
+
+#[tokio::test]
+async fn a_tenants_backlog_in_another_lane_does_not_hide_its_urgent_job() {
+    let (world, mut batch) = (World::new().await, Batch::new());
+    (0..60).for_each(|_| platform_jobs::Job::enqueue(&Endless, &world.db, &mut batch).unwrap());
+    world.db.execute(batch).await.unwrap();
+    let _endless = Vec::from_iter((0..4).map(|_| world.script.then_wait()));
+    enqueue(&world, 5, 60).await;
+    start(&world.worker_with(|registry| {
+        registry.register((), |(), Endless| std::future::pending());
+        registry.register(world.script.clone(), run_task);
+        registry.set_lane::<Task>(Lane::Urgent);
+    }));
+    world.pass(SECOND).await;
+    world.enqueue_now("site").await;
+    world.pass(2 * SECOND).await;
+    assert_eq!(world.script.runs(), ["5", "5", "5", "5", "site"]);
+}
+
 #[tokio::test]
 async fn a_full_backlog_holds_back_the_tenant_that_caused_it() {
     let (world, backlog, mut registry) = (World::new().await, Backlog::new(8), Registry::new());

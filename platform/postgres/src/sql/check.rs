@@ -98,6 +98,11 @@ pub(super) fn parameters(tokens: &[Token<'_>], params: &[Value]) -> Result<(), S
             "the statement names {named} parameters and is given {given}"
         ));
     }
+    values(params)
+}
+
+/// Checks that parameters can be stored.
+pub(super) fn values(params: &[Value]) -> Result<(), String> {
     let has_nul = |param: &Value| param.as_text().is_some_and(|text| text.contains('\0'));
     match params.iter().position(has_nul) {
         Some(index) => Err(format!("text parameter {} contains a zero byte", index + 1)),

@@ -10,9 +10,12 @@
 //! | `IN ()` is allowed | a comparison with an empty array |
 //! | `column + 0` and `column \|\| ''` steer the planner away from an index | the column |
 //! | the rows of `IN (SELECT ALL …)` are looked up in an index, also beside `OR` | `= ANY (ARRAY (…))` |
+//! | `CROSS JOIN t a ON a.x = b.y` looks up a row of `t` for each row before it | a lateral subquery |
+//! | a list of parameters is evaluated once | an array in a subquery |
 //!
 //! This works on tokens and does not parse: PostgreSQL reports syntax errors.
 
+mod cache;
 mod check;
 mod lexer;
 mod ordering;
@@ -25,8 +28,10 @@ use self::lexer::{Kind, Token, is_at, is_before, skip, tokenize};
 use crate::catalog::Catalog;
 use crate::failure::Failure;
 
+pub(crate) use self::cache::{Translations, translate_cached};
+
 /// The context of a statement, which decides what it may do.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Mode {
     Query,
     Batch,
@@ -107,6 +112,16 @@ fn rewrite(tokens: &[Token<'_>], params: &[Value], catalog: &Catalog) -> String 
         } else if is_hinted_subquery(tokens, index) {
             output[index] = "= ANY (ARRAY".into();
             output[skip(tokens, index + 1) - 1].to_mut().push(')');
+        } else if let Some(element) = parameter_list(tokens, index, params) {
+            output[index] = "= ANY (".into();
+            output[index + 1] = "(SELECT ARRAY[".into();
+            output[skip(tokens, index + 1) - 1] = format!("])::{element}[])").into();
+        } else if is_lookup_join(tokens, index) {
+            output[index + 1] = "JOIN LATERAL (SELECT * FROM".into();
+            output[index + 4] = "WHERE".into();
+            output[index + 11]
+                .to_mut()
+                .extend([" OFFSET 0) ", tokens[index + 3].text]);
         } else if is_hinted_column(tokens, index, catalog) {
             output[index + 1..=index + 2].fill("".into());
         }
@@ -151,6 +166,52 @@ fn is_hinted_subquery(tokens: &[Token<'_>], index: usize) -> bool {
     let mut words = ["in", "(", "select", "all"].into_iter().zip(index..);
     words.all(|(word, index)| is_at(tokens, index, &[word]))
         && !is_before(tokens, index, 1, &["not"])
+}
+
+/// Returns the type of the elements if the token starts `IN` with five or more parameters of one type. A generic plan
+/// would build that list again for each row.
+fn parameter_list(tokens: &[Token<'_>], index: usize, params: &[Value]) -> Option<&'static str> {
+    if !is_at(tokens, index, &["in"]) || is_before(tokens, index, 1, &["not"]) {
+        return None;
+    }
+    let items = tokens
+        .get(index + 2..skip(tokens, index + 1) - 1)?
+        .split(|it| it.text == ",");
+    let types: Option<Vec<_>> = items
+        .map(|item| match item {
+            [
+                Token {
+                    kind: Kind::Parameter(number),
+                    ..
+                },
+            ] => match params[number - 1] {
+                Value::Integer(_) => Some("bigint"),
+                Value::Text(_) => Some("text"),
+                Value::Null | Value::Blob(_) => None,
+            },
+            _ => None,
+        })
+        .collect();
+    types
+        .filter(|all| all.len() >= 5 && all.iter().all(|it| *it == all[0]))?
+        .pop()
+}
+
+/// Returns whether the token starts `CROSS JOIN t a ON a.x = b.y`. Beside subqueries, PostgreSQL overrates the cost
+/// of lookups and reads all of `t`.
+fn is_lookup_join(tokens: &[Token<'_>], index: usize) -> bool {
+    let shape = [
+        (0, "cross"),
+        (1, "join"),
+        (4, "on"),
+        (6, "."),
+        (8, "="),
+        (10, "."),
+    ];
+    index + 11 < tokens.len()
+        && shape
+            .iter()
+            .all(|(at, word)| is_at(tokens, index + at, &[word]))
 }
 
 /// Returns whether a compared column is followed by a hint for SQLite's planner, which would hide
@@ -213,7 +274,10 @@ mod tests {
             columns: vec![column("id", "bigint"), column("name", "text")],
             ..Table::default()
         }];
-        let catalog = Catalog { tables };
+        let catalog = Catalog {
+            tables,
+            ..Catalog::default()
+        };
         for (clause, expected) in [
             ("ORDER BY i.name DESC, id", "ORDER BY i . name DESC , id"),
             ("ORDER BY unknown", "ORDER BY unknown NULLS FIRST"),

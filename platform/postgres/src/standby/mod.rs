@@ -222,7 +222,7 @@ impl Standby {
     /// Runs a query at or after the batch `least`, and returns its position. With `None`, the primary must run it.
     pub(crate) async fn query(&self, statement: &Statement, least: u64) -> Option<(Rows, u64)> {
         let run = async {
-            let sql = sql::translate(statement, Mode::Query, &self.primary.catalog.get())?;
+            let sql = sql::translate_cached(statement, Mode::Query, &self.primary.catalog.get())?;
             let (mut lease, position) = self.snapshot(&self.pool, least).await?;
             let mut bytes_left = MAX_QUERY_RESULT_BYTES;
             let rows = statement::run(

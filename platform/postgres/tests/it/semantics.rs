@@ -46,6 +46,7 @@ fn queries() -> Vec<Statement> {
          position IN (SELECT ALL id FROM notes WHERE id < 0), id NOT IN (SELECT ALL 1) \
          FROM items ORDER BY id",
         r"SELECT id FROM items WHERE name LIKE 'a\' || lower('B') OR name LIKE 'ä'",
+        "SELECT i.name FROM notes n CROSS JOIN items i ON i.id = n.item WHERE i.id > 0 ORDER BY i.position",
         "SELECT CAST('5000000000' AS INTEGER) -- a comment; $1",
     ];
     let optional = "SELECT id FROM items WHERE $1 IS NULL OR name = $1 ORDER BY id";
@@ -58,6 +59,15 @@ fn queries() -> Vec<Statement> {
         vec![1_u8; 8].into(),
     ];
     queries.extend(values.map(|value| Statement::new("SELECT $1", [value])));
+    let list = "SELECT ? IN ($1, $2, $3, $4, $5), NOT ? IN ($1, $2, $3, $4, $5), ? NOT IN ($1, $2, $3, $4, $5) FROM items ORDER BY id";
+    queries.push(Statement::new(
+        list.replace('?', "position"),
+        (0..5).map(Value::Integer),
+    ));
+    queries.push(Statement::new(
+        list.replace('?', "name"),
+        ["b", "ä", "", "_a", "b"].map(Value::from),
+    ));
     let case = "SELECT CASE $1 WHEN 1 THEN 2 ELSE 3 END";
     queries.push(Statement::new(case, [Value::Null]));
     let text = "SELECT lower($1), substr($1, $2), substr($1, 1, $2)";

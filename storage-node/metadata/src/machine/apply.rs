@@ -7,8 +7,8 @@
 //! again, alike.
 //!
 //! The count of instructions that decides this must not depend on the
-//! connection's past: statements of a batch are compiled anew, and the lookup of
-//! its id, which is not counted, has made SQLite read the schema before.
+//! connection's past: a [kept statement](crate::sql::plans) counts like a new one, and the lookup of
+//! a batch's id, which is not counted, has made SQLite read the schema before.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,8 @@ use crate::limits::MAX_DIGESTED_BYTES;
 use crate::rules::Rules;
 use crate::sql::gate::Mode;
 use crate::sql::statement::{Runner, Stop};
-use crate::store::Active;
+use crate::sql::tables::Tables;
+use crate::store::{Active, Store};
 use crate::topics::Topics;
 use crate::{Command, Fault, Refusal, Reply};
 
@@ -56,7 +57,7 @@ enum Group {
 
 pub(super) fn apply(
     active: &mut Active,
-    topics: &Topics,
+    store: &Store,
     entries: &[(u64, Option<Bytes>)],
     marker: &[u8],
 ) -> Result<Vec<Bytes>, Fault> {
@@ -64,8 +65,8 @@ pub(super) fn apply(
         return Err(Fault::Stopped);
     }
     let applied = decode(entries).and_then(|commands| {
-        let replies = repeat(active, &commands, marker)?;
-        publish(topics, &commands, &replies);
+        let replies = repeat(active, store, &commands, marker)?;
+        publish(&store.topics, &commands, &replies);
         Ok(replies)
     });
     active.stopped = applied.is_err();
@@ -106,17 +107,22 @@ fn decode(entries: &[(u64, Option<Bytes>)]) -> Result<Vec<(u64, Option<Entry>)>,
 /// Applies the group as often as it has entries that run for too long, and once.
 fn repeat(
     active: &Active,
+    store: &Store,
     commands: &[(u64, Option<Entry>)],
     marker: &[u8],
 ) -> Result<Vec<Bytes>, Fault> {
     let mut exhausted = Exhausted::new();
     loop {
-        let group = group(active, commands, marker, &exhausted);
+        let group = group(active, store, commands, marker, &exhausted);
         if !matches!(group, Ok(Group::Committed(_))) && !active.connection.is_autocommit() {
             active
                 .connection
                 .execute_batch("ROLLBACK")
                 .map_err(Fault::sqlite("roll back"))?;
+        }
+        if !matches!(group, Ok(Group::Committed(_))) {
+            // The rollback may have undone a migration.
+            active.gate.forget_plans(&active.connection);
         }
         match group? {
             Group::Committed(replies) => return Ok(replies),
@@ -127,6 +133,7 @@ fn repeat(
 
 fn group(
     active: &Active,
+    store: &Store,
     commands: &[(u64, Option<Entry>)],
     marker: &[u8],
     exhausted: &Exhausted,
@@ -136,11 +143,12 @@ fn group(
         .execute_batch("BEGIN IMMEDIATE")
         .map_err(Fault::sqlite("begin to write"))?;
     let mut replies = Vec::with_capacity(commands.len());
+    let mut changed = Tables::default();
     for (entry, (index, command)) in commands.iter().enumerate() {
         let known = exhausted.get(&entry).copied();
         let reply = match command {
             None => Ok(Bytes::new()),
-            Some(command) => apply_entry(active, *index, command, known),
+            Some(command) => apply_entry(active, *index, command, known, &mut changed),
         };
         match reply {
             Ok(reply) => replies.push(reply),
@@ -149,6 +157,7 @@ fn group(
         }
     }
     set_marker(connection, marker).map_err(Fault::sqlite("write the marker of"))?;
+    let _change = store.results.begin_change(&changed);
     connection
         .execute_batch("COMMIT")
         .map_err(Fault::sqlite("commit to"))?;
@@ -160,17 +169,20 @@ fn apply_entry(
     index: u64,
     entry: &Entry,
     exhausted: Option<u32>,
+    changed: &mut Tables,
 ) -> Result<Bytes, Halt> {
     let rules = entry.rules;
     let (module, migration) = match &entry.command {
         Command::Execute { id, statements } => {
-            return execute(active, rules, index, &id.0, statements, exhausted);
+            return execute(active, rules, index, &id.0, statements, exhausted, changed);
         }
         Command::Migrate(migration) => (None, migration),
         Command::MigrateModule(step) => (Some(step.module.as_str()), &step.migration),
     };
     let run = || migrate::run(active, rules, module, migration);
     let outcome = savepoint(&active.connection, exhausted, run)?;
+    active.gate.forget_plans(&active.connection);
+    *changed = Tables::All;
     Ok(Reply { index, outcome }.encode())
 }
 
@@ -183,12 +195,13 @@ fn execute(
     id: &[u8; 16],
     statements: &[Statement],
     exhausted: Option<u32>,
+    changed: &mut Tables,
 ) -> Result<Bytes, Halt> {
     if let Some(reply) = remember::recall(&active.connection, id)? {
         return Ok(reply);
     }
     let outcome = savepoint(&active.connection, exhausted, || {
-        run(active, rules, statements)
+        run(active, rules, statements, changed)
     })?;
     let reply = Reply { index, outcome }.encode();
     remember::remember(&active.connection, id, &reply)?;
@@ -199,6 +212,7 @@ fn run(
     active: &Active,
     rules: &'static Rules,
     statements: &[Statement],
+    changed: &mut Tables,
 ) -> Result<Vec<Rows>, Failure> {
     if statements.len() > MAX_STATEMENTS {
         let message = format!("a batch has at most {MAX_STATEMENTS} statements");
@@ -213,7 +227,7 @@ fn run(
         gate: &active.gate,
         mode: Mode::Batch,
         rules,
-        keep_prepared: false,
+        tables: changed,
         bytes_left: rules.result_bytes,
     };
     let mut results = Vec::with_capacity(statements.len());

@@ -7,6 +7,7 @@ use super::apply::Failure;
 use crate::rules::Rules;
 use crate::sql::gate::Mode;
 use crate::sql::statement::Runner;
+use crate::sql::tables::Tables;
 use crate::sql::{dialect, schema};
 use crate::store::Active;
 use crate::{Fault, Refusal, modules};
@@ -95,7 +96,7 @@ fn statements(active: &Active, rules: &'static Rules, sql: &str) -> Result<(), F
         gate: &active.gate,
         mode: Mode::Migration,
         rules,
-        keep_prepared: false,
+        tables: &mut Tables::All,
         bytes_left: rules.result_bytes,
     };
     let mut last = 0;

@@ -93,8 +93,8 @@ impl SqliteMachine {
         marker: &[u8],
     ) -> Result<Vec<Bytes>, Fault> {
         let mut active = self.store.lock();
-        let _change = self.store.results.begin_change();
-        apply::apply(&mut active, &self.store.topics, entries, marker)
+
+        apply::apply(&mut active, &self.store, entries, marker)
     }
 
     /// Waits until everything applied before the call is on the disk, and answers

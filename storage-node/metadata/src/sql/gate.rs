@@ -10,6 +10,8 @@ use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use crate::limits::OPS_PER_TICK;
 use crate::rules::Rules;
 use crate::sql::dialect::{INTERNAL, MIGRATIONS_TABLE};
+use crate::sql::plans::Plans;
+use crate::sql::tables::Tables;
 
 /// For whom a statement runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +40,9 @@ pub(crate) struct Gate {
     changed: Mutex<BTreeSet<String>>,
     /// Held by the caller of the running query, if that query may be abandoned.
     caller: Mutex<Option<Weak<()>>>,
+    /// The tables that queries read and batches write, as their compilation reports them.
+    compiled: Mutex<Tables>,
+    plans: Mutex<Plans>,
 }
 
 impl Gate {
@@ -88,6 +93,25 @@ impl Gate {
         std::mem::take(&mut lock(&self.changed))
     }
 
+    /// Returns the tables of the statements that were compiled since the last call.
+    pub(crate) fn take_compiled(&self) -> Tables {
+        std::mem::take(&mut lock(&self.compiled))
+    }
+
+    pub(crate) fn ticks_left(&self) -> u64 {
+        self.ticks_left.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn plans(&self) -> MutexGuard<'_, Plans> {
+        lock(&self.plans)
+    }
+
+    /// Drops the plans and the compiled statements, because the schema may have changed.
+    pub(crate) fn forget_plans(&self, connection: &Connection) {
+        *self.plans() = Plans::default();
+        connection.flush_prepared_statement_cache();
+    }
+
     fn note_change(&self, action: &AuthAction<'_>) {
         if let AuthAction::Insert { table_name }
         | AuthAction::Update { table_name, .. }
@@ -130,12 +154,25 @@ impl Gate {
         };
         let denied = match self.mode.load(Ordering::Relaxed) {
             mode if mode == Mode::Internal as u8 => None,
-            mode if mode == Mode::Batch as u8 => deny_in_batch(&context.action, rules),
+            mode if mode == Mode::Batch as u8 => {
+                if let AuthAction::Insert { table_name }
+                | AuthAction::Delete { table_name }
+                | AuthAction::Update { table_name, .. } = context.action
+                {
+                    lock(&self.compiled).insert(table_name);
+                }
+                deny_in_batch(&context.action, rules)
+            }
             mode if mode == Mode::Migration as u8 => {
                 self.note_change(&context.action);
                 deny_in_migration(&context.action, rules)
             }
-            _ => deny_in_query(&context.action, rules),
+            _ => {
+                if let AuthAction::Read { table_name, .. } = context.action {
+                    lock(&self.compiled).insert(table_name);
+                }
+                deny_in_query(&context.action, rules)
+            }
         };
         match denied {
             None => Authorization::Allow,

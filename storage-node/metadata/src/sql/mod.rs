@@ -8,5 +8,7 @@
 
 pub(crate) mod dialect;
 pub(crate) mod gate;
+pub(crate) mod plans;
 pub(crate) mod schema;
 pub(crate) mod statement;
+pub(crate) mod tables;

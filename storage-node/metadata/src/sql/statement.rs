@@ -1,15 +1,19 @@
 //! Running one statement, and telling its own errors from the replica's.
 
+use std::sync::Arc;
+
 use rusqlite::limits::Limit;
 use rusqlite::types::ValueRef;
-use rusqlite::{Connection, ErrorCode, ffi};
+use rusqlite::{Connection, ErrorCode, StatementStatus, ffi};
 use storage_node_api::limits::MAX_ROWS;
 use storage_node_api::metadata::{Constraint, Rows, Statement, Value};
 
-use crate::limits::{MAX_VALUE_BYTES, VALUE_BYTES};
+use crate::limits::{MAX_PREPARED_BYTES, MAX_VALUE_BYTES, VALUE_BYTES};
 use crate::rules::Rules;
 use crate::sql::dialect;
 use crate::sql::gate::{Gate, Mode};
+use crate::sql::plans::Plan;
+use crate::sql::tables::Tables;
 
 /// Why a statement did not run to its end.
 #[derive(Debug)]
@@ -32,9 +36,8 @@ pub(crate) struct Runner<'a> {
     pub(crate) gate: &'a Gate,
     pub(crate) mode: Mode,
     pub(crate) rules: &'static Rules,
-    /// Whether compiled statements are kept: only where nothing counts exactly,
-    /// since a kept one goes on counting where it was.
-    pub(crate) keep_prepared: bool,
+    /// Collects the tables that queries have read, or that batches have changed.
+    pub(crate) tables: &'a mut Tables,
     /// How many bytes of rows may still be answered.
     pub(crate) bytes_left: usize,
 }
@@ -42,6 +45,29 @@ pub(crate) struct Runner<'a> {
 impl Runner<'_> {
     /// Runs one statement. Its guard is the caller's business.
     pub(crate) fn run(&mut self, statement: &Statement) -> Result<Rows, Stop> {
+        let plan = self.gate.plans().by_text.get(&statement.sql).cloned();
+        let plan = plan.filter(|it| {
+            (it.mode, it.parameters) == (self.mode, statement.params.len())
+                && (std::ptr::eq(it.rules, self.rules) || it.rules == self.rules)
+        });
+        self.limit_length(self.rules.row_bytes)?;
+        let entered = self.gate.enter(self.mode, self.rules);
+        let result = match plan {
+            Some(plan) => self.run_planned(statement, &plan).map(|rows| (rows, plan)),
+            None => self.run_new(statement),
+        };
+        drop(entered);
+        // This crate's own rows, such as remembered replies, may be longer.
+        self.limit_length(MAX_VALUE_BYTES)?;
+        let (rows, plan) = result?;
+        if self.mode == Mode::Query || rows.changed > 0 {
+            self.tables.extend(&plan.tables);
+        }
+        Ok(rows)
+    }
+
+    /// Checks a statement's text, and returns it without what surrounds it.
+    fn check<'s>(&self, statement: &'s Statement) -> Result<&'s str, Stop> {
         let piece = dialect::single(&statement.sql).map_err(|e| Stop::Bad(e.to_string()))?;
         let verbs: &[&str] = match self.mode {
             Mode::Query => &["select", "with"],
@@ -63,13 +89,7 @@ impl Runner<'_> {
             let message = format!("the statement names {named} parameters and is given {given}");
             return Err(Stop::Bad(message));
         }
-        self.limit_length(self.rules.row_bytes)?;
-        let entered = self.gate.enter(self.mode, self.rules);
-        let rows = self.execute(piece.text, &statement.params);
-        drop(entered);
-        // This crate's own rows, such as remembered replies, may be longer.
-        self.limit_length(MAX_VALUE_BYTES)?;
-        rows
+        Ok(piece.text)
     }
 
     fn limit_length(&self, bytes: u32) -> Result<(), Stop> {
@@ -78,16 +98,51 @@ impl Runner<'_> {
         set.map(drop).map_err(Stop::Fault)
     }
 
-    fn execute(&mut self, sql: &str, params: &[Value]) -> Result<Rows, Stop> {
-        let gate = self.gate;
-        let classify = |error| classify(error, gate);
-        if self.keep_prepared {
-            let mut prepared = self.connection.prepare_cached(sql).map_err(classify)?;
-            self.step(&mut prepared, params)
-        } else {
-            let mut prepared = self.connection.prepare(sql).map_err(classify)?;
-            self.step(&mut prepared, params)
+    fn run_planned(&mut self, statement: &Statement, plan: &Plan) -> Result<Rows, Stop> {
+        let prepared = self
+            .connection
+            .prepare_cached(&statement.sql[plan.text.clone()]);
+        let mut prepared = prepared.map_err(|error| classify(error, self.gate))?;
+        // SQLite would otherwise carry the instructions of earlier runs into the first tick.
+        prepared.reset_status(StatementStatus::VmStep);
+        self.step(&mut prepared, &statement.params)
+    }
+
+    /// Compiles a statement anew, so that the gate sees it, and runs it.
+    fn run_new(&mut self, statement: &Statement) -> Result<(Rows, Arc<Plan>), Stop> {
+        let (text, gate, ticks) = (self.check(statement)?, self.gate, self.gate.ticks_left());
+        gate.take_compiled();
+        let mut prepared = self
+            .connection
+            .prepare(text)
+            .map_err(|error| classify(error, gate))?;
+        let is_reusable = match self.mode {
+            Mode::Query => true,
+            // Compiling a complex statement counts as instructions, which a cached one would lack.
+            Mode::Batch => gate.ticks_left() == ticks,
+            Mode::Migration | Mode::Internal => false,
+        };
+        // This compiles it again if another connection has changed the schema.
+        let rows = self.step(&mut prepared, &statement.params)?;
+        let start = text.as_ptr().addr() - statement.sql.as_ptr().addr();
+        let plan = Arc::new(Plan {
+            mode: self.mode,
+            rules: self.rules,
+            parameters: statement.params.len(),
+            text: start..start + text.len(),
+            tables: if has_implicit_columns(text) {
+                Tables::All
+            } else {
+                gate.take_compiled()
+            },
+        });
+        // rusqlite's cache trims Unicode spaces, which SQLite takes for parts of names.
+        if is_reusable && statement.sql.len() <= MAX_PREPARED_BYTES && text.is_ascii() {
+            gate.plans()
+                .by_text
+                .insert(statement.sql.clone(), Arc::clone(&plan));
         }
+        Ok((rows, plan))
     }
 
     fn step(
@@ -136,6 +191,12 @@ impl Runner<'_> {
             changed: self.connection.changes(),
         })
     }
+}
+
+/// Returns whether a statement may join tables by columns that SQLite does not report to the gate.
+fn has_implicit_columns(sql: &str) -> bool {
+    let mut words = sql.split(|c: char| !c.is_ascii_alphabetic());
+    words.any(|it| it.eq_ignore_ascii_case("using") || it.eq_ignore_ascii_case("natural"))
 }
 
 /// SQLite takes `$1` for a name and numbers parameters as they appear.

@@ -34,6 +34,7 @@ use results::ResultCache;
 use crate::Fault;
 use crate::limits::READER_CACHE_KIB;
 use crate::sql::gate::Gate;
+use crate::sql::tables::Tables;
 use crate::topics::Topics;
 
 /// One replica's database.
@@ -155,7 +156,7 @@ impl Store {
 
     /// Begins again with what a restart would find, after a fault: it may have passed.
     pub(crate) fn open_again(&self, active: &mut Active) -> Result<(), Fault> {
-        let _change = self.results.begin_change();
+        let _change = self.results.begin_change(&Tables::All);
         let mut number = self.number.load(Ordering::Acquire);
         *active = match &self.place {
             Place::Memory(directory) => Active::new(directory.open()?)?,
@@ -263,7 +264,7 @@ impl Store {
 
     /// Makes `new`, the state of the next number, the active one.
     pub(crate) fn replace(&self, active: &mut Active, new: Active) {
-        let _change = self.results.begin_change();
+        let _change = self.results.begin_change(&Tables::All);
         *active = new;
         self.number.fetch_add(1, Ordering::AcqRel);
         self.readers.forget();

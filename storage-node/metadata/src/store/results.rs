@@ -1,16 +1,17 @@
 //! A cache of query results that holds only results of the current state.
 //!
-//! Queries are deterministic, so a result is valid until the state changes. Every change runs
-//! inside a [`Change`], which empties the cache and keeps it empty. A result is stored only if no
-//! change overlapped its query. A hit therefore equals what SQLite would return at that instant.
-
+//! Queries are deterministic, so a result is valid until one of its tables changes. A [`Change`] marks its tables
+//! before any reader can see it, with the generation that begins when it ends. A result counts only if its query
+//! began in that generation or later. A hit therefore equals what SQLite would return at that instant.
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use hashlink::LinkedHashMap;
 use storage_node_api::metadata::{Rows, Statement, Value};
 
 use crate::limits::{MAX_CACHED_RESULT_BYTES, RESULT_CACHE_BYTES};
+use crate::sql::tables::{BUCKETS, Tables};
 
 /// The estimated memory of a map entry, without its strings and values.
 const ENTRY_BYTES: usize = 512;
@@ -19,7 +20,14 @@ const ENTRY_BYTES: usize = 512;
 const ALLOCATION_BYTES: usize = 24;
 
 /// Results by SQL text, then by parameters.
-type Results = BTreeMap<String, BTreeMap<Vec<Value>, Arc<Rows>>>;
+type Results = LinkedHashMap<String, BTreeMap<Vec<Value>, Cached>>;
+
+struct Cached {
+    rows: Arc<Rows>,
+    began: Generation,
+    tables: Tables,
+    bytes: usize,
+}
 
 /// The cached results of one replica.
 #[derive(Default)]
@@ -29,8 +37,10 @@ pub(crate) struct ResultCache(Mutex<State>);
 struct State {
     results: Results,
     bytes: usize,
-    /// The number of changes in progress.
-    changing: usize,
+    /// The generation after the last change of each bucket of tables, of any table, and of all tables.
+    changed: Vec<u64>,
+    any_changed: u64,
+    all_changed: u64,
     /// The number of changes that have ended.
     generation: u64,
 }
@@ -50,7 +60,8 @@ impl ResultCache {
             return None;
         }
         let state = self.lock();
-        let rows = Arc::clone(state.results.get(&statement.sql)?.get(&statement.params)?);
+        let cached = state.results.get(&statement.sql)?.get(&statement.params)?;
+        let rows = state.is_current(cached).then(|| Arc::clone(&cached.rows))?;
         drop(state);
         Some(Rows::clone(&rows))
     }
@@ -60,17 +71,34 @@ impl ResultCache {
         Generation(self.lock().generation)
     }
 
+    /// Returns a number that rises when a change of the schema begins, and again when it ends.
+    pub(crate) fn schema(&self) -> u64 {
+        let state = self.lock();
+        2 * state.all_changed + u64::from(state.generation >= state.all_changed)
+    }
+
     /// Stores a result, unless it is large or a change overlapped its query. A full cache is
     /// emptied first.
-    pub(crate) fn insert(&self, began: Generation, statement: Statement, rows: &Rows) {
+    pub(crate) fn insert(
+        &self,
+        began: Generation,
+        statement: Statement,
+        tables: Tables,
+        rows: &Rows,
+    ) {
         let values = rows.rows.iter().chain([&statement.params]);
         let bytes = ENTRY_BYTES + values.map(|row| row_bytes(row)).sum::<usize>();
         if bytes > MAX_CACHED_RESULT_BYTES {
             return;
         }
-        let rows = Arc::new(rows.clone());
+        let cached = Cached {
+            rows: Arc::new(rows.clone()),
+            began,
+            tables,
+            bytes,
+        };
         let mut state = self.lock();
-        if state.changing > 0 || state.generation != began.0 {
+        if !state.is_current(&cached) {
             return;
         }
         let text_bytes = ENTRY_BYTES + statement.sql.capacity();
@@ -78,22 +106,27 @@ impl ResultCache {
         if !state.results.contains_key(&statement.sql) {
             state.bytes += text_bytes;
         }
-        let by_params = state.results.entry(statement.sql).or_default();
-        if by_params.insert(statement.params, rows).is_none() {
-            state.bytes += bytes;
-        }
+        let by_params = state
+            .results
+            .entry(statement.sql)
+            .or_insert_with(BTreeMap::new);
+        let replaced = by_params.insert(statement.params, cached);
+        state.bytes = state.bytes + bytes - replaced.map_or(0, |it| it.bytes);
         drop(state);
         drop(evicted);
     }
 
-    /// Empties the cache and keeps it empty until the result is dropped. Call it before any reader
-    /// can see the change.
-    pub(crate) fn begin_change(&self) -> Change<'_> {
+    /// Outdates the results that depend on these tables. Call it before any reader can see the change, and with the
+    /// lock of the connection that applies, because changes must not overlap.
+    pub(crate) fn begin_change(&self, tables: &Tables) -> Change<'_> {
         let mut state = self.lock();
-        state.changing += 1;
-        let outdated = state.take();
-        drop(state);
-        drop(outdated);
+        let next = state.generation + 1;
+        state.any_changed = next;
+        state.changed.resize(BUCKETS, 0);
+        match tables {
+            Tables::All => state.all_changed = next,
+            Tables::Some(buckets) => buckets.iter().for_each(|it| state.changed[*it] = next),
+        }
         Change(self)
     }
 
@@ -103,6 +136,17 @@ impl ResultCache {
 }
 
 impl State {
+    fn is_current(&self, cached: &Cached) -> bool {
+        let changed = match &cached.tables {
+            Tables::All => self.any_changed,
+            Tables::Some(buckets) => buckets
+                .iter()
+                .filter_map(|it| self.changed.get(*it))
+                .fold(self.all_changed, |a, b| a.max(*b)),
+        };
+        changed <= cached.began.0
+    }
+
     /// Removes all results, for the caller to free outside the lock.
     fn take(&mut self) -> Results {
         self.bytes = 0;
@@ -112,9 +156,7 @@ impl State {
 
 impl Drop for Change<'_> {
     fn drop(&mut self) {
-        let mut state = self.0.lock();
-        state.changing -= 1;
-        state.generation += 1;
+        self.0.lock().generation += 1;
     }
 }
 
@@ -140,11 +182,17 @@ fn row_bytes(row: &[Value]) -> usize {
 mod tests {
     use storage_node_api::metadata::{Guard, Rows, Statement, Value};
 
-    use super::ResultCache;
+    use super::{ResultCache, Tables};
     use crate::limits::{MAX_CACHED_RESULT_BYTES, RESULT_CACHE_BYTES};
 
     fn select(id: i64) -> Statement {
         Statement::new("SELECT a FROM t WHERE id = $1", [Value::Integer(id)])
+    }
+
+    fn table() -> Tables {
+        let mut tables = Tables::default();
+        tables.insert("t");
+        tables
     }
 
     fn rows(bytes: usize) -> Rows {
@@ -157,7 +205,7 @@ mod tests {
     #[test]
     fn a_result_is_found_only_by_its_own_statement() {
         let cache = ResultCache::default();
-        cache.insert(cache.generation(), select(1), &rows(1));
+        cache.insert(cache.generation(), select(1), table(), &rows(1));
         assert_eq!(cache.get(&select(1)), Some(rows(1)));
         let (mut other_text, mut guarded) = (select(1), select(1));
         other_text.sql.push_str(" AND a > 0");
@@ -171,19 +219,19 @@ mod tests {
     fn no_result_survives_a_change_that_overlaps_or_follows_its_query() {
         let cache = ResultCache::default();
         let before = cache.generation();
-        cache.insert(before, select(1), &rows(1));
-        let change = cache.begin_change();
+        cache.insert(before, select(1), table(), &rows(1));
+        let change = cache.begin_change(&table());
         let during = cache.generation();
         for began in [before, during] {
-            cache.insert(began, select(1), &rows(1));
+            cache.insert(began, select(1), table(), &rows(1));
             assert_eq!(cache.get(&select(1)), None);
         }
         drop(change);
         for began in [before, during] {
-            cache.insert(began, select(1), &rows(1));
+            cache.insert(began, select(1), table(), &rows(1));
             assert_eq!(cache.get(&select(1)), None);
         }
-        cache.insert(cache.generation(), select(1), &rows(2));
+        cache.insert(cache.generation(), select(1), table(), &rows(2));
         assert_eq!(cache.get(&select(1)), Some(rows(2)));
     }
 
@@ -191,11 +239,11 @@ mod tests {
     fn memory_is_bounded() {
         let cache = ResultCache::default();
         let large = rows(MAX_CACHED_RESULT_BYTES);
-        cache.insert(cache.generation(), select(0), &large);
+        cache.insert(cache.generation(), select(0), table(), &large);
         assert_eq!(cache.get(&select(0)), None);
         let (size, ids) = (10_000, 1..1000);
         for id in ids.clone() {
-            cache.insert(cache.generation(), select(id), &rows(size));
+            cache.insert(cache.generation(), select(id), table(), &rows(size));
             assert!(cache.get(&select(id)).is_some());
             assert!(cache.lock().bytes <= RESULT_CACHE_BYTES);
         }

@@ -6,8 +6,9 @@
 use domain::permissions::authorize_browsing;
 use domain::tokens::{Category, Level};
 use domain::{Action, Page, Repository, Slice, Viewer};
-use platform_db::{Statement, ToValue, sql};
+use platform_db::{Statement, sql};
 
+use super::filter_sql::{column_conditions, id_conditions, is_one_of};
 use super::selection::Selection;
 use crate::access::{
     authorize, authorize_any, has_scope, readable_unit, require, select_repositories,
@@ -16,7 +17,6 @@ use crate::error::Result;
 use crate::input::name_key;
 use crate::limits::{FILTER_VALUES, LISTED_MATCHES, SCANNED_ROWS};
 use crate::query::{concat, is_in};
-use crate::review_requests::requests_of_account;
 use crate::{
     Issue, IssueDetails, IssueFilter, IssueId, Kind, LabelId, Match, MilestoneId, State,
     StateCounts, Tracker, TrackerError,
@@ -117,7 +117,12 @@ impl Tracker {
                 .fetch_all::<IssueId>(selection.select_ids(filter.state, slice, total))
         };
         if !selection.needs_total() {
-            return Ok(tokio::try_join!(ids(None), total)?);
+            let ids = ids(None).await?;
+            let total = match slice.total_if_last(ids.len()) {
+                Some(total) => total,
+                None => total.await?,
+            };
+            return Ok((ids, total));
         }
         let total = total.await?;
         Ok((ids(Some(total)).await?, total))
@@ -336,17 +341,25 @@ fn from_readable(
         clauses.push(sql!(format!("AND {column} = $1"), repository.key));
         return clauses;
     }
-    clauses.extend([
-        sql!(format!("AND {column} IN")),
-        repositories(viewer, kinds, filter),
-    ]);
+    // One person has few issues, so looking up their repositories costs less than listing all that are readable.
+    let is_personal = filter.author.is_some() || matches!(filter.assignee, Match::AnyOf(_));
+    clauses.extend(match is_personal {
+        true => [
+            sql!("AND 0 <>"),
+            repositories(viewer, kinds, filter, "AND r.id = i.repository_id"),
+        ],
+        false => [
+            sql!(format!("AND {column} IN")),
+            repositories(viewer, kinds, filter, ""),
+        ],
+    });
     // A repository may be readable for one kind only.
     for kind in kinds.iter().filter(|_| kinds.len() > 1) {
         let start = sql!(
             "AND (i.is_pull <> $1 OR i.repository_id + 0 IN",
             *kind == Kind::Pull
         );
-        clauses.extend([start, repositories(viewer, &[*kind], filter), sql!(")")]);
+        clauses.extend([start, repositories(viewer, &[*kind], filter, ""), sql!(")")]);
     }
     clauses
 }
@@ -354,7 +367,7 @@ fn from_readable(
 /// Returns the condition that an issue has one of these labels, for testing one issue at a time.
 fn has_label(labels: &[LabelId]) -> Statement {
     let start = "AND EXISTS (SELECT 1 FROM issue_labels x WHERE x.issue_id = i.id AND x.label_id";
-    concat([is_in(sql!(start), labels), sql!(")")])
+    concat([is_one_of(sql!(start), labels), sql!(")")])
 }
 
 fn filter_keys(field: &'static str, names: &[String]) -> Result<Vec<String>> {
@@ -372,7 +385,7 @@ fn readable_owners(viewer: &Viewer, repository: Option<&Repository>) -> Result<S
     let kinds = readable_kinds(viewer, repository, None)?;
     Ok(match repository {
         Some(repository) => sql!("($1)", repository.key),
-        None => repositories(viewer, &kinds, &IssueFilter::default()),
+        None => repositories(viewer, &kinds, &IssueFilter::default(), ""),
     })
 }
 
@@ -400,7 +413,7 @@ fn readable_kinds(
 }
 
 /// Returns a parenthesised query for the repositories in which the viewer may read any of the kinds.
-fn repositories(viewer: &Viewer, kinds: &[Kind], filter: &IssueFilter) -> Statement {
+fn repositories(viewer: &Viewer, kinds: &[Kind], filter: &IssueFilter, rest: &str) -> Statement {
     const OF_TEAM: &str = "AND (r.owner_id IN (SELECT organization_id FROM teams WHERE id = $1 \
          AND all_repositories = 1) OR r.id IN (SELECT repository_id FROM team_repositories WHERE team_id = $1))";
     let mut parts = vec![sql!("("), select_repositories(viewer), sql!("(1 = 0")];
@@ -412,79 +425,6 @@ fn repositories(viewer: &Viewer, kinds: &[Kind], filter: &IssueFilter) -> Statem
     parts.push(sql!(")"));
     parts.extend(filter.owner.map(|owner| sql!("AND r.owner_id = $1", owner)));
     parts.extend(filter.team.map(|team| sql!(OF_TEAM, team)));
-    parts.push(sql!(")"));
+    parts.push(sql!(format!("{rest})")));
     concat(parts)
-}
-
-/// Returns the conditions whose own index yields the ids of the issues.
-fn id_conditions(filter: &IssueFilter) -> Vec<Statement> {
-    let requested = requests_of_account();
-    let by_account = [
-        (filter.mentioned, "issue_mentions WHERE account_id = $1"),
-        (
-            filter.involves,
-            "issue_subscriptions WHERE account_id = $1 AND is_subscribed = 1",
-        ),
-        (
-            filter.reviewed_by,
-            "issue_reviewers WHERE reviewer_id = $1 AND has_reviewed = 1",
-        ),
-        (filter.review_requested, requested.as_str()),
-    ];
-    let mut sources: Vec<Statement> = by_account
-        .into_iter()
-        .filter_map(|(id, text)| Some(sql!(text, id?)))
-        .collect();
-    sources.extend(
-        filter
-            .labels
-            .iter()
-            .map(|group| is_in(sql!("issue_labels WHERE label_id"), group)),
-    );
-    if let Match::AnyOf(accounts) = &filter.assignee {
-        sources.push(is_in(sql!("issue_assignees WHERE account_id"), accounts));
-    }
-    let condition = |source| concat([sql!("AND i.id IN (SELECT issue_id FROM"), source, sql!(")")]);
-    sources.into_iter().map(condition).collect()
-}
-
-fn column_conditions(filter: &IssueFilter) -> Vec<Statement> {
-    fn equals(column: &str, value: Option<impl ToValue>) -> Option<Statement> {
-        Some(sql!(format!("AND {column} = $1"), value?))
-    }
-    let is_set = |column: &str, is_set: Option<bool>| {
-        Some(sql!(format!(
-            "AND {column} IS {}NULL",
-            if is_set? { "NOT " } else { "" }
-        )))
-    };
-    let milestone = match &filter.milestone {
-        Match::All => None,
-        Match::Missing => is_set("i.milestone_id", Some(false)),
-        Match::AnyOf(ids) => Some(is_in(sql!("AND i.milestone_id"), ids)),
-    };
-    let excluded = (!filter.excluded_labels.is_empty()).then(|| {
-        let start = "AND (i.label_count = 0 OR NOT EXISTS (SELECT 1 FROM issue_labels x \
-             WHERE x.issue_id = i.id AND x.label_id";
-        concat([is_in(sql!(start), &filter.excluded_labels), sql!("))")])
-    });
-    let conditions = [
-        equals("i.author_id", filter.author),
-        equals("i.is_draft", filter.is_draft),
-        equals("i.label_count", filter.is_unlabeled.then_some(0)),
-        equals(
-            "i.assignee_count",
-            (filter.assignee == Match::Missing).then_some(0),
-        ),
-        is_set("i.merged", filter.is_merged),
-        is_set("i.lock_reason", filter.is_locked),
-        milestone,
-        excluded,
-        Some(filter.updated.conditions("i.updated")),
-        filter
-            .condition
-            .clone()
-            .map(|it| concat([sql!("AND ("), it, sql!(")")])),
-    ];
-    conditions.into_iter().flatten().collect()
 }

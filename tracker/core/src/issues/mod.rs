@@ -2,6 +2,7 @@
 
 mod create;
 mod edit;
+mod filter_sql;
 mod list;
 mod manage;
 pub(crate) mod names;

@@ -13,7 +13,6 @@ use frontend_markup::markdown::{
 use maud::{Markup, html};
 
 use super::parse::{Word, find_words};
-use crate::attachments::is_uuid;
 use crate::limits::RENDERED_TEXT_BYTES;
 
 /// The bytes that links may add to a text whose linked HTML is kept.
@@ -89,10 +88,7 @@ impl Source {
             repository: format!("/{}", self.repository),
             revision: "HEAD".to_owned(),
         };
-        let resolver = |link: &Link| match link.path.strip_prefix("attachments/") {
-            Some(uuid) if is_uuid(uuid) => format!("/{}", link.path),
-            _ => files.resolve(link),
-        };
+        let resolver = |link: &Link| link.upload().unwrap_or_else(|| files.resolve(link));
         let options = Options {
             hard_breaks: true,
             ..Options::new(&resolver)

@@ -16,4 +16,5 @@ mod urls;
 
 pub(crate) use cache::TextCache;
 pub(crate) use closing::read_pushed_commits;
+pub(crate) use parse::linked_uploads;
 pub(crate) use qualify::qualify_comments;

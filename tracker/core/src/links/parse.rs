@@ -138,7 +138,7 @@ pub(super) fn may_have_links(text: &str) -> bool {
 }
 
 /// Returns the UUIDs of the attachments that a text links to.
-pub(super) fn linked_uploads(text: &str) -> impl Iterator<Item = String> {
+pub(crate) fn linked_uploads(text: &str) -> impl Iterator<Item = String> {
     UPLOAD.captures_iter(text).map(|found| found[1].to_owned())
 }
 

@@ -65,7 +65,10 @@ impl Section {
             limit: DASHBOARD_ROWS,
             offset: 0,
         };
-        list.fetch_rows(tracker, &search, slice).await?;
+        let page = tracker
+            .list(&visitor.viewer, None, &search.filter, slice)
+            .await?;
+        list.set_rows(tracker, page).await?;
         Ok(html! {
             @if !list.items.is_empty() {
                 section.card id=(self.id) {

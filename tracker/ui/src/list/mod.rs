@@ -212,6 +212,15 @@ impl<'a> List<'a> {
             .list_with_counts(viewer, search.repo.as_ref(), &search.filter, slice)
             .await?;
         self.counts = counts;
+        self.set_rows(tracker, page).await
+    }
+
+    async fn set_rows(
+        &mut self,
+        tracker: &Tracker,
+        page: domain::Page<IssueDetails>,
+    ) -> Result<()> {
+        let viewer = &self.visitor.viewer;
         let issues = Vec::from_iter(page.items.iter().map(|it| &it.issue));
         self.tasks = tracker.task_counts(&issues).await?;
         let parents = Vec::from_iter(issues.iter().filter(|it| !it.is_pull).map(|it| it.id));
