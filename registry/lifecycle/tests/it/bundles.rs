@@ -315,13 +315,13 @@ async fn an_invalid_record_is_reported_and_not_imported() {
         ("/files/0/md5", zeros(32), "hashes"),
         ("/files/0/size", json!(1), "size"),
     ];
-    assert_refused("npm", &npm).await;
+    Box::pin(assert_refused("npm", &npm)).await;
     let image = [
         ("/name", json!("App"), "name of an image"),
         ("/version", json!(digest(b"other")), "digests"),
         ("/parts", json!([digest(b"other")]), "not in this package"),
     ];
-    assert_refused("container", &image).await;
+    Box::pin(assert_refused("container", &image)).await;
 }
 
 #[tokio::test]
