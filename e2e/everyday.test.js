@@ -1,5 +1,7 @@
 // The controls that many pages share: the editor, the picker, the menus and the search box, and the smaller forms of a repository.
 
+/* global ClipboardEvent, DataTransfer, OffscreenCanvas, document */
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import path from 'node:path';
