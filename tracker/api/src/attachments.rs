@@ -197,7 +197,9 @@ async fn delete(cx: Target<Edit>, Path(path): Path<AttachmentPath>) -> ApiResult
 /// Deletes a file that was pasted into a wiki page, release notes or a milestone.
 #[utoipa::path(
     delete, path = "/repos/{owner}/{repo}/attachments/{uuid}",
-    operation_id = "repoDeletePastedFile", responses((status = 204)),
+    operation_id = "repoDeletePastedFile",
+    params(("uuid" = String, Path, description = "The end of the file's address.")),
+    responses((status = 204)),
 )]
 async fn delete_pasted(
     repo: Repo<Administer>,
