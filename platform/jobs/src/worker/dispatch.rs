@@ -18,7 +18,7 @@ use crate::limits::{
 };
 use crate::{JobId, Lane, TOPIC};
 
-/// What the deliveries of one event have in common: its name, their tenant and their time.
+/// The key that groups the deliveries of one event: event name, tenant and due time.
 type Occurrence = (&'static str, i64, Timestamp);
 
 /// A job that has been started.

@@ -108,7 +108,7 @@ impl Runner<'_> {
         self.step(&mut prepared, &statement.params)
     }
 
-    /// Compiles a statement anew, so that the gate sees it, and runs it.
+    /// Compiles a statement without the cache, so that the authorizer checks it, and runs it.
     fn run_new(&mut self, statement: &Statement) -> Result<(Rows, Arc<Plan>), Stop> {
         let (text, gate, ticks) = (self.check(statement)?, self.gate, self.gate.ticks_left());
         gate.take_compiled();
