@@ -5,7 +5,8 @@ use domain::audit::Event;
 use domain::permissions::privileged_user;
 use domain::repositories::RepositoryCount;
 use domain::social::ReleasePublished;
-use domain::{DbError, Repository, RepositoryKey};
+use domain::{DbError, Repository, RepositoryKey, Unit};
+use frontend_core::SavedText;
 use git_store::{CommitWriter, View};
 use platform_db::{Batch, Guard, Statement, sql};
 use platform_jobs::Event as _;
@@ -124,11 +125,7 @@ impl ReleaseStore {
             .promotion(repository.key, &release, edit.latest, is_publication)
             .await?;
         release.revision += 1;
-        let action = match old {
-            _ if is_publication => "release.publish",
-            Some(_) => "release.edit",
-            None => "release.create",
-        };
+        let action = audit_action(old, is_publication);
         let mut batch = Batch::from(Vec::from_iter(displacement));
         if old.is_none() {
             batch.push(insert(repository.key, &release));
@@ -150,6 +147,12 @@ impl ReleaseStore {
             false => ReleaseAction::Updated,
         };
         self.announce(repository, action, &release, &mut batch)?;
+        batch.extend(
+            self.links
+                .source()
+                .keep_uploads(notes(writer, &release))
+                .await?,
+        );
         match self.db.execute(batch).await {
             Ok(_) => Ok(release),
             Err(error) if error.failed_guard().is_some() => Err(ReleaseError::Changed),
@@ -211,6 +214,24 @@ impl ReleaseStore {
             return Ok(());
         }
         ReleaseChanged::new(repository.key, action, release).publish(&self.db, batch)
+    }
+}
+
+fn audit_action(old: Option<&Release>, is_publication: bool) -> &'static str {
+    match old {
+        _ if is_publication => "release.publish",
+        Some(_) => "release.edit",
+        None => "release.create",
+    }
+}
+
+fn notes<'a>(writer: &CommitWriter, release: &'a Release) -> SavedText<'a> {
+    SavedText {
+        author: writer.viewer.account(),
+        repository: writer.repository.key,
+        unit: Unit::Releases,
+        is_draft: release.is_draft,
+        source: &release.notes,
     }
 }
 

@@ -26,15 +26,12 @@ pub trait LinkSource: Debug + Send + Sync {
         texts
     }
 
-    /// Keeps the viewer's uploads that a text links to, for the readers of a unit. Call it before saving the text.
+    /// Returns the statements that keep the uploads which a text links to.
     async fn keep_uploads(
         &self,
-        _viewer: &domain::Viewer,
-        _repository: &Repository,
-        _unit: domain::Unit,
-        _text: &str,
-    ) -> Result<(), domain::DbError> {
-        Ok(())
+        _text: frontend_core::SavedText<'_>,
+    ) -> Result<Vec<platform_db::Statement>, domain::DbError> {
+        Ok(Vec::new())
     }
 
     /// Renders a link to each pull request that has a commit.

@@ -11,6 +11,7 @@ mod index;
 mod limits;
 mod name;
 mod pages;
+mod uploads;
 mod wiki;
 
 use std::sync::Arc;
@@ -26,6 +27,7 @@ pub use name::{slug, title_of_file};
 /// The wiki module.
 #[derive(Debug)]
 pub struct WikiModule {
+    state: Arc<AppState>,
     links: CrossLinks,
 }
 
@@ -36,6 +38,14 @@ impl Module for WikiModule {
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes().layer(extension(self.links.clone()))
+    }
+
+    fn register_jobs(&self, registry: &mut platform_jobs::Registry) {
+        registry.subscribe(
+            "wiki-uploads",
+            (Arc::clone(&self.state), self.links.clone()),
+            uploads::keep,
+        );
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
@@ -50,8 +60,9 @@ impl Module for WikiModule {
 
 impl WikiModule {
     /// Creates the module.
-    pub fn new(_state: &Arc<AppState>) -> Self {
+    pub fn new(state: &Arc<AppState>) -> Self {
         Self {
+            state: Arc::clone(state),
             links: CrossLinks::default(),
         }
     }

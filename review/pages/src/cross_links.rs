@@ -54,15 +54,9 @@ impl LinkSource for Source {
 
     async fn keep_uploads(
         &self,
-        viewer: &domain::Viewer,
-        repository: &Repository,
-        unit: Unit,
-        text: &str,
-    ) -> Result<(), domain::DbError> {
-        self.0
-            .tracker
-            .keep_uploads(viewer, repository, unit, text)
-            .await
+        text: frontend_core::SavedText<'_>,
+    ) -> Result<Vec<platform_db::Statement>, domain::DbError> {
+        self.0.tracker.keep_uploads(text).await
     }
 
     async fn pulls_of_commit(

@@ -1,14 +1,15 @@
 //! Uploads in wiki pages, release notes and milestones. They stay until they are deleted, like a wiki's history.
 
 use domain::{AccountId, Action, DbError, Repository, Unit, Viewer};
-use platform_db::{Batch, ReadSet, sql};
+use frontend_core::SavedText;
+use platform_db::{Batch, ReadSet, Statement, sql};
 
 use crate::access::{authorize_participant, either_kind};
 use crate::attachments::{SELECT, delete_attachments};
 use crate::error::Result;
-use crate::limits::{ATTACHMENTS, ROWS_PER_QUERY};
+use crate::limits::ROWS_PER_QUERY;
 use crate::links::linked_uploads;
-use crate::query::{distinct, is_in};
+use crate::query::{concat, distinct, is_in};
 use crate::{Attachment, IssueId, Tracker, TrackerError, authorize_any};
 
 /// `unit` names the readers. `first_uuid` has no hyphens, so it stays when a restored copy of the repository gets new
@@ -17,6 +18,11 @@ pub(crate) const MIGRATION: &str = "
 ALTER TABLE issue_attachments ADD COLUMN unit TEXT;
 ALTER TABLE issue_attachments ADD COLUMN first_uuid TEXT;
 CREATE INDEX issue_attachments_first_uuid ON issue_attachments (first_uuid)";
+
+pub(crate) const DRAFTS_MIGRATION: &str =
+    "ALTER TABLE issue_attachments ADD COLUMN is_draft BIGINT";
+
+const LINKS_PER_QUERY: usize = 100;
 
 /// Their issue. With `NULL`, a frontend of an earlier release would delete them as unused.
 pub(crate) const NO_ISSUE: IssueId = IssueId(0);
@@ -41,30 +47,49 @@ fn allows(viewer: &Viewer, repository: &Repository, action: Action, unit: Unit) 
 }
 
 impl Tracker {
-    /// Keeps the viewer's unattached uploads that a text links to, and lets the readers of a unit download them.
+    /// Returns the statements that keep the uploads which a text of a unit links to: the author's unattached ones, and those
+    /// of drafts. They belong in the batch that saves the text. Only the unit's writers can download the uploads of a draft.
     #[boxed::future]
-    pub async fn keep_uploads(
-        &self,
-        viewer: &Viewer,
-        repository: &Repository,
-        unit: Unit,
-        text: &str,
-    ) -> Result<(), DbError> {
-        let linked = distinct(linked_uploads(text));
-        if linked.is_empty() || !allows(viewer, repository, Action::Write, unit) {
-            return Ok(());
-        }
-        ReadSet::outside(Box::pin(async {
-            let select = "SELECT uuid FROM issue_attachments WHERE post_id IS NULL AND uploader_id = $1 AND repository_id + 0 = $2 LIMIT $3";
-            let mut own: Vec<String> = self.db.fetch_all(sql!(select, viewer.account(), repository.key, ATTACHMENTS)).await?;
-            own.retain(|it| linked.contains(it));
-            if !own.is_empty() {
-                let update = "UPDATE issue_attachments SET issue_id = $1, post_id = $1, unit = $2, \
-                    first_uuid = replace(uuid, '-', '') WHERE issue_id + 0 IS NULL AND uuid";
-                self.db.execute(is_in(sql!(update, NO_ISSUE, unit), own)).await?;
+    pub async fn keep_uploads(&self, text: SavedText<'_>) -> Result<Vec<Statement>, DbError> {
+        let SavedText {
+            author,
+            repository,
+            unit,
+            is_draft,
+            ..
+        } = text;
+        let is_free = sql!(
+            "repository_id + 0 = $1 AND (uploader_id + 0 = $2 AND (issue_id + 0 IS NULL OR is_draft = 1) OR is_draft = 1 AND unit = $3)",
+            repository,
+            author,
+            unit
+        );
+        let mut statements = Vec::new();
+        for linked in distinct(linked_uploads(text.source)).chunks(LINKS_PER_QUERY) {
+            let select = concat([
+                is_in(
+                    sql!("SELECT id FROM issue_attachments WHERE (uuid"),
+                    linked.to_vec(),
+                ),
+                is_in(
+                    sql!("OR first_uuid"),
+                    Vec::from_iter(linked.iter().map(|it| it.replace('-', ""))),
+                ),
+                sql!(") AND"),
+                is_free.clone(),
+            ]);
+            let ids: Vec<i64> = ReadSet::outside(Box::pin(self.db.fetch_all(select))).await?;
+            if !ids.is_empty() {
+                let update = "UPDATE issue_attachments SET issue_id = $1, post_id = $1, unit = $2, is_draft = $3, \
+                    first_uuid = coalesce(first_uuid, replace(uuid, '-', '')) WHERE id";
+                statements.push(concat([
+                    is_in(sql!(update, NO_ISSUE, unit, is_draft), ids),
+                    sql!("AND"),
+                    is_free.clone(),
+                ]));
             }
-            Ok(())
-        })).await
+        }
+        Ok(statements)
     }
 
     /// Deletes a kept upload, for a caller that has checked the right to administer the repository.
@@ -87,12 +112,17 @@ impl Tracker {
     /// Finds a kept upload that the viewer may read.
     #[boxed::future]
     pub(crate) async fn kept_upload(&self, viewer: &Viewer, uuid: &str) -> Result<Attachment> {
-        let select = "SELECT id, repository_id, unit FROM issue_attachments WHERE (uuid = $1 OR first_uuid = $2) AND unit IS NOT NULL LIMIT $3";
-        let copies: Vec<(i64, _, Unit)> = self
+        let select = "SELECT id, repository_id, unit, coalesce(is_draft, 0) FROM issue_attachments WHERE (uuid = $1 OR first_uuid = $2) AND unit IS NOT NULL LIMIT $3";
+        let copies: Vec<(i64, _, Unit, bool)> = self
             .db
             .fetch_all(sql!(select, uuid, uuid.replace('-', ""), ROWS_PER_QUERY))
             .await?;
-        for (id, repository, unit) in copies {
+        for (id, repository, unit, is_draft) in copies {
+            let action = if is_draft {
+                Action::Write
+            } else {
+                Action::Read
+            };
             let repository = self
                 .state
                 .forge
@@ -100,7 +130,7 @@ impl Tracker {
                 .visible(viewer, &[repository])
                 .await?
                 .pop();
-            if repository.is_some_and(|it| allows(viewer, &it, Action::Read, unit)) {
+            if repository.is_some_and(|it| allows(viewer, &it, action, unit)) {
                 let found = self
                     .db
                     .fetch_optional(sql!(format!("{SELECT} id = $1"), id))

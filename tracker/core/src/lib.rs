@@ -124,6 +124,7 @@ pub const SCHEMA: Schema = Schema {
         ("issue redirects", issues::transfer::MIGRATION),
         ("topic changes", topic::MIGRATION),
         ("kept uploads", kept_uploads::MIGRATION),
+        ("uploads of drafts", kept_uploads::DRAFTS_MIGRATION),
     ],
 };
 

@@ -175,7 +175,9 @@ impl Tracker {
         self.store_milestone_numbers(repository).await?;
         let mut batch = Batch::from(sql!(insert, id, repository.key, self.db.now()));
         batch.extend(assign_number(repository, id));
-        let saved = self.save_milestone(batch, repository, id, edit).await?;
+        let saved = self
+            .save_milestone(batch, viewer, repository, id, edit)
+            .await?;
         Ok(saved.seen_by(viewer, repository))
     }
 
@@ -190,7 +192,7 @@ impl Tracker {
     ) -> Result<Milestone> {
         authorize_any(viewer, repository, Action::Write)?;
         let saved = self
-            .save_milestone(Batch::new(), repository, id, edit)
+            .save_milestone(Batch::new(), viewer, repository, id, edit)
             .await?;
         Ok(saved.seen_by(viewer, repository))
     }
@@ -198,6 +200,7 @@ impl Tracker {
     async fn save_milestone(
         &self,
         mut batch: Batch,
+        viewer: &Viewer,
         repository: &Repository,
         id: MilestoneId,
         edit: MilestoneEdit,
@@ -215,6 +218,14 @@ impl Tracker {
         if let Some(description) = &edit.description {
             input::text("description", description, MILESTONE_DESCRIPTION_CHARS)?;
             parts.push(sql!(", description = $1", description));
+            let text = frontend_core::SavedText {
+                author: viewer.account(),
+                repository: repository.key,
+                unit: domain::Unit::Issues,
+                is_draft: false,
+                source: description,
+            };
+            batch.extend(self.keep_uploads(text).await?);
         }
         parts.extend(edit.due.map(|due| sql!(", due = $1", due)));
         parts.extend(edit.state.map(|state| match state {

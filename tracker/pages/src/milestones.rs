@@ -270,9 +270,6 @@ async fn save(
             due: visitor.if_edited("due", parse_day(&input.due)?),
             state: None,
         };
-        tracker
-            .keep_uploads(viewer, repo, domain::Unit::Issues, &input.description)
-            .await?;
         match path.id() {
             Some(id) => tracker.edit_milestone(viewer, repo, id, edit).await,
             None => tracker.create_milestone(viewer, repo, edit).await,

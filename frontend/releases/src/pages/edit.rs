@@ -105,17 +105,6 @@ async fn receive(
     drop(permit);
     let mut form: ReleaseForm = body.fields()?;
     form.body = form.body.replace("\r\n", "\n");
-    if errors.is_empty() && matches!(form.intent, Intent::Publish | Intent::Draft) {
-        visitor
-            .cross_links()
-            .keep_uploads(
-                &visitor.viewer,
-                &context.repo,
-                domain::Unit::Releases,
-                &form.body,
-            )
-            .await?;
-    }
     let result = match form.intent {
         _ if !errors.is_empty() => Ok(()),
         Intent::Preview => Ok(()),

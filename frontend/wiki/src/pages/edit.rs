@@ -154,15 +154,6 @@ pub(super) async fn submit(
             let body = render(&visitor, &context, &index, directory, source.into()).await;
             editor.preview = html! { section.card { header { h2 { "Preview" } } div.inside.form-preview { (body) } } };
         } else if let Some(content) = &merged.content {
-            visitor
-                .cross_links()
-                .keep_uploads(
-                    &visitor.viewer,
-                    &context.repo,
-                    domain::Unit::Wiki,
-                    &form.content,
-                )
-                .await?;
             let edit = PageEdit {
                 page,
                 base: page.map(|page| page.blob),

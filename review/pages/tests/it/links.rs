@@ -331,6 +331,7 @@ async fn uploads_in_milestones_releases_and_wikis_are_for_the_readers_of_that_te
             }
         };
         assert_has(&alice.follow(&saved).await, &[&format!("src=\"{file}\"")]);
+        project.forge.run_jobs().await;
         assert_eq!(carol.get(&file).await.text(), "image", "{form}");
         assert_eq!(alice.get(&foreign).await.status, 404);
         // A restored copy has other UUIDs.
@@ -350,4 +351,84 @@ async fn uploads_in_milestones_releases_and_wikis_are_for_the_readers_of_that_te
             project.call(user, &format!("DELETE {file}"), status).await;
         }
     }
+}
+
+#[tokio::test]
+async fn uploads_in_texts_from_rest_are_kept_and_shared_only_once_published() {
+    let project = start().await;
+    let (alice, carol) = (
+        Browser::sign_in(&project.forge, "alice").await,
+        Browser::sign_in(&project.forge, "carol").await,
+    );
+    let bob = Browser::sign_in(&project.forge, "bob").await;
+    let files = [
+        paste(&alice).await,
+        paste(&alice).await,
+        paste(&alice).await,
+    ];
+    let [milestone, page, notes] = files.each_ref().map(|file| format!("![a]({file})"));
+    for (description, status) in [("", 201), (&milestone, 422)] {
+        project
+            .send(
+                "alice",
+                "POST /milestones",
+                json!({ "title": "taken", "description": description }),
+                status,
+            )
+            .await;
+    }
+    let draft = project
+        .send(
+            "alice",
+            "POST /releases",
+            json!({ "tag_name": "v1", "body": notes, "draft": true }),
+            201,
+        )
+        .await;
+    for file in &files {
+        assert_eq!(carol.get(file).await.status, 404);
+    }
+    assert_eq!(bob.get(&files[2]).await.status, 200);
+
+    project
+        .send(
+            "alice",
+            "POST /milestones",
+            json!({ "title": "free", "description": milestone }),
+            201,
+        )
+        .await;
+    let content = base64::Engine::encode(&base64::prelude::BASE64_STANDARD, page);
+    project
+        .send(
+            "alice",
+            "POST /wiki/new",
+            json!({ "title": "Home", "content_base64": content }),
+            201,
+        )
+        .await;
+    project
+        .send(
+            "bob",
+            &format!("PATCH /releases/{}", draft["id"]),
+            json!({ "draft": false }),
+            200,
+        )
+        .await;
+    project.forge.run_jobs().await;
+    for file in &files {
+        assert_eq!(carol.get(file).await.text(), "image");
+    }
+    let expiring = platform_db::sql!("SELECT id FROM issue_attachments WHERE issue_id IS NULL");
+    assert_eq!(
+        project
+            .forge
+            .forge
+            .db
+            .fetch_all::<i64>(expiring)
+            .await
+            .unwrap()
+            .len(),
+        0
+    );
 }
