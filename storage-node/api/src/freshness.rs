@@ -40,6 +40,18 @@ pub struct Indexed<T> {
     pub stamp: u64,
 }
 
+impl<T> Indexed<T> {
+    /// Converts the result, and keeps its position.
+    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Indexed<U> {
+        Indexed {
+            value: convert(self.value),
+            first: self.first,
+            last: self.last,
+            stamp: self.stamp,
+        }
+    }
+}
+
 /// A position in the metadata that includes every revocation acknowledged before a write began. This is a
 /// stored format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -31,6 +31,7 @@ pub mod migrations;
 pub mod node;
 pub mod order;
 pub mod placement;
+pub mod query_cache;
 pub mod rebuild;
 pub mod refs;
 pub mod repository;

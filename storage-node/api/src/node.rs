@@ -22,6 +22,7 @@ use crate::members::SeenCertificate;
 use crate::members::{MembersReport, TransferError};
 use crate::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement, WatchCursor};
 use crate::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
+use crate::query_cache::{Cursor, Validity};
 use crate::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
@@ -113,6 +114,19 @@ pub trait Node: Debug + Send + Sync {
         _statement: Statement,
     ) -> Result<Indexed<Rows>, NodeFailure<QueryError>> {
         Err(NodeFailure::Failed(QueryError::Unavailable))
+    }
+
+    /// Like [`query_indexed`](Self::query_indexed), for a client that keeps results. From machine version 16 on.
+    async fn query_cacheable(
+        &self,
+        point: ReadPoint,
+        statement: Statement,
+        _since: Cursor,
+    ) -> Result<Indexed<(Rows, Option<Validity>)>, NodeFailure<QueryError>> {
+        Ok(self
+            .query_indexed(point, statement)
+            .await?
+            .map(|rows| (rows, None)))
     }
 
     /// Returns for how long each replica has failed to catch up with a quorum. An earlier release fails.

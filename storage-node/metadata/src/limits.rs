@@ -86,12 +86,6 @@ pub(crate) const MAX_PREPARED_BYTES: usize = 16 << 10;
 /// The page cache of each reading connection, in KiB. SQLite discards it after every write.
 pub(crate) const READER_CACHE_KIB: i32 = 1024;
 
-/// The most memory that one replica's cached query results take.
-pub(crate) const RESULT_CACHE_BYTES: usize = 16 << 20;
-
-/// The largest query result that is cached, with its parameters.
-pub(crate) const MAX_CACHED_RESULT_BYTES: usize = 128 << 10;
-
 /// The largest snapshot that an in-memory replica takes; one on disk has no
 /// such limit.
 pub const MAX_MEMORY_SNAPSHOT_BYTES: u64 = 1 << 30;

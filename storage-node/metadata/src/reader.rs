@@ -8,13 +8,13 @@ use runtime::Clock;
 use rusqlite::Connection;
 use storage_node_api::metadata::{QueryError, Rows, Statement, Value, WatchCursor};
 use storage_node_api::migrations::APPLIED_IN_MODULE;
+use storage_node_api::query_cache::{ResultCache, Tables};
 
 use crate::limits::{MAX_QUERY_OPS, MAX_QUERY_RESULT_BYTES};
 use crate::machine::{SqliteMachine, marker, state_hash};
 use crate::rules::Rules;
 use crate::sql::gate::{Gate, Mode};
 use crate::sql::statement::{Runner, Stop};
-use crate::sql::tables::Tables;
 use crate::store::Store;
 use crate::{FactsDump, Fault, modules};
 
@@ -127,17 +127,24 @@ impl Reader {
         self.store.results.get(statement)
     }
 
-    /// Like [`query_for`](Self::query_for), and keeps a small result for [`cached`](Self::cached).
+    /// Returns the cache of results.
+    pub fn results(&self) -> &ResultCache {
+        &self.store.results
+    }
+
+    /// Like [`query_for`](Self::query_for), and keeps a small result for [`cached`](Self::cached). Also returns its tables.
     pub fn query_and_cache(
         &self,
         statement: Statement,
         caller: Option<Weak<()>>,
-    ) -> Result<Rows, ReadFailure> {
+    ) -> Result<(Rows, Tables), ReadFailure> {
         let began = self.store.results.generation();
         let mut tables = Tables::default();
         let rows = self.run(&statement, caller, &mut tables)?;
-        self.store.results.insert(began, statement, tables, &rows);
-        Ok(rows)
+        self.store
+            .results
+            .insert(began, statement, tables.clone(), &rows);
+        Ok((rows, tables))
     }
 
     /// Waits until this replica has applied a batch after the cursor that names the topic, and

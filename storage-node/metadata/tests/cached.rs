@@ -38,7 +38,7 @@ fn select() -> Statement {
 
 /// Reads the value as a storage node does.
 fn get(reader: &Reader) -> i64 {
-    let query = || reader.query_and_cache(select(), None).unwrap();
+    let query = || reader.query_and_cache(select(), None).unwrap().0;
     let rows = reader.cached(&select()).unwrap_or_else(query);
     rows.rows[0][0].as_integer().unwrap()
 }
@@ -163,7 +163,7 @@ fn every_way_to_write_a_table_outdates_every_way_to_read_it() {
         for query in queries.iter().map(|it| Statement::new(*it, [])) {
             let (cached, rows) = (
                 reader.cached(&query),
-                reader.query_and_cache(query.clone(), None).unwrap(),
+                reader.query_and_cache(query.clone(), None).unwrap().0,
             );
             hits += usize::from(cached.is_some());
             assert!(
@@ -189,6 +189,7 @@ fn a_kept_statement_learns_of_a_new_cascade() {
             .reader()
             .query_and_cache(children.clone(), None)
             .unwrap()
+            .0
             .rows
             .len(),
         1

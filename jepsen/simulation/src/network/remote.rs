@@ -15,6 +15,7 @@ use storage_node_api::node::{Node, NodeError, NodeFailure, NodeStatus, Presence}
 use storage_node_api::order::{
     Answer, Command, Committed, ProposeError, Query, ReadError, Request,
 };
+use storage_node_api::query_cache::{Cursor, Validity};
 use storage_node_api::rebuild::{ReplicaError, ReplicaOrder, ReplicaPart};
 use storage_node_api::scrub::{ScrubOrder, ScrubReport};
 use storage_node_api::{DedupDomain, Generation, GroupId, NodeId, ReadPoint, RequestId};
@@ -201,6 +202,20 @@ impl Node for Remote {
         let call = self.network.call(self.from, self.to, what, move |node| {
             let statement = statement.clone();
             async move { node.query_indexed(point, statement).await }
+        });
+        call.await.map_err(|lost| self.failure(lost))?
+    }
+
+    async fn query_cacheable(
+        &self,
+        point: ReadPoint,
+        statement: Statement,
+        since: Cursor,
+    ) -> Result<Indexed<(Rows, Option<Validity>)>, NodeFailure<QueryError>> {
+        let (point, what) = (self.weakened(point), "query the metadata".to_owned());
+        let call = self.network.call(self.from, self.to, what, move |node| {
+            let statement = statement.clone();
+            async move { node.query_cacheable(point, statement, since).await }
         });
         call.await.map_err(|lost| self.failure(lost))?
     }

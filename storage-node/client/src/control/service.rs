@@ -93,6 +93,14 @@ impl NodeService {
                 let rows = node.query_indexed(point, statement).await;
                 Outcome::QueryIndexed(rows.map_err(Into::into))
             }
+            Call::QueryCacheable {
+                point,
+                statement,
+                since,
+            } => {
+                let rows = node.query_cacheable(point, statement, since).await;
+                Outcome::QueryCacheable(rows.map_err(Into::into))
+            }
             Call::Certificates => Outcome::Certificates(node.certificates().await),
             Call::Lags => Outcome::Lags(node.lags().await),
             Call::Retired(never) => match never {},

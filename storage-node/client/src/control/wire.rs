@@ -19,6 +19,7 @@ use storage_node_api::metadata::{
 };
 use storage_node_api::node::{NodeError, NodeFailure, NodeStatus};
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
+use storage_node_api::query_cache::{Cursor, Validity};
 use storage_node_api::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
@@ -94,6 +95,11 @@ pub(crate) enum Call {
     },
     Lags,
     Certificates,
+    QueryCacheable {
+        point: ReadPoint,
+        statement: Statement,
+        since: Cursor,
+    },
 }
 
 /// The content of a call that is never sent and never decodes.
@@ -119,7 +125,7 @@ impl Call {
             Self::Propose { .. } => "propose",
             Self::Confirm { .. } => "confirm",
             Self::Read { .. } | Self::ReadIndexed { .. } => "read",
-            Self::Query { .. } | Self::QueryIndexed { .. } => "query",
+            Self::Query { .. } | Self::QueryIndexed { .. } | Self::QueryCacheable { .. } => "query",
             Self::ExecutePlain { .. } | Self::Execute(_) => "execute",
             Self::Watch { .. } => "watch",
             Self::Map => "map",
@@ -161,6 +167,7 @@ pub(crate) enum Outcome {
     QueryIndexed(Result<Indexed<Rows>, Failure<QueryError>>),
     Lags(Result<Vec<(GroupId, Duration)>, NodeError>),
     Certificates(Result<Vec<SeenCertificate>, NodeError>),
+    QueryCacheable(Result<Indexed<(Rows, Option<Validity>)>, Failure<QueryError>>),
 }
 
 /// A [`NodeFailure`] as it travels.

@@ -17,6 +17,7 @@ use storage_node_api::metadata::{
 };
 use storage_node_api::node::{Node, NodeError, NodeFailure, NodeStatus, Presence};
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
+use storage_node_api::query_cache::{Cursor, Validity};
 use storage_node_api::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
@@ -205,6 +206,26 @@ impl Node for RemoteNode {
             .map_err(NodeFailure::Node)?
         {
             Outcome::QueryIndexed(result) => result.map_err(Into::into),
+            _ => Err(NodeFailure::Node(self.silent())),
+        }
+    }
+
+    async fn query_cacheable(
+        &self,
+        point: ReadPoint,
+        statement: Statement,
+        since: Cursor,
+    ) -> Result<Indexed<(Rows, Option<Validity>)>, NodeFailure<QueryError>> {
+        match self
+            .call(Call::QueryCacheable {
+                point,
+                statement,
+                since,
+            })
+            .await
+            .map_err(NodeFailure::Node)?
+        {
+            Outcome::QueryCacheable(result) => result.map_err(Into::into),
             _ => Err(NodeFailure::Node(self.silent())),
         }
     }

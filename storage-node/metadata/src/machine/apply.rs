@@ -16,6 +16,7 @@ use bytes::Bytes;
 use rusqlite::Connection;
 use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::metadata::{Rows, Statement, WatchCursor};
+use storage_node_api::query_cache::Tables;
 
 use super::{migrate, remember, set_marker};
 use crate::command::Entry;
@@ -23,7 +24,6 @@ use crate::limits::MAX_DIGESTED_BYTES;
 use crate::rules::Rules;
 use crate::sql::gate::Mode;
 use crate::sql::statement::{Runner, Stop};
-use crate::sql::tables::Tables;
 use crate::store::{Active, Store};
 use crate::topics::Topics;
 use crate::{Command, Fault, Refusal, Reply};

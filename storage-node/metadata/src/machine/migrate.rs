@@ -2,12 +2,12 @@
 
 use rusqlite::OptionalExtension;
 use storage_node_api::metadata::{Migration, Rows, Statement};
+use storage_node_api::query_cache::Tables;
 
 use super::apply::Failure;
 use crate::rules::Rules;
 use crate::sql::gate::Mode;
 use crate::sql::statement::Runner;
-use crate::sql::tables::Tables;
 use crate::sql::{dialect, schema};
 use crate::store::Active;
 use crate::{Fault, Refusal, modules};

@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use rusqlite::Connection;
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
+use storage_node_api::query_cache::Tables;
 
 use crate::limits::OPS_PER_TICK;
 use crate::rules::Rules;
 use crate::sql::dialect::{INTERNAL, MIGRATIONS_TABLE};
 use crate::sql::plans::Plans;
-use crate::sql::tables::Tables;
 
 /// For whom a statement runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,4 +11,3 @@ pub(crate) mod gate;
 pub(crate) mod plans;
 pub(crate) mod schema;
 pub(crate) mod statement;
-pub(crate) mod tables;

@@ -7,11 +7,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use hashlink::LruCache;
+use storage_node_api::query_cache::Tables;
 
 use crate::limits::PREPARED_STATEMENTS;
 use crate::rules::Rules;
 use crate::sql::gate::Mode;
-use crate::sql::tables::Tables;
 
 /// The result of checking a statement.
 #[derive(Debug)]

@@ -7,13 +7,13 @@ use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ErrorCode, StatementStatus, ffi};
 use storage_node_api::limits::MAX_ROWS;
 use storage_node_api::metadata::{Constraint, Rows, Statement, Value};
+use storage_node_api::query_cache::Tables;
 
 use crate::limits::{MAX_PREPARED_BYTES, MAX_VALUE_BYTES, VALUE_BYTES};
 use crate::rules::Rules;
 use crate::sql::dialect;
 use crate::sql::gate::{Gate, Mode};
 use crate::sql::plans::Plan;
-use crate::sql::tables::Tables;
 
 /// Why a statement did not run to its end.
 #[derive(Debug)]

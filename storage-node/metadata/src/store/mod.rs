@@ -16,25 +16,23 @@ mod connection;
 mod directory;
 mod image;
 mod readers;
-mod results;
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rusqlite::{Connection, ErrorCode};
+use storage_node_api::query_cache::{ResultCache, Tables};
 
 use connection::configure;
 pub(crate) use connection::{check_format, open_image, open_plain, open_reading};
 pub(crate) use directory::{remove_database, sync_directory, sync_wal};
 pub use image::MemoryDirectory;
 use readers::Readers;
-use results::ResultCache;
 
 use crate::Fault;
 use crate::limits::READER_CACHE_KIB;
 use crate::sql::gate::Gate;
-use crate::sql::tables::Tables;
 use crate::topics::Topics;
 
 /// One replica's database.

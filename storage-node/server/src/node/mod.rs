@@ -100,6 +100,8 @@ pub(crate) struct Parts {
 /// One storage node of a cluster, or the only one.
 pub struct StorageNode {
     parts: Parts,
+    /// Tells the generations of the query cache from those before a restart.
+    run_id: u64,
     /// Set on a node that serves the network.
     trust: std::sync::OnceLock<Arc<storage_node_client::identity::Trust>>,
     lack: Mutex<Lack>,
@@ -126,6 +128,7 @@ impl StorageNode {
     pub(crate) fn new(parts: Parts) -> Arc<Self> {
         Arc::new(Self {
             freshness: Arc::new(Freshness::load(&*parts.files)),
+            run_id: parts.runtime.random.u64(),
             parts,
             trust: Default::default(),
             lack: Mutex::default(),

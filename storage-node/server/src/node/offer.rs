@@ -24,6 +24,7 @@ use storage_node_api::node::{GroupStatus, Node, NodeError, NodeFailure, NodeStat
 use storage_node_api::order::{
     Answer, Command, Committed, ProposeError, Query, ReadError, Request,
 };
+use storage_node_api::query_cache::{Cursor, Validity};
 use storage_node_api::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
@@ -165,7 +166,17 @@ impl Node for StorageNode {
         point: ReadPoint,
         statement: Statement,
     ) -> Result<Indexed<Rows>, NodeFailure<QueryError>> {
-        self.read_metadata(point, statement)
+        let read = self.read_metadata(point, statement, None).await;
+        Ok(read.map_err(NodeFailure::Failed)?.map(|it| it.0))
+    }
+
+    async fn query_cacheable(
+        &self,
+        point: ReadPoint,
+        statement: Statement,
+        since: Cursor,
+    ) -> Result<Indexed<(Rows, Option<Validity>)>, NodeFailure<QueryError>> {
+        self.read_metadata(point, statement, Some(since))
             .await
             .map_err(NodeFailure::Failed)
     }

@@ -9,6 +9,7 @@ use storage_node_api::freshness::{Indexed, MAX_LAG};
 use storage_node_api::map::{FIRST_DATA_GROUP, METADATA_GROUP};
 use storage_node_api::metadata::{QueryError, Rows, Statement};
 use storage_node_api::order::{Answer, Query, ReadError};
+use storage_node_api::query_cache::{Cursor, Tables, Validity};
 use storage_node_api::{GroupId, ReadPoint};
 use storage_node_machine::{Fault, is_unchanged, query, stamp};
 use storage_node_metadata::ReadFailure;
@@ -89,26 +90,50 @@ impl StorageNode {
         &self,
         point: ReadPoint,
         statement: Statement,
-    ) -> Result<Indexed<Rows>, QueryError> {
+        since: Option<Cursor>,
+    ) -> Result<Indexed<(Rows, Option<Validity>)>, QueryError> {
         let replica = self
             .reach(METADATA_GROUP, point)
             .await
             .ok_or(QueryError::Unavailable)?;
         let first = replica.applied_index();
-        let value = self.select(statement).await?;
+        let results = self.parts.facts.results();
+        let began = Cursor {
+            run: self.run_id,
+            generation: results.generation(),
+        };
+        let (rows, tables) = self.select(statement).await?;
+        let validity = since.map(|since| {
+            let known = if since.run == began.run {
+                since.generation
+            } else {
+                began.generation
+            };
+            Validity {
+                began,
+                tables,
+                changes: results.changes(known),
+            }
+        });
         Ok(Indexed {
-            value,
+            value: (rows, validity),
             first,
             last: replica.visible_index(),
             stamp: 0,
         })
     }
 
-    async fn select(&self, statement: Statement) -> Result<Rows, QueryError> {
-        if let Some(rows) = self.parts.facts.cached(&statement) {
+    async fn select(&self, statement: Statement) -> Result<(Rows, Tables), QueryError> {
+        let mut tables = Tables::default();
+        if let Some(rows) = self
+            .parts
+            .facts
+            .results()
+            .get_with_tables(&statement, &mut tables)
+        {
             // A caller that only ever hits the cache must not starve other tasks.
             consume_budget().await;
-            return Ok(rows);
+            return Ok((rows, tables));
         }
         let database = self.parts.facts.clone();
         // A client retries a slow query. Its earlier attempts must not keep the few readers busy.

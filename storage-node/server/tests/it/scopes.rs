@@ -284,3 +284,42 @@ async fn a_confirmation_from_before_a_restart_serves_only_offline_reads() {
     }
     assert!(offline > 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_kept_result_never_hides_the_write_of_another_process() {
+    let site = &Site::start(Duration::ZERO).await;
+    let runtime = &site.world.runtime;
+    let other = Client::new(
+        site.world.links.clone(),
+        runtime.clone(),
+        Config::default().validate().unwrap(),
+    );
+    for round in 0..20 {
+        let is_granted = round % 2 == 1;
+        let sql = if is_granted {
+            "INSERT INTO grants VALUES (1)"
+        } else {
+            "DELETE FROM grants"
+        };
+        other
+            .execute(Batch::new(
+                RequestId::random(&*runtime.random),
+                vec![Statement::new(sql, [])],
+            ))
+            .await
+            .unwrap();
+        let result = site.run(Duration::ZERO, || {
+            Box::pin(async move {
+                // This brings the kept results up to date without reading the table.
+                if round % 3 > 0 {
+                    site.client
+                        .query(ReadPoint::Linearizable, Statement::new("SELECT 1", []))
+                        .await
+                        .unwrap();
+                }
+                site.is_granted().await == is_granted && site.is_granted().await == is_granted
+            })
+        });
+        assert_eq!(result.await, Ok((true, 1)), "{round}");
+    }
+}

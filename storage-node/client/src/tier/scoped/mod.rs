@@ -2,6 +2,7 @@
 
 mod monitor;
 mod reader;
+mod results;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,6 +35,7 @@ struct Confirmed {
 #[derive(Clone, Debug)]
 pub struct ScopedReads {
     client: Arc<Client>,
+    results: Arc<results::Results>,
     offline_bound: Duration,
 }
 
@@ -42,6 +44,7 @@ impl ScopedReads {
     pub fn new(client: Arc<Client>, offline_bound: Duration) -> Self {
         Self {
             client,
+            results: Arc::default(),
             offline_bound,
         }
     }

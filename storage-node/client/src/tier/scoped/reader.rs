@@ -198,7 +198,7 @@ impl Reader for ScopedReader {
             .resolve(&map, METADATA_GROUP, point)
             .await
             .ok_or(QueryError::Unavailable)?;
-        let (rows, node) = client.query_indexed(&map, node, point, &statement).await?;
+        let (rows, node) = self.reads.query(&map, node, point, &statement).await?;
         self.state().raise_floor(METADATA_GROUP, rows.last, node);
         if was_stale || self.is_stale() {
             self.stale.record(statement, &rows.value, rows.first);

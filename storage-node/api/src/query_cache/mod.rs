@@ -3,15 +3,28 @@
 //! Queries are deterministic, so a result is valid until one of its tables changes. A [`Change`] marks its tables
 //! before any reader can see it, with the generation that begins when it ends. A result counts only if its query
 //! began in that generation or later. A hit therefore equals what SQLite would return at that instant.
+//!
+//! A replica has one. A client keeps another that [follows](ResultCache::follow) it, whose hits equal what the replica
+//! would have returned at its latest response.
+
+mod tables;
+
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hashlink::LinkedHashMap;
-use storage_node_api::metadata::{Rows, Statement, Value};
+use serde::{Deserialize, Serialize};
 
-use crate::limits::{MAX_CACHED_RESULT_BYTES, RESULT_CACHE_BYTES};
-use crate::sql::tables::{BUCKETS, Tables};
+pub use self::tables::Tables;
+use crate::metadata::{Rows, Statement, Value};
+
+/// The largest query result that is cached, with its parameters.
+const MAX_CACHED_RESULT_BYTES: usize = 128 << 10;
+
+/// The most memory that one replica's cached query results take.
+const RESULT_CACHE_BYTES: usize = 16 << 20;
 
 /// The estimated memory of a map entry, without its strings and values.
 const ENTRY_BYTES: usize = 512;
@@ -31,14 +44,14 @@ struct Cached {
 
 /// The cached results of one replica.
 #[derive(Default)]
-pub(crate) struct ResultCache(Mutex<State>);
+pub struct ResultCache(Mutex<State>);
 
 #[derive(Default)]
 struct State {
     results: Results,
     bytes: usize,
     /// The generation after the last change of each bucket of tables, of any table, and of all tables.
-    changed: Vec<u64>,
+    changed: BTreeMap<usize, u64>,
     any_changed: u64,
     all_changed: u64,
     /// The number of changes that have ended.
@@ -46,46 +59,76 @@ struct State {
 }
 
 /// The generation in which a query began.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Generation(u64);
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Generation(u64);
+
+/// A generation of one run of a node, which starts to count again when it restarts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cursor {
+    /// The random id of the run.
+    pub run: u64,
+    /// The generation.
+    pub generation: Generation,
+}
+
+/// The changes that a replica has begun after a generation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Changes {
+    since: u64,
+    generation: u64,
+    changed: Vec<(usize, u64)>,
+    any_changed: u64,
+    all_changed: u64,
+}
+
+/// The facts with which a client can keep the result of a query.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Validity {
+    /// The point at which the query began.
+    pub began: Cursor,
+    /// The tables that it read.
+    pub tables: Tables,
+    /// The changes from the client's cursor until after the query.
+    pub changes: Changes,
+}
 
 /// A change of the state in progress. It ends when dropped.
 #[must_use]
-pub(crate) struct Change<'a>(&'a ResultCache);
+pub struct Change<'a>(&'a ResultCache);
 
 impl ResultCache {
     /// Returns a statement's result in the current state, if it is cached.
-    pub(crate) fn get(&self, statement: &Statement) -> Option<Rows> {
+    pub fn get(&self, statement: &Statement) -> Option<Rows> {
+        self.get_with_tables(statement, &mut Tables::All)
+    }
+
+    /// Like [`get`](Self::get), and adds the tables of the result to `tables`.
+    pub fn get_with_tables(&self, statement: &Statement, tables: &mut Tables) -> Option<Rows> {
         if statement.guard.is_some() {
             return None;
         }
         let state = self.lock();
         let cached = state.results.get(&statement.sql)?.get(&statement.params)?;
         let rows = state.is_current(cached).then(|| Arc::clone(&cached.rows))?;
+        tables.extend(&cached.tables);
         drop(state);
         Some(Rows::clone(&rows))
     }
 
     /// Returns the current generation. Call it before the query whose result is to be inserted.
-    pub(crate) fn generation(&self) -> Generation {
+    pub fn generation(&self) -> Generation {
         Generation(self.lock().generation)
     }
 
     /// Returns a number that rises when a change of the schema begins, and again when it ends.
-    pub(crate) fn schema(&self) -> u64 {
+    pub fn schema(&self) -> u64 {
         let state = self.lock();
         2 * state.all_changed + u64::from(state.generation >= state.all_changed)
     }
 
     /// Stores a result, unless it is large or a change overlapped its query. A full cache is
     /// emptied first.
-    pub(crate) fn insert(
-        &self,
-        began: Generation,
-        statement: Statement,
-        tables: Tables,
-        rows: &Rows,
-    ) {
+    pub fn insert(&self, began: Generation, statement: Statement, tables: Tables, rows: &Rows) {
         let values = rows.rows.iter().chain([&statement.params]);
         let bytes = ENTRY_BYTES + values.map(|row| row_bytes(row)).sum::<usize>();
         if bytes > MAX_CACHED_RESULT_BYTES {
@@ -118,16 +161,48 @@ impl ResultCache {
 
     /// Outdates the results that depend on these tables. Call it before any reader can see the change, and with the
     /// lock of the connection that applies, because changes must not overlap.
-    pub(crate) fn begin_change(&self, tables: &Tables) -> Change<'_> {
+    pub fn begin_change(&self, tables: &Tables) -> Change<'_> {
         let mut state = self.lock();
         let next = state.generation + 1;
         state.any_changed = next;
-        state.changed.resize(BUCKETS, 0);
         match tables {
             Tables::All => state.all_changed = next,
-            Tables::Some(buckets) => buckets.iter().for_each(|it| state.changed[*it] = next),
+            Tables::Some(buckets) => state.changed.extend(buckets.iter().map(|it| (*it, next))),
         }
         Change(self)
+    }
+
+    /// Returns the changes after a generation, including one in progress.
+    pub fn changes(&self, Generation(since): Generation) -> Changes {
+        let state = self.lock();
+        let later = state.changed.iter().filter(|it| *it.1 > since);
+        Changes {
+            since,
+            generation: state.generation,
+            changed: later.map(|it| (*it.0, *it.1)).collect(),
+            any_changed: state.any_changed,
+            all_changed: state.all_changed,
+        }
+    }
+
+    /// Applies the changes of the cache that this one follows, in any order. Returns how the newest of them compares with
+    /// the newest that was known.
+    pub fn follow(&self, changes: &Changes) -> Ordering {
+        let mut state = self.lock();
+        let order =
+            (changes.any_changed, changes.generation).cmp(&(state.any_changed, state.generation));
+        // Any table may have changed in a gap.
+        if changes.since > state.generation {
+            state.all_changed = state.all_changed.max(changes.since);
+        }
+        for (bucket, generation) in &changes.changed {
+            let known = state.changed.entry(*bucket).or_default();
+            *known = (*known).max(*generation);
+        }
+        state.all_changed = state.all_changed.max(changes.all_changed);
+        state.any_changed = state.any_changed.max(changes.any_changed);
+        state.generation = state.generation.max(changes.generation);
+        order
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -141,7 +216,7 @@ impl State {
             Tables::All => self.any_changed,
             Tables::Some(buckets) => buckets
                 .iter()
-                .filter_map(|it| self.changed.get(*it))
+                .filter_map(|it| self.changed.get(it))
                 .fold(self.all_changed, |a, b| a.max(*b)),
         };
         changed <= cached.began.0
@@ -180,10 +255,8 @@ fn row_bytes(row: &[Value]) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use storage_node_api::metadata::{Guard, Rows, Statement, Value};
-
-    use super::{ResultCache, Tables};
-    use crate::limits::{MAX_CACHED_RESULT_BYTES, RESULT_CACHE_BYTES};
+    use super::{MAX_CACHED_RESULT_BYTES, RESULT_CACHE_BYTES, ResultCache, Tables};
+    use crate::metadata::{Guard, Rows, Statement, Value};
 
     fn select(id: i64) -> Statement {
         Statement::new("SELECT a FROM t WHERE id = $1", [Value::Integer(id)])
@@ -233,6 +306,52 @@ mod tests {
         }
         cache.insert(cache.generation(), select(1), table(), &rows(2));
         assert_eq!(cache.get(&select(1)), Some(rows(2)));
+    }
+
+    #[test]
+    fn a_follower_holds_only_results_of_the_latest_response_whatever_their_order() {
+        let (replica, mut follower) = (ResultCache::default(), ResultCache::default());
+        let (mut values, mut known, mut in_flight) = ([0; 3], [0; 3], Vec::new());
+        let (mut seed, mut hits) = (1_usize, 0);
+        let mut below = |limit: usize| {
+            seed = seed * 48_271 % 0x7fff_ffff;
+            seed % limit
+        };
+        for _ in 0..20_000 {
+            let table = below(3);
+            let tables = if below(10) == 0 {
+                Tables::All
+            } else {
+                Tables::Some(vec![table])
+            };
+            match below(20) {
+                0..3 => {
+                    let _change = replica.begin_change(&tables);
+                    values[table] += 1;
+                }
+                3..11 => in_flight.push((
+                    table,
+                    tables,
+                    values,
+                    replica.generation(),
+                    replica.changes(follower.generation()),
+                )),
+                11 => (follower, known) = Default::default(),
+                _ if in_flight.is_empty() => {}
+                _ => {
+                    let (table, tables, state, began, changes) =
+                        in_flight.swap_remove(below(in_flight.len()));
+                    follower.follow(&changes);
+                    follower.insert(began, select(table as i64), tables, &rows(state[table]));
+                    known = known.max(state);
+                }
+            }
+            if let Some(found) = follower.get(&select(table as i64)) {
+                assert_eq!(found, rows(known[table]));
+                hits += 1;
+            }
+        }
+        assert!(hits > 1000, "{hits}");
     }
 
     #[test]
