@@ -14,10 +14,12 @@ use ci_settings::Settings;
 use ci_triggers::Triggers;
 use ci_web::RunsModule;
 use frontend::{AppState, Module};
+use frontend_accounts::{AccountsModule, JobsModule, SecurityModule};
 use frontend_admin::{AdminModule, RepositoryPolicies, SiteCheck};
 use frontend_code::CodeModule;
 use frontend_core::cluster::ClusterSource;
 use frontend_documents::{ChildProcess, Documents};
+use frontend_git::GitModule;
 use frontend_git_data::GitData;
 use frontend_home::{ActivityModule, HomeModule};
 use frontend_manual::ManualModule;
@@ -356,7 +358,9 @@ fn scanning(
         Box::new(ScanModule::new(findings, pulls, scanners.concat())),
         Box::new(security),
         Box::new(GateModule::new(engine, findings, scanners[1..].concat())),
-        Box::new(ActionsModule::new(engine, http.clone()).with_advisories(&advisories)),
+        Box::new(ActionsModule::new(engine, http.clone()).with_scanner(
+            security_actions::Scanner::new(&engine.state.runtime, &advisories),
+        )),
         Box::new(advisories),
         Box::new(images.clone()),
         Box::new(DashboardModule::new(findings, pulls).with_updates(&updates)),
@@ -405,4 +409,15 @@ fn admin(
         Box::new(SiteModule::new(state, Box::new(site))),
         Box::new(backups),
     ])
+}
+
+/// Returns the modules that are mounted before the features: git, the REST routes of repositories, and accounts.
+pub(crate) fn base(state: &Arc<AppState>, git: &GitModule) -> Vec<Box<dyn Module>> {
+    vec![
+        Box::new(git.clone()),
+        Box::new(frontend_repositories::RepositoriesModule),
+        Box::new(AccountsModule::new(state)),
+        Box::new(SecurityModule::new(state)),
+        Box::new(JobsModule),
+    ]
 }

@@ -4,11 +4,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use domain::Forge;
-use frontend_accounts::{AccountsModule, JobsModule, SecurityModule};
 use frontend_core::request::Scheme;
-use frontend_core::{AppState, Endpoints, Module};
-use frontend_git::{GitModule, OpenSshError, SshListener};
-use frontend_repositories::RepositoriesModule;
+use frontend_core::{AppState, Endpoints, Module, SshService};
 use platform_db::Schema;
 use platform_jobs::Worker;
 use prometheus_client::registry::Registry;
@@ -24,7 +21,6 @@ use crate::{MetricsAccess, background, router, server};
 #[derive(Clone, Debug)]
 pub struct Frontend {
     state: Arc<AppState>,
-    git: GitModule,
     modules: Arc<[Box<dyn Module>]>,
     migrator: Arc<Migrator>,
     worker: Arc<Worker>,
@@ -40,7 +36,7 @@ pub struct Listeners {
     /// With a certificate, `http` accepts only TLS.
     pub certificate: Option<ServerCertificate>,
     /// Git over SSH, if it is enabled.
-    pub ssh: Option<SshListener>,
+    pub ssh: Option<Box<dyn SshService>>,
 }
 
 impl Listeners {
@@ -51,7 +47,7 @@ impl Listeners {
                 Some(_) => Scheme::Https,
                 None => Scheme::Http,
             },
-            ssh: self.ssh.as_ref().and_then(|ssh| ssh.local_addr().ok()),
+            ssh: self.ssh.as_ref().and_then(|ssh| ssh.address()),
         })
     }
 }
@@ -67,27 +63,18 @@ impl From<TcpListener> for Listeners {
 }
 
 impl Frontend {
-    /// Mounts git, the REST routes of repositories, and accounts, followed by `features`. `/metrics` serves `metrics`.
-    pub fn new(state: Arc<AppState>, features: Vec<Box<dyn Module>>, metrics: Registry) -> Self {
-        Self::with_metrics_access(state, features, metrics, MetricsAccess::Open)
+    /// Mounts the modules in their order. `/metrics` serves `metrics`.
+    pub fn new(state: Arc<AppState>, modules: Vec<Box<dyn Module>>, metrics: Registry) -> Self {
+        Self::with_metrics_access(state, modules, metrics, MetricsAccess::Open)
     }
 
     /// Like [`new`](Self::new), with an access rule for `/metrics`.
     pub fn with_metrics_access(
         state: Arc<AppState>,
-        features: Vec<Box<dyn Module>>,
+        modules: Vec<Box<dyn Module>>,
         mut metrics: Registry,
         access: MetricsAccess,
     ) -> Self {
-        let git = GitModule::new(&state);
-        let mut modules: Vec<Box<dyn Module>> = vec![
-            Box::new(git.clone()),
-            Box::new(RepositoriesModule),
-            Box::new(AccountsModule::new(&state)),
-            Box::new(SecurityModule::new(&state)),
-            Box::new(JobsModule),
-        ];
-        modules.extend(features);
         let mut jobs = platform_jobs::Registry::new();
         state.forge.register_jobs(&mut jobs);
         for module in &modules {
@@ -132,7 +119,6 @@ impl Frontend {
             migrator,
             worker: Arc::new(worker),
             state,
-            git,
         }
     }
 
@@ -178,12 +164,6 @@ impl Frontend {
         background::flush(&self.modules).await;
     }
 
-    /// Prepares an SSH listener. The schema must be up to date.
-    #[boxed::future]
-    pub async fn open_ssh(&self, listener: TcpListener) -> Result<SshListener, OpenSshError> {
-        self.git.open_ssh(listener).await
-    }
-
     /// Serves requests and runs background work until `shutdown` completes, then gives open
     /// requests some time to finish.
     pub async fn serve(
@@ -220,7 +200,7 @@ impl Frontend {
         let jobs = self.state.runtime.tasks.spawn("jobs", jobs);
         let serve_ssh = async {
             if let Some(listener) = ssh {
-                self.git.serve_ssh(listener, &closing).await;
+                listener.serve(&closing).await;
             }
         };
         let shutdown = async {

@@ -18,7 +18,6 @@ mod server;
 pub use frontend::{Frontend, Listeners};
 pub use frontend_core::config::{Config, ConfigError};
 pub use frontend_core::{AppState, Module};
-pub use frontend_git::{OpenSshError, SshListener};
 pub use metrics::MetricsAccess;
 pub use schema::SchemaError;
 pub use server::{CertificateError, ServerCertificate};

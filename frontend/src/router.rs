@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use frontend_core::permission::redirect_former_name;
 use frontend_core::routing::{ApiRouter, extension, get};
@@ -43,7 +43,9 @@ pub(crate) fn build(
         protocols = protocols.merge(routes.2);
     }
     let (api, description) = api.into_parts();
-    let pages = pages.layer(from_fn(frontend_accounts::serve_public_keys));
+    let pages = modules
+        .iter()
+        .fold(pages, |pages, module| module.wrap_pages(pages));
     let navigation = modules.iter().flat_map(|module| module.navigation());
     let assets = modules.iter().flat_map(|module| module.assets());
     let protocols = protocols.layer(extension(frontend_core::api::InternalApi::new(api.clone())));
@@ -63,7 +65,7 @@ pub(crate) fn build(
         (overlay, routes)
     });
     let help = modules.iter().find_map(|module| module.help());
-    let site: Router =
+    let site =
         frontend_ui::with_middleware(pages, state, navigation.collect(), assets.collect(), help)
             .merge(protocols)
             .nest(
@@ -72,10 +74,12 @@ pub(crate) fn build(
             )
             .merge(openapi::routes(description))
             .merge(health::routes(metrics))
-            .route("/robots.txt", get(|| async { include_str!("robots.txt") }))
-            .layer(from_fn(frontend_repositories::go_import))
-            .layer(from_fn_with_state(overlays.collect(), serve_overlays))
-            .with_state(Arc::clone(state));
+            .route("/robots.txt", get(|| async { include_str!("robots.txt") }));
+    let site: Router = modules
+        .iter()
+        .fold(site, |site, module| module.wrap_site(site))
+        .layer(from_fn_with_state(overlays.collect(), serve_overlays))
+        .with_state(Arc::clone(state));
     let gateways = modules.iter();
     let gateways = gateways.filter_map(|module| module.gateway_routes(&site));
     // Merging them into the site would copy all of its routes, which the gateways share.

@@ -25,12 +25,14 @@ use frontend_ui::icons;
 use platform_db::Schema;
 use platform_jobs::{Registry, Schedule};
 use platform_outbound::HttpClient;
-use review_dependencies::Advisories;
 
 use crate::marketplace::{PendingUses, index};
 use crate::upstream::Upstream;
 use crate::usage::PendingDownloads;
-pub use crate::usage::{ActionFinding, ActionScan, ActionUsage, UsageScope, list_usage};
+pub use crate::usage::{
+    ActionFiles, ActionFinding, ActionScan, ActionScanner, ActionUsage, ScanError, UsageScope,
+    list_usage,
+};
 
 /// The condition that the account `u` has, or has transferred, a listed or recently used action.
 const HAS_ACTIONS: &str = "EXISTS (SELECT 1 FROM (SELECT id FROM repositories WHERE owner_id = u.id \
@@ -46,7 +48,7 @@ pub struct ActionsModule {
     upstream: Upstream,
     uses: Arc<PendingUses>,
     downloads: Arc<PendingDownloads>,
-    advisories: Option<Advisories>,
+    scanner: Option<Arc<dyn ActionScanner>>,
     signer: IdTokenSigner,
 }
 
@@ -62,15 +64,15 @@ impl ActionsModule {
             upstream,
             uses: Arc::default(),
             downloads: Arc::default(),
-            advisories: None,
+            scanner: None,
             signer: IdTokenSigner::new(oidc::KEY_KIND),
         }
     }
 
-    /// Lets the scans of actions check their dependencies.
+    /// Scans the actions that jobs use. Without a scanner, each report says that nothing was checked.
     #[must_use]
-    pub fn with_advisories(mut self, advisories: &Advisories) -> Self {
-        self.advisories = Some(advisories.clone());
+    pub fn with_scanner(mut self, scanner: impl ActionScanner + 'static) -> Self {
+        self.scanner = Some(Arc::new(scanner));
         self
     }
 }

@@ -37,12 +37,6 @@ pub(crate) const SEARCH_WORDS: usize = 8;
 pub(crate) const USAGE_DAYS: u64 = 30;
 /// The actions whose uses a frontend holds in memory.
 pub(crate) const PENDING_COUNTS: usize = 100_000;
-/// The time for reading and scanning an action of this server.
-pub(crate) const SCAN_TIMEOUT: Duration = Duration::from_secs(5 * 60);
-/// The packages of an action that are checked against advisories.
-pub(crate) const SCANNED_PACKAGES: usize = 20_000;
-/// The findings that are kept of an action.
-pub(crate) const LISTED_FINDINGS: usize = 20;
 
 /// The time for which an ID token is valid.
 pub(crate) const ID_TOKEN_LIFETIME: Duration = Duration::from_secs(5 * 60);

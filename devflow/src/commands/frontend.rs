@@ -161,8 +161,11 @@ pub(super) async fn serve(
     let gauges = Box::pin(gauges::from_database(&state, &config, &mut registry)?);
     let cluster = Arc::new(LinkedCluster::new(&state, links));
     let (features, dispatch) = crate::modules::features(&state, &config, cluster)?;
+    let git = frontend_git::GitModule::new(&state);
+    let mut modules = crate::modules::base(&state, &git);
+    modules.extend(features);
     let frontend =
-        Frontend::with_metrics_access(state, features, registry, sockets.metrics_access());
+        Frontend::with_metrics_access(state, modules, registry, sockets.metrics_access());
     let prepare = Box::pin(async {
         frontend.migrate().await?;
         frontend.state().runtime.tasks.spawn("gauges", gauges);
@@ -179,7 +182,7 @@ pub(super) async fn serve(
     let Some(()) = shutdown.run_until_cancelled(prepare).await.transpose()? else {
         return Ok(());
     };
-    let listeners = sockets.open(&frontend).await?;
+    let listeners = sockets.open(&frontend, &git).await?;
     let mut runner = attached_runner::start(&config, &listeners, &dispatch).await?;
     startup.finish();
     let stop = async {

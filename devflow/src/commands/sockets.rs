@@ -3,6 +3,7 @@
 use std::io::ErrorKind;
 
 use frontend::{Frontend, Listeners, MetricsAccess, ServerCertificate};
+use frontend_git::GitModule;
 use runtime::Runtime;
 use tokio::net::TcpListener;
 
@@ -46,7 +47,11 @@ impl Sockets {
     }
 
     /// Prepares the listeners, starts the one for metrics, and prints their addresses.
-    pub(super) async fn open(self, frontend: &Frontend) -> anyhow::Result<Listeners> {
+    pub(super) async fn open(
+        self,
+        frontend: &Frontend,
+        git: &GitModule,
+    ) -> anyhow::Result<Listeners> {
         let scheme = match self.certificate {
             Some(_) => "https",
             None => "http",
@@ -56,7 +61,7 @@ impl Sockets {
         let mut ssh = None;
         if let Some(listener) = self.ssh {
             lines.push(format!("listening on ssh://{}", listener.local_addr()?));
-            let opened = frontend.open_ssh(listener).await?;
+            let opened = git.open_ssh(listener).await?;
             tracing::info!(host_keys = ?opened.fingerprints(), "SSH is served");
             ssh = Some(opened);
         }

@@ -46,6 +46,10 @@ impl AccountsModule {
 
 #[async_trait]
 impl Module for AccountsModule {
+    fn wrap_pages(&self, pages: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
+        pages.layer(axum::middleware::from_fn(serve_public_keys))
+    }
+
     fn api_routes(&self) -> ApiRouter {
         api::routes().layer(extension(Arc::clone(&self.limits)))
     }

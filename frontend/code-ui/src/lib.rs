@@ -10,6 +10,7 @@ pub mod limits;
 mod location;
 mod patch;
 mod rendered;
+mod severity;
 mod status;
 mod subjects;
 mod summary;
@@ -24,6 +25,7 @@ pub use diff::{
 pub use location::{Location, commit_url, page_url, parent};
 pub use patch::patch_response;
 pub use rendered::{RenderedKind, rendered_switch};
+pub use severity::{rating_badge, severity_badge, severity_tone};
 pub use status::{status_icon, status_link, status_rows};
 pub use subjects::Subjects;
 pub use summary::{CommitSummary, Person, Summaries, commit_list, commit_list_at, signature_badge};

@@ -29,6 +29,7 @@ pub mod setup;
 pub mod signed_token;
 pub mod site;
 pub mod space;
+mod ssh_service;
 mod state;
 pub mod time;
 
@@ -38,4 +39,5 @@ pub use help::{HelpLink, HelpLookup};
 pub use module::{Asset, Module, Overlay};
 pub use navigation::{NavigationArea, NavigationContext, NavigationEntry};
 pub use saved_text::SavedText;
+pub use ssh_service::SshService;
 pub use state::{AppState, StaleReads};

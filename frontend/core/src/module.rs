@@ -60,6 +60,16 @@ pub trait Module: Debug + Send + Sync {
         None
     }
 
+    /// Adds the module's middleware to the pages of all modules.
+    fn wrap_pages(&self, pages: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
+        pages
+    }
+
+    /// Adds the module's middleware to all routes except overlays and gateways.
+    fn wrap_site(&self, site: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
+        site
+    }
+
     /// Returns checks that every push and every server-side commit must pass.
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
         Vec::new()

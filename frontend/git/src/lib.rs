@@ -13,7 +13,7 @@ use async_trait::async_trait;
 use axum::Router;
 use frontend_core::error::error_chain;
 use frontend_core::signed_token::{Purpose, SigningKey};
-use frontend_core::{AppState, Module};
+use frontend_core::{AppState, Module, SshService};
 use git_store::PushCheck;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -60,14 +60,36 @@ impl GitModule {
 
     /// Prepares an SSH listener. Reads the host keys, which the first frontend generates.
     #[boxed::future]
-    pub async fn open_ssh(&self, listener: TcpListener) -> Result<SshListener, OpenSshError> {
-        SshListener::open(&self.state, listener).await
+    pub async fn open_ssh(
+        &self,
+        listener: TcpListener,
+    ) -> Result<Box<dyn SshService>, OpenSshError> {
+        let listener = SshListener::open(&self.state, listener).await?;
+        Ok(Box::new(GitOverSsh {
+            listener,
+            state: Arc::clone(&self.state),
+        }))
+    }
+}
+
+#[derive(Debug)]
+struct GitOverSsh {
+    listener: SshListener,
+    state: Arc<GitState>,
+}
+
+#[async_trait]
+impl SshService for GitOverSsh {
+    fn address(&self) -> Option<std::net::SocketAddr> {
+        self.listener.local_addr().ok()
     }
 
-    /// Serves SSH until `closing` is cancelled.
-    #[boxed::future]
-    pub async fn serve_ssh(&self, listener: SshListener, closing: &CancellationToken) {
-        listener.serve(&self.state, closing).await;
+    fn fingerprints(&self) -> &[String] {
+        self.listener.fingerprints()
+    }
+
+    async fn serve(self: Box<Self>, closing: &CancellationToken) {
+        self.listener.serve(&self.state, closing).await;
     }
 }
 

@@ -9,6 +9,10 @@ mod manage;
 mod readme;
 mod related;
 
+use std::sync::Arc;
+
+use axum::Router;
+use frontend_core::AppState;
 use frontend_core::Module;
 use frontend_core::routing::ApiRouter;
 
@@ -28,6 +32,10 @@ pub use related::{compare_across, find_related};
 pub struct RepositoriesModule;
 
 impl Module for RepositoriesModule {
+    fn wrap_site(&self, site: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
+        site.layer(axum::middleware::from_fn(go_import))
+    }
+
     fn api_routes(&self) -> ApiRouter {
         api::routes()
     }

@@ -3,6 +3,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use frontend::{AppState, Config, Frontend, Listeners, Module, ServerCertificate};
+use frontend_accounts::{AccountsModule, JobsModule, SecurityModule};
+use frontend_git::GitModule;
 use git_store::CacheError;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
@@ -44,7 +46,7 @@ impl Server {
         config: Config,
         certificate: Option<ServerCertificate>,
     ) -> Self {
-        let frontend = open(setup, config).await;
+        let (frontend, git) = open(setup, config).await;
         if let Some(database) = &setup.new_database {
             database.fill(frontend.schemas()).await;
         }
@@ -54,7 +56,7 @@ impl Server {
         let http = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let ssh = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let [http_address, ssh_address] = [&http, &ssh].map(|socket| socket.local_addr().unwrap());
-        let ssh = frontend.open_ssh(ssh).await.unwrap();
+        let ssh = git.open_ssh(ssh).await.unwrap();
         let host_keys = ssh.fingerprints().to_vec();
         let listeners = Listeners {
             http,
@@ -88,7 +90,7 @@ impl Server {
 }
 
 /// Retries while the last tasks of a stopped frontend still hold the cache's lock.
-async fn open(setup: &Setup, config: Config) -> Frontend {
+async fn open(setup: &Setup, config: Config) -> (Frontend, GitModule) {
     for _ in 0..500 {
         let mut metrics = Registry::default();
         let config = config.clone().validate().unwrap();
@@ -98,8 +100,17 @@ async fn open(setup: &Setup, config: Config) -> Frontend {
                 if let Some(region) = setup.region.clone() {
                     state.reads.enable(Arc::new(region));
                 }
-                let modules = (setup.modules)(&state);
-                return Frontend::new(state, modules, metrics);
+                let (features, git) = ((setup.modules)(&state), GitModule::new(&state));
+                // Nearly every test needs these.
+                let mut modules: Vec<Box<dyn Module>> = vec![
+                    Box::new(git.clone()),
+                    Box::new(frontend_repositories::RepositoriesModule),
+                    Box::new(AccountsModule::new(&state)),
+                    Box::new(SecurityModule::new(&state)),
+                    Box::new(JobsModule),
+                ];
+                modules.extend(features);
+                return (Frontend::new(state, modules, metrics), git);
             }
             Err(CacheError::InUse(_)) => tokio::time::sleep(Duration::from_millis(10)).await,
             Err(error) => panic!("{error}"),

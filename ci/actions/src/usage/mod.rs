@@ -3,8 +3,8 @@
 //! An address is `SOURCE@COMMIT`, where the source is a repository's key or its URL on the upstream.
 //! `provider_id` is that key, or 0.
 
-mod inspect;
 pub(crate) mod scan;
+mod scanner;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Mutex, PoisonError};
@@ -16,8 +16,8 @@ use platform_jobs::Job as _;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-pub use self::inspect::{ActionFinding, ActionScan};
 use self::scan::ScanAction;
+pub use self::scanner::{ActionFiles, ActionFinding, ActionScan, ActionScanner, ScanError};
 use crate::limits::{BATCH_ROWS, DAY, PENDING_COUNTS, USAGE_DAYS};
 use crate::marketplace::today;
 

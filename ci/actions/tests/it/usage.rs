@@ -36,7 +36,12 @@ fn modules(engine: &Engine) -> Vec<Box<dyn Module>> {
         Box::new(pulls.tracker.clone()),
         Box::new(pulls.clone()),
         Box::new(ScanModule::new(&findings, &pulls, Vec::new())),
-        Box::new(ActionsModule::new(engine, http).with_advisories(&advisories)),
+        Box::new(
+            ActionsModule::new(engine, http).with_scanner(security_actions::Scanner::new(
+                &engine.state.runtime,
+                &advisories,
+            )),
+        ),
         Box::new(advisories),
     ]
 }

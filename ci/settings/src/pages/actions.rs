@@ -1,13 +1,13 @@
 //! The page of the actions that jobs use.
 
 use ci_actions::{ActionScan, ActionUsage};
+use frontend_code_ui::severity_badge;
 use frontend_core::routing::get;
 use frontend_ui::components::{EmptyState, Heading, Pager, Tone, badge};
 use frontend_ui::form::Errors;
 use frontend_ui::format::plural;
 use frontend_ui::icons;
 use maud::{Markup, html};
-use review_findings_ui::severity_badge;
 
 use super::{PageContext, PageResult, Routes};
 

@@ -4,45 +4,14 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 use std::io::{self, Read};
 
-use scan_core::{
-    Finding, MAX_SOURCE_BYTES, Severity, TextFile, excerpt, is_test_path, is_vendored_path,
-};
+use ci_actions::{ActionFinding, ActionScan};
+use scan_core::{Finding, MAX_SOURCE_BYTES, TextFile, excerpt, is_test_path, is_vendored_path};
 use scan_dependencies::{MAX_LOCKFILE_BYTES, Package, is_lockfile, parse_graph};
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use crate::limits::{LISTED_FINDINGS, SCANNED_PACKAGES, TEXT_CHARS, UNPACKED_BYTES};
 
-/// The security scan of an action's commit.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(default)]
-pub struct ActionScan {
-    /// The number of all findings.
-    pub total_count: u64,
-    /// The 20 most severe findings.
-    pub findings: Vec<ActionFinding>,
-    /// Sentences about what was not checked.
-    pub warnings: Vec<String>,
-}
-
-/// A weakness in an action, or a vulnerable dependency.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-pub struct ActionFinding {
-    /// From `info` to `critical`.
-    #[schema(value_type = String)]
-    pub severity: Severity,
-    /// The rule or the advisory.
-    pub rule: String,
-    /// One line that says what is wrong.
-    pub title: String,
-    /// The file in the action's repository.
-    pub file_path: String,
-    /// The line in that file.
-    pub line_number: u32,
-}
-
 /// Returns whether a file of an action is read.
-pub(super) fn is_wanted(path: &str) -> bool {
+pub(crate) fn is_wanted(path: &str) -> bool {
     // The workflows of an action's repository do not run in the jobs that use it.
     let is_own_automation = path.starts_with('.') && path.contains("/workflows/");
     let is_own_lockfile = is_lockfile(path) && !is_vendored_path(path) && !is_test_path(path);
@@ -51,16 +20,16 @@ pub(super) fn is_wanted(path: &str) -> bool {
 
 /// The results of the files that were read so far.
 #[derive(Default)]
-pub(super) struct Inspection {
-    pub(super) findings: Vec<Finding>,
+pub(crate) struct Inspection {
+    pub(crate) findings: Vec<Finding>,
     /// The packages that the action needs when it runs, each with its lockfile.
-    pub(super) packages: Vec<(String, Package)>,
-    pub(super) skipped: usize,
-    pub(super) warnings: Vec<String>,
+    pub(crate) packages: Vec<(String, Package)>,
+    pub(crate) skipped: usize,
+    pub(crate) warnings: Vec<String>,
 }
 
 impl Inspection {
-    pub(super) fn add(&mut self, file: &TextFile) {
+    pub(crate) fn add(&mut self, file: &TextFile) {
         if is_lockfile(&file.path) {
             match parse_graph(file) {
                 Ok(graph) if self.packages.len() + graph.len() <= SCANNED_PACKAGES => {
@@ -80,7 +49,7 @@ impl Inspection {
     }
 
     /// Reads a gzipped tar archive with one top directory.
-    pub(super) fn of_archive(archive: impl Read) -> io::Result<Self> {
+    pub(crate) fn of_archive(archive: impl Read) -> io::Result<Self> {
         let mut inspection = Self::default();
         let mut archive =
             tar::Archive::new(flate2::read::GzDecoder::new(archive).take(UNPACKED_BYTES));
@@ -104,7 +73,7 @@ impl Inspection {
         Ok(inspection)
     }
 
-    pub(super) fn into_scan(mut self) -> ActionScan {
+    pub(crate) fn into_scan(mut self) -> ActionScan {
         self.findings.sort_by_key(|it| Reverse(it.severity));
         let mut seen = HashSet::new();
         self.findings.retain(|it| seen.insert(it.fingerprint()));
