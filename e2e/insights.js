@@ -1,4 +1,4 @@
-// Looks at the charts of a repository and an organisation. reporting/insights/tests/it/browser.rs records their
+// Looks at the charts of a repository and an organisation. insights/charts/tests/it/browser.rs records their
 // activity and starts this script.
 
 import assert from 'node:assert/strict';

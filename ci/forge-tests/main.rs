@@ -14,7 +14,5 @@ mod ci_engine;
 mod ci_logs;
 #[path = "../settings/tests/it/mod.rs"]
 mod ci_settings;
-#[path = "../triggers/tests/it/mod.rs"]
-mod ci_triggers;
 #[path = "../web/tests/it/mod.rs"]
 mod ci_web;

@@ -1,4 +1,4 @@
-// Checks the responses that github/testkit recorded against GitHub's OpenAPI description.
+// Checks the responses that e2e/kits/github recorded against GitHub's OpenAPI description.
 //
 //   schema.js prepare DIR DESCRIPTION   removes old recordings, and lists the parameters to probe
 //   schema.js check DIR DESCRIPTION     prints each finding once, and fails if there is any

@@ -2,9 +2,11 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
+#[path = "../ci-triggers/tests/it/mod.rs"]
+mod ci_triggers;
 #[path = "../devflow/tests/it/mod.rs"]
 mod integrations_devflow;
-#[path = "../gitea/tests/it/mod.rs"]
+#[path = "../gitea-extras/tests/it/mod.rs"]
 mod integrations_gitea;
 #[path = "../import/tests/it/mod.rs"]
 mod integrations_import;
@@ -14,3 +16,5 @@ mod integrations_mcp;
 mod integrations_mirrors;
 #[path = "../webhooks/tests/it/mod.rs"]
 mod integrations_webhooks;
+#[path = "../notifications/tests/it/mod.rs"]
+mod tracker_notifications;

@@ -4,14 +4,8 @@
 
 #[path = "../analysis/tests/it/mod.rs"]
 mod review_analysis;
-#[path = "../dashboard/tests/it/mod.rs"]
-mod review_dashboard;
-#[path = "../dependencies/tests/it/mod.rs"]
-mod review_dependencies;
 #[path = "../findings/tests/it/mod.rs"]
 mod review_findings;
-#[path = "../images/tests/it/mod.rs"]
-mod review_images;
 #[path = "../merge/tests/it/mod.rs"]
 mod review_merge;
 #[path = "../pages/tests/it/mod.rs"]
@@ -22,9 +16,5 @@ mod review_protection;
 mod review_pulls;
 #[path = "../reviews/tests/it/mod.rs"]
 mod review_reviews;
-#[path = "../sarif/tests/it/mod.rs"]
-mod review_sarif;
-#[path = "../security/tests/it/mod.rs"]
-mod review_security;
 #[path = "../suggestions/tests/it/mod.rs"]
 mod review_suggestions;

@@ -10,8 +10,6 @@ mod tracker_boards;
 mod tracker_core;
 #[path = "../live/tests/it/mod.rs"]
 mod tracker_live;
-#[path = "../notifications/tests/it/mod.rs"]
-mod tracker_notifications;
 #[path = "../pages/tests/it/mod.rs"]
 mod tracker_pages;
 #[path = "../time/tests/it/mod.rs"]

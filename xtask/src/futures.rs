@@ -3,19 +3,18 @@
 use std::path::Path;
 
 /// The directories of the application. Below it, storage and the git protocol box only their entry points.
-const CHECKED: [&str; 13] = [
+const CHECKED: [&str; 12] = [
+    "base/resources",
     "ci",
-    "domain",
+    "e2e",
+    "forge",
     "frontend",
-    "git/client",
-    "git/store",
-    "github",
+    "insights",
     "integrations",
     "platform",
     "registry",
-    "reporting",
     "review",
-    "search",
+    "security",
     "tracker",
 ];
 
@@ -80,7 +79,7 @@ impl<'a> Borrowed<'a> {
     pub async fn forgotten(&self) {}
 }";
         let mut faults = Vec::new();
-        super::check("domain/src/lib.rs".as_ref(), text, &mut faults);
+        super::check("platform/domain/src/lib.rs".as_ref(), text, &mut faults);
         let names: Vec<_> = faults.iter().flat_map(|it| it.rsplit(' ').next()).collect();
         assert_eq!(names, ["`plain`", "`forgotten`"]);
     }

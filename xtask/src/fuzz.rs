@@ -12,13 +12,13 @@ use crate::test::binaries::{TestBinary, build_package};
 const DIRECTORIES: [&str; 6] = [
     "git/fuzz",
     "ci/fuzz",
-    "frontend/fuzz",
-    "search/fuzz",
-    "scan/fuzz",
+    "forge/fuzz",
+    "insights/fuzz",
+    "security/fuzz",
     "review/fuzz",
 ];
 
-/// The target that runs the tests in `registry/testkit/src/fuzz`, the crates that have them, and their filter.
+/// The target that runs the tests in `e2e/kits/registry/src/fuzz`, the crates that have them, and their filter.
 const PACKAGES: &str = "packages";
 const PACKAGE_CRATES: [&str; 4] = ["infrastructure", "languages", "models", "systems"];
 const PACKAGE_TESTS: &str = "::mutated_up";

@@ -56,7 +56,7 @@ pub(crate) fn neo4j() -> Result<(), String> {
     maven.args([
         "--quiet",
         "--batch-mode",
-        "--file=review/dependencies/tests/neo4j/pom.xml",
+        "--file=security/dependencies/tests/neo4j/pom.xml",
         COPY_DEPENDENCIES,
     ]);
     tools::install(maven.arg(format!("-DoutputDirectory={}", libraries.display())))?;

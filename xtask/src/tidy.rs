@@ -31,7 +31,7 @@ fn check() -> Result<(), String> {
     edges::check(&members, &mut faults);
     tables::check(&members, &mut faults);
     for member in &members {
-        check_name(member, &mut faults);
+        check_member(member, &mut faults);
         harnesses::check(member, &mut faults)?;
         forge_tests::check(member, &members, &mut faults)?;
         visit(&member.path, &mut |file| check_file(file, &mut faults))?;
@@ -74,28 +74,15 @@ pub(crate) fn members() -> Result<Vec<Member>, String> {
         .collect()
 }
 
-/// Crates whose name is not their path: the short names of the foundations.
-const OTHER_NAMES: &[(&str, &str)] = &[
-    ("base/allocator", "allocator"),
-    ("base/boxed", "boxed"),
-    ("base/kv", "kv"),
-    ("base/objects", "objects"),
-    ("base/retry", "retry"),
-    ("base/rpc", "rpc"),
-    ("base/runtime", "runtime"),
-    ("base/trace-context", "trace-context"),
-    ("storage-node/backup", "backup"),
-];
-
-fn check_name(member: &Member, faults: &mut Vec<String>) {
-    let path = member.path.to_string_lossy();
-    let from_path = path.replace('/', "-");
-    if from_path != member.name && !OTHER_NAMES.contains(&(&*path, member.name.as_str())) {
-        faults.push(format!(
-            "crate {} lives in {}: names follow paths",
-            member.name,
-            member.path.display()
-        ));
+fn check_member(member: &Member, faults: &mut Vec<String>) {
+    let mut parts = member.path.iter();
+    let list = Path::new(parts.next().unwrap_or_default()).join("README.md");
+    let row = format!("| `{}` | `{}` |", parts.as_path().display(), member.name);
+    if parts.next().is_some()
+        && !forge_tests::is_host(member)
+        && !fs::read_to_string(&list).is_ok_and(|it| it.contains(&row))
+    {
+        faults.push(format!("{} lacks the row {row}", list.display()));
     }
     let manifest = fs::read_to_string(member.path.join("Cargo.toml")).unwrap_or_default();
     if !manifest.contains("[lints]\nworkspace = true") {

@@ -5,7 +5,7 @@
 //! of each name counts. That one is mirrored as a commit status in the batch that changes it, so merge
 //! requirements know nothing of this crate.
 //!
-//! The tests are with the REST routes, in `github/actions`.
+//! The tests are with the REST routes, in `integrations/github/actions`.
 
 pub mod limits;
 

@@ -1,384 +1,79 @@
-//! Which crate may depend on which: the architecture, checked.
+//! The rules for dependencies between crates. Tests may use any crate of the workspace.
 
-mod feature_base;
-mod features;
+mod libraries;
 mod pages;
 
 use std::fs;
 
-use self::feature_base::FEATURE_BASE;
-use self::features::FEATURES;
 use crate::tidy::Member;
 
-/// Crates of this workspace and the workspace crates that each may use.
-/// `devflow`, the benches and the black-box tests put everything together.
-const ALLOWED: &[(&str, &[&str])] = &[
-    (
-        "backup",
-        &["chunking", "objects", "runtime", "storage-node-api"],
-    ),
-    ("benches", &["*"]),
-    ("benches-load", &["runtime"]),
-    ("allocator", &[]),
-    ("boxed", &[]),
-    ("chunking", &[]),
-    ("ci-builtins", &[]),
-    ("ci-executors", &[]),
-    ("ci-protocol", &["ci-workflow"]),
-    (
-        "ci-runner",
-        &[
-            "ci-builtins",
-            "ci-executors",
-            "ci-protocol",
-            "ci-workflow",
-            "runtime",
-        ],
-    ),
-    ("ci-testkit", &["*"]),
-    ("ci-workflow", &[]),
-    ("devflow", &["*"]),
-    (
-        "domain",
-        &[
-            "chunking",
-            "git-id",
-            "platform-blobs",
-            "platform-db",
-            "platform-jobs",
-            "platform-openpgp",
-            "platform-secrets",
-            "runtime",
-            "storage-node-api",
-        ],
-    ),
-    (
-        "frontend",
-        &[
-            "domain",
-            "frontend-accounts",
-            "frontend-core",
-            "frontend-git",
-            "frontend-repositories",
-            "frontend-ssh",
-            "frontend-ui",
-            "platform-blobs",
-            "platform-db",
-            "platform-jobs",
-            "platform-outbound",
-            "platform-resources",
-            "runtime",
-            "storage-node-api",
-        ],
-    ),
-    (
-        "frontend-core",
-        &[
-            "domain",
-            "frontend-ssh",
-            "git-id",
-            "git-pack",
-            "git-store",
-            "platform-blobs",
-            "platform-db",
-            "platform-jobs",
-            "platform-outbound",
-            "platform-resources",
-            "runtime",
-            "storage-node-api",
-            "trace-context",
-        ],
-    ),
-    (
-        "frontend-git",
-        &[
-            "chunking",
-            "domain",
-            "frontend-core",
-            "frontend-ssh",
-            "git-id",
-            "git-pack",
-            "git-serve",
-            "git-services",
-            "git-store",
-            "git-wire",
-            "platform-blobs",
-            "platform-outbound",
-            "platform-db",
-            "platform-jobs",
-            "platform-resources",
-            "runtime",
-            "storage-node-api",
-            "trace-context",
-        ],
-    ),
-    ("frontend-markup", &[]),
-    ("frontend-notebook", &["frontend-markup"]),
-    ("frontend-renderers", &["frontend-documents"]),
-    ("frontend-rst", &[]),
-    ("frontend-ssh", &["runtime"]),
-    (
-        "frontend-ui",
-        &[
-            "domain",
-            "frontend-core",
-            "git-id",
-            "platform-db",
-            "runtime",
-        ],
-    ),
-    (
-        "git-client",
-        &[
-            "chunking",
-            "domain",
-            "git-id",
-            "git-pack",
-            "git-serve",
-            "git-store",
-            "git-wire",
-            "platform-blobs",
-            "platform-outbound",
-            "runtime",
-        ],
-    ),
-    ("git-id", &[]),
-    ("git-pack", &["git-id"]),
-    (
-        "git-serve",
-        &["git-id", "git-pack", "git-wire", "platform-resources"],
-    ),
-    ("git-services", &["git-id", "git-pack"]),
-    // frontend-ssh verifies the signatures of signed pushes.
-    (
-        "git-store",
-        &[
-            "chunking",
-            "domain",
-            "frontend-ssh",
-            "git-id",
-            "git-pack",
-            "git-serve",
-            "git-services",
-            "platform-resources",
-            "runtime",
-            "storage-node-api",
-        ],
-    ),
-    ("git-wire", &["git-id"]),
-    ("integrations-convert", &["ci-workflow"]),
-    (
-        "integrations-sources",
-        &["platform-outbound", "registry-upstream", "runtime"],
-    ),
-    ("github-testkit", &["*"]),
-    ("jepsen", &["*"]),
-    ("jepsen-collection-model", &[]),
-    ("jepsen-history", &[]),
-    ("jepsen-simulation", &["*"]),
-    ("kv", &["runtime"]),
-    ("objects", &["retry", "runtime"]),
-    (
-        "platform-blobs",
-        &[
-            "chunking",
-            "platform-db",
-            "platform-jobs",
-            "platform-resources",
-            "runtime",
-            "storage-node-api",
-        ],
-    ),
-    ("platform-db", &["runtime", "storage-node-api"]),
-    (
-        "platform-jobs",
-        &[
-            "platform-db",
-            "platform-resources",
-            "runtime",
-            "storage-node-api",
-        ],
-    ),
-    ("platform-openpgp", &[]),
-    ("platform-jwt", &[]),
-    ("platform-outbound", &["retry", "runtime"]),
-    ("retry", &[]),
-    // It shares the limits of storage-node-metadata, and gives tests a storage-node-memory.
-    (
-        "platform-postgres",
-        &[
-            "chunking",
-            "runtime",
-            "storage-node-api",
-            "storage-node-memory",
-            "storage-node-metadata",
-        ],
-    ),
-    ("platform-resources", &["runtime"]),
-    ("platform-search", &[]),
-    ("platform-secrets", &["runtime"]),
-    ("platform-testkit", &["*"]),
-    ("platform-versions", &[]),
-    ("raft", &["kv", "rpc", "runtime"]),
-    ("registry-testkit", &["*"]),
-    ("review-testkit", &["*"]),
-    ("rpc", &["runtime"]),
-    ("runtime", &[]),
-    ("scan-core", &["frontend-markup", "git-services"]),
-    ("scan-dependencies", &["platform-versions", "scan-core"]),
-    (
-        "scan-quality",
-        &["scan-core", "scan-secrets", "scan-syntax"],
-    ),
-    (
-        "scan-sast",
-        &["ci-workflow", "scan-core", "scan-secrets", "scan-syntax"],
-    ),
-    ("scan-secrets", &["scan-core"]),
-    ("scan-syntax", &["scan-core"]),
-    ("search-index", &[]),
-    ("search-symbols", &["scan-syntax"]),
-    ("storage-node-api", &["chunking", "git-id", "runtime"]),
-    (
-        "storage-node-client",
-        &[
-            "chunking",
-            "rpc",
-            "runtime",
-            "storage-node-api",
-            "trace-context",
-        ],
-    ),
-    (
-        "storage-node-machine",
-        &["chunking", "git-id", "storage-node-api"],
-    ),
-    (
-        "storage-node-memory",
-        &[
-            "chunking",
-            "runtime",
-            "storage-node-api",
-            "storage-node-machine",
-            "storage-node-metadata",
-        ],
-    ),
-    ("storage-node-metadata", &["runtime", "storage-node-api"]),
-    (
-        "storage-node-server",
-        &[
-            "chunking",
-            "kv",
-            "objects",
-            "raft",
-            "rpc",
-            "runtime",
-            "storage-node-api",
-            "storage-node-client",
-            "storage-node-machine",
-            "storage-node-metadata",
-        ],
-    ),
-    ("trace-context", &[]),
-    ("xtask", &[]),
+/// The directories of crates. Each uses only itself and earlier ones.
+const ORDER: &str = "xtask base chunking raft git storage-node platform frontend forge registry tracker ci review \
+                     security insights integrations e2e jepsen benches devflow";
+
+/// Crates that may use less than the order allows, with the directories that remain.
+#[rustfmt::skip]
+const NARROWER: &[(&str, &str)] = &[
+    ("git", "base/boxed base/resources git"),
+    ("storage-node/api", "base/boxed base/runtime chunking git/id"),
+    ("storage-node/backup storage-node/client storage-node/metadata", "base chunking storage-node/api"),
+    // It is deterministic, so it has no clock and no I/O.
+    ("storage-node/machine", "chunking git/id storage-node/api"),
+    // A runner knows nothing of the server but its protocol.
+    (RUNNER, "base/boxed base/runtime ci/builtins ci/executors ci/protocol ci/workflow"),
 ];
+const RUNNER: &str = "ci/builtins ci/executors ci/protocol ci/runner ci/workflow";
 
-/// Stands for all of [`FEATURES`] in [`WALLS`].
-const ANY_FEATURE: &str = "any feature";
+/// The storage tier, the part of it that the application sees, and the crates that may use the rest.
+const STORAGE: &str = "base/kv base/rpc raft storage-node";
+const STORAGE_INTERFACE: &str = "storage-node/api storage-node/backup";
+const STORAGE_USERS: &str = "raft storage-node platform/postgres e2e jepsen benches devflow";
 
-/// Outside crates that stay behind one wall (a prefix, and who may use them).
-const WALLS: &[(&str, &[&str])] = &[
-    ("gix", &["git-pack"]),
-    ("object_store", &["backup", "objects"]),
-    ("openraft", &["raft"]),
-    ("rocksdb", &["kv"]),
-    // review-images reads the package databases of rpm.
-    (
-        "rusqlite",
-        &[
-            // A test reads the plans of queries.
-            "devflow",
-            "integrations-backups",
-            "platform-search",
-            "review-images",
-            "search-index",
-            "storage-node-metadata",
-        ],
-    ),
-    (
-        "tonic",
-        &[
-            // As a client of etcd, to measure beside it.
-            "benches",
-            "raft",
-            "rpc",
-            "storage-node-client",
-            "storage-node-server",
-        ],
-    ),
-    ("asciidoc", &["frontend-renderers"]),
-    ("hayro", &["frontend-renderers"]),
-    ("mermaid", &["frontend-renderers"]),
-    ("math-core", &["frontend-markup"]),
-    ("bollard", &["ci-executors"]),
-    ("fastcdc", &["chunking"]),
-    ("imara-diff", &["git-services"]),
-    ("russh", &["frontend-ssh", "git-client"]),
-    ("sqlx", &["platform-postgres"]),
-    ("lettre", &["platform-outbound"]),
-    ("tree-sitter", &["scan-syntax"]),
-    ("pgp", &["platform-openpgp"]),
-    (
-        "axum",
-        &[
-            // For the mock servers of their tests.
-            "ci-executors",
-            "ci-runner",
-            "devflow",
-            "frontend",
-            "frontend-core",
-            "frontend-git",
-            "frontend-ui",
-            "registry-testkit",
-            ANY_FEATURE,
-        ],
-    ),
-];
+fn is_in(member: &Member, directories: &str) -> bool {
+    directories.split(' ').any(|it| member.path.starts_with(it))
+}
 
-/// Adds to `faults` every dependency that the tables do not allow.
-/// Dependencies of tests are free, but for the walls.
+fn rank(member: &Member) -> Option<usize> {
+    ORDER.split(' ').position(|it| member.path.starts_with(it))
+}
+
+/// Returns the reason why one crate may not depend on another.
+fn objection(user: &Member, used: &Member) -> Option<String> {
+    if rank(used) > rank(user) {
+        return Some(format!(
+            "a directory uses only earlier ones, in the order {ORDER}"
+        ));
+    }
+    if is_in(used, STORAGE) && !is_in(used, STORAGE_INTERFACE) && !is_in(user, STORAGE_USERS) {
+        return Some("the application reaches storage through storage-node/api".to_owned());
+    }
+    let (_, allowed) = NARROWER
+        .iter()
+        .find(|it| is_in(user, it.0) && !is_in(used, it.1))?;
+    Some(format!("it may use only {allowed}"))
+}
+
+/// Adds a fault for every dependency that breaks a rule.
 pub(crate) fn check(members: &[Member], faults: &mut Vec<String>) {
     for member in members.iter().filter(|it| !crate::forge_tests::is_host(it)) {
-        let is_member = |(name, _): &&(&str, &[&str])| *name == member.name;
-        let feature = FEATURES.iter().find(is_member);
-        let Some((_, allowed)) = feature.or(ALLOWED.iter().find(is_member)) else {
+        let name = member.name.as_str();
+        if rank(member).is_none() {
             faults.push(format!(
-                "{}: not in the table of edges (xtask/src/edges/)",
-                member.name
+                "{name}: its directory has no place in the order of {}",
+                file!()
             ));
-            continue;
-        };
+        }
         let manifest = fs::read_to_string(member.path.join("Cargo.toml")).unwrap_or_default();
-        faults.extend(pages::check(&member.name, &manifest));
-        for (dependency, normal) in dependencies(&manifest) {
-            let internal = members.iter().any(|other| other.name == dependency);
-            let is_allowed = *allowed == ["*"]
-                || dependency == "boxed"
-                || allowed.contains(&dependency)
-                || feature.is_some() && FEATURE_BASE.contains(&dependency);
-            if internal && normal && !is_allowed {
-                faults.push(format!("{} must not depend on {dependency}", member.name));
-            }
-            for (wall, inside) in WALLS {
-                let is_inside = inside.contains(&member.name.as_str())
-                    || feature.is_some() && inside.contains(&ANY_FEATURE);
-                if !internal && dependency.starts_with(wall) && !is_inside {
-                    faults.push(format!(
-                        "{} must not depend on {dependency}: {wall} stays inside {inside:?}",
-                        member.name
-                    ));
-                }
-            }
+        faults.extend(pages::check(name, &manifest));
+        for (dependency, is_normal) in dependencies(&manifest) {
+            let reason = match members.iter().find(|it| it.name == dependency) {
+                Some(used) => objection(member, used).filter(|_| is_normal),
+                None => libraries::CONFINED
+                    .iter()
+                    .find(|it| dependency.starts_with(it.0) && !it.1.contains(&name))
+                    .map(|it| format!("only {} may", it.1.join(", "))),
+            };
+            faults.extend(reason.map(|it| format!("{name} must not depend on {dependency}: {it}")));
         }
     }
 }
@@ -403,7 +98,45 @@ fn dependencies(manifest: &str) -> impl Iterator<Item = (&str, bool)> {
 
 #[cfg(test)]
 mod tests {
-    use super::dependencies;
+    use super::{Member, ORDER, dependencies, objection};
+
+    #[test]
+    fn a_crate_uses_only_earlier_directories_and_not_the_inside_of_storage() {
+        let member = |path: &str| Member {
+            name: String::new(),
+            path: path.into(),
+        };
+        for (user, used, is_allowed) in [
+            ("review/merge", "ci/engine", true),
+            ("ci/engine", "review/merge", false),
+            ("frontend", "forge/git", false),
+            ("integrations/github/core", "integrations/webhooks", true),
+            ("forge/git", "storage-node/api", true),
+            ("forge/git", "storage-node/client", false),
+            ("git/pack", "raft", false),
+            ("ci/runner", "ci/protocol", true),
+            ("ci/runner", "platform/db", false),
+            ("storage-node/machine", "base/runtime", false),
+        ] {
+            assert_eq!(
+                objection(&member(user), &member(used)).is_none(),
+                is_allowed,
+                "{user} {used}"
+            );
+        }
+    }
+
+    #[test]
+    fn the_architecture_lists_the_directories_in_their_order() {
+        let page = std::fs::read_to_string("../ARCHITECTURE.md").unwrap();
+        let rows = page
+            .lines()
+            .filter_map(|it| it.strip_prefix("| `")?.split_once("/` |"));
+        assert_eq!(
+            Vec::from_iter(rows.map(|it| it.0)),
+            Vec::from_iter(ORDER.split(' ').skip(1))
+        );
+    }
 
     #[test]
     fn dependencies_are_told_from_those_of_tests() {

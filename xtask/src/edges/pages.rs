@@ -34,7 +34,6 @@ pub(super) fn check(name: &str, manifest: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::{PAGE_CRATES, check};
-    use crate::edges::features::FEATURES;
 
     #[test]
     fn only_the_binary_may_depend_on_a_page_crate() {
@@ -53,10 +52,11 @@ mod tests {
     }
 
     #[test]
-    fn every_page_crate_is_a_known_feature() {
+    fn every_page_crate_exists() {
+        let workspace = include_str!("../../../Cargo.toml");
         for page_crate in PAGE_CRATES {
             assert!(
-                FEATURES.iter().any(|(name, _)| name == page_crate),
+                workspace.contains(&format!("\n{page_crate} = ")),
                 "{page_crate}"
             );
         }

@@ -18,14 +18,14 @@ pub(super) const LINTERS: [Linter; 4] = [
         name: "shellcheck",
         needs: "shellcheck",
         probe: "shellcheck --version",
-        command: "shellcheck dev xtask/rustc-wrapper .ci/run benches/samples benches/layer-formats deploy/debian/* ci/executors/src/docker/*.sh ci/proposals/scripts/*.sh jepsen/tests/it/released/*.sh \
+        command: "shellcheck dev xtask/rustc-wrapper .ci/run benches/samples benches/layer-formats deploy/debian/* ci/executors/src/docker/*.sh review/proposals/scripts/*.sh jepsen/tests/it/released/*.sh \
                   jepsen/tests/it/released/generator/*.sh",
     },
     Linter {
         name: "eslint and tsc",
         needs: "Node.js and npm",
         probe: "npm --version",
-        command: "npm ci --silent && npx eslint --max-warnings 0 && npx tsc && npx tsc -p e2e/github && npx tsc -p ci/proposals/scripts",
+        command: "npm ci --silent && npx eslint --max-warnings 0 && npx tsc && npx tsc -p e2e/github && npx tsc -p review/proposals/scripts",
     },
     Linter {
         name: "go vet",

@@ -83,7 +83,7 @@ impl Crate {
 
 /// Returns whether the crate at `path` may have SQL of the application.
 fn is_checked(path: &str) -> bool {
-    !RULES.exempt.contains(&path) && !path.ends_with("/testkit")
+    !RULES.exempt.contains(&path) && !path.starts_with("e2e/")
 }
 
 /// Reads a directory's files, except for the modules that are declared with `#[cfg(test)]`.
@@ -135,14 +135,14 @@ fn check_crates(crates: &[Crate], rules: &Rules) -> BTreeSet<String> {
         }
         for table in tables {
             let owner = owners[table];
-            let is_feature = ["tracker", "review", "ci"]
+            let is_feature = ["tracker", "review", "ci", "security"]
                 .iter()
                 .any(|it| owner.is_below(it));
             let (verb, advice) = match usage.access {
                 _ if owner.path == krate.path => continue,
-                Access::Read if is_feature && krate.is_below("frontend") => (
+                Access::Read if is_feature && ["frontend", "forge"].iter().any(|it| krate.is_below(it)) => (
                     "reads",
-                    "crates in frontend/ must not read the tracker, review or CI".to_owned(),
+                    "crates in frontend/ and forge/ must not read the tracker, CI, review or security".to_owned(),
                 ),
                 Access::Read if krate.depends_on(owner) || reads.allow(krate, table) => continue,
                 Access::Read => (

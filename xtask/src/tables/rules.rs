@@ -5,7 +5,7 @@ pub(super) type Grant = (&'static str, &'static [&'static str]);
 
 #[derive(Default)]
 pub(super) struct Rules {
-    /// Crates that are not checked, besides those named `testkit`.
+    /// Crates that are not checked, besides the test kits.
     pub(super) exempt: &'static [&'static str],
     /// Reads without a Cargo dependency on the owner.
     pub(super) reads: &'static [Grant],
@@ -26,8 +26,8 @@ pub(super) const RULES: Rules = Rules {
         "integrations/backups",
         "storage-node/metadata",
         // The search indexes are separate databases.
-        "platform/search",
-        "search/index",
+        "tracker/index",
+        "insights/search-index",
         // Tests and tools.
         "benches",
         "jepsen",
@@ -35,21 +35,21 @@ pub(super) const RULES: Rules = Rules {
     ],
     reads: &[
         ("ci/web", &["pulls"]),
-        ("frontend/site", &["sso_grants"]),
-        ("github/graphql", &["notifications"]),
+        ("forge/site", &["sso_grants"]),
+        ("integrations/github/graphql", &["notifications"]),
         (
-            "github/bridge",
+            "integrations/github/bridge",
             &["ci_archives", "issues", "milestones", "pulls", "webhooks"],
         ),
-        ("github/ci-models", &["issues", "pulls"]),
-        ("github/core", &["webhooks"]),
+        ("integrations/github/ci-models", &["issues", "pulls"]),
+        ("integrations/github/core", &["webhooks"]),
         ("registry/upstream", &["ci_jobs", "ci_runs"]),
         (
-            "reporting/insights",
+            "insights/charts",
             &["ci_jobs", "ci_runs", "deployments", "issues", "reviews"],
         ),
         (
-            "reporting/monitoring",
+            "insights/monitoring",
             &[
                 "audit_events",
                 "ci_jobs",
@@ -83,7 +83,7 @@ pub(super) const RULES: Rules = Rules {
         ],
     )],
     helpers: &[
-        ("domain", "replace_in_column"),
+        ("platform/domain", "replace_in_column"),
         ("review/findings", "purge_rows"),
         ("tracker/core", "delete_some"),
     ],

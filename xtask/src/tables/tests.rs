@@ -109,7 +109,7 @@ fn a_read_needs_an_edge_and_is_refused_in_frontend() {
         assert_eq!(dependent_faults(code), "");
         assert_eq!(faults("ci/web", "", code, &listed), "");
         assert!(
-            faults("frontend/admin", DEPENDENT, code, &none).contains("must not read"),
+            faults("forge/admin", DEPENDENT, code, &none).contains("must not read"),
             "{code}"
         );
     }

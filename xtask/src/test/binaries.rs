@@ -65,7 +65,7 @@ pub(crate) fn build_package(package: &str) -> Result<Vec<TestBinary>, String> {
         }
     }
     if forge_tests::is_host(member) || forge_tests::host(member).is_some() {
-        let directory = member.path.iter().next().unwrap_or_default().display();
+        let directory = member.path.iter().nth_back(1).unwrap_or_default().display();
         arguments.push(format!("--package={directory}-forge-tests"));
         arguments.push(format!("--test={directory}"));
     }

@@ -3,7 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
 // Included by path, so that these tests do not build a whole forge.
-#[path = "../../../testkit/src/gpg.rs"]
+#[path = "../../../../e2e/kits/platform/src/gpg.rs"]
 pub mod gpg;
 
 use base64::Engine;

@@ -22,6 +22,7 @@ mod keeper;
 mod lack;
 mod members;
 mod offer;
+mod proposal_errors;
 mod read;
 mod readings;
 pub(crate) mod rebuild;

@@ -36,6 +36,7 @@ use storage_node_metadata::{Command as FactsCommand, Reply as FactsReply};
 
 use super::StorageNode;
 use super::dumps::DumpFailure;
+use super::proposal_errors::{not_executed, refused};
 use crate::replica::parse_answer;
 use crate::volumes::StoreError;
 
@@ -467,38 +468,4 @@ fn adds(command: &Command) -> bool {
             | Command::PutBlob { .. }
             | Command::Restore(_)
     )
-}
-
-fn leader_of(error: &raft::ProposeError) -> Option<NodeId> {
-    error.leader().map(|leader| NodeId(leader.node.0))
-}
-
-fn refused(group: GroupId, error: &raft::ProposeError) -> NodeFailure<ProposeError> {
-    match error {
-        raft::ProposeError::NotLeader { .. } => NodeFailure::NotLeader {
-            leader: leader_of(error),
-        },
-        raft::ProposeError::TooLarge { bytes, .. } => {
-            NodeFailure::Failed(ProposeError::TooLarge { bytes: *bytes })
-        }
-        raft::ProposeError::Busy { .. } => NodeFailure::Failed(ProposeError::Overloaded { group }),
-        raft::ProposeError::LeadershipLost { .. }
-        | raft::ProposeError::Timeout { .. }
-        | raft::ProposeError::Stopped { .. } => {
-            NodeFailure::Failed(ProposeError::Interrupted { group })
-        }
-    }
-}
-
-fn not_executed(error: &raft::ProposeError) -> NodeFailure<ExecuteError> {
-    match error {
-        raft::ProposeError::NotLeader { .. } => NodeFailure::NotLeader {
-            leader: leader_of(error),
-        },
-        raft::ProposeError::TooLarge { .. } => NodeFailure::Failed(ExecuteError::TooLarge),
-        raft::ProposeError::Busy { .. } => NodeFailure::Failed(ExecuteError::NoLeader),
-        raft::ProposeError::LeadershipLost { .. }
-        | raft::ProposeError::Timeout { .. }
-        | raft::ProposeError::Stopped { .. } => NodeFailure::Failed(ExecuteError::Interrupted),
-    }
 }
