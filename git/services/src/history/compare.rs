@@ -72,8 +72,46 @@ const BOTH: u8 = FROM | TO;
 /// as many as in git.
 const SLOP: usize = 5;
 
-/// All that some commits reach.
-pub(super) fn reached(
+/// Returns commits at which a walk from `tip` must stop so that it leaves out exactly what `not` reaches.
+///
+/// Usually the commits that only `tip` reaches all descend from one other commit. Whatever is left to walk is then an
+/// ancestor of that one and cannot reach them, however wrong the clocks were. Otherwise the whole history is read.
+pub(super) fn boundary(
+    history: &mut History<'_>,
+    tip: &ObjectId,
+    not: &[ObjectId],
+    cancel: &AtomicBool,
+) -> Result<Seen, ReadError> {
+    if not.is_empty() {
+        return Ok(Seen::new());
+    }
+    let (mut walk, mut own) = (Painted::new(BOTH), Vec::new());
+    walk.paint(history, *tip, TO)?;
+    for commit in not {
+        walk.paint(history, *commit, FROM)?;
+    }
+    while !walk.is_settled()
+        && let Some((commit, colour, parents)) = walk.next()
+    {
+        cancel::check(cancel)?;
+        for parent in &parents {
+            walk.paint(history, *parent, colour)?;
+        }
+        if colour == TO {
+            own.push((commit, parents));
+        }
+    }
+    own.retain(|it| walk.colour(&it.0) == TO);
+    let met = own.iter().flat_map(|it| &it.1).chain([tip]);
+    let boundary: Seen = met.filter(|it| walk.colour(it) == BOTH).copied().collect();
+    match boundary.len() == 1 && own.iter().all(|it| !it.1.is_empty()) {
+        true => Ok(boundary),
+        false => reached(history, not, cancel),
+    }
+}
+
+/// Returns all commits that some commits reach.
+fn reached(
     history: &mut History<'_>,
     tips: &[ObjectId],
     cancel: &AtomicBool,
@@ -83,7 +121,7 @@ pub(super) fn reached(
     while let Some(commit) = path.pop() {
         cancel::check(cancel)?;
         if seen.insert(commit) {
-            path.extend(history.links(&commit)?.parents);
+            path.extend(history.parents(&commit)?.1);
         }
     }
     Ok(seen)

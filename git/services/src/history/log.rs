@@ -92,7 +92,7 @@ pub fn walk_log(
     visit: &mut dyn FnMut(ObjectId) -> bool,
 ) -> Result<(), ReadError> {
     let mut history = History::new(objects);
-    let mut seen = super::compare::reached(&mut history, &options.not, cancel)?;
+    let mut seen = super::compare::boundary(&mut history, tip, &options.not, cancel)?;
     let mut waiting = ByTime::default();
     let path = Path::new(objects, &options.path);
     let mut add = |history: &mut History<'_>, waiting: &mut ByTime<_>, commit: ObjectId| {

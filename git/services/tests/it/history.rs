@@ -132,3 +132,45 @@ fn merge_bases_and_both_sides_are_gits() {
         }
     }
 }
+
+#[test]
+fn a_log_leaves_out_exactly_what_other_commits_reach_whatever_the_clocks() {
+    let (repository, mut stream, mut seed) = (Repository::new(), String::new(), 1_usize);
+    let mut below = |limit: usize| {
+        seed = seed * 48_271 % 0x7fff_ffff;
+        seed % limit
+    };
+    for mark in 1..=40_usize {
+        let time = 1_700_000_000 + below(1000);
+        stream += &format!(
+            "commit refs/heads/b{mark}\nmark :{mark}\ncommitter A <a@example.org> {time} +0000\ndata 0\n"
+        );
+        if mark > 2 {
+            stream += &format!("from :{}\n", mark - 1 - below(2));
+            if below(4) == 0 {
+                stream += &format!("merge :{}\n", 1 + below(mark - 1));
+            }
+        }
+    }
+    repository.git_bytes(&["fast-import"], stream.as_bytes());
+    let (objects, all) = (
+        repository.objects(),
+        ids(&repository.git(&["rev-list", "--all"])),
+    );
+    let listed = |tip, not| {
+        let options = LogOptions {
+            not,
+            limit: usize::MAX,
+            ..LogOptions::default()
+        };
+        BTreeSet::from_iter(log(&objects, tip, &options, &NEVER).unwrap().commits)
+    };
+    for tip in &all {
+        for other in &all {
+            assert_eq!(
+                listed(tip, vec![*other]),
+                &listed(tip, Vec::new()) - &listed(other, Vec::new())
+            );
+        }
+    }
+}
