@@ -207,12 +207,14 @@ impl<'a> Matcher<'a> {
             Condition::Language(name) => Some(name),
             _ => None,
         });
+        // The index has all of `FILE_COLUMNS` except the count of blocks, which only a file that passes the screening needs.
         let mut list = scope.db.prepare_cached(
-            "SELECT id, content FROM files WHERE repository = ?1 AND tier = ?2 \
+            "SELECT repository, id, tier, path, language, flags, content, 0 FROM files WHERE repository = ?1 AND tier = ?2 \
              AND (?3 IS NULL OR language = ?3) ORDER BY path",
         )?;
-        let select = format!("SELECT {FILE_COLUMNS} FROM files f WHERE f.id = ?1");
-        let mut select = scope.db.prepare_cached(&select)?;
+        let mut select = scope
+            .db
+            .prepare_cached("SELECT block_count FROM files WHERE id = ?1")?;
         for (at, source) in scope.request.sources.iter().enumerate() {
             if is_before(group(tier, Some(at)), scope.request.cursor) {
                 continue;
@@ -220,14 +222,19 @@ impl<'a> Matcher<'a> {
             scope.check_time()?;
             let mut rows = list.query((source.id, tier, language))?;
             while let Some(row) = rows.next()? {
-                let id = row.get(0)?;
-                if !self.is_candidate(leads, id, row.get(1)?)? || ranked.ids.contains(&id) {
+                let id = row.get(1)?;
+                if !self.is_candidate(leads, id, row.get(6)?)? || ranked.ids.contains(&id) {
                     continue;
                 }
-                let file = select.query_row([id], |row| Ok(scope.read_file(row)))??;
-                if let Some(file) = file
-                    && visit(self, &file, Relevance::Other)?.is_break()
-                {
+                let Some(mut file) = scope.read_file(row)? else {
+                    continue;
+                };
+                if self.screen(&file)? == Some(false) {
+                    scope.check_time()?;
+                    continue;
+                }
+                file.block_count = select.query_row([id], |row| row.get(0))?;
+                if visit(self, &file, Relevance::Other)?.is_break() {
                     return Ok(ControlFlow::Break(()));
                 }
             }
