@@ -147,12 +147,8 @@ impl ReleaseStore {
             false => ReleaseAction::Updated,
         };
         self.announce(repository, action, &release, &mut batch)?;
-        batch.extend(
-            self.links
-                .source()
-                .keep_uploads(notes(writer, &release))
-                .await?,
-        );
+        let uploads = self.links.source().keep_uploads(notes(writer, &release));
+        batch.extend(uploads.await?);
         match self.db.execute(batch).await {
             Ok(_) => Ok(release),
             Err(error) if error.failed_guard().is_some() => Err(ReleaseError::Changed),

@@ -20,3 +20,6 @@ pub(crate) const LIST_LENGTH: u32 = 50;
 
 /// The most pages that are listed beside a page.
 pub(crate) const SIDEBAR_PAGES: usize = 30;
+
+/// The newest commits of a push whose pages are searched for pasted files.
+pub(crate) const PUSHED_COMMITS: usize = 1000;

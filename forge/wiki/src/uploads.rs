@@ -6,11 +6,15 @@ use std::sync::Arc;
 use domain::{AccountId, Unit};
 use frontend_core::{AppState, SavedText};
 use frontend_ui::CrossLinks;
+use git_id::ObjectId;
+use git_pack::ReadError;
+use git_services::{DiffOptions, LogOptions, Services};
 use platform_db::Batch;
 use platform_jobs::{JobError, Progress, RefsPushed};
 
-use crate::error::WikiError;
-use crate::wiki::Wiki;
+use crate::limits::{PAGE_BYTES, PUSHED_COMMITS};
+use crate::name::title_of_file;
+use crate::wiki::{open_view, read_blob};
 
 /// Keeps the pusher's uploads that the new and changed pages link to.
 pub(crate) async fn keep(
@@ -32,27 +36,21 @@ pub(crate) async fn keep(
     {
         let [old, new] =
             [&update.old, &update.new].map(|id| id.as_deref().and_then(|id| id.parse().ok()));
-        let Some(wiki) = Wiki::open(&state.git, &repository, new)
+        let Some((view, tip)) = open_view(&state.git, &repository, new)
             .await?
             .filter(|_| new.is_some())
         else {
             continue;
         };
-        let before = Wiki::open(&state.git, &repository, old)
+        for blob in view
+            .run(move |services| new_pages(services, old, tip))
             .await?
-            .filter(|_| old.is_some());
-        let known: HashSet<_> = before
-            .iter()
-            .flat_map(|it| it.index.pages())
-            .map(|it| it.blob)
-            .collect();
-        for page in wiki.index.pages() {
-            if known.contains(&page.blob) {
+        {
+            let Some(content) = view
+                .read(move |objects| read_blob(objects, &blob, PAGE_BYTES as u64))
+                .await?
+            else {
                 continue;
-            }
-            let content = match wiki.read(page).await {
-                Err(WikiError::TooLarge) => continue,
-                content => content?,
             };
             // A link is ASCII, so without its NUL bytes it is also found in UTF-16.
             let source = String::from_utf8_lossy(&content).replace('\0', "");
@@ -70,4 +68,36 @@ pub(crate) async fn keep(
         }
     }
     Ok(Progress::Done)
+}
+
+/// Returns the versions of pages that a push adds, including those that only the history keeps.
+fn new_pages(
+    services: &dyn Services,
+    old: Option<ObjectId>,
+    tip: ObjectId,
+) -> Result<HashSet<ObjectId>, ReadError> {
+    let tree = |id: ObjectId| Ok::<_, ReadError>(services.objects().commit(&id)?.map(|it| it.tree));
+    let mut before = old.map_or(Ok(None), tree)?;
+    let range = LogOptions {
+        not: Vec::from_iter(before.and(old)),
+        limit: PUSHED_COMMITS,
+        ..LogOptions::default()
+    };
+    let (mut blobs, options) = (
+        HashSet::new(),
+        DiffOptions {
+            renames: false,
+            ..DiffOptions::default()
+        },
+    );
+    for commit in services.log(&tip, &range)?.commits.into_iter().rev() {
+        let after = tree(commit)?;
+        for change in services.diff_trees(before.as_ref(), after.as_ref(), &options)? {
+            if title_of_file(&String::from_utf8_lossy(change.path())).is_some() {
+                blobs.extend(change.after.map(|it| it.id));
+            }
+        }
+        before = after;
+    }
+    Ok(blobs)
 }

@@ -1,4 +1,4 @@
-//! A comparison with osv-scanner. docs/scanning/dependencies.md has the command.
+//! A comparison with osv-scanner. docs/test-coverage.md has the command.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -92,12 +92,13 @@ impl StorageNode {
         statement: Statement,
         since: Option<Cursor>,
     ) -> Result<Indexed<(Rows, Option<Validity>)>, QueryError> {
+        let results = self.parts.facts.results();
+        let schema = results.schema();
         let replica = self
             .reach(METADATA_GROUP, point)
             .await
             .ok_or(QueryError::Unavailable)?;
         let first = replica.applied_index();
-        let results = self.parts.facts.results();
         let began = Cursor {
             run: self.run_id,
             generation: results.generation(),
@@ -115,6 +116,8 @@ impl StorageNode {
                 changes: results.changes(known),
             }
         });
+        // After a rebuild, `first` would be an index of the replaced state.
+        let validity = validity.filter(|_| results.schema() == schema);
         Ok(Indexed {
             value: (rows, validity),
             first,
