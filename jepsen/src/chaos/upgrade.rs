@@ -32,8 +32,6 @@ const ORDER: [usize; NODES + FRONTENDS] = [3, 0, 1, 4, 2];
 const STEP: &str = "upgrade";
 /// How long clients work between two replacements.
 const BETWEEN: Duration = Duration::from_secs(3);
-/// The longest that writes may stand still while one process is replaced.
-const LONGEST_STOP: Duration = Duration::from_secs(10);
 /// How long a replaced node may take to answer, and the cluster to rise or settle.
 const PATIENCE: Duration = Duration::from_secs(120);
 /// How often it is looked whether it has.
@@ -55,6 +53,9 @@ pub struct Options {
     /// The binary of the earlier release.
     #[arg(long, value_name = "PATH")]
     pub old: PathBuf,
+    /// The longest that writes may pause while one process is replaced.
+    #[arg(long, default_value_t = 5, value_name = "SECONDS")]
+    pub longest_pause: u64,
     /// Where the history is written.
     #[arg(long, default_value = "upgrade-history.jsonl", value_name = "FILE")]
     pub history: PathBuf,
@@ -75,12 +76,16 @@ pub fn run(options: &Options) -> anyhow::Result<()> {
         keep: options.keep,
         ..Chaos::default()
     };
-    let report = judge(&options.old, &chaos)?;
+    let report = judge(
+        &options.old,
+        &chaos,
+        Duration::from_secs(options.longest_pause),
+    )?;
     conclude(&chaos, &report)
 }
 
 /// Upgrades and reports. Fails only if the run itself could not be made.
-pub fn judge(old: &Path, options: &Chaos) -> anyhow::Result<Report> {
+pub fn judge(old: &Path, options: &Chaos, longest_pause: Duration) -> anyhow::Result<Report> {
     let old = fs::canonicalize(old).with_context(|| format!("find {}", old.display()))?;
     let mut place = tempfile::tempdir()?;
     if options.keep {
@@ -120,7 +125,7 @@ pub fn judge(old: &Path, options: &Chaos) -> anyhow::Result<Report> {
         return Ok(trial.report);
     }
     let report = &mut trial.report;
-    let progress = check_progress(&report.events, STEP, LONGEST_STOP);
+    let progress = check_progress(&report.events, STEP, longest_pause);
     report.verdicts.push(Verdict::of("progress", progress));
     if found < newest {
         let refused = refuse_downgrade(&mut cluster, &old);

@@ -76,6 +76,8 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("chaos-regions", 3, "./dev chaos --regions", "frontend/src/reads jepsen/src/chaos/regions storage-node").needs("root /dev/net/tun"),
     suite("chaos-standby", 3, "./dev chaos --regions --postgres", "jepsen/src/chaos/regions platform/postgres").needs("root /dev/net/tun"),
     suite("upgrade", 25, "./dev upgrade", "base/rpc raft storage-node platform/db xtask/src/earlier.rs"),
+    suite("upgrade-62e4a923", 25, "./dev upgrade --from 62e4a923 --longest-pause 30", "platform/db storage-node"),
+    suite("upgrade-baeeba3", 15, "./dev upgrade --from baeeba3 --longest-pause 10", "platform/db storage-node"),
     suite("simulation", 20, "./dev simulate --seed 1000 --seeds 100 --jobs 2", "base raft storage-node jepsen/simulation"),
     suite("collection-model", 10, "./dev model whole 1", "jepsen/collection-model storage-node/machine"),
 
@@ -132,6 +134,9 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("postgres", 60, "./dev test --postgres --strict", "platform/db platform/postgres").needs("root"),
     suite("long", 180, "./dev test --all", "base chunking git platform/git-store jepsen raft storage-node").needs("root /dev/net/tun").may_skip(RUN_ELSEWHERE),
     suite("fuzz", 60, "./dev fuzz", "ci/fuzz ci/workflow forge/fuzz frontend/markup git platform/git-store registry review/fuzz forge/scan security/fuzz security/manifests insights"),
+    suite("fuzz-long", 140, "./dev fuzz pipelines markdown formulas tables notebooks rst queries symbols manifests sboms versions codeowners packages --for 600s", "forge/fuzz insights/fuzz review/fuzz security/fuzz"),
+    suite("soak", 75, "./dev chaos --soak --faults region,kill,runner,slow-link,transfer,collect --pace 1.6 --for 1h", STORAGE).needs("root /dev/net/tun go"),
+    suite("soak-postgres", 75, "./dev chaos --postgres --soak --faults region,kill,runner,slow-link,transfer,collect --pace 1.6 --for 1h", "platform/postgres").needs("root /dev/net/tun go"),
     suite("installed", 70, "./dev package --out target/packages && ./dev clients installed target/packages", "deploy docs/tutorial.md xtask/src/package")
         .runs_with(deploy_clients::run_installed).needs("root micromamba"),
 ];
