@@ -14,7 +14,7 @@ use ci_settings::Settings;
 use ci_triggers::Triggers;
 use ci_web::RunsModule;
 use frontend::{AppState, Module};
-use frontend_accounts::{AccountsModule, JobsModule, SecurityModule};
+use frontend_accounts::{AccountsModule, JobsModule};
 use frontend_admin::{AdminModule, RepositoryPolicies, SiteCheck};
 use frontend_code::CodeModule;
 use frontend_core::cluster::ClusterSource;
@@ -417,7 +417,7 @@ pub(crate) fn base(state: &Arc<AppState>, git: &GitModule) -> Vec<Box<dyn Module
         Box::new(git.clone()),
         Box::new(frontend_repositories::RepositoriesModule),
         Box::new(AccountsModule::new(state)),
-        Box::new(SecurityModule::new(state)),
+        Box::new(frontend_accounts::SecurityModule::new(state)),
         Box::new(JobsModule),
     ]
 }

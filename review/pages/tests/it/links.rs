@@ -410,7 +410,7 @@ async fn uploads_in_texts_from_rest_are_kept_and_shared_only_once_published() {
     project
         .send(
             "bob",
-            &format!("PATCH /releases/{}", draft["id"]),
+            &format!("PATCH /releases/{}", draft.json()["id"]),
             json!({ "draft": false }),
             200,
         )
