@@ -19,6 +19,7 @@ import renovate_story
 import servers
 import tea_story
 import terraform_story
+
 from forge import ADMIN, PASSWORD, Failure, Forge
 
 Story = Callable[[Forge], None]

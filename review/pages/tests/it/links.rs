@@ -420,15 +420,6 @@ async fn uploads_in_texts_from_rest_are_kept_and_shared_only_once_published() {
         assert_eq!(carol.get(file).await.text(), "image");
     }
     let expiring = platform_db::sql!("SELECT id FROM issue_attachments WHERE issue_id IS NULL");
-    assert_eq!(
-        project
-            .forge
-            .forge
-            .db
-            .fetch_all::<i64>(expiring)
-            .await
-            .unwrap()
-            .len(),
-        0
-    );
+    let db = &project.forge.forge.db;
+    assert!(db.fetch_all::<i64>(expiring).await.unwrap().is_empty());
 }
