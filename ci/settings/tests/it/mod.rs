@@ -22,6 +22,8 @@ use frontend_orgs::OrgsModule;
 use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::{Browser, Response, api};
+use review_dependencies::Advisories;
+use review_findings::Findings;
 use serde_json::Value;
 
 const PAGES: &str = "/alice/app/settings/actions";
@@ -45,8 +47,11 @@ impl Deref for World {
 fn modules(engine: &Engine) -> Vec<Box<dyn Module>> {
     let http = HttpClient::new(&OutboundConfig::default()).unwrap();
     let logs = Logs::new(engine, http.clone());
+    let findings = Findings::new(&engine.state, Default::default());
+    let advisories = Advisories::new(&findings, Default::default(), http.clone());
+    let scanner = security_actions::Scanner::new(&engine.state.runtime, &advisories);
     vec![
-        Box::new(ActionsModule::new(engine, http)),
+        Box::new(ActionsModule::new(engine, http).with_scanner(scanner)),
         Box::new(OrgsModule::new(&engine.state)),
         Box::new(Dispatch::new(engine, &logs)),
         Box::new(logs),
