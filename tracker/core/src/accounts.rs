@@ -1,13 +1,14 @@
 //! The accounts that issues name.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use domain::accounts::{OWNER_COLUMNS, Owner, USER_IS_AUTHOR, Visibility, read_owner};
 use domain::permissions::{Reason, may_see_account};
 use domain::{AccountId, Action, DbError, Page, Repository, Slice, User, Viewer};
 use platform_db::{Statement, sql};
 use runtime::Timestamp;
+use tokio::sync::Mutex;
 
 use crate::access::{authorize_any, is_granted, is_insider, is_reader};
 use crate::error::Result;
@@ -59,33 +60,21 @@ impl Tracker {
         }
     }
 
-    fn known_accounts(&self) -> Option<MutexGuard<'_, HashMap<AccountId, Owner>>> {
-        let known = self.known_accounts.as_ref()?.lock();
-        Some(known.unwrap_or_else(PoisonError::into_inner))
-    }
-
-    /// Returns those of some accounts that this request has loaded.
-    fn recall(&self, ids: &[AccountId]) -> HashMap<AccountId, Owner> {
-        let Some(known) = self.known_accounts() else {
-            return HashMap::new();
-        };
-        let found = ids.iter().filter_map(|id| known.get(id));
-        found.map(|owner| (owner.id, owner.clone())).collect()
-    }
-
-    fn remember(&self, owner: &Owner) {
-        if let Some(mut known) = self.known_accounts() {
-            known.insert(owner.id, owner.clone());
-        }
-    }
-
     /// Loads accounts. Of one that is not public, readers learn the name but not the profile.
     pub async fn accounts(
         &self,
         ids: impl IntoIterator<Item = AccountId>,
     ) -> Result<Accounts, DbError> {
         let mut ids = distinct(ids);
-        let mut accounts = self.recall(&ids);
+        // The lock is held during the query, so that the concurrent parts of a page do not load the same accounts.
+        let mut known = match &self.known_accounts {
+            Some(known) if !ids.is_empty() => Some(known.lock().await),
+            _ => None,
+        };
+        let recalled = ids
+            .iter()
+            .filter_map(|id| Some((*id, known.as_ref()?.get(id)?.clone())));
+        let mut accounts: HashMap<_, _> = recalled.collect();
         ids.retain(|id| !accounts.contains_key(id));
         for ids in ids.chunks(IDS_PER_QUERY) {
             let select =
@@ -107,7 +96,9 @@ impl Tracker {
                         .for_each(String::clear);
                     *social = Default::default();
                 }
-                self.remember(&owner);
+                if let Some(known) = &mut known {
+                    known.insert(owner.id, owner.clone());
+                }
                 accounts.insert(owner.id, owner);
             }
         }
