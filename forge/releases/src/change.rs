@@ -5,8 +5,7 @@ use domain::audit::Event;
 use domain::permissions::privileged_user;
 use domain::repositories::RepositoryCount;
 use domain::social::ReleasePublished;
-use domain::{DbError, Repository, RepositoryKey, Unit};
-use frontend_core::SavedText;
+use domain::{DbError, Repository, RepositoryKey};
 use git_store::{CommitWriter, View};
 use platform_db::{Batch, Guard, Statement, sql};
 use platform_jobs::Event as _;
@@ -147,13 +146,20 @@ impl ReleaseStore {
             false => ReleaseAction::Updated,
         };
         self.announce(repository, action, &release, &mut batch)?;
-        let uploads = self.links.source().keep_uploads(notes(writer, &release));
-        batch.extend(uploads.await?);
+        let author = writer.viewer.account();
+        batch.extend(
+            self.share_pasted_files(repository.key, author, old, Some(&release))
+                .await?,
+        );
+        self.commit(batch, &release).await.map(|()| release)
+    }
+
+    async fn commit(&self, batch: Batch, release: &Release) -> Result<(), ReleaseError> {
         match self.db.execute(batch).await {
-            Ok(_) => Ok(release),
+            Ok(_) => Ok(()),
             Err(error) if error.failed_guard().is_some() => Err(ReleaseError::Changed),
             Err(error) if error.failed_constraint().is_some() => {
-                Err(ReleaseError::TagTaken(release.tag))
+                Err(ReleaseError::TagTaken(release.tag.clone()))
             }
             Err(error) => Err(error.into()),
         }
@@ -184,18 +190,31 @@ impl ReleaseStore {
 
     /// Deletes a release and its assets. The tag stays.
     #[boxed::future]
-    pub async fn delete(&self, repository: &Repository, release: &Release) -> Result<(), DbError> {
+    pub async fn delete(
+        &self,
+        repository: &Repository,
+        release: &Release,
+    ) -> Result<(), ReleaseError> {
         let assets = sql!(
             "SELECT id FROM release_assets WHERE release_id = $1",
             release.id
         );
         let mut batch = Batch::from(self.delete_assets(&assets));
-        batch.push(sql!("DELETE FROM releases WHERE id = $1", release.id));
+        let delete = sql!(
+            "DELETE FROM releases WHERE id = $1 AND revision = $2",
+            release.id,
+            release.revision
+        );
+        batch.push(delete.guarded(Guard::Rows(1)));
+        batch.extend(
+            self.share_pasted_files(repository.key, None, Some(release), None)
+                .await?,
+        );
         batch.push(recount(repository.key));
         batch.push(ReleasePublished::retract(repository.key, &release.tag));
         batch.push(event("release.delete", repository, release).statement(&self.db));
         self.announce(repository, ReleaseAction::Deleted, release, &mut batch)?;
-        self.db.execute(batch).await.map(drop)
+        self.commit(batch, release).await
     }
 
     /// Publishes the event of a change, unless the release is a draft.
@@ -218,16 +237,6 @@ fn audit_action(old: Option<&Release>, is_publication: bool) -> &'static str {
         _ if is_publication => "release.publish",
         Some(_) => "release.edit",
         None => "release.create",
-    }
-}
-
-fn notes<'a>(writer: &CommitWriter, release: &'a Release) -> SavedText<'a> {
-    SavedText {
-        author: writer.viewer.account(),
-        repository: writer.repository.key,
-        unit: Unit::Releases,
-        is_draft: release.is_draft,
-        source: &release.notes,
     }
 }
 

@@ -16,6 +16,7 @@ mod latest;
 mod limits;
 mod notes;
 mod pages;
+mod pasted_files;
 mod pending_tag;
 mod purge;
 mod release;
@@ -97,7 +98,11 @@ impl Module for ReleasesModule {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe("releases", Arc::clone(&self.state), tag::unpublish_untagged);
+        registry.subscribe(
+            "releases",
+            (Arc::clone(&self.state), self.store.clone()),
+            tag::unpublish_untagged,
+        );
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -41,3 +41,6 @@ pub(crate) const COUNTS_PER_BATCH: usize = 200;
 
 /// The tags that one query looks up.
 pub(crate) const TAGS_PER_QUERY: usize = 200;
+
+/// The release notes that one query reads.
+pub(crate) const NOTES_PER_QUERY: usize = 20;

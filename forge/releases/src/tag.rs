@@ -9,14 +9,15 @@ use git_id::{ObjectId, RefName};
 use git_pack::{Kind, Signature, Tag, not_reached};
 use git_serve::RefSnapshot;
 use git_store::{CommitWriteError, CommitWriter, RefUpdate, View};
-use platform_db::{Batch, SqlBuilder, sql};
+use platform_db::{Batch, Guard, SqlBuilder, sql};
 use platform_jobs::{JobError, Progress, RefsPushed};
 use runtime::Timestamp;
 
 use crate::change::recount;
 use crate::error::ReleaseError;
 use crate::limits::TAGS_PER_QUERY;
-use crate::release::{Release, ReleaseId};
+use crate::release::{Release, Scope, Selector};
+use crate::store::ReleaseStore;
 
 /// The fewest digits of an abbreviated commit id, as in git.
 const MIN_ID_DIGITS: usize = 4;
@@ -208,7 +209,7 @@ pub(crate) fn tag_ref(tag: &str) -> Result<RefName, ReleaseError> {
 
 /// Turns the releases whose tags a push deleted back into drafts. They keep their notes and assets.
 pub(crate) async fn unpublish_untagged(
-    state: Arc<AppState>,
+    (state, store): (Arc<AppState>, ReleaseStore),
     push: RefsPushed,
 ) -> Result<Progress, JobError> {
     let deleted = push.updates.iter().filter(|update| update.new.is_none());
@@ -223,29 +224,39 @@ pub(crate) async fn unpublish_untagged(
     };
     for tags in tags.chunks(TAGS_PER_QUERY) {
         let select = sql!(
-            "SELECT id, tag, revision FROM releases WHERE repository_id = $1 AND is_draft = 0",
+            "SELECT id FROM releases WHERE repository_id = $1 AND is_draft = 0",
             repository.key
         );
         let select = SqlBuilder::new(select).push_in("AND tag", tags).build();
-        let releases: Vec<(ReleaseId, String, u64)> = db.fetch_all(select).await?;
-        if releases.is_empty() {
-            continue;
-        }
-        // The refs are read after the rows, so the revision protects a release that is saved again.
-        let refs = View::open(&state.git, &repository).await?.snapshot();
-        let mut batch = Batch::new();
-        for (id, tag, revision) in releases {
-            if tagged(&refs, &tag).is_none() {
-                batch.push(sql!(
-                    "UPDATE releases SET is_draft = 1, revision = revision + 1 \
-                     WHERE id = $1 AND revision = $2",
-                    id,
-                    revision
-                ));
+        for id in db.fetch_all(select).await? {
+            let published = Scope {
+                repository: repository.key,
+                with_drafts: false,
+            };
+            let Some(release) = store.find(published, Selector::Id(id)).await? else {
+                continue;
+            };
+            // The refs are read after the row, so the revision protects a release that is saved again.
+            let refs = View::open(&state.git, &repository).await?.snapshot();
+            if tagged(&refs, &release.tag).is_some() {
+                continue;
             }
+            let update = sql!(
+                "UPDATE releases SET is_draft = 1, revision = revision + 1 WHERE id = $1 AND revision = $2",
+                id,
+                release.revision
+            );
+            let mut batch = Batch::from(vec![
+                update.guarded(Guard::Rows(1)),
+                recount(repository.key),
+            ]);
+            batch.extend(
+                store
+                    .share_pasted_files(repository.key, None, Some(&release), None)
+                    .await?,
+            );
+            db.execute(batch).await?;
         }
-        batch.push(recount(repository.key));
-        db.execute(batch).await?;
     }
     Ok(Progress::Done)
 }

@@ -21,5 +21,5 @@ pub(crate) const LIST_LENGTH: u32 = 50;
 /// The most pages that are listed beside a page.
 pub(crate) const SIDEBAR_PAGES: usize = 30;
 
-/// The newest commits of a push whose pages are searched for pasted files.
-pub(crate) const PUSHED_COMMITS: usize = 1000;
+/// The pushed commits that one read, which has a time limit, searches for pasted files.
+pub(crate) const COMMITS_PER_READ: usize = 200;

@@ -9,10 +9,11 @@ use frontend_ui::CrossLinks;
 use git_id::ObjectId;
 use git_pack::ReadError;
 use git_services::{DiffOptions, LogOptions, Services};
+use git_store::{View, ViewError};
 use platform_db::Batch;
 use platform_jobs::{JobError, Progress, RefsPushed};
 
-use crate::limits::{PAGE_BYTES, PUSHED_COMMITS};
+use crate::limits::{COMMITS_PER_READ, PAGE_BYTES};
 use crate::name::title_of_file;
 use crate::wiki::{open_view, read_blob};
 
@@ -42,10 +43,7 @@ pub(crate) async fn keep(
         else {
             continue;
         };
-        for blob in view
-            .run(move |services| new_pages(services, old, tip))
-            .await?
-        {
+        for blob in new_pages(&view, old, tip).await? {
             let Some(content) = view
                 .read(move |objects| read_blob(objects, &blob, PAGE_BYTES as u64))
                 .await?
@@ -71,33 +69,59 @@ pub(crate) async fn keep(
 }
 
 /// Returns the versions of pages that a push adds, including those that only the history keeps.
-fn new_pages(
-    services: &dyn Services,
+async fn new_pages(
+    view: &View,
     old: Option<ObjectId>,
     tip: ObjectId,
-) -> Result<HashSet<ObjectId>, ReadError> {
-    let tree = |id: ObjectId| Ok::<_, ReadError>(services.objects().commit(&id)?.map(|it| it.tree));
-    let mut before = old.map_or(Ok(None), tree)?;
-    let range = LogOptions {
-        not: Vec::from_iter(before.and(old)),
-        limit: PUSHED_COMMITS,
-        ..LogOptions::default()
+) -> Result<HashSet<ObjectId>, ViewError> {
+    let commits = view.run(move |services| {
+        let is_present = old
+            .map_or(Ok(None), |id| services.objects.commit(&id))?
+            .is_some();
+        let range = LogOptions {
+            not: Vec::from_iter(old.filter(|_| is_present)),
+            limit: usize::MAX,
+            ..LogOptions::default()
+        };
+        Ok(services.log(&tip, &range)?.commits)
+    });
+    let mut blobs = HashSet::new();
+    for commits in commits.await?.chunks(COMMITS_PER_READ) {
+        let commits = commits.to_vec();
+        blobs.extend(
+            view.run(move |services| changed_pages(services, &commits))
+                .await?,
+        );
+    }
+    Ok(blobs)
+}
+
+fn changed_pages(
+    services: &dyn Services,
+    commits: &[ObjectId],
+) -> Result<Vec<ObjectId>, ReadError> {
+    let options = DiffOptions {
+        renames: false,
+        ..DiffOptions::default()
     };
-    let (mut blobs, options) = (
-        HashSet::new(),
-        DiffOptions {
-            renames: false,
-            ..DiffOptions::default()
-        },
-    );
-    for commit in services.log(&tip, &range)?.commits.into_iter().rev() {
-        let after = tree(commit)?;
-        for change in services.diff_trees(before.as_ref(), after.as_ref(), &options)? {
+    let (objects, mut blobs) = (services.objects(), Vec::new());
+    for id in commits {
+        let Some(commit) = objects.commit(id)? else {
+            continue;
+        };
+        let parent = commit
+            .parents
+            .first()
+            .map_or(Ok(None), |id| objects.commit(id))?;
+        for change in services.diff_trees(
+            parent.map(|it| it.tree).as_ref(),
+            Some(&commit.tree),
+            &options,
+        )? {
             if title_of_file(&String::from_utf8_lossy(change.path())).is_some() {
                 blobs.extend(change.after.map(|it| it.id));
             }
         }
-        before = after;
     }
     Ok(blobs)
 }

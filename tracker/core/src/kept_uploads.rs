@@ -47,8 +47,8 @@ fn allows(viewer: &Viewer, repository: &Repository, action: Action, unit: Unit) 
 }
 
 impl Tracker {
-    /// Returns the statements that keep the uploads which a text of a unit links to: the author's unattached ones, and those
-    /// of drafts. They belong in the batch that saves the text. Only the unit's writers can download the uploads of a draft.
+    /// Returns the statements that keep the uploads which a text of a unit links to: the author's unshared ones, and those
+    /// of the unit. They belong in the batch that saves the text. Only the unit's writers can download the uploads of a draft.
     #[boxed::future]
     pub async fn keep_uploads(&self, text: SavedText<'_>) -> Result<Vec<Statement>, DbError> {
         let SavedText {
@@ -59,7 +59,7 @@ impl Tracker {
             ..
         } = text;
         let is_free = sql!(
-            "repository_id + 0 = $1 AND (uploader_id + 0 = $2 AND (issue_id + 0 IS NULL OR is_draft = 1) OR is_draft = 1 AND unit = $3)",
+            "repository_id + 0 = $1 AND (uploader_id + 0 = $2 AND (issue_id + 0 IS NULL OR is_draft = 1) OR unit = $3)",
             repository,
             author,
             unit

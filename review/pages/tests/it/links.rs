@@ -4,16 +4,16 @@ use frontend_code::CodeModule;
 use frontend_releases::ReleasesModule;
 use frontend_wiki::WikiModule;
 use platform_testkit::pulls::Project;
-use platform_testkit::{Browser, Request, api};
+use platform_testkit::{Browser, api};
 use review_pages::cross_links;
 use serde_json::json;
 
 use crate::review_pages::{PULL, assert_has, start_with, with_topic};
 
-const ROOT: &str = "/alice/project";
+pub(super) const ROOT: &str = "/alice/project";
 const LINK: &str = "href=\"/alice/project/pulls/1\"";
 
-async fn start() -> Project {
+pub(super) async fn start() -> Project {
     Box::pin(start_with(|reviews, pages| {
         let (links, state) = (cross_links(&reviews.pulls), &reviews.pulls.tracker.state);
         vec![
@@ -263,163 +263,4 @@ async fn uploads_and_edits_go_to_a_new_branch_if_theirs_is_protected() {
         .await;
     assert_has(&bob.follow(&uploaded).await, &["Create pull request"]);
     assert_has(&bob.page(url).await, &["value=\"bob-patch-2\""]);
-}
-
-/// Uploads an image as the editor's script does, and returns its address.
-async fn paste(browser: &Browser) -> String {
-    let part = "--b\r\nContent-Disposition: form-data; name=";
-    let token = browser.token().await;
-    let body = format!(
-        "{part}\"token\"\r\n\r\n{token}\r\n{part}\"files\"; filename=\"a.png\"\r\n\r\nimage\r\n--b--\r\n"
-    );
-    let request = Request::new("POST", &format!("{ROOT}/issues/attachments"));
-    let response = browser
-        .send(request.body("multipart/form-data; boundary=b", body))
-        .await;
-    response.json()["path"].as_str().unwrap().to_owned()
-}
-
-#[tokio::test]
-async fn uploads_in_milestones_releases_and_wikis_are_for_the_readers_of_that_text() {
-    let project = start().await;
-    let (alice, carol) = (
-        Browser::sign_in(&project.forge, "alice").await,
-        Browser::sign_in(&project.forge, "carol").await,
-    );
-    let foreign = paste(&carol).await;
-    for (form, name, field, hide) in [
-        (
-            "milestones/new",
-            "title",
-            "description",
-            json!({ "has_issues": false, "has_pull_requests": false }),
-        ),
-        (
-            "releases/new",
-            "tag_name",
-            "body",
-            json!({ "has_releases": false }),
-        ),
-        (
-            "wiki?action=_new",
-            "title",
-            "content",
-            json!({ "has_wiki": false }),
-        ),
-    ] {
-        let (file, form) = (paste(&alice).await, format!("{ROOT}/{form}"));
-        assert_eq!(
-            (alice.get(&file).await.status, carol.get(&file).await.status),
-            (200, 404)
-        );
-        let text = format!("![a]({file}) ![b]({foreign})");
-        let saved = match name {
-            "tag_name" => {
-                alice
-                    .upload(
-                        &form,
-                        &form,
-                        &[(name, "v1"), (field, &text), ("intent", "publish")],
-                        &[],
-                    )
-                    .await
-            }
-            _ => {
-                alice
-                    .submit(&form, &form, &[(name, "v1"), (field, &text)])
-                    .await
-            }
-        };
-        assert_has(&alice.follow(&saved).await, &[&format!("src=\"{file}\"")]);
-        project.forge.run_jobs().await;
-        assert_eq!(carol.get(&file).await.text(), "image", "{form}");
-        assert_eq!(alice.get(&foreign).await.status, 404);
-        // A restored copy has other UUIDs.
-        let restore =
-            "UPDATE issue_attachments SET uuid = CAST(id AS TEXT) WHERE issue_id IS NOT NULL";
-        project
-            .forge
-            .forge
-            .db
-            .execute(platform_db::sql!(restore))
-            .await
-            .unwrap();
-        assert_eq!(carol.get(&file).await.status, 200, "{form}");
-        project.send("alice", "PATCH ", hide, 200).await;
-        assert_eq!(carol.get(&file).await.status, 404, "{form}");
-        for (user, status) in [("bob", 403), ("alice", 204), ("alice", 404)] {
-            project.call(user, &format!("DELETE {file}"), status).await;
-        }
-    }
-}
-
-#[tokio::test]
-async fn uploads_in_texts_from_rest_are_kept_and_shared_only_once_published() {
-    let project = start().await;
-    let (alice, carol) = (
-        Browser::sign_in(&project.forge, "alice").await,
-        Browser::sign_in(&project.forge, "carol").await,
-    );
-    let bob = Browser::sign_in(&project.forge, "bob").await;
-    let files = [
-        paste(&alice).await,
-        paste(&alice).await,
-        paste(&alice).await,
-    ];
-    let [milestone, page, notes] = files.each_ref().map(|file| format!("![a]({file})"));
-    for (description, status) in [("", 201), (&milestone, 422)] {
-        project
-            .send(
-                "alice",
-                "POST /milestones",
-                json!({ "title": "taken", "description": description }),
-                status,
-            )
-            .await;
-    }
-    let draft = project
-        .send(
-            "alice",
-            "POST /releases",
-            json!({ "tag_name": "v1", "body": notes, "draft": true }),
-            201,
-        )
-        .await;
-    for file in &files {
-        assert_eq!(carol.get(file).await.status, 404);
-    }
-    assert_eq!(bob.get(&files[2]).await.status, 200);
-
-    project
-        .send(
-            "alice",
-            "POST /milestones",
-            json!({ "title": "free", "description": milestone }),
-            201,
-        )
-        .await;
-    let content = base64::Engine::encode(&base64::prelude::BASE64_STANDARD, page);
-    project
-        .send(
-            "alice",
-            "POST /wiki/new",
-            json!({ "title": "Home", "content_base64": content }),
-            201,
-        )
-        .await;
-    project
-        .send(
-            "bob",
-            &format!("PATCH /releases/{}", draft.json()["id"]),
-            json!({ "draft": false }),
-            200,
-        )
-        .await;
-    project.forge.run_jobs().await;
-    for file in &files {
-        assert_eq!(carol.get(file).await.text(), "image");
-    }
-    let expiring = platform_db::sql!("SELECT id FROM issue_attachments WHERE issue_id IS NULL");
-    let db = &project.forge.forge.db;
-    assert!(db.fetch_all::<i64>(expiring).await.unwrap().is_empty());
 }

@@ -8,6 +8,7 @@ mod links;
 mod lists;
 mod merging;
 mod new;
+mod pasted_files;
 mod reviewing;
 mod stopped;
 
