@@ -1,4 +1,4 @@
-//! `./dev fuzz`: libFuzzer on the parsers of untrusted input, and mutated requests to the package types.
+//! `./dev fuzz`: libFuzzer on the parsers of untrusted input, and mutated requests to a server.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -22,6 +22,9 @@ const DIRECTORIES: [&str; 6] = [
 const PACKAGES: &str = "packages";
 const PACKAGE_CRATES: [&str; 4] = ["infrastructure", "languages", "models", "systems"];
 const PACKAGE_TESTS: &str = "::mutated_up";
+
+/// The target that mutates the samples in `devflow/tests/lifecycle/fuzz.toml`.
+const REQUESTS: &str = "requests";
 
 /// Enables SanitizerCoverage, which reports edges and comparisons to libFuzzer. Our code has nothing unsafe, so
 /// it needs no sanitizer, and the stable compiler is enough. One codegen unit allows inlining.
@@ -49,7 +52,7 @@ pub(crate) fn fuzz(arguments: &[String]) -> Result<(), String> {
         .iter()
         .flat_map(|(_, targets)| targets)
         .map(String::as_str);
-    let known = Vec::from_iter(known.chain([PACKAGES]));
+    let known = Vec::from_iter(known.chain([REQUESTS, PACKAGES]));
     if let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) {
         return Err(format!(
             "there is no target {unknown}; use {}",
@@ -66,10 +69,24 @@ pub(crate) fn fuzz(arguments: &[String]) -> Result<(), String> {
             }
         }
     }
+    if is_selected(REQUESTS) {
+        requests(seconds)?;
+    }
     match is_selected(PACKAGES) {
         true => packages(seconds),
         false => Ok(()),
     }
+}
+
+/// Fuzzes each parser that needs a whole server for `seconds`.
+fn requests(seconds: u32) -> Result<(), String> {
+    setup::for_testing()?;
+    let binary = build_package("devflow")?
+        .into_iter()
+        .find(|it| it.name == "devflow");
+    let mut test = binary.ok_or("devflow has no unit tests")?.command();
+    test.args(["lifecycle_tests::fuzz::", "--nocapture"]);
+    crate::tools::install(test.env("FUZZ_SECONDS", seconds.to_string()))
 }
 
 /// Records the requests of the package types' tests, then shares `seconds` among the tests that mutate them.

@@ -7,6 +7,7 @@
 mod columns;
 mod failed_queries;
 mod forms;
+mod fuzz;
 mod interfaces;
 mod outside;
 mod script;
