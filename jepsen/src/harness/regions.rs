@@ -36,6 +36,8 @@ pub struct Topology {
     pub local_reads: [u64; 3],
     /// The `offline_reads_seconds` of the last. A read that a cut interrupts can take 10 seconds of it.
     pub offline_reads: u64,
+    /// Whether a frontend sends a node its own copy when that node is slow to fetch one from a neighbour.
+    pub resends_late_copies: bool,
 }
 
 impl Default for Topology {
@@ -46,6 +48,7 @@ impl Default for Topology {
             postgres: false,
             local_reads: [0, 0, 2],
             offline_reads: 18,
+            resends_late_copies: true,
         }
     }
 }
@@ -64,6 +67,10 @@ impl Topology {
             ("CI__ACTIONS_UPSTREAM", String::new()),
         ];
         if let Some(frontend) = host.checked_sub(self.nodes.len()) {
+            if !self.resends_late_copies {
+                settings.push(("STORAGE__PATIENCE", "2m".to_owned()));
+                settings.push(("STORAGE__DEADLINE", "4m".to_owned()));
+            }
             let offline = if frontend == BOUNDED && !self.postgres {
                 self.offline_reads
             } else {

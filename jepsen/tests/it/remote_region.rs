@@ -8,7 +8,7 @@ use crate::chaos::judge_with;
 
 const FILE_BYTES: usize = 48 << 20;
 
-/// Lets one of these tests run at a time. A node that lacks CPU time is late, and its copy is then sent again.
+/// Lets one of these tests run at a time, because each fills the machine.
 fn alone() -> std::sync::MutexGuard<'static, ()> {
     static RUNNING: std::sync::Mutex<()> = std::sync::Mutex::new(());
     RUNNING
@@ -30,6 +30,8 @@ fn assert_crosses_once(nodes: &'static [&'static str], transfers: &[(usize, usiz
         tempfile::tempdir().unwrap(),
         Topology {
             nodes,
+            // A busy machine makes nodes late, and these tests count the bytes of a healthy cluster.
+            resends_late_copies: false,
             ..Topology::default()
         },
     );

@@ -183,7 +183,13 @@ impl Process {
     async fn read(&self, register: Register) -> Option<i64> {
         let point = ReadPoint::Linearizable;
         if register == Register::Revocations {
-            let select = Statement::new("SELECT coalesce(max(number), 0) FROM revocations", []);
+            // The process keeps the result of a repeated query. One with a new parameter always reaches a node.
+            let random = &self.runtime.random;
+            let parameter = -(random.below(2) * random.below(1 << 30)).cast_signed();
+            let select = Statement::new(
+                "SELECT coalesce(max(number), 0) FROM revocations WHERE number > $1",
+                [parameter.into()],
+            );
             return self.client.query(point, select).await.ok()?.rows[0][0].as_integer();
         }
         let query = Query::Refs {
@@ -203,7 +209,7 @@ impl Process {
     fn attempt(&self) -> BoxFuture<'_, Option<Seen>> {
         Box::pin(async {
             let mut seen = Vec::new();
-            for step in 0..=1 + self.runtime.random.below(3) {
+            for step in 0..=1 + self.runtime.random.below(7) {
                 let register = if step % 2 == 0 {
                     Register::Revocations
                 } else {
