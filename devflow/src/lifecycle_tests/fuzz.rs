@@ -69,6 +69,7 @@ async fn send(interpreter: &mut Interpreter, script: &str, input: &[u8]) -> Opti
 #[tokio::test(flavor = "multi_thread")]
 async fn mutated_requests_cause_no_server_error() {
     let (targets, real): (Targets, _) = (table::read("fuzz.toml"), Runtime::real());
+    #[expect(clippy::disallowed_methods, reason = "`./dev fuzz` sets it")]
     let length = std::env::var("FUZZ_SECONDS")
         .ok()
         .map(|it| Duration::from_secs(it.parse().unwrap()));
