@@ -40,6 +40,8 @@ pub struct Found {
     pub group: GroupId,
     /// The index of the last entry of its log; nothing if it never was a member.
     pub last: Option<u64>,
+    /// The term of that entry. Of two logs, the one with the later term is newer, and within a term the longer one.
+    pub term: Option<u64>,
     /// The last entry that it knows to be committed.
     pub committed: Option<u64>,
 }
@@ -91,17 +93,17 @@ pub fn look(log: &dyn KeyValue, group: GroupId) -> Result<Found, RescueError> {
     Ok(Found {
         group,
         last: ends.last.map(|id| id.index),
+        term: ends.last.map(|id| id.term),
         committed: ends.committed.map(|id| id.index),
     })
 }
 
-/// The last entry that a [`rescue`] of a group with a state of this marker leaves; nothing if it begins
-/// empty.
+/// Returns what a [`rescue`] keeps of a group whose state has this marker.
 pub fn kept(
     log: &dyn KeyValue,
     group: GroupId,
     marker: Option<&[u8]>,
-) -> Result<Option<u64>, RescueError> {
+) -> Result<Found, RescueError> {
     let ends = ends(log, group)?;
     let marker = marker.map(decode::<v1::Marker>).transpose()?;
     let applied = marker.and_then(|marker| marker.applied);
@@ -109,7 +111,12 @@ pub fn kept(
         true => ends.last,
         false => applied,
     };
-    Ok(last.map(|id| id.index))
+    Ok(Found {
+        group,
+        last: last.map(|id| id.index),
+        term: last.map(|id| id.term),
+        committed: ends.committed.map(|id| id.index),
+    })
 }
 
 /// The last entry that a state with this marker has; nothing if it has none.

@@ -204,8 +204,11 @@ pub(crate) struct RecoverArguments {
     pub(crate) common: ForgeArguments,
     /// Confirm that writes this node never received are lost, and that the other nodes can never
     /// rejoin
-    #[arg(long, required = true)]
+    #[arg(long, required_unless_present = "dry_run")]
     pub(crate) accept_loss: bool,
+    /// Only print this node's last entry of each group, to find the survivor with the newest data
+    #[arg(long)]
+    pub(crate) dry_run: bool,
     /// Skip the search for missing content, which checks every chunk
     #[arg(long)]
     pub(crate) skip_content: bool,

@@ -154,6 +154,14 @@ fn a_survivor_says_by_name_what_is_lost() {
     // All chunks of the survivor are gone, and with them all copies.
     let data = cluster.data(2);
     fs::remove_dir_all(data.join("volumes")).unwrap();
+    let preview = devflow(&[
+        "admin",
+        "recover",
+        "--dry-run",
+        "--data",
+        data.to_str().unwrap(),
+    ]);
+    assert!(preview.contains("group 2 (metadata): term "), "{preview}");
     let recover = ["admin", "recover", "--accept-loss", "--json", "--data"];
     let told = devflow(&[&recover[..], &[data.to_str().unwrap()]].concat());
     let told: serde_json::Value = serde_json::from_str(&told).unwrap();
@@ -163,6 +171,12 @@ fn a_survivor_says_by_name_what_is_lost() {
         groups.iter().all(|group| group["last"].as_u64() > Some(0)),
         "{told}"
     );
+    for (line, group) in preview.lines().zip(groups) {
+        assert!(
+            line.ends_with(&format!("entry {}", group["last"])),
+            "{line}: {group}"
+        );
+    }
     let lost = told["content"]["lost"].as_array().unwrap();
     for name in ["kept", "lost"] {
         let name = format!("{ADMINISTRATOR}/{name}");

@@ -329,7 +329,7 @@ async fn a_survivor_that_has_lost_its_state_begins_the_group_anew() {
     }
     let empty = Memory::new(&machine::FAMILIES);
     survivor.states.insert(GROUP, empty);
-    assert_eq!(kept(&survivor.log, GROUP, None).unwrap(), None);
+    assert_eq!(kept(&survivor.log, GROUP, None).unwrap().last, None);
     let groups = [Rescue {
         group: GROUP,
         applied: None,

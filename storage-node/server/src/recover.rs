@@ -103,9 +103,15 @@ pub fn others(stores: &Stores) -> Result<Vec<Node>, RecoverError> {
     Ok(map.nodes.into_iter().filter(|node| node.id != id).collect())
 }
 
-/// Makes the node of these stores the only one of its cluster, from its next start on. Blocks.
-/// Repeated after a crash, it does the same again.
-pub fn accept_loss(stores: &Stores, runtime: &Runtime) -> Result<Recovered, RecoverError> {
+/// A survivor from which the cluster can be recovered.
+struct Candidate {
+    own: Node,
+    map: ClusterMap,
+    groups: Vec<raft::rescue::Found>,
+    rescues: Vec<raft::rescue::Rescue>,
+}
+
+fn candidate(stores: &Stores) -> Result<Candidate, RecoverError> {
     let (id, map) = survivor(stores)?;
     let own = map.node(id).ok_or(RecoverError::NoMap)?.clone();
     if map.machine_version < MEMBERS_VERSION {
@@ -118,6 +124,45 @@ pub fn accept_loss(stores: &Stores, runtime: &Runtime) -> Result<Recovered, Reco
         let (group, reason) = (fault.group, fault.reason);
         return Err(RecoverError::Wrong { group, reason });
     }
+    let machines = Machines {
+        states: Arc::new(States::new(Arc::clone(&stores.state))),
+        facts: facts(&stores.metadata)?,
+        map: watch::channel(None).0,
+    };
+    let (mut groups, mut rescues) = (Vec::new(), Vec::new());
+    for group in all_groups(&map) {
+        let applied = machines.of(group).applied()?;
+        let group = raft::GroupId(group.0);
+        groups.push(raft::rescue::kept(&*stores.log, group, applied.as_deref())?);
+        rescues.push(raft::rescue::Rescue {
+            group,
+            applied,
+            command: None,
+        });
+    }
+    Ok(Candidate {
+        own,
+        map,
+        groups,
+        rescues,
+    })
+}
+
+/// Returns what [`accept_loss`] would keep of each group, without recovering. Blocks.
+pub fn preview(stores: &Stores) -> Result<Vec<raft::rescue::Found>, RecoverError> {
+    Ok(candidate(stores)?.groups)
+}
+
+/// Makes the node of these stores the only one of its cluster, from its next start on. Blocks.
+/// Repeated after a crash, it does the same again.
+pub fn accept_loss(stores: &Stores, runtime: &Runtime) -> Result<Recovered, RecoverError> {
+    let Candidate {
+        own,
+        map,
+        groups,
+        mut rescues,
+    } = candidate(stores)?;
+    let id = own.id;
     let change = MembersChange::Recovered(id);
     let after = map.changed(&change).map_err(|_| RecoverError::NoMap)?;
     let command = Command::ChangeMembers {
@@ -130,24 +175,8 @@ pub fn accept_loss(stores: &Stores, runtime: &Runtime) -> Result<Recovered, Reco
         command,
     };
     let entry = encode_request(&request).map_err(|_| RecoverError::Entry)?;
-    let machines = Machines {
-        states: Arc::new(States::new(Arc::clone(&stores.state))),
-        facts: facts(&stores.metadata)?,
-        map: watch::channel(None).0,
-    };
-    let mut groups = Vec::new();
-    let mut rescues = Vec::new();
-    for group in all_groups(&map) {
-        let group_id = raft::GroupId(group.0);
-        let applied = machines.of(group).applied()?;
-        let mut found = raft::rescue::look(&*stores.log, group_id)?;
-        found.last = raft::rescue::kept(&*stores.log, group_id, applied.as_deref())?;
-        groups.push(found);
-        rescues.push(raft::rescue::Rescue {
-            group: group_id,
-            applied,
-            command: (group == CLUSTER_GROUP).then(|| entry.clone()),
-        });
+    for rescue in &mut rescues {
+        rescue.command = (rescue.group.0 == CLUSTER_GROUP.0).then(|| entry.clone());
     }
     let fence = raft::Fence {
         next: after.members.next_node,

@@ -4,9 +4,11 @@ use anyhow::ensure;
 use futures_util::future::{Either, join_all, select};
 use prometheus_client::registry::Registry;
 use runtime::{RealFiles, Runtime};
+use serde_json::json;
+use storage_node_api::map::{CLUSTER_GROUP, METADATA_GROUP};
 use storage_node_server::directory::{DataDirectory, SetAside};
 use storage_node_server::member;
-use storage_node_server::recover::{accept_loss, others};
+use storage_node_server::recover::{accept_loss, others, preview};
 use storage_node_server::start::Stores;
 
 use super::lost::{Report, print, report};
@@ -31,6 +33,9 @@ pub(super) async fn recover(arguments: &RecoverArguments) -> anyhow::Result<()> 
     let directory = DataDirectory::open(&config.data)?;
     SetAside::keep_all(&RealFiles::open(directory.path())?)?;
     let stores = Stores::on_disk(&directory)?;
+    if arguments.dry_run {
+        return print_positions(&stores, arguments.json);
+    }
     check_alone(&config, &stores).await?;
     let recovered = accept_loss(&stores, &Runtime::real())?;
     let recovery = Recovery::of(&recovered);
@@ -56,6 +61,36 @@ pub(super) async fn recover(arguments: &RecoverArguments) -> anyhow::Result<()> 
     Ok(())
 }
 
+/// Prints the term and index of the last entry that a recovery would keep of each group.
+fn print_positions(stores: &Stores, as_json: bool) -> anyhow::Result<()> {
+    let groups = preview(stores)?;
+    if as_json {
+        let groups = groups.iter().map(|it| json!({ "group": it.group.0, "term": it.term, "last": it.last, "committed": it.committed }));
+        println!("{:#}", json!({ "groups": Vec::from_iter(groups) }));
+        return Ok(());
+    }
+    for found in groups {
+        let content = match found.group.0 {
+            id if id == CLUSTER_GROUP.0 => "cluster map",
+            id if id == METADATA_GROUP.0 => "metadata",
+            _ => "refs and files",
+        };
+        let position = found
+            .term
+            .zip(found.last)
+            .map(|(term, last)| format!("term {term}, entry {last}"));
+        println!(
+            "group {} ({content}): {}",
+            found.group.0,
+            position.as_deref().unwrap_or("NO DATA")
+        );
+    }
+    eprintln!(
+        "nothing was recovered; the newest survivor has the highest terms, and within a term the highest entries"
+    );
+    Ok(())
+}
+
 /// Fails while another node answers: it would end for good, with all that it alone has.
 async fn check_alone(config: &Config, stores: &Stores) -> anyhow::Result<()> {
     let runtime = Runtime::real();
@@ -69,7 +104,7 @@ async fn check_alone(config: &Config, stores: &Stores) -> anyhow::Result<()> {
     let answering: Vec<String> = join_all(asked).await.into_iter().flatten().collect();
     ensure!(
         answering.is_empty(),
-        "other nodes are still running (node {}), and could never start again after a recovery: if the cluster has a quorum (see `devflow cluster status`), start this node instead; otherwise stop the remaining nodes, and recover from the one with the newest data",
+        "other nodes are still running (node {}), and could never start again after a recovery: if the cluster has a quorum (see `devflow cluster status`), start this node instead; otherwise stop the remaining nodes, and recover from the one with the newest data, which --dry-run shows",
         answering.join(", ")
     );
     Ok(())

@@ -12,7 +12,7 @@ use storage_node_api::map::{
 };
 use storage_node_api::node::{Node, NodeFailure};
 use storage_node_api::order::{Refusal, Reply};
-use storage_node_server::recover::{RecoverError, accept_loss};
+use storage_node_server::recover::{RecoverError, accept_loss, preview};
 use storage_node_server::start::StartError;
 use tokio::task::JoinHandle;
 
@@ -307,6 +307,31 @@ async fn one_voter_in_each_region_the_leader_at_home_and_the_rest_follow() {
     world.whole(&ids(1..=4)).await;
     assert_eq!(world.map().node(NodeId(4)).unwrap().region, "us");
     traffic.end(3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_preview_shows_the_newest_survivor_and_leaves_it_in_its_cluster() {
+    let mut world = World::of(3).await;
+    let traffic = Traffic::begin(&world).await;
+    world.whole(&ids(1..=3)).await;
+    world.crash(NodeId(3), Survives::Nothing).await;
+    traffic.wait_for_pushes(&world, 3).await;
+    let pusher = traffic.end(1).await;
+    world.crash(NodeId(2), Survives::Nothing).await;
+    let [newer, older] = [2, 3].map(|id| preview(&world.stores(NodeId(id))).unwrap());
+    assert!(
+        newer
+            .iter()
+            .zip(&older)
+            .any(|(new, old)| (new.term, new.last) > (old.term, old.last)),
+        "{newer:?} {older:?}"
+    );
+    assert_eq!(preview(&world.stores(NodeId(2))).unwrap(), newer);
+    for id in ids([2, 3]) {
+        world.launch(id).await;
+    }
+    world.voting(&ids(1..=3)).await;
+    assert_eq!(pusher.faults().await, [] as [String; 0]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
