@@ -11,6 +11,7 @@ use std::time::Duration;
 use chunking::{ChunkId, ChunkRef};
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
+use runtime::Clock;
 use storage_node_api::content::batches;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::placement::Placement;
@@ -19,9 +20,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::super::StorageNode;
 use super::super::copy::{BATCH_BYTES, Copier};
+use super::super::lack::places_alike;
 
-/// The time that a node waits for a gateway. With different maps, two nodes can take each other for it.
-const GATEWAY_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time after which a node checks a gateway that is still pulling, and the time limit of that check.
+const GATEWAY_CHECK: Duration = Duration::from_secs(5);
+/// The checks after which a node stops waiting even for a healthy gateway.
+const MAX_GATEWAY_CHECKS: u32 = 12;
 /// The batches of one request that are copied at a time.
 const CONCURRENT_BATCHES: usize = 8;
 
@@ -138,12 +142,21 @@ impl StorageNode {
             let Some(gateway) = map.node(id).map(|it| self.parts.peers.node(it)) else {
                 return;
             };
+            // With different maps, two nodes can wait for each other.
+            let is_healthy =
+                || async { gateway.map().await.is_ok_and(|it| places_alike(&it, map)) };
             let is_done = tokio::select! {
                 biased;
                 result = gateway.pull(domain, &chunks) => result.is_ok(),
-                () = self.parts.runtime.clock.sleep(GATEWAY_TIMEOUT) => false,
+                () = watch_gateway(&*self.parts.runtime.clock, is_healthy) => false,
             };
             if !is_done {
+                if !self.has_failed(id) {
+                    tracing::info!(
+                        node.id = id.0,
+                        "this region's gateway did not supply chunks; fetching them directly"
+                    );
+                }
                 self.record_failure(id);
             }
         });
@@ -169,5 +182,48 @@ impl StorageNode {
             .filter(|_| held.next() != Some(true))
             .copied()
             .collect()
+    }
+}
+
+/// Returns when a gateway should be bypassed. A slow one is not, because a second transfer would slow the link further.
+async fn watch_gateway<F: Future<Output = bool>>(clock: &dyn Clock, is_healthy: impl Fn() -> F) {
+    for _ in 0..MAX_GATEWAY_CHECKS {
+        clock.sleep(GATEWAY_CHECK).await;
+        let has_passed = tokio::select! {
+            biased;
+            result = is_healthy() => result,
+            () = clock.sleep(GATEWAY_CHECK) => false,
+        };
+        if !has_passed {
+            return;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+    use std::pin::pin;
+
+    use futures_util::FutureExt;
+    use runtime::{Clock, Runtime};
+
+    fn seconds_waited<F: Future<Output = bool>>(is_healthy: impl Fn() -> F) -> u64 {
+        let (_, clock) = Runtime::simulated(0);
+        let (start, mut watch) = (
+            clock.monotonic(),
+            pin!(super::watch_gateway(&clock, is_healthy)),
+        );
+        while watch.as_mut().now_or_never().is_none() {
+            clock.advance_to_next().unwrap();
+        }
+        clock.monotonic().saturating_sub(start).as_secs()
+    }
+
+    #[test]
+    fn a_slow_gateway_is_awaited_longer_than_a_silent_one_or_one_with_another_map() {
+        assert_eq!(seconds_waited(|| ready(true)), 60);
+        assert_eq!(seconds_waited(pending), 10);
+        assert_eq!(seconds_waited(|| ready(false)), 5);
     }
 }
