@@ -24,6 +24,7 @@ mod github_clients;
 mod github_schema;
 mod harnesses;
 mod integration_clients;
+mod isolation;
 mod licences;
 mod lint;
 mod model_client;

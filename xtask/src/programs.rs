@@ -1,9 +1,10 @@
 //! The commands that build a program of the workspace and then become it.
 
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 
 use crate::build::{self, Cost};
-use crate::{cargo, earlier, setup, tools};
+use crate::{cargo, earlier, isolation, setup, tools};
 
 /// `./dev serve [--release]`.
 pub(crate) fn serve(arguments: &[String]) -> Result<(), String> {
@@ -29,7 +30,11 @@ fn start_site(subcommand: &str, arguments: &[String]) -> Result<(), String> {
 pub(crate) fn jepsen(subcommand: &str, arguments: &[String]) -> Result<(), String> {
     setup::for_testing()?;
     let devflow = build::quick(&["jepsen"])?;
-    build::exec(&devflow.with_file_name("jepsen"), &[subcommand], arguments)
+    let error = isolation::command(devflow.with_file_name("jepsen"))
+        .arg(subcommand)
+        .args(arguments)
+        .exec();
+    Err(format!("run jepsen: {error}"))
 }
 
 /// `./dev upgrade [--from REV|PATH]`: starts from a binary, or from the build of a revision. The default is the

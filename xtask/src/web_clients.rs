@@ -2,10 +2,9 @@
 
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::Command;
 
 use crate::suites::SUITES;
-use crate::{build, cargo, setup, tools};
+use crate::{build, cargo, isolation, setup, tools};
 
 /// Runs the named tests, or all of them.
 pub(crate) fn run(names: &[String]) -> Result<(), String> {
@@ -48,7 +47,7 @@ fn run_e2e(names: &[&str], variables: &[(&str, PathBuf)]) -> Result<(), String> 
     setup::shell("npm ci --silent")?;
     let devflow = build::quick(&[])?;
     let target = cargo::target_directory()?;
-    let error = Command::new("node")
+    let error = isolation::command("node")
         .args(["--test", "--test-concurrency=1", "--test-reporter=spec"])
         .args(names.iter().map(|name| format!("e2e/{name}.test.js")))
         .envs(variables.iter().cloned())

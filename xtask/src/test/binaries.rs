@@ -6,7 +6,7 @@ use std::process::Command;
 
 use crate::build::{self, Cost};
 use crate::tidy::{self, Member};
-use crate::{cargo, forge_tests, harnesses};
+use crate::{cargo, forge_tests, harnesses, isolation};
 
 /// A compiled test harness, or one crate's part of a [shared](forge_tests) one.
 #[derive(Default)]
@@ -29,7 +29,7 @@ pub(crate) struct TestBinary {
 impl TestBinary {
     /// Returns a command that runs it where cargo would.
     pub(crate) fn command(&self) -> Command {
-        let mut command = Command::new(&self.program);
+        let mut command = isolation::command(&self.program);
         command.current_dir(&self.directory);
         command.args(self.other_modules.iter().map(|it| format!("--skip={it}::")));
         command
