@@ -40,7 +40,7 @@ test('lists show what needs attention', NEEDS_BROWSER, async (t) => {
 
   await t.test('the dashboard lists review requests and own pull requests', async () => {
     await page.locator('#review-requests').getByText('Add radio').waitFor();
-    await page.locator('#own-pulls').getByText('Changes requested').waitFor();
+    await page.locator('#own-pulls').getByText('Checks failed').waitFor();
     assert.deepEqual(await inspect(page, 'lists-dashboard'), []);
   });
 

@@ -106,7 +106,7 @@ pub(crate) fn proposals() -> Result<(), String> {
 fn test_command(name: &str) -> Result<Command, String> {
     setup::for_testing()?;
     setup::packages(DEBIAN)?;
-    setup::shell("npm ci --silent")?;
+    setup::node_packages()?;
     let script =
         r#"ip link set lo up && PATH="$0/bin:$PATH" exec node --test --test-reporter=spec "$1""#;
     let mut command = Command::new("unshare");

@@ -15,7 +15,7 @@ const REST_CRATES: [&str; 4] = [
 ];
 
 pub(crate) fn run() -> Result<(), String> {
-    setup::shell("npm ci --silent")?;
+    setup::node_packages()?;
     let rest = octokit_file("openapi", "23.0.2", "generated/ghes-3.17.json")?;
     let recordings = cargo::target_directory()?.join("github-recordings");
     let script = |step: &str| {

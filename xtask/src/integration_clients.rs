@@ -22,7 +22,7 @@ fn tests_of(package: &str) -> Result<Command, String> {
 
 pub(crate) fn insights() -> Result<(), String> {
     setup::packages(&[("chromium", "/usr/bin/chromium")])?;
-    setup::shell("npm ci --silent")?;
+    setup::node_packages()?;
     let screenshots = cargo::target_directory()?.join("screenshots");
     tools::install(tests_of("reporting-insights")?.env("E2E_SCREENSHOTS", screenshots))
 }

@@ -146,6 +146,14 @@ pub(crate) fn packages(wanted: &[(&str, &str)]) -> Result<(), String> {
     .map_err(|error| format!("{error}: run `apt-get install {names}` as root"))
 }
 
+/// Installs the npm packages unless they match the lock file. `npm ci` first deletes them, also under a running test.
+pub(crate) fn node_packages() -> Result<(), String> {
+    let files = "package-lock.json node_modules/.installed-lock.json";
+    shell(&format!(
+        "cmp --silent {files} || (npm ci --silent && cp {files})"
+    ))
+}
+
 /// Runs a shell command, which must succeed.
 pub(crate) fn shell(command: &str) -> Result<(), String> {
     println!("dev: {command}");

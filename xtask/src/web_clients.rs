@@ -44,7 +44,7 @@ pub(crate) fn sso() -> Result<(), String> {
 fn run_e2e(names: &[&str], variables: &[(&str, PathBuf)]) -> Result<(), String> {
     setup::for_testing()?;
     tools::report(setup::packages(&[("chromium", "/usr/bin/chromium")]));
-    setup::shell("npm ci --silent")?;
+    setup::node_packages()?;
     let devflow = build::quick(&[])?;
     let target = cargo::target_directory()?;
     let error = isolation::command("node")

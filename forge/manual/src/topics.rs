@@ -26,6 +26,7 @@ const ADMINISTRATION: &[Rule] = &[
     ("cluster", &[("Cluster operations", "operations"), ("Backups", "backups"), ("Runbook", "runbook")]),
     ("emails", &[("Email addresses", "accounts#email-addresses"), ("Mail", "mail")]),
     ("jobs", &[("Background jobs", "jobs")]),
+    ("load", &[("Load and limits", "load")]),
     ("orgs|membership-policy", &[("Organisations and permissions", "organizations")]),
     ("repos", &[("Repositories", "repositories")]),
     ("reserved-names", &[("Reserved names", "accounts#reserved-names")]),
