@@ -144,7 +144,8 @@ test('git clones through git-credential-oauth', NEEDS_HELPER, async (t) => {
   await alice.press('Authorise');
   assert.equal((await exited)[0], 0, output);
   assert.ok(fs.existsSync(`${directory}/notes/README.md`));
-  assert.deepEqual(errors, []);
+  // The helper exits once it has the code, so its own page may fail to load an icon.
+  assert.deepEqual(errors.filter((error) => error.startsWith(url)), []);
 });
 
 test('a passkey is added, signs in without a name, and is removed', NEEDS_BROWSER, async (t) => {

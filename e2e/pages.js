@@ -8,7 +8,8 @@ import axe from 'axe-core';
 const DESKTOP = { width: 1280, height: 800 };
 const PHONE = { width: 390, height: 800 };
 const SCREENSHOT_HEIGHT = 2000;
-const MOST_PAGES = 250;
+/** Stops a crawl that finds new kinds of pages without end. */
+const MOST_PAGES = 400;
 
 /** Links that download a file, or that need more than a click. */
 const NOT_PAGES =

@@ -8,6 +8,9 @@ import { run, serve } from './server.js';
 const program = process.env.E2E_SCHEMATHESIS;
 const examples = process.env.E2E_EXAMPLES ?? '10';
 
+/** schemathesis cannot write tar archives, so it sends arbitrary bytes. */
+const HOOKS = 'import schemathesis; schemathesis.serializer.alias("application/x-tar", "application/octet-stream")';
+
 /** Creates objects for the routes to work on, and returns the path parameters that name them. */
 async function populate({ api }, name) {
   const [username, org] = [`${name}-user`, `${name}-org`];
@@ -35,6 +38,7 @@ for (const [name, filters] of runs) {
     const known = filters.length > 0 ? await populate(server, name) : {};
     const parameters = Object.entries(known).map(([key, value]) => `"path.${key}" = "${value}"`);
     fs.writeFileSync(path.join(server.directory, 'schemathesis.toml'), ['[parameters]', ...parameters].join('\n'));
+    fs.writeFileSync(path.join(server.directory, 'hooks.py'), HOOKS);
     const token = await server.api('POST', '/users/admin/tokens', { name: 'schema', scopes: ['all'] });
     const args = [
       'run',
@@ -50,6 +54,6 @@ for (const [name, filters] of runs) {
       '--no-shrink',
       ...filters,
     ];
-    assert.equal(await run(program, args, { cwd: server.directory }), 0);
+    assert.equal(await run(program, args, { cwd: server.directory, env: { ...process.env, SCHEMATHESIS_HOOKS: 'hooks' } }), 0);
   });
 }

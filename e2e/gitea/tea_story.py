@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import time
 from pathlib import Path
 
 from forge import ADMIN, PASSWORD, Failure, Forge, expect, expect_in, wait_for
@@ -107,6 +108,9 @@ api /repos/{owner}/{repo}/forks => helper/app
 def play(forge: Forge, script: str, cwd: Path) -> None:
     for line in script.strip().splitlines():
         command, _, texts = line.partition(" => ")
+        if command.startswith(("pulls approve", "pulls reject")):
+            # tea finds a person's latest review by its time, which is in whole seconds.
+            time.sleep(1)
         with forge.check(f"tea {command}"):
             output = re.sub(r"\x1b\[[0-9;]*m", "", forge.run("tea", *shlex.split(command), cwd=cwd))
             for text in filter(None, texts.split("; ")):
