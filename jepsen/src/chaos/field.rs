@@ -46,8 +46,8 @@ pub(super) struct Field {
     pub(super) postgres: Option<Postgres>,
     /// The CI runners, once the CI workload has started them.
     pub(super) runners: Option<Arc<Runners>>,
-    /// The number of frontends, at the end of their list, that no fault kills.
-    pub(super) spared_frontends: usize,
+    /// The hosts that the faults `kill`, `frontend` and `region` leave running.
+    spared: Vec<usize>,
     /// For each node.
     pub(super) shims: Vec<Shim>,
     /// The region of each host, in their order; none if there are no regions.
@@ -150,7 +150,7 @@ impl Field {
             client_address,
             postgres,
             runners: None,
-            spared_frontends: 0,
+            spared: Vec::new(),
             shims,
             regions,
         };
@@ -236,9 +236,34 @@ impl Field {
         self.leader().unwrap_or(any)
     }
 
+    /// Exempts the home region from kills, or the last frontend if there are no regions. A restart would hide a leak.
+    pub(super) fn spare(&mut self) {
+        self.spared = match self.regions.is_empty() {
+            true => vec![self.hosts() - 1],
+            false => self.hosts_in(REGIONS[0].0),
+        };
+    }
+
+    /// Returns whether a host is exempt from kills.
+    pub(super) fn is_spared(&self, host: usize) -> bool {
+        self.spared.contains(&host)
+    }
+
+    /// Chooses a node to kill.
+    pub(super) fn choose_node_to_kill(&self, random: &mut StdRng) -> usize {
+        loop {
+            let node = self.choose_node(random);
+            if !self.is_spared(node) {
+                return node;
+            }
+        }
+    }
+
     /// Chooses a frontend to kill.
     pub(super) fn choose_frontend(&self, random: &mut StdRng) -> usize {
-        random.random_range(0..self.cluster.frontends.len() - self.spared_frontends)
+        let mut frontends = Vec::from_iter(0..self.cluster.frontends.len());
+        frontends.retain(|it| !self.is_spared(self.cluster.nodes.len() + it));
+        frontends[random.random_range(0..frontends.len())]
     }
 
     /// The node that leads the last group, if anybody says.

@@ -90,10 +90,12 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     let porcupine = Porcupine::find()?;
     let kinds = choose(options)?;
     let needs = combine_needs(options, &kinds);
-    // A soak adds a frontend that is never killed, because a restart hides a leak.
-    let spared = usize::from(options.soak && !needs.regions);
-    let mut field = Field::start(place.path(), NODES, FRONTENDS + spared, needs)?;
-    field.spared_frontends = spared;
+    // A soak adds a frontend, so that two can still be killed.
+    let frontends = FRONTENDS + usize::from(options.soak);
+    let mut field = Field::start(place.path(), NODES, frontends, needs)?;
+    if options.soak {
+        field.spare();
+    }
     let mut doors = doors_of(&field.cluster, "frontend")?;
     if options.bug == Some(Bug::StaleReads)
         && let Some(door) = doors.last_mut()

@@ -48,6 +48,12 @@ pub(super) fn judge(samples: &[Sample]) -> Option<[Verdict; 3]> {
 }
 
 fn check_memory(samples: &[Sample]) -> anyhow::Result<String> {
+    let last = samples.last().context("nothing was measured")?;
+    let has_lasted = |name: &String| longest_life(samples, name) >= last.seconds * 2 / 3;
+    ensure!(
+        last.memory.keys().any(has_lasted),
+        "no process ran for two thirds of the time, so a leak would not show"
+    );
     let said = check_each(
         samples,
         |it| &it.memory,
@@ -180,6 +186,21 @@ mod tests {
         );
         assert_eq!(failures(60, |it| [0, it * it, 0]), Some(vec!["disk"]));
         assert_eq!(failures(60, |it| [0, 0, it * 20]), Some(vec!["queues"]));
+    }
+
+    #[test]
+    fn memory_is_not_level_if_every_process_was_restarted() {
+        let is_level = |lifetime: u32| {
+            let samples = (1..=60u32).map(|minute| Sample {
+                seconds: u64::from(minute) * 60,
+                process_ids: [("node1".to_owned(), minute / lifetime)].into(),
+                memory: [("node1".to_owned(), 100 << 20)].into(),
+                ..Sample::default()
+            });
+            super::check_memory(&Vec::from_iter(samples)).is_ok()
+        };
+        assert!(is_level(50));
+        assert!(!is_level(10));
     }
 
     #[test]

@@ -18,7 +18,7 @@ impl Nemesis for Kill {
             field.cluster.frontends[index].kill()?;
             return Ok(format!("frontend{}", index + 1));
         }
-        let node = field.choose_node(random);
+        let node = field.choose_node_to_kill(random);
         self.node = Some(node);
         field.kill(node)?;
         Ok(format!("node{}", node + 1))

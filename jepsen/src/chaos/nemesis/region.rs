@@ -24,7 +24,7 @@ impl Nemesis for Region {
         let regions = field.regions();
         let region = *regions.choose(random).context("there are no regions")?;
         let hosts = field.hosts_in(region);
-        if random.random_bool(0.5) {
+        if random.random_bool(0.5) || hosts.iter().any(|&host| field.is_spared(host)) {
             // The host after the last process's is that of the clients.
             for other in (0..=field.hosts()).filter(|other| !hosts.contains(other)) {
                 for &host in &hosts {
