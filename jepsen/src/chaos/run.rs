@@ -90,12 +90,7 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     let porcupine = Porcupine::find()?;
     let kinds = choose(options)?;
     let needs = combine_needs(options, &kinds);
-    // A soak adds a frontend, so that two can still be killed.
-    let frontends = FRONTENDS + usize::from(options.soak);
-    let mut field = Field::start(place.path(), NODES, frontends, needs)?;
-    if options.soak {
-        field.spare();
-    }
+    let mut field = start_cluster(options, place.path(), needs)?;
     let mut doors = doors_of(&field.cluster, "frontend")?;
     if options.bug == Some(Bug::StaleReads)
         && let Some(door) = doors.last_mut()
@@ -147,6 +142,16 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     judge_storage(&field, report, patience);
     report.verdicts.extend(levels);
     trial.finish(&porcupine)
+}
+
+/// Starts the run's cluster. A soak spares some processes, and adds a frontend so that two can still be killed.
+fn start_cluster(options: &Options, place: &Path, needs: Needs) -> anyhow::Result<Field> {
+    let frontends = FRONTENDS + usize::from(options.soak);
+    let mut field = Field::start(place, NODES, frontends, needs)?;
+    if options.soak {
+        field.spare();
+    }
+    Ok(field)
 }
 
 /// Prepares the workloads above git, and hands their runners to the faults.
