@@ -4,7 +4,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use storage_node_api::dump::Dump;
 use storage_node_api::freshness::Indexed;
-use storage_node_api::map::{ClusterMap, METADATA_GROUP, MODULES_VERSION, SCOPED_READS_VERSION};
+use storage_node_api::map::{
+    ClusterMap, MACHINE_VERSION, METADATA_GROUP, MODULES_VERSION, SCOPED_READS_VERSION,
+};
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, Metadata, QueryError, Rows, Statement, WatchCursor,
 };
@@ -14,6 +16,10 @@ use storage_node_api::{GroupId, NodeId, ReadPoint, scope};
 use super::client::Client;
 use super::positions::Position;
 use super::read::{ReplicaError, Replied};
+
+/// The time that a rolling upgrade leaves to other frontends after each migration. A request makes many calls in turn,
+/// and without this pause each of them would wait for another migration.
+const MIGRATION_PAUSE: Duration = Duration::from_secs(1);
 
 #[async_trait]
 impl Metadata for Client {
@@ -76,6 +82,10 @@ impl Metadata for Client {
         if let Some(map) = self.maps.cached() {
             for position in [Position::Written(METADATA_GROUP), Position::Metadata] {
                 self.positions.raise(&map, position, executed.token.index);
+            }
+            let is_upgrading = map.nodes.len() > 1 && map.machine_version < MACHINE_VERSION;
+            if is_upgrading && batch.migration.is_some() {
+                self.runtime.clock.sleep(MIGRATION_PAUSE).await;
             }
         }
         Ok(executed)

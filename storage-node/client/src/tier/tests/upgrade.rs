@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use storage_node_api::map::MODULES_VERSION;
+use storage_node_api::map::{MACHINE_VERSION, MODULES_VERSION};
 use storage_node_api::metadata::{Batch, MigrateError, Migration, WatchCursor};
 use storage_node_api::{Metadata, RequestId};
 
@@ -52,5 +52,31 @@ async fn a_watch_that_no_node_serves_lasts_its_timeout() {
         let (after, timeout) = (WatchCursor(7), Duration::from_millis(12_500));
         let watch = world.client.watch("t", after, timeout);
         assert_eq!(world.run(watch).await, (after, timeout));
+    }
+}
+
+#[tokio::test]
+async fn only_migrations_of_a_rolling_upgrade_are_followed_by_a_pause() {
+    let (old, new) = (MACHINE_VERSION - 1, MACHINE_VERSION);
+    for (nodes, version, seconds) in [(3, old, 1), (3, new, 0), (1, old, 0)] {
+        let world = World::new(nodes);
+        set_version(&world, version);
+        let migration = Migration {
+            number: 1,
+            name: "step".to_owned(),
+            sql: "SQL".to_owned(),
+        };
+        for (batch, seconds) in [
+            (migration.into_batch(), seconds),
+            (Batch::new(RequestId([1; 16]), Vec::new()), 0),
+        ] {
+            let (result, time) = world.run(world.client.execute(batch)).await;
+            result.unwrap();
+            assert_eq!(
+                time.as_secs(),
+                seconds,
+                "{nodes} nodes at version {version}"
+            );
+        }
     }
 }
