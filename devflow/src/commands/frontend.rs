@@ -131,7 +131,7 @@ pub(super) async fn serve(
     links: Arc<dyn Links>,
     startup: Startup,
     mut registry: Registry,
-    sockets: Sockets,
+    mut sockets: Sockets,
 ) -> anyhow::Result<()> {
     let runtime = startup.runtime.clone();
     // The storage tier already waits, but PostgreSQL does not.
@@ -154,7 +154,7 @@ pub(super) async fn serve(
     let storage = telemetry::trace_storage(storage);
     gauges::watch_directory(&config, &runtime, &mut registry)?;
     let storage = Arc::new(MeasuredStorage::new(storage, &runtime.clock, &mut registry));
-    let state = AppState::new(checked, storage, runtime, &mut registry)?;
+    let state = AppState::new(checked, storage.clone(), runtime, &mut registry)?;
     if let Some(readers) = &startup.readers {
         state.reads.enable(Arc::clone(readers));
     }
@@ -167,7 +167,7 @@ pub(super) async fn serve(
     let frontend =
         Frontend::with_metrics_access(state, modules, registry, sockets.metrics_access());
     let prepare = Box::pin(async {
-        frontend.migrate().await?;
+        sockets.migrate(&*storage, frontend.migrate()).await?;
         frontend.state().runtime.tasks.spawn("gauges", gauges);
         encrypt_standalone(frontend.forge(), &config).await?;
         make_administrator(&frontend, &config.admin).await?;

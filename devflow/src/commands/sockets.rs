@@ -1,10 +1,14 @@
 //! The listeners of a frontend, bound before anything else starts.
 
 use std::io::ErrorKind;
+use std::net::SocketAddr;
 
+use anyhow::Context;
 use frontend::{Frontend, Listeners, MetricsAccess, ServerCertificate};
 use frontend_git::GitModule;
 use runtime::Runtime;
+use storage_node_api::Storage;
+use storage_node_api::map::MACHINE_VERSION;
 use tokio::net::TcpListener;
 
 use super::probes;
@@ -13,11 +17,38 @@ use crate::config::{Address, Config};
 /// The SSH port, on the loopback interface, unless one is configured.
 const DEFAULT_SSH_PORT: u16 = 2222;
 
+/// A socket that is not served yet.
+enum Socket {
+    /// Connections wait until it is served.
+    Listening(TcpListener),
+    /// Connections are refused.
+    Closed(SocketAddr),
+}
+
+impl Socket {
+    fn close(&mut self) {
+        if let Self::Listening(listener) = self
+            && let Ok(address) = listener.local_addr()
+        {
+            *self = Self::Closed(address);
+        }
+    }
+
+    async fn into_listener(self) -> anyhow::Result<TcpListener> {
+        match self {
+            Self::Listening(listener) => Ok(listener),
+            Self::Closed(address) => TcpListener::bind(address)
+                .await
+                .with_context(|| format!("listen on {address} after the migrations")),
+        }
+    }
+}
+
 /// Bound sockets that are not served yet.
 pub(super) struct Sockets {
-    http: TcpListener,
+    http: Socket,
     certificate: Option<ServerCertificate>,
-    ssh: Option<TcpListener>,
+    ssh: Option<Socket>,
     metrics: Option<TcpListener>,
     metrics_token: Option<String>,
 }
@@ -28,11 +59,11 @@ impl Sockets {
         Ok(Self {
             certificate: config.http.tls.open(Runtime::real().clock.now())?,
             metrics_token: config.metrics.read_token()?,
-            http: config.http.address.bind("HTTP").await?,
+            http: Socket::Listening(config.http.address.bind("HTTP").await?),
             ssh: match (config.ssh.enabled, &config.ssh.address) {
                 (false, _) => None,
-                (true, Some(address)) => Some(address.bind("SSH").await?),
-                (true, None) => bind_default_ssh().await?,
+                (true, Some(address)) => Some(Socket::Listening(address.bind("SSH").await?)),
+                (true, None) => bind_default_ssh().await?.map(Socket::Listening),
             },
             metrics: bind_optional(config.metrics.address.as_ref(), "metrics").await?,
         })
@@ -46,6 +77,27 @@ impl Sockets {
         }
     }
 
+    /// Runs the migrations. In a rolling upgrade they take long, so connections are refused until the sockets
+    /// [open](Self::open). Clients and load balancers then turn to another frontend at once.
+    pub(super) async fn migrate<T>(
+        &mut self,
+        storage: &dyn Storage,
+        migrations: impl Future<Output = T>,
+    ) -> T {
+        let close = async {
+            let map = storage.map().await;
+            if map.is_ok_and(|it| it.nodes.len() > 1 && it.machine_version < MACHINE_VERSION) {
+                self.http.close();
+                self.ssh.iter_mut().for_each(Socket::close);
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            result = migrations => result,
+            never = close => never,
+        }
+    }
+
     /// Prepares the listeners, starts the one for metrics, and prints their addresses.
     pub(super) async fn open(
         self,
@@ -56,10 +108,12 @@ impl Sockets {
             Some(_) => "https",
             None => "http",
         };
-        let address = self.http.local_addr()?;
+        let http = self.http.into_listener().await?;
+        let address = http.local_addr()?;
         let mut lines = vec![format!("listening on {scheme}://{address}")];
         let mut ssh = None;
-        if let Some(listener) = self.ssh {
+        if let Some(socket) = self.ssh {
+            let listener = socket.into_listener().await?;
             lines.push(format!("listening on ssh://{}", listener.local_addr()?));
             let opened = git.open_ssh(listener).await?;
             tracing::info!(host_keys = ?opened.fingerprints(), "SSH is served");
@@ -74,7 +128,7 @@ impl Sockets {
         }
         announce!("{}", lines.join("\n"));
         Ok(Listeners {
-            http: self.http,
+            http,
             certificate: self.certificate,
             ssh,
         })
@@ -104,5 +158,28 @@ async fn bind_default_ssh() -> anyhow::Result<Option<TcpListener>> {
             Ok(None)
         }
         bound => bound.map(Some),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::ErrorKind;
+
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::Socket;
+
+    #[tokio::test]
+    async fn a_closed_socket_refuses_connections_and_returns_on_the_same_port() {
+        // No other test takes a port of this address while it is closed.
+        let listener = TcpListener::bind("127.0.0.77:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let mut socket = Socket::Listening(listener);
+        socket.close();
+        let error = TcpStream::connect(address).await.unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::ConnectionRefused);
+        let listener = socket.into_listener().await.unwrap();
+        assert_eq!(listener.local_addr().unwrap(), address);
+        TcpStream::connect(address).await.unwrap();
     }
 }
