@@ -120,7 +120,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "chaos",
-        "faults against a cluster in use, and the verdict (--faults A,B --for 60s --seed N --page FILE)",
+        "faults against a cluster in use, and the verdict (--faults A,B --for 60s --seed N --page FILE --release)",
         |arguments| programs::jepsen("chaos", arguments),
     ),
     (

@@ -26,14 +26,15 @@ fn start_site(subcommand: &str, arguments: &[String]) -> Result<(), String> {
     build::exec(&devflow, &[subcommand], &rest)
 }
 
-/// Runs a subcommand of the black-box tests in `jepsen/`.
+/// Runs a subcommand of the black-box tests in `jepsen/`. With `--release`, the cluster runs the release build.
 pub(crate) fn jepsen(subcommand: &str, arguments: &[String]) -> Result<(), String> {
     setup::for_testing()?;
-    let devflow = build::quick(&["jepsen"])?;
-    let error = isolation::command(devflow.with_file_name("jepsen"))
-        .arg(subcommand)
-        .args(arguments)
-        .exec();
+    let (is_release, rest) = take_flag(arguments, "--release");
+    let mut jepsen = isolation::command(build::quick(&["jepsen"])?.with_file_name("jepsen"));
+    if is_release {
+        jepsen.env("DEVFLOW_BINARY", build::release(&[])?);
+    }
+    let error = jepsen.arg(subcommand).args(rest).exec();
     Err(format!("run jepsen: {error}"))
 }
 

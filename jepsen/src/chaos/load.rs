@@ -10,6 +10,8 @@ use super::background::lock;
 /// The factor with which a paced run begins, and its bounds.
 const FIRST_STRETCH: f64 = 30.0;
 const MAX_STRETCH: f64 = 400.0;
+/// The greatest factor during a fault. With longer pauses, clients would sleep through it and seem to be stalled.
+const MAX_STRETCH_IN_FAULT: f64 = 30.0;
 /// The greatest factor for the time between two faults.
 const MAX_FAULT_STRETCH: f64 = 8.0;
 /// The longest that a fault waits for the run to get back within its CPU budget.
@@ -30,7 +32,19 @@ struct State {
     /// The factor by which pauses are lengthened, if the run is paced.
     stretch: Option<f64>,
     is_over_budget: bool,
+    /// Whether the run is waiting for its next fault.
+    is_calm: bool,
     wakeups: u64,
+}
+
+impl State {
+    fn lengthen(&self, pause: Duration) -> Duration {
+        let stretch = self.stretch.unwrap_or(1.0);
+        pause.mul_f64(match self.is_calm {
+            true => stretch,
+            false => stretch.min(MAX_STRETCH_IN_FAULT),
+        })
+    }
 }
 
 impl Load {
@@ -61,7 +75,7 @@ impl Load {
     /// Pauses a client between two rounds.
     pub(super) fn rest(&self, pause: Duration) {
         let state = lock(&self.state);
-        let (pause, wakeups) = (pause.mul_f64(state.stretch.unwrap_or(1.0)), state.wakeups);
+        let (pause, wakeups) = (state.lengthen(pause), state.wakeups);
         let waited = (self.woken).wait_timeout_while(state, pause, |it| it.wakeups == wakeups);
         drop(waited.unwrap_or_else(PoisonError::into_inner));
     }
@@ -72,6 +86,7 @@ impl Load {
         let Some(stretch) = self.stretch() else {
             return thread::sleep(calm);
         };
+        lock(&self.state).is_calm = true;
         let left = end.saturating_duration_since(Instant::now());
         let stretched = calm.mul_f64(stretch.min(MAX_FAULT_STRETCH));
         thread::sleep(stretched.min(left).max(calm));
@@ -79,6 +94,7 @@ impl Load {
         while lock(&self.state).is_over_budget && Instant::now() < latest {
             thread::sleep(Duration::from_secs(1));
         }
+        lock(&self.state).is_calm = false;
         self.wake();
         thread::sleep(Duration::from_millis(rand::random_range(HEAD_START_MS)));
     }
@@ -101,7 +117,31 @@ impl Load {
 
 #[cfg(test)]
 mod tests {
-    use super::Load;
+    use std::thread;
+    use std::time::{Duration, Instant};
+
+    use super::{Load, lock};
+
+    #[test]
+    fn the_longest_pauses_apply_only_between_faults() {
+        let load = Load::default();
+        load.slow_down();
+        for _ in 0..100 {
+            load.adjust(2.0, 2.0);
+        }
+        let pause = || lock(&load.state).lengthen(Duration::from_secs(1)).as_secs();
+        let end = Instant::now() + Duration::from_secs(60);
+        thread::scope(|scope| {
+            // The next fault waits while the run is over budget.
+            let calm = scope.spawn(|| load.wait_for_fault(Duration::ZERO, end));
+            while pause() != 400 {
+                assert!(!calm.is_finished());
+                thread::yield_now();
+            }
+            load.adjust(1.0, 1.0);
+        });
+        assert_eq!(pause(), 30);
+    }
 
     #[test]
     fn the_pace_settles_where_the_budget_is_met() {

@@ -128,13 +128,14 @@ fn judge_here(options: &Options) -> anyhow::Result<Report> {
     })?;
     println!("checking the results");
     let report = &mut trial.report;
-    if loses_regions {
-        judge_region_loss(report);
-    }
+    // So far the only verdict is whether every fault was healed.
     let patience = match report.is_kept() && options.bug.is_none() {
         true => PATIENCE,
         false => NO_PATIENCE,
     };
+    if loses_regions {
+        judge_region_loss(report);
+    }
     if let Some(modules) = modules {
         let operator = field.cluster.operator();
         report.verdicts.extend(modules.judge(&operator, patience));
