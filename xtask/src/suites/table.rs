@@ -76,8 +76,8 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("chaos-regions", 3, "./dev chaos --regions", "frontend/src/reads jepsen/src/chaos/regions storage-node").needs("root /dev/net/tun"),
     suite("chaos-standby", 3, "./dev chaos --regions --postgres", "jepsen/src/chaos/regions platform/postgres").needs("root /dev/net/tun"),
     suite("upgrade", 25, "./dev upgrade", "base/rpc raft storage-node platform/db xtask/src/earlier.rs"),
-    suite("upgrade-62e4a923", 25, "./dev upgrade --from 62e4a923 --longest-pause 30", "platform/db storage-node"),
-    suite("upgrade-baeeba3", 15, "./dev upgrade --from baeeba3 --longest-pause 10", "platform/db storage-node"),
+    suite("upgrade-62e4a923", 25, "./dev upgrade --from 62e4a923 --longest-pause 10", "platform/db storage-node"),
+    suite("upgrade-baeeba3", 15, "./dev upgrade --from baeeba3", "platform/db storage-node"),
     suite("simulation", 20, "./dev simulate --seed 1000 --seeds 100 --jobs 2", "base raft storage-node jepsen/simulation"),
     suite("collection-model", 10, "./dev model whole 1", "jepsen/collection-model storage-node/machine"),
 
