@@ -12,7 +12,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkRef};
 use runtime::Runtime;
-use storage_node_api::content::{BeginError, GetError, Held, PutError, Session};
+use storage_node_api::content::{BeginError, GetError, Held, Lease, PutError, Session};
 use storage_node_api::dump::Dump;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::metadata::{
@@ -192,6 +192,10 @@ impl Order for WaitingStorage {
 impl Content for WaitingStorage {
     fn residency(&self) -> Residency {
         self.storage.residency()
+    }
+
+    fn lease(&self, session: &Session) -> Lease {
+        self.storage.lease(session)
     }
 
     async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {

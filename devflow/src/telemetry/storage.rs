@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkRef};
-use storage_node_api::content::{BeginError, GetError, Held, PutError, Session};
+use storage_node_api::content::{BeginError, GetError, Held, Lease, PutError, Session};
 use storage_node_api::dump::Dump;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::metadata::{
@@ -112,6 +112,10 @@ impl Order for TracedStorage {
 impl Content for TracedStorage {
     fn residency(&self) -> Residency {
         self.0.residency()
+    }
+
+    fn lease(&self, session: &Session) -> Lease {
+        self.0.lease(session)
     }
 
     async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {

@@ -11,7 +11,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 use runtime::Clock;
-use storage_node_api::content::{BeginError, GetError, Held, PutError, Session};
+use storage_node_api::content::{BeginError, GetError, Held, Lease, PutError, Session};
 use storage_node_api::dump::Dump;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::metadata::{
@@ -176,6 +176,10 @@ impl Order for MeasuredStorage {
 impl Content for MeasuredStorage {
     fn residency(&self) -> Residency {
         self.inner.residency()
+    }
+
+    fn lease(&self, session: &Session) -> Lease {
+        self.inner.lease(session)
     }
 
     async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use chunking::{BlobId, ChunkRef, DigestSet, Hashes, Profile};
 use futures_util::{Stream, StreamExt};
 use storage_node_api::blob::{Finished, Upload};
+use storage_node_api::content::Lease;
 use storage_node_api::{Content, DedupDomain, Slot};
 
 use crate::{BlobError, Blobs};
@@ -93,6 +94,7 @@ fn verify_digest<const N: usize>(
 #[derive(Debug)]
 pub struct BlobWriter {
     upload: Box<Upload>,
+    lease: Lease,
     options: WriteOptions,
     expected: Expected,
     size: u64,
@@ -106,6 +108,8 @@ pub struct BlobWriter {
 pub struct BlobContent {
     pub(crate) finished: Finished,
     pub(crate) options: WriteOptions,
+    /// Keeps the chunks from being collected until they have an owner record.
+    pub(crate) lease: Lease,
 }
 
 impl BlobContent {
@@ -160,6 +164,7 @@ impl Blobs {
         );
         Ok(BlobWriter {
             upload: Box::new(upload),
+            lease: inner.storage.lease(&session),
             options: *options,
             expected: *expected,
             size: 0,
@@ -210,6 +215,7 @@ impl BlobWriter {
         Ok(BlobContent {
             finished,
             options: self.options,
+            lease: self.lease,
         })
     }
 }
@@ -247,6 +253,7 @@ impl ChunkWriter {
     pub async fn finish(self, hashes: Hashes) -> Result<BlobContent, BlobError> {
         let BlobWriter {
             upload,
+            lease,
             options,
             expected,
             size,
@@ -257,7 +264,11 @@ impl ChunkWriter {
         finished.manifest.blob =
             BlobId::from_bytes(hashes.sha256.expect("a blob is named by its SHA-256"));
         finished.hashes = hashes;
-        Ok(BlobContent { finished, options })
+        Ok(BlobContent {
+            finished,
+            options,
+            lease,
+        })
     }
 }
 

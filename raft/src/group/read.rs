@@ -280,9 +280,10 @@ impl Replica {
             .await;
         match asked {
             Ok(Answer::ReadIndex(point)) => Attempt::Point(point),
-            Ok(_) | Err(_) => match self.core.is_initialized().await {
+            // Reads often drop this future, which a request that expects a reply would log as an error.
+            Ok(_) | Err(_) => match self.core.external_request(|_| {}).await {
                 Err(fatal) => Attempt::Stopped(self.reason(&fatal)),
-                Ok(_) => Attempt::Nobody,
+                Ok(()) => Attempt::Nobody,
             },
         }
     }

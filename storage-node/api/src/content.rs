@@ -3,6 +3,7 @@
 
 use std::fmt::Debug;
 use std::iter::Peekable;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -33,6 +34,25 @@ pub trait Content: Debug + Send + Sync {
     /// Returns the rules for confined content that apply to this process. A wrapper must forward this call.
     fn residency(&self) -> Residency {
         Residency::default()
+    }
+
+    /// Asks the nodes not to collect what is put from this session on, until the lease is dropped. A caller needs
+    /// one if it cannot send its bytes a second time. A wrapper must forward this call.
+    fn lease(&self, _session: &Session) -> Lease {
+        Lease::default()
+    }
+}
+
+/// Keeps the chunks of an upload in progress from being collected, while it or a clone exists.
+///
+/// It prevents failed uploads, but safety does not depend on it: a commit still needs current receipts.
+#[derive(Clone, Debug, Default)]
+pub struct Lease(Arc<()>);
+
+impl Lease {
+    /// Returns whether a clone of this lease exists.
+    pub fn is_shared(&self) -> bool {
+        Arc::strong_count(&self.0) > 1
     }
 }
 

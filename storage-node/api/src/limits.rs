@@ -1,5 +1,8 @@
 //! The bounds of the tier's interface, each with a name.
 
+/// How often a client tells the nodes of an upload in progress.
+pub const LEASE_RENEWAL: std::time::Duration = std::time::Duration::from_millis(500);
+
 /// The most bytes of one proposed command. What is larger is staged in parts.
 pub const MAX_COMMAND_BYTES: usize = 64 << 10;
 

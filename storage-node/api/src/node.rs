@@ -34,7 +34,7 @@ use crate::{DedupDomain, GroupId, NodeId, ReadPoint, Timestamp};
 pub trait Node: Debug + Send + Sync {
     /// Which of these chunks the node holds, synced and intact as far as it
     /// knows. Those it holds are pinned at the session's generation, durably,
-    /// before the answer.
+    /// before the answer. An empty list renews the session's [`Lease`](crate::content::Lease).
     async fn presence(&self, session: &Session, chunks: &[ChunkId]) -> Result<Presence, NodeError>;
 
     /// Verifies, appends and syncs chunks, then answers a receipt for them all.

@@ -72,7 +72,11 @@ impl Blobs {
         (joined.parts.len() == session.parts as usize && size == session.size).then_some(joined)
     }
 
-    pub(super) fn keep_joined(&self, session: &UploadSession, joined: Joined) {
+    pub(super) fn keep_joined(&self, session: &UploadSession, mut joined: Joined) {
+        // The parts have owner records, and an abandoned session must not delay collection.
+        for part in &mut joined.parts {
+            drop(std::mem::take(&mut part.lease));
+        }
         let chunks: usize = joined.parts.iter().map(|it| it.chunks().len()).sum();
         lock(&self.0.joined).insert(session.id, joined, MIN_WEIGHT + chunks as u64);
     }
@@ -87,6 +91,7 @@ impl Blobs {
     ) -> Result<Option<BlobContent>, BlobError> {
         let (storage, hashes) = (&self.0.storage, joined.digests.finish());
         let session = storage.begin(options.domain).await?;
+        let lease = storage.lease(&session);
         let manifest = Manifest {
             profile: options.profile,
             blob: BlobId::from_bytes(hashes.sha256.ok_or(BlobError::NotFound)?),
@@ -132,6 +137,7 @@ impl Blobs {
         Ok(Some(BlobContent {
             finished: whole,
             options,
+            lease,
         }))
     }
 

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkRef};
 use runtime::Runtime;
-use storage_node_api::content::{BeginError, GetError, Held, PutError, Session};
+use storage_node_api::content::{BeginError, GetError, Held, Lease, PutError, Session};
 use storage_node_api::dump::{AppliedMigration, Dump, TableRows};
 use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::map::ClusterMap;
@@ -236,6 +236,10 @@ impl Order for ForgeStorage {
 impl Content for ForgeStorage {
     fn residency(&self) -> Residency {
         self.tier.residency()
+    }
+
+    fn lease(&self, session: &Session) -> Lease {
+        self.tier.lease(session)
     }
 
     async fn begin(&self, domain: DedupDomain) -> Result<Session, BeginError> {

@@ -10,6 +10,7 @@ use storage_node_api::{GroupId, NodeId};
 
 use super::config::Checked;
 use super::latency::{Distance, Latencies, Rank};
+use super::leases::Leases;
 use super::links::Links;
 use super::map::Maps;
 use super::pace::{Backoff, Deadline};
@@ -39,6 +40,7 @@ pub struct Client {
     pub(super) stragglers: Stragglers,
     pub(super) questions: Arc<Questions>,
     pub(super) positions: Positions,
+    pub(super) leases: Arc<Leases>,
     /// The groups that are read offline. Their writes and linearizable reads fail at once.
     offline: Mutex<BTreeSet<GroupId>>,
 }
@@ -59,6 +61,7 @@ impl Client {
             stragglers: Stragglers::default(),
             questions: Arc::default(),
             positions: Positions::default(),
+            leases: Arc::default(),
             offline: Mutex::default(),
         }
     }

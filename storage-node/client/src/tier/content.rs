@@ -2,7 +2,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkRef};
 use storage_node_api::DedupDomain;
-use storage_node_api::content::{BeginError, Content, GetError, Held, PutError, Session};
+use storage_node_api::content::{BeginError, Content, GetError, Held, Lease, PutError, Session};
 use storage_node_api::map::Enforcement;
 use storage_node_api::residency::Residency;
 
@@ -28,6 +28,10 @@ impl Content for Client {
     async fn get(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<Vec<Bytes>, GetError> {
         self.residency().require(domain).await?;
         self.get_chunks(domain, chunks).await
+    }
+
+    fn lease(&self, session: &Session) -> Lease {
+        self.lease_of(session)
     }
 
     fn residency(&self) -> Residency {

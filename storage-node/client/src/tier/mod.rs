@@ -24,6 +24,7 @@ mod content;
 mod dump;
 mod get;
 mod latency;
+mod leases;
 mod links;
 mod map;
 mod metadata;

@@ -43,6 +43,9 @@ use crate::volumes::StoreError;
 #[async_trait]
 impl Node for StorageNode {
     async fn presence(&self, session: &Session, chunks: &[ChunkId]) -> Result<Presence, NodeError> {
+        if chunks.is_empty() {
+            self.parts.collecting.renew_lease(session);
+        }
         self.check_session(session)?;
         if chunks.len() > CHUNK_BATCH {
             return Err(NodeError::Malformed { node: self.id() });

@@ -90,6 +90,11 @@ impl Candidates {
         self.domains.is_empty()
     }
 
+    /// Returns whether any chunk is in no listing.
+    pub(super) fn has_unlisted(&self) -> bool {
+        self.domains.values().flatten().any(|it| !it.listed)
+    }
+
     /// These chunks are listed.
     pub(super) fn mark(&mut self, listed: &[(DedupDomain, ChunkRef)]) {
         for (domain, chunk) in listed {

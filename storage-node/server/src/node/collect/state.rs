@@ -1,8 +1,11 @@
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use storage_node_api::Generation;
 use storage_node_api::collect::{Amount, CollectReport, Phase};
+use storage_node_api::content::Session;
+use storage_node_api::limits::LEASE_RENEWAL;
+use storage_node_api::{DedupDomain, Generation};
 use tokio::sync::Notify;
 
 use super::metrics::Metrics;
@@ -12,6 +15,10 @@ use crate::volumes::Compacted;
 
 /// An ordered cycle needs some rate.
 const LEAST_RATE: u64 = 1 << 20;
+
+/// How long a sweep waits for leases to be renewed before it drops anything: at least, and without haste.
+const MIN_LEASE_WAIT: Duration = LEASE_RENEWAL.saturating_mul(4);
+const LEASE_WAIT: Duration = Duration::from_secs(15);
 
 /// What everyone may see of the collector, and what is ordered of it.
 #[derive(Debug)]
@@ -34,6 +41,8 @@ struct State {
     sweeps: Option<Generation>,
     /// When this node first led the cluster group or last began a cycle, on the monotonic clock.
     waiting_since: Option<Duration>,
+    /// For each domain, the oldest generation whose lease was renewed since the last sweep began.
+    leases: BTreeMap<DedupDomain, Generation>,
 }
 
 impl Collecting {
@@ -66,6 +75,28 @@ impl Collecting {
     /// Records that this node has begun a cycle.
     pub(super) fn restart_wait(&self, now: Duration) {
         self.lock().waiting_since = Some(now);
+    }
+
+    /// Records that an upload of this session is still in progress.
+    pub(crate) fn renew_lease(&self, session: &Session) {
+        let mut state = self.lock();
+        let oldest = state.leases.entry(session.domain);
+        let oldest = oldest.or_insert(session.generation);
+        *oldest = session.generation.min(*oldest);
+    }
+
+    /// Returns the generation in which the oldest upload in progress of a domain began.
+    pub(super) fn leased_since(&self, domain: DedupDomain) -> Option<Generation> {
+        self.lock().leases.get(&domain).copied()
+    }
+
+    /// Returns how long after its start a sweep may drop unlisted chunks.
+    pub(super) fn lease_wait(&self) -> Duration {
+        if self.lock().hurries {
+            return MIN_LEASE_WAIT;
+        }
+        let interval = self.interval.unwrap_or(LEASE_WAIT);
+        interval.clamp(MIN_LEASE_WAIT, LEASE_WAIT)
     }
 
     pub(super) async fn woken(&self) {
@@ -139,6 +170,7 @@ impl Collecting {
             state.report.droppable = Amount::default();
             return;
         }
+        state.leases.clear();
         let again = state.sweeps.replace(generation) == Some(generation);
         let report = &mut state.report;
         report.looked_at = 0;

@@ -1,10 +1,12 @@
 //! One sweep: what the node has against what all groups list.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use chunking::ChunkId;
 use runtime::{Clock, run_blocking};
 use storage_node_api::collect::{Amount, Phase};
+use storage_node_api::limits::LEASE_RENEWAL;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::placement::Placement;
 use storage_node_api::{DedupDomain, Generation, GroupId};
@@ -89,6 +91,7 @@ impl<'a> Sweep<'a> {
     pub(super) async fn run(self) -> Result<(), Stopped> {
         self.check_groups().await?;
         self.collecting().begins(self.phase(), self.map.generation);
+        let began = self.clock().monotonic();
         let mut after = None;
         loop {
             let mut candidates = self.candidates(after).await?;
@@ -99,12 +102,31 @@ impl<'a> Sweep<'a> {
             };
             if !candidates.is_empty() {
                 self.list(&mut candidates).await?;
+                if self.kind == Kind::Drops && candidates.has_unlisted() {
+                    self.wait_for_leases(began).await?;
+                }
                 self.judge(candidates, &mut judged).await?;
             }
             self.collecting().judged(&judged);
             if after.is_none() {
                 return Ok(());
             }
+        }
+    }
+
+    /// Waits until every upload in progress has had time to renew its lease since the sweep began.
+    async fn wait_for_leases(&self, began: Duration) -> Result<(), Stopped> {
+        loop {
+            let waited = self.clock().monotonic().saturating_sub(began);
+            let left = self.collecting().lease_wait().saturating_sub(waited);
+            if left.is_zero() {
+                return Ok(());
+            }
+            if self.has_moved() {
+                return Err(Stopped::Moved);
+            }
+            // In steps, because an order to hurry shortens the wait.
+            self.clock().sleep(left.min(LEASE_RENEWAL)).await;
         }
     }
 
@@ -154,13 +176,13 @@ impl<'a> Sweep<'a> {
         judged: &mut Judged,
     ) -> Result<(), Stopped> {
         let own = self.node.id();
-        let mut to_drop = Vec::new();
+        let mut unlisted = Vec::new();
         let mut extras = Vec::new();
         for Candidate { chunk, listed } in step {
             let bytes = u64::from(chunk.length);
             if !listed {
                 judged.dead.add(bytes);
-                to_drop.push(chunk.id);
+                unlisted.push(chunk.id);
             } else if placement.is_placed(&chunk.id, own) {
                 judged.live.add(bytes);
             } else {
@@ -170,6 +192,11 @@ impl<'a> Sweep<'a> {
         if self.kind == Kind::Counts {
             return Ok(());
         }
+        let generation = self.map.generation;
+        let leased = self.collecting().leased_since(domain);
+        let before = leased.map_or(generation, |leased| leased.min(generation));
+        self.drop_all(domain, unlisted, before).await?;
+        let mut to_drop = Vec::new();
         let confirmed = self.confirm(domain, placement, &extras).await;
         for (chunk, confirmed) in extras.into_iter().zip(confirmed) {
             let bytes = u64::from(chunk.length);
@@ -180,11 +207,16 @@ impl<'a> Sweep<'a> {
                 judged.unconfirmed.add(bytes);
             }
         }
-        self.drop_all(domain, to_drop).await
+        self.drop_all(domain, to_drop, generation).await
     }
 
-    /// Drops those that were not touched since the barrier.
-    async fn drop_all(&self, domain: DedupDomain, chunks: Vec<ChunkId>) -> Result<(), Stopped> {
+    /// Drops those that were last touched before a generation.
+    async fn drop_all(
+        &self,
+        domain: DedupDomain,
+        chunks: Vec<ChunkId>,
+        before: Generation,
+    ) -> Result<(), Stopped> {
         if chunks.is_empty() {
             return Ok(());
         }
@@ -192,7 +224,6 @@ impl<'a> Sweep<'a> {
             return Err(Stopped::Moved);
         }
         let store = &self.node.parts.chunks;
-        let before = self.map.generation;
         let dropped = store.drop_untouched(before, domain, chunks).await?;
         self.collecting().dropped(Amount {
             chunks: dropped.chunks,

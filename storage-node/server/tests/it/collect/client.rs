@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chunking::{BlobId, ChunkId, DigestSet, Manifest, Profile};
-use storage_node_api::blob::{Download, StoredBlob, Upload};
-use storage_node_api::content::Session;
+use storage_node_api::blob::{Chunks, Download, StoredBlob, Upload};
+use storage_node_api::content::{Lease, Session};
 use storage_node_api::order::{Answer, Command, Query, Refusal, Reply, Request};
 use storage_node_api::{
     BlobOwner, Content, DedupDomain, OwnerId, ReadPoint, RequestId, Slot, Storage, UploadId,
@@ -76,6 +76,19 @@ impl Client {
             assert_eq!(self.propose(part).await, Reply::Done);
         }
         Some(blob)
+    }
+
+    /// Uploads under a lease of the current generation, and returns it with the number of chunks.
+    pub(super) async fn upload_leased(&self, bytes: &Bytes) -> (Lease, u64) {
+        let session = self.session().await;
+        // A client learns of a new generation when a node refuses its session.
+        self.upload(session, bytes).await.unwrap();
+        let session = self.session().await;
+        let lease = self.storage.lease(&session);
+        let Chunks::Inline(chunks) = self.upload(session, bytes).await.unwrap().chunks else {
+            panic!("a short manifest");
+        };
+        (lease, chunks.len() as u64)
     }
 
     pub(super) async fn name(&self, blob: StoredBlob, owner: BlobOwner) -> Reply {

@@ -160,6 +160,32 @@ async fn a_session_from_before_the_barrier_is_refused_and_renewed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_lease_keeps_an_upload_in_progress_but_no_older_garbage() {
+    let world = World::of(3).await;
+    let client = Client::new(&world);
+    let older = client.put(&content(1, 1 << 20), owner(1)).await;
+    let of_older = client.count(older).await;
+    world.wait_for_every_copy().await;
+    let generation = world.advance().await;
+    world.wait_until_swept(generation).await;
+
+    let (lease, of_upload) = client.upload_leased(&content(2, 2 << 20)).await;
+    client.remove(older, owner(1)).await;
+    world.collect().await;
+    world.collect().await;
+    let mut copies = 0;
+    for id in world.nodes() {
+        let chunks = world.chunks_of(id).await;
+        assert!(chunks <= of_upload, "node {id} keeps {of_older} older ones");
+        copies += chunks;
+    }
+    assert!(copies >= 2 * of_upload, "{copies} copies of {of_upload}");
+
+    drop(lease);
+    world.collect_down_to(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_dry_run_counts_what_the_next_cycle_drops_and_changes_nothing() {
     let world = World::of(3).await;
     let client = Client::new(&world);
