@@ -9,7 +9,7 @@ use futures_util::future::try_join_all;
 use futures_util::{Stream, stream};
 use platform_db::{Batch, CommitError, sql};
 use runtime::Timestamp;
-use storage_node_api::blob::StoredBlob;
+use storage_node_api::blob::{StoredBlob, put_renewed};
 use storage_node_api::content::{Certificate, batches};
 use storage_node_api::limits::PUT_BATCH_BYTES;
 use storage_node_api::order::{Command, Refusal};
@@ -221,7 +221,7 @@ impl Blobs {
         domain: DedupDomain,
         manifest: &Manifest,
     ) -> Result<Certificate, BlobError> {
-        let storage = &self.0.storage;
+        let (storage, clock) = (&self.0.storage, &*self.0.runtime.clock);
         let session = storage.begin(domain).await?;
         let mut certificate = Certificate::default();
         for refs in batches(&manifest.chunks, PUT_BATCH_BYTES) {
@@ -231,7 +231,7 @@ impl Blobs {
                 bytes,
             });
             let chunks = chunks.collect();
-            for held in storage.put(&session, chunks).await? {
+            for held in put_renewed(&**storage, clock, session, chunks).await? {
                 certificate.push(&held);
             }
         }

@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use chunking::{BlobId, Chunk, ChunkId, ChunkRef, Cutter, DigestSet, Digests, Manifest};
-use storage_node_api::blob::Finished;
+use storage_node_api::blob::{Finished, put_renewed};
 use storage_node_api::content::{Certificate, Held, Session};
 
 use super::UploadSession;
@@ -147,15 +147,11 @@ impl Blobs {
         session: &Session,
         cut: Vec<Bytes>,
     ) -> Result<(), BlobError> {
+        let (storage, clock) = (&*self.0.storage, &*self.0.runtime.clock);
         for bytes in cut {
             let (id, length) = (ChunkId::of(&bytes), bytes.len() as u32);
             whole.manifest.chunks.push(ChunkRef { id, length });
-            for held in self
-                .0
-                .storage
-                .put(session, vec![Chunk { id, bytes }])
-                .await?
-            {
+            for held in put_renewed(storage, clock, *session, vec![Chunk { id, bytes }]).await? {
                 whole.certificate.push(&held);
             }
         }

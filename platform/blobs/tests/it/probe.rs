@@ -36,6 +36,8 @@ pub(crate) struct Probe {
     pub(crate) is_unreadable: AtomicBool,
     /// Refuses the next `PutBlob` as if the storage tier's collector had moved on.
     pub(crate) expires_session: AtomicBool,
+    /// The next puts refuse their session if their bit is set, lowest bit first.
+    pub(crate) expiring_puts: AtomicU64,
     pause: Mutex<Option<(Step, oneshot::Sender<oneshot::Sender<()>>)>>,
 }
 
@@ -50,6 +52,7 @@ impl Probe {
             is_full: false.into(),
             is_unreadable: false.into(),
             expires_session: false.into(),
+            expiring_puts: 0.into(),
             pause: Mutex::default(),
         }
     }
@@ -90,6 +93,12 @@ impl Content for Probe {
     }
 
     async fn put(&self, session: &Session, chunks: Vec<Chunk>) -> Result<Vec<Held>, PutError> {
+        let expiring = self
+            .expiring_puts
+            .fetch_update(SeqCst, SeqCst, |bits| Some(bits >> 1));
+        if expiring.unwrap() & 1 == 1 {
+            return Err(PutError::SessionExpired);
+        }
         match self.is_full.load(SeqCst) {
             true => Err(PutError::Full),
             false => self.inner.put(session, chunks).await,

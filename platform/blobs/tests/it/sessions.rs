@@ -1,5 +1,8 @@
 //! Upload sessions.
 
+use std::sync::atomic::Ordering::SeqCst;
+use std::time::Duration;
+
 use chunking::{BlobId, DigestSet, Digests};
 use futures_util::FutureExt;
 use platform_blobs::limits::SESSION_PARTS;
@@ -89,6 +92,35 @@ async fn parts_continue_on_other_instances_and_are_read_once() {
     let blob = world.attach(&staged.unwrap(), "a").await.unwrap();
     assert_eq!(world.take_counts()[2], 1_000_000);
     assert_eq!(world.collect_after_grace().await, 10);
+    assert!(world.fetch(&blob).await.unwrap() == content);
+}
+
+#[tokio::test]
+async fn every_put_of_a_completion_outlasts_a_new_collection_cycle() {
+    let world = World::new().await;
+    let content = content(1, MIB);
+    let (first, last) = content.split_at(MIB / 2);
+    let session = append(&world.blobs, &create(&world).await, 0, first)
+        .await
+        .unwrap();
+    // The last part, the chunks that are cut again and the fresh receipts are each refused at first.
+    world
+        .storage
+        .expiring_puts
+        .store(0x5555_5555_5555_5555, SeqCst);
+    world.storage.expires_session.store(true, SeqCst);
+    let time_passes = async {
+        loop {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+            world.clock.advance(Duration::from_millis(200));
+        }
+    };
+    let staged = tokio::select! {
+        staged = complete(&world.blobs, &session, &content, last) => staged.unwrap(),
+        () = time_passes => unreachable!(),
+    };
+    assert!(world.storage.expiring_puts.load(SeqCst) > 0);
+    let blob = world.attach(&staged, "a").await.unwrap();
     assert!(world.fetch(&blob).await.unwrap() == content);
 }
 

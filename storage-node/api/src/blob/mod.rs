@@ -11,7 +11,7 @@ use chunking::{BlobId, ChunkRef, Manifest, Profile};
 use serde::{Deserialize, Serialize};
 
 pub use download::{Download, DownloadError};
-pub use upload::{Finished, Upload, UploadError};
+pub use upload::{Finished, Upload, UploadError, put_renewed};
 
 use crate::UploadId;
 use crate::content::{Certificate, take_runs};

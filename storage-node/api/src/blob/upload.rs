@@ -239,7 +239,7 @@ fn cut(pipeline: &mut Pipeline, pieces: Vec<Bytes>) -> Vec<Chunk> {
 }
 
 /// Puts a batch, in a newer session if that one is too old.
-async fn put_renewed(
+pub async fn put_renewed(
     content: &dyn Content,
     clock: &dyn Clock,
     mut session: Session,
