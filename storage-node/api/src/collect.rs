@@ -92,7 +92,7 @@ pub struct CollectReport {
     /// Those that are listed and placed elsewhere, and not confirmed by every
     /// node that should have them: they stay.
     pub unconfirmed: Amount,
-    /// Those that were dropped. Of the others some were touched meanwhile.
+    /// Those that were dropped. Of the others some were touched meanwhile, or are leased.
     pub dropped: Amount,
     /// Volumes that were removed since the node started.
     pub volumes: u64,

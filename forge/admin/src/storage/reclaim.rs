@@ -33,7 +33,7 @@ const UPLOADING: &str = "uploading";
 /// The time between two renewals of those leases, which last three times as long.
 const RENEWAL: Duration = Duration::from_secs(10);
 
-/// The most seconds that a collection waits for uploads, which it could make fail; and the same on a full disk.
+/// The most seconds that a collection waits for uploads, whose leases would keep recent garbage; and the same on a full disk.
 const UPLOAD_WAIT_SECONDS: (u32, u32) = (1800, 60);
 
 /// The same for the uploads of other frontends, which on a busy site never pause together.

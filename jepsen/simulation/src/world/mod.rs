@@ -103,6 +103,7 @@ fn config(shape: &Shape) -> anyhow::Result<start::Checked> {
         reserve_bytes: 0,
         // Cycles are begun by the nemesis.
         collect_interval_seconds: 0,
+        collect_wait_seconds: 0,
         volume_bytes: 8 << 20,
         raft: raft::Config {
             snapshot_entries: shape.snapshot_entries,

@@ -91,7 +91,8 @@ impl Blobs {
     ) -> Result<Option<BlobContent>, BlobError> {
         let (storage, hashes) = (&self.0.storage, joined.digests.finish());
         let session = storage.begin(options.domain).await?;
-        let lease = storage.lease(&session);
+        // The last part may have no owner record yet, and its lease is older than this session.
+        let lease = joined.parts.last().map(|it| it.lease.clone());
         let manifest = Manifest {
             profile: options.profile,
             blob: BlobId::from_bytes(hashes.sha256.ok_or(BlobError::NotFound)?),
@@ -137,7 +138,7 @@ impl Blobs {
         Ok(Some(BlobContent {
             finished: whole,
             options,
-            lease,
+            lease: lease.unwrap_or_default(),
         }))
     }
 

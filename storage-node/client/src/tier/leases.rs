@@ -16,32 +16,44 @@ use super::pace::Deadline;
 /// How long one renewal may take. It also limits how many are pending at a silent node.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The leases that are being renewed. All uploads of one domain and generation share one.
+/// How long a lease is renewed after its latest upload began, so that a stalled one cannot keep garbage for ever.
+const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
+
+/// Each lease, with the monotonic time at which its latest upload began.
+type ByGeneration = BTreeMap<(DedupDomain, Generation), (Lease, Duration)>;
+
+/// The leases that are in use. All uploads of one domain and generation share one.
 #[derive(Debug, Default)]
-pub(super) struct Leases(Mutex<BTreeMap<(DedupDomain, Generation), Lease>>);
+pub(super) struct Leases(Mutex<ByGeneration>);
 
 impl Leases {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(DedupDomain, Generation), Lease>> {
+    fn lock(&self) -> MutexGuard<'_, ByGeneration> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Removes the session's lease if no upload holds it, and returns whether it is gone.
-    fn remove_if_unused(&self, session: &Session) -> bool {
+    /// Returns when the latest upload under the session's lease began. Removes the lease if no upload holds it.
+    fn latest_upload(&self, session: &Session) -> Option<Duration> {
         let (mut leases, key) = (self.lock(), (session.domain, session.generation));
-        let is_unused = !leases.get(&key).is_some_and(Lease::is_shared);
-        if is_unused {
-            leases.remove(&key);
+        let (lease, began) = leases.get(&key)?;
+        if lease.is_shared() {
+            return Some(*began);
         }
-        is_unused
+        leases.remove(&key);
+        None
     }
 }
 
 impl Client {
     pub(super) fn lease_of(&self, session: &Session) -> Lease {
         let key = (session.domain, session.generation);
+        let now = self.runtime.clock.monotonic();
         let lease = match self.leases.lock().entry(key) {
-            Entry::Occupied(known) => return known.get().clone(),
-            Entry::Vacant(free) => free.insert(Lease::default()).clone(),
+            Entry::Occupied(known) => {
+                let (lease, began) = known.into_mut();
+                *began = now;
+                return lease.clone();
+            }
+            Entry::Vacant(free) => free.insert((Lease::default(), now)).0.clone(),
         };
         let (leases, session) = (Arc::clone(&self.leases), *session);
         let (maps, links) = (Arc::clone(&self.maps), Arc::clone(&self.links));
@@ -49,10 +61,13 @@ impl Client {
         let renewing = async move {
             loop {
                 runtime.clock.sleep(LEASE_RENEWAL).await;
-                if leases.remove_if_unused(&session) {
+                let Some(began) = leases.latest_upload(&session) else {
                     return;
-                }
-                let Some(map) = maps.cached() else { continue };
+                };
+                let age = runtime.clock.monotonic().saturating_sub(began);
+                let Some(map) = maps.cached().filter(|_| age < MAX_AGE) else {
+                    continue;
+                };
                 for node in &map.nodes {
                     let deadline = Deadline::after(&runtime.clock, RENEWAL_TIMEOUT);
                     let renewal = renew(links.node(node), session, deadline);

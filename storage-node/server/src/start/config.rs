@@ -25,6 +25,8 @@ pub struct Config {
     /// it to `devflow cluster collect`. That of the node that leads the cluster
     /// group counts.
     pub collect_interval_seconds: u64,
+    /// How long a sweep waits to hear of uploads in progress before it drops chunks, in seconds.
+    pub collect_wait_seconds: u64,
     /// How fast the collector goes over manifests, and writes again what is live
     /// in volumes that are to go.
     pub collect_bytes_per_second: u64,
@@ -85,6 +87,7 @@ impl Default for Config {
             reserve_bytes: 1 << 30,
             scrub_bytes_per_second: 20 << 20,
             collect_interval_seconds: 6 * 3600,
+            collect_wait_seconds: 15,
             collect_bytes_per_second: 20 << 20,
             fill_bytes_per_second: NonZeroU64::new(20 << 20).expect("not 0"),
             fill_requests: NonZeroU8::new(4).expect("not 0"),

@@ -301,8 +301,7 @@ async fn start_on(
     open_replicas(&raft, &machines, &map, &distrusted, &rebuilds).await?;
 
     let scrubbing = Scrubbing::new(config.scrub_bytes_per_second, metrics.scrub, distrusted);
-    let pace = config.collect_bytes_per_second;
-    let collecting = Collecting::new(config.collect_interval_seconds, pace, metrics.collect);
+    let collecting = Collecting::new(config, metrics.collect);
     let (clock, files) = (Arc::clone(&runtime.clock), Arc::clone(&stores.files));
     let node = StorageNode::new(Parts {
         id,

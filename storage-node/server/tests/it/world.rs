@@ -188,6 +188,7 @@ fn config(place: Place, change: fn(&mut Config)) -> Config {
         reserve_bytes: 0,
         // Cycles are ordered by tests that want them.
         collect_interval_seconds: 0,
+        collect_wait_seconds: 0,
         volume_bytes: 8 << 20,
         cold: cold::Config {
             local_bytes: 0,

@@ -6,7 +6,8 @@
 //! forgets by and by what was removed before it ([`forget`]). Once all groups have the
 //! barrier and the map that the node has, it holds what it has against their listings
 //! and drops what is in none, or what belongs on other nodes that have all confirmed
-//! it, unless it was touched since the barrier ([`sweep`]). Then volumes of which enough is dead are written again and removed.
+//! it, unless it was touched since the barrier or an upload's lease covers it ([`sweep`]).
+//! Then volumes of which enough is dead are written again and removed.
 //!
 //! What it keeps true is what `jepsen/collection-model` checks:
 //! - Every page of a listing is of the node's own generation and map; another one

@@ -11,19 +11,20 @@ use tokio::sync::Notify;
 use super::metrics::Metrics;
 use super::sweep::Judged;
 use crate::pace::Pace;
+use crate::start::Config;
 use crate::volumes::Compacted;
 
 /// An ordered cycle needs some rate.
 const LEAST_RATE: u64 = 1 << 20;
 
-/// How long a sweep waits for leases to be renewed before it drops anything: at least, and without haste.
-const MIN_LEASE_WAIT: Duration = LEASE_RENEWAL.saturating_mul(4);
-const LEASE_WAIT: Duration = Duration::from_secs(15);
+/// The longest that a hurried sweep waits for leases to be renewed.
+const HURRIED_LEASE_WAIT: Duration = LEASE_RENEWAL.saturating_mul(4);
 
 /// What everyone may see of the collector, and what is ordered of it.
 #[derive(Debug)]
 pub(crate) struct Collecting {
     interval: Option<Duration>,
+    lease_wait: Duration,
     bytes_per_second: u64,
     metrics: Metrics,
     state: Mutex<State>,
@@ -46,11 +47,12 @@ struct State {
 }
 
 impl Collecting {
-    /// Cycles begin so often by themselves, or never for 0, and go at this rate.
-    pub(crate) fn new(interval_seconds: u64, bytes_per_second: u64, metrics: Metrics) -> Self {
+    pub(crate) fn new(config: &Config, metrics: Metrics) -> Self {
+        let interval_seconds = config.collect_interval_seconds;
         Self {
             interval: (interval_seconds > 0).then(|| Duration::from_secs(interval_seconds)),
-            bytes_per_second: bytes_per_second.max(LEAST_RATE),
+            lease_wait: Duration::from_secs(config.collect_wait_seconds),
+            bytes_per_second: config.collect_bytes_per_second.max(LEAST_RATE),
             metrics,
             state: Mutex::default(),
             woken: Notify::new(),
@@ -92,11 +94,11 @@ impl Collecting {
 
     /// Returns how long after its start a sweep may drop unlisted chunks.
     pub(super) fn lease_wait(&self) -> Duration {
-        if self.lock().hurries {
-            return MIN_LEASE_WAIT;
-        }
-        let interval = self.interval.unwrap_or(LEASE_WAIT);
-        interval.clamp(MIN_LEASE_WAIT, LEASE_WAIT)
+        let limit = match self.lock().hurries {
+            true => Some(HURRIED_LEASE_WAIT),
+            false => self.interval,
+        };
+        limit.map_or(self.lease_wait, |limit| limit.min(self.lease_wait))
     }
 
     pub(super) async fn woken(&self) {

@@ -114,12 +114,17 @@ impl<'a> Sweep<'a> {
         }
     }
 
+    /// A full node needs the space, and refuses the rest of every upload anyway.
+    fn honours_leases(&self) -> bool {
+        !self.node.parts.space.is_full()
+    }
+
     /// Waits until every upload in progress has had time to renew its lease since the sweep began.
     async fn wait_for_leases(&self, began: Duration) -> Result<(), Stopped> {
         loop {
             let waited = self.clock().monotonic().saturating_sub(began);
             let left = self.collecting().lease_wait().saturating_sub(waited);
-            if left.is_zero() {
+            if left.is_zero() || !self.honours_leases() {
                 return Ok(());
             }
             if self.has_moved() {
@@ -194,6 +199,7 @@ impl<'a> Sweep<'a> {
         }
         let generation = self.map.generation;
         let leased = self.collecting().leased_since(domain);
+        let leased = leased.filter(|_| self.honours_leases());
         let before = leased.map_or(generation, |leased| leased.min(generation));
         self.drop_all(domain, unlisted, before).await?;
         let mut to_drop = Vec::new();

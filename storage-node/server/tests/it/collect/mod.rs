@@ -161,7 +161,7 @@ async fn a_session_from_before_the_barrier_is_refused_and_renewed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lease_keeps_an_upload_in_progress_but_no_older_garbage() {
-    let world = World::of(3).await;
+    let world = World::configured(3, |config| config.collect_wait_seconds = 15).await;
     let client = Client::new(&world);
     let older = client.put(&content(1, 1 << 20), owner(1)).await;
     let of_older = client.count(older).await;
@@ -183,6 +183,28 @@ async fn a_lease_keeps_an_upload_in_progress_but_no_older_garbage() {
 
     drop(lease);
     world.collect_down_to(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_full_node_drops_leased_chunks() {
+    let world = World::configured(1, |config| {
+        config.collect_wait_seconds = 15;
+        config.reserve_bytes = 1 << 30;
+    })
+    .await;
+    let (_lease, chunks) = Client::new(&world)
+        .upload_leased(&content(1, 1 << 20))
+        .await;
+    world.collect().await;
+    assert_eq!(world.chunks_of(NodeId(1)).await, chunks);
+
+    world.disks[&NodeId(1)].files.set_capacity(1 << 29);
+    let began = world.runtime.clock.monotonic();
+    // The node measures its disk only now and then.
+    while world.chunks_of(NodeId(1)).await > 0 {
+        assert!(world.runtime.clock.monotonic() - began < PATIENCE);
+        world.collect().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
