@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use bytes::Bytes;
 use chunking::{BlobId, Chunk, ChunkId, ChunkRef, Profile};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use jepsen::harness::{Cluster, devflow};
+use jepsen::harness::{Cluster, Layout, devflow};
 use serde_json::Value;
 use storage_node_api::blob::{Chunks, StoredBlob};
 use storage_node_api::content::Certificate;
@@ -38,7 +38,9 @@ const READ: usize = 50_000;
 /// A cycle at the pace that is the default, with half of all chunks dead.
 pub(super) fn measure(place: &Path, chunks: usize) -> anyhow::Result<Report> {
     let clients = clients()?;
-    let cluster = Cluster::start(place, 3, 0)?;
+    // The wait for uploads is idle time, which would flatter the latency during the cycle.
+    let layout = Layout::all_with("DEVFLOW_NODE__COLLECT_WAIT_SECONDS", "0");
+    let cluster = Cluster::start_as(place, 3, 0, layout)?;
     let tier = clients.block_on(async { Tier::enter(&cluster) })?;
     let tier = Arc::new(tier);
     let began = Instant::now();
