@@ -130,7 +130,9 @@ async fn the_period_is_checked() {
 async fn multiply(site: &Site, table: &str, columns: &str, unique: &[&str], doublings: u32) {
     for round in 0..doublings {
         let value = |column: &str| match unique.contains(&column) {
-            true => format!("{column} + {}", 16_u64 << round),
+            true if column == "number" => format!("{column} + {}", 16_u64 << round),
+            // Some ids are made of the time, so the step must exceed the two days that they span.
+            true => format!("{column} + {}", 1_u64 << (44 + round)),
             false => column.to_owned(),
         };
         let values = Vec::from_iter(columns.split(", ").map(value)).join(", ");
