@@ -116,6 +116,7 @@ test('links and forms work in place', NEEDS_BROWSER, async (t) => {
     await tab.getByLabel('User name').fill('admin');
     await tab.getByLabel('Password', { exact: true }).fill(password);
     await tab.getByRole('button', { name: 'Sign in', exact: true }).click();
+    await tab.getByLabel('Your account').waitFor();
     await tab.close();
     await interceptNext((route) => route.fetch().then(() => route.abort()));
     await fails('could not be reached');
