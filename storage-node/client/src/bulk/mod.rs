@@ -49,9 +49,9 @@ const MAX_MESSAGE_BYTES: usize = 128 << 10;
 /// The most bytes of chunks in one frame.
 const MAX_PAYLOAD_BYTES: usize = PUT_BATCH_BYTES;
 /// Connections to one node.
-const MAX_CONNECTIONS: usize = 4;
+pub(crate) const MAX_CONNECTIONS: usize = 4;
 /// Requests under way on one connection, at either end; more wait.
-const MAX_PIPELINED: usize = 8;
+pub(crate) const MAX_PIPELINED: usize = 8;
 /// Connections that a node serves at a time; more wait.
 const MAX_SERVED: usize = 512;
 /// How long a connection may take to come about.

@@ -39,6 +39,8 @@ pub struct RemoteNode {
     bulk: Option<Pool>,
     /// Pulls wait for fetches from other nodes, so they must not fill the connections that fetches use.
     pulls: Option<Pool>,
+    /// A lease's renewal must not wait behind the chunks of its own upload.
+    renewals: Option<Pool>,
     trust: Option<Arc<Trust>>,
 }
 
@@ -50,6 +52,7 @@ impl RemoteNode {
             id,
             control,
             pulls: bulk.as_ref().map(Pool::separate),
+            renewals: bulk.as_ref().map(Pool::separate),
             bulk,
             trust: None,
         }
@@ -81,9 +84,8 @@ impl RemoteNode {
         }
     }
 
-    fn bulk(&self) -> Result<&Pool, NodeError> {
-        let unreachable = NodeError::Unreachable { node: self.id };
-        self.bulk.as_ref().ok_or(unreachable)
+    fn require<'a>(&self, pool: Option<&'a Pool>) -> Result<&'a Pool, NodeError> {
+        pool.ok_or(NodeError::Unreachable { node: self.id })
     }
 
     fn silent(&self) -> NodeError {
@@ -94,11 +96,16 @@ impl RemoteNode {
 #[async_trait]
 impl Node for RemoteNode {
     async fn presence(&self, session: &Session, chunks: &[ChunkId]) -> Result<Presence, NodeError> {
-        self.bulk()?.presence(session, chunks).await
+        let pool = match chunks {
+            [] => self.renewals.as_ref(),
+            _ => self.bulk.as_ref(),
+        };
+        self.require(pool)?.presence(session, chunks).await
     }
 
     async fn store(&self, session: &Session, chunks: Vec<Chunk>) -> Result<Receipt, NodeError> {
-        self.bulk()?.store(session, &chunks).await
+        let pool = self.require(self.bulk.as_ref())?;
+        pool.store(session, &chunks).await
     }
 
     async fn fetch(
@@ -106,14 +113,12 @@ impl Node for RemoteNode {
         domain: DedupDomain,
         chunks: &[ChunkRef],
     ) -> Result<Vec<Option<Bytes>>, NodeError> {
-        self.bulk()?.fetch(domain, chunks).await
+        let pool = self.require(self.bulk.as_ref())?;
+        pool.fetch(domain, chunks).await
     }
 
     async fn pull(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<(), NodeError> {
-        let pool = self
-            .pulls
-            .as_ref()
-            .ok_or(NodeError::Unreachable { node: self.id })?;
+        let pool = self.require(self.pulls.as_ref())?;
         pool.pull(domain, chunks).await
     }
 

@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use rpc::Conversations;
 use runtime::Runtime;
@@ -11,7 +12,7 @@ use tonic::transport::Server;
 
 use super::RemoteLinks;
 use super::fake::{FakeNode, SESSION, answers_alike, chunk, map as fake_map, node, reference};
-use crate::bulk::{Metrics, Route, TcpTransport, Transport, serve};
+use crate::bulk::{MAX_CONNECTIONS, MAX_PIPELINED, Metrics, Route, TcpTransport, Transport, serve};
 use crate::control::{Incoming, service};
 use crate::identity::{Authority, Protocol, Role};
 use crate::tier::{InPlace, Links, NoPeers};
@@ -92,6 +93,34 @@ async fn a_remote_node_answers_like_the_node_itself() {
     assert_eq!(fetched, Ok(vec![Some(one.bytes)]));
     let seeds = links.seeds();
     assert_eq!(seeds[0].map().await, Ok(fake_map()));
+}
+
+#[tokio::test]
+async fn a_renewal_reaches_a_node_whose_connections_are_full_of_chunks() {
+    let cluster = Cluster::new();
+    let fake = Arc::new(FakeNode::new(NodeId(3)));
+    let at = cluster.serve(3, &fake).await;
+    let remote = cluster.links(&[], Arc::new(NoPeers)).node(&at);
+    let clock = &cluster.runtime.clock;
+    let wait_for_calls = async |calls: u64| {
+        let began = clock.monotonic();
+        while fake.calls() < calls {
+            let waited = clock.monotonic() - began;
+            assert!(waited.as_secs() < 20, "call {calls} has not arrived");
+            clock.sleep(Duration::from_millis(1)).await;
+        }
+    };
+    fake.hang(true);
+    let capacity = (MAX_CONNECTIONS * MAX_PIPELINED) as u64;
+    for number in 1..=capacity {
+        let remote = Arc::clone(&remote);
+        tokio::spawn(async move { remote.store(&SESSION, vec![chunk(number, 100)]).await });
+        wait_for_calls(number).await;
+    }
+    let renewal = tokio::spawn(async move { remote.presence(&SESSION, &[]).await });
+    wait_for_calls(capacity + 1).await;
+    fake.hang(false);
+    assert_eq!(renewal.await.unwrap().unwrap().receipt.node, NodeId(3));
 }
 
 #[tokio::test]
