@@ -1,5 +1,6 @@
 //! The services with the npm libraries that actions bundle.
 
+use std::path::Path;
 use std::process::Output;
 
 use ci_testkit::context;
@@ -13,6 +14,14 @@ const PACKAGES: [&str; 2] = ["@actions/artifact@6.2.1", "@actions/cache@6.3.0"];
 fn assert_success(output: &Output) {
     let [stdout, stderr] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
     assert!(output.status.success(), "{stdout}\n{stderr}");
+}
+
+/// Asks for one well-known package with an empty cache.
+async fn registry_answers(directory: &Path) -> bool {
+    let mut npm = Command::new("npm");
+    npm.args(["view", "ms", "--fetch-retries=0", "--cache=empty-cache"]);
+    let output = npm.current_dir(directory).output().await;
+    output.unwrap().status.success()
 }
 
 #[tokio::test]
@@ -35,6 +44,10 @@ async fn the_npm_libraries_upload_and_download() {
         println!("SKIPPED: npm is not installed");
         return;
     };
+    if !installed.status.success() && !registry_answers(&directory).await {
+        println!("SKIPPED: the npm registry is unreachable");
+        return;
+    }
     assert_success(&installed);
 
     let (job, url) = (Job::start(&h).await, format!("http://{}", h.forge.address));
