@@ -5,6 +5,9 @@ use std::time::Duration;
 /// The number of repositories whose refs and open packs are kept in memory.
 pub const OPEN_REPOSITORIES: usize = 256;
 
+/// The number of recently used repositories that keep their readers, which hold up to 64 MiB each.
+pub const REPOSITORIES_WITH_READERS: usize = 8;
+
 /// The number of entries in the repository name cache.
 pub const CACHED_NAMES: usize = 4096;
 

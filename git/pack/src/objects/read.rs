@@ -195,6 +195,16 @@ impl Objects {
         }
     }
 
+    /// Returns the number of readers that are kept for reuse, each with its cache of delta bases.
+    pub fn idle_readers(&self) -> usize {
+        lock(&self.inner.readers).len()
+    }
+
+    /// Frees the readers that are kept for reuse.
+    pub fn release_readers(&self) {
+        lock(&self.inner.readers).clear();
+    }
+
     /// Lends a reader, one that was used before if there is one.
     pub(crate) fn with_reader<T>(&self, use_it: impl FnOnce(&mut Reader) -> T) -> T {
         let idle = lock(&self.inner.readers).pop();

@@ -118,6 +118,13 @@ impl Entry {
         is_complete.then(|| (open.version, open.objects.clone()))
     }
 
+    /// Frees the cached objects of the open packs, which stay open.
+    pub(super) fn release_readers(&self) {
+        if let Some((_, objects)) = self.open_objects() {
+            objects.release_readers();
+        }
+    }
+
     /// Publishes the open packs to [`Entry::cached`].
     pub(super) fn publish(&self, open: Option<&OpenPacks>) {
         *self

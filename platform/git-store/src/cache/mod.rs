@@ -18,6 +18,7 @@ mod layout;
 mod load;
 mod pack_cache;
 mod partial;
+mod readers;
 mod replace;
 mod residency;
 mod verify;

@@ -15,6 +15,7 @@ use storage_node_api::{ReadPoint, RepositoryId, Storage};
 
 use super::entry::OpenPacks;
 use super::layout::Layout;
+use super::readers::RecentRepositories;
 use super::{CacheError, Entry, Quarantine};
 use crate::Config;
 use crate::limits::{CACHED_REFS, MAX_STREAMING_FETCHES, OPEN_REPOSITORIES};
@@ -50,6 +51,8 @@ pub(crate) struct State {
     uses: u64,
     /// Open repositories and the time of their last use.
     pub(crate) open: HashMap<RepositoryId, (Arc<Entry>, u64)>,
+    /// The open repositories that keep their readers.
+    recent: RecentRepositories,
     /// Repositories on disk.
     pub(crate) disk: HashMap<RepositoryId, DiskUsage>,
 }
@@ -163,6 +166,8 @@ impl PackCache {
         let (entry, last_use) = state.open.entry(id).or_insert_with(fresh);
         *last_use = now;
         let entry = Arc::clone(entry);
+        let State { recent, open, .. } = &mut *state;
+        recent.record_use(id, |id| open.get(&id).map(|(entry, _)| entry));
         state.close_excess();
         entry
     }
