@@ -3,6 +3,7 @@
 mod fake;
 mod get;
 mod in_place;
+mod leases;
 mod map;
 mod propose;
 mod put;
