@@ -23,6 +23,8 @@ async fn the_server_describes_itself_and_renders_markdown() {
             .as_u64()
             .unwrap()
     };
+    // While responses are recorded, the first call of a route is followed by further requests.
+    used().await;
     let before = used().await;
     anyone.get("/meta").await;
     assert_eq!(used().await, before + 1);
