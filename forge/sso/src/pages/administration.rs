@@ -69,21 +69,25 @@ fn row(visitor: &Visitor, provider: &Provider, accounts: u64) -> Markup {
         .message("The account stays, and loses the rights that its groups gave.")
         .field(Field::text("user_name", "User name").required());
     html! {
-        li.entry {
-            div.grow {
-                div.row { strong { (provider.label) } (badge(Tone::Neutral, provider.config.kind.label())) }
-                div.meta { (plural(accounts, "linked account", "linked accounts")) }
-                @for (label, address) in addresses {
-                    div.meta { (label) }
-                    (copy_field(&format!("{label} of {}", provider.label), &address))
+        li {
+            div.row {
+                div.grow {
+                    div.row { strong { (provider.label) } (badge(Tone::Neutral, provider.config.kind.label())) }
+                    div.meta { (plural(accounts, "linked account", "linked accounts")) }
+                }
+                div.tools {
+                    (Button::link("Settings", format!("/-/admin/settings/sso.{}", provider.name)))
+                    (Button::link("Sign-ins", &path))
+                    @if provider.config.kind != ProviderType::Github {
+                        (Form::post(visitor, format!("{path}/check")).inline(Button::submit("Test connection")))
+                    }
+                    (unlink)
                 }
             }
-            (Button::link("Settings", format!("/-/admin/settings/sso.{}", provider.name)))
-            (Button::link("Sign-ins", &path))
-            @if provider.config.kind != ProviderType::Github {
-                (Form::post(visitor, format!("{path}/check")).inline(Button::submit("Test connection")))
+            @for (label, address) in addresses {
+                div.meta { (label) }
+                (copy_field(&format!("{label} of {}", provider.label), &address))
             }
-            (unlink)
         }
     }
 }
