@@ -36,6 +36,12 @@ export const UNDESCRIBED_ROUTES = [
 export const ACCEPTED_FINDINGS = [
   // These values are not recorded, and are left out.
   /enterprise\/stats.* must have|security_advisory must have|\/locations: .*details|\/activity: .*node_id|events.*\/payload/,
+  // A profile has no private counts, as the manual states.
+  /^PATCH \/user: 200 \/ must have required property '(collaborators|disk_usage|\w*private_\w+|two_factor_authentication)'$/,
+  // This route alone describes an account as both a user and an enterprise.
+  /^GET \/app\/installations: 200 \/\*\/account must have required property '(created_at|name|slug|updated_at)'$/,
+  // The description does not say what this parameter means.
+  /^GET \/app\/installations: ignores the parameter outdated$/,
   // The registry has more types of packages.
   /package_type must be equal/,
   // The described default of these addresses is the empty string.

@@ -80,6 +80,7 @@ function recordingFiles() {
 function prepare() {
   mkdirSync(directory, { recursive: true });
   for (const file of recordingFiles()) rmSync(file);
+  rmSync(join(directory, 'webhooks.ndjson'), { force: true });
   /** @type {Record<string, string[]>} */
   const names = {};
   for (const [route, { parameters = [] }] of operations) {
@@ -121,6 +122,8 @@ function validate(ajv, operation, { status, type, body }) {
 function check() {
   const ajv = new Ajv({ strict: false, allErrors: true, validateSchema: false, inlineRefs: false, logger: false });
   formats.default(ajv);
+  // The default format refuses `NAME[bot]@…`, which GitHub uses too, and hosts without a dot.
+  ajv.addFormat('email', /^[^@\s]+@[^@\s]+$/);
   ajv.addSchema({ components: { schemas: description.components.schemas } }, ROOT);
   const lines = recordingFiles().flatMap((file) => readFileSync(file, 'utf8').split('\n'));
   /** @type {Recording[]} */

@@ -40,6 +40,8 @@ pub(crate) fn run() -> Result<(), String> {
                 "devflow",
                 "github::features",
                 "github::changes",
+                "github::inline_comments",
+                "github::rulesets",
             ])
             .env("GITHUB_API_RECORD", &recordings),
     )?;

@@ -10,7 +10,8 @@ use domain::tokens::Category;
 use domain::{AccountId, RepositoryKey, Slice, Viewer};
 use frontend_core::permission::{Org, Owners};
 use github_core::{
-    Body, Context, Error, Paging, Result, Routes, SignedApp, Time, created, models, no_content, ok,
+    Body, Context, Error, Paging, Query, Result, Routes, SignedApp, Time, created, models,
+    no_content, ok,
 };
 use http::Method;
 use serde::Deserialize;
@@ -22,6 +23,9 @@ const TOKEN_REPOSITORIES: Slice = Slice {
     limit: 100,
     offset: 0,
 };
+
+/// The number of installations that a filtered list reads at once.
+const INSTALLATIONS_PER_QUERY: u32 = 500;
 
 pub(crate) fn routes() -> Routes {
     let one = |rest| format!("/app/installations/{{installation_id}}{rest}");
@@ -137,14 +141,43 @@ async fn show(cx: Context, caller: Option<Extension<App>>, Path(slug): Path<Stri
     }
 }
 
-async fn list(cx: Context, SignedApp(app, _): SignedApp, paging: Paging) -> Result {
-    let page = cx
-        .state
-        .forge
-        .apps()
-        .installations(of_app(&app), paging.slice())
-        .await?;
-    Ok(paging.respond(&models::installations(&cx, &page.items).await?, page.total))
+#[derive(Deserialize)]
+struct ListQuery {
+    since: Option<Time>,
+}
+
+async fn list(
+    cx: Context,
+    SignedApp(app, _): SignedApp,
+    Query(query): Query<ListQuery>,
+    paging: Paging,
+) -> Result {
+    let (items, total) = match query.since {
+        Some(since) => paging.cut(updated_since(&cx, &app, since).await?),
+        None => {
+            let apps = cx.state.forge.apps();
+            let page = apps.installations(of_app(&app), paging.slice()).await?;
+            (page.items, page.total)
+        }
+    };
+    Ok(paging.respond(&models::installations(&cx, &items).await?, total))
+}
+
+async fn updated_since(cx: &Context, app: &App, since: Time) -> Result<Vec<Installation>> {
+    let (apps, mut found) = (cx.state.forge.apps(), Vec::new());
+    let mut slice = Slice {
+        limit: INSTALLATIONS_PER_QUERY,
+        offset: 0,
+    };
+    loop {
+        let page = apps.installations(of_app(app), slice).await?;
+        let items = page.items.into_iter();
+        found.extend(items.filter(|it| it.updated >= since.timestamp()));
+        slice.offset += u64::from(slice.limit);
+        if slice.offset >= page.total {
+            return Ok(found);
+        }
+    }
 }
 
 async fn list_of_organization(cx: Context, org: Org<Owners>, paging: Paging) -> Result {

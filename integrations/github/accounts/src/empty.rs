@@ -3,7 +3,7 @@
 use domain::permissions::authorize_browsing;
 use domain::tokens::Category;
 use frontend_core::permission::{AnyUnit, Read, Repo};
-use github_core::{Context, Error, Result, Routes, ok};
+use github_core::{Context, Error, Paging, Result, Routes};
 
 pub(crate) fn routes() -> Routes {
     let lists = ["autolinks", "comments", "invitations", "properties/values"];
@@ -13,11 +13,11 @@ pub(crate) fn routes() -> Routes {
     })
 }
 
-async fn of_repository(_: Repo<Read, AnyUnit>) -> Result {
-    Ok(ok(&[(); 0]))
+async fn of_repository(_: Repo<Read, AnyUnit>, paging: Paging) -> Result {
+    Ok(paging.respond(&[(); 0], 0))
 }
 
-async fn of_user(cx: Context) -> Result {
+async fn of_user(cx: Context, paging: Paging) -> Result {
     Error::require(authorize_browsing(&cx.viewer, Category::User))?;
-    cx.user().map(|_| ok(&[(); 0]))
+    cx.user().map(|_| paging.respond(&[(); 0], 0))
 }

@@ -10,7 +10,7 @@ use crate::github_repositories::fixture::Fixture as Table;
 
 const NEW_TOKEN: &str = "!$jwt POST /app/installations/$one/access_tokens";
 
-fn jwt(site: &Table, issuer: &str, seconds: i64) -> String {
+pub(super) fn jwt(site: &Table, issuer: &str, seconds: i64) -> String {
     let now = site.project.forge.forge.db.now().seconds().cast_signed();
     let parts = [
         json!({"alg": "RS256"}),
@@ -66,6 +66,9 @@ async fn a_token_has_the_accepted_permissions_on_one_installation() {
 !$jwt GET /app => 200; /slug = helper; /installations_count = 1
 !$jwt GET /apps/helper => 200
 !$jwt GET /app/installations => 200; /*/id = $one
+!$jwt GET /app/installations?since=1971-01-01T00:00:00Z => 200; /*/id = $one
+!$jwt GET /app/installations?since=2999-01-01T00:00:00Z => 200; body = []
+!$jwt GET /app/installations?since=soon => 422
 !$jwt GET /app/installations/$one => 200; /repository_selection = selected
 !$jwt GET /orgs/acme/installation => 200; /id = $one
 !$jwt GET /users/acme/installation => 200; /id = $one

@@ -6,23 +6,82 @@ use github_testkit::{Client, pluck};
 use integrations_webhooks::WebhooksModule;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::api;
+use platform_testkit::pulls::Project;
 use review_pulls::Pulls;
 use review_reviews::Reviews;
 use serde_json::json;
 use tracker_core::Tracker;
 
-#[tokio::test]
-async fn repositories_and_organisations_have_hooks_in_githubs_format() {
-    let project = Box::pin(github_testkit::project(|state| {
+use super::apps::jwt;
+use crate::github_repositories::fixture::Fixture as Table;
+
+async fn start() -> Project {
+    Box::pin(github_testkit::project(|state| {
         let reviews = Reviews::new(&Pulls::new(&Tracker::new(state)));
         let client = HttpClient::new(&OutboundConfig::default()).unwrap();
         let webhooks = WebhooksModule::new(&reviews, client);
         let routes = github_accounts::hook_routes(&webhooks);
-        let modules: Vec<Box<dyn Module>> =
-            vec![Box::new(webhooks), Box::new(OrgsModule::new(state))];
+        let modules: Vec<Box<dyn Module>> = vec![
+            Box::new(webhooks),
+            Box::new(OrgsModule::new(state)),
+            Box::new(github_settings::GithubSettingsModule),
+        ];
         (modules, routes)
     }))
-    .await;
+    .await
+}
+
+#[tokio::test]
+async fn an_app_sets_its_hook_and_repeats_a_delivery() {
+    let mut site = Table::of(start().await).await;
+    let url = format!("http://{}/receiver", site.project.forge.address);
+    site.set("$url", url);
+    let requests = r#"
+alice POST /api/v1/orgs {"username":"acme"} => 201
+alice POST /api/v1/orgs/acme/apps {"name":"helper"} => 201; /id as $id
+alice POST /api/v1/orgs/acme/apps/helper/keys => 201; /pem as $pem
+"#;
+    site.run(requests).await;
+    site.set("$jwt", jwt(&site, "$id", 600));
+    let requests = r#"
+!$jwt PATCH /app/hook/config {"url":"$url","content_type":"json"} => 200
+!$jwt GET /app/hook/config => 200; /content_type = json
+alice GET /app/hook/config => 403
+alice PUT /api/v1/orgs/acme/installations/helper {"all_repositories":true} => 200
+"#;
+    site.run(requests).await;
+    site.project.forge.run_jobs().await;
+    let requests = "
+!$jwt GET /app/hook/deliveries => 200; /0/event = installation; /0/id as $delivery
+!$jwt GET /app/hook/deliveries/$delivery => 200; /request/payload/action = created
+!$jwt POST /app/hook/deliveries/$delivery/attempts => 202
+!$jwt GET /app/hook/deliveries => 200; /*/event has installation installation
+";
+    site.run(requests).await;
+}
+
+#[tokio::test]
+async fn only_administrators_manage_the_hooks_of_the_site() {
+    let mut site = Table::of(start().await).await;
+    site.project.forge.account("admin", true).await;
+    let url = format!("http://{}/receiver", site.project.forge.address);
+    site.set("$url", url);
+    let requests = r#"
+admin POST /admin/hooks {"name":"web","config":{"url":"$url"}} => 201; /id as $hook
+admin GET /admin/hooks => 200; /*/id = $hook
+admin PATCH /admin/hooks/$hook {"events":["organization"]} => 200; /events/0 = organization
+admin POST /admin/hooks/$hook/pings => 204
+alice GET /admin/hooks => 403
+alice DELETE /admin/hooks/$hook => 403
+admin DELETE /admin/hooks/$hook => 204
+admin GET /admin/hooks/$hook => 404
+"#;
+    site.run(requests).await;
+}
+
+#[tokio::test]
+async fn repositories_and_organisations_have_hooks_in_githubs_format() {
+    let project = start().await;
     api::send(
         &project.forge,
         "alice",

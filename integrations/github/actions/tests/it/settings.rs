@@ -166,26 +166,31 @@ async fn an_environment_keeps_absent_rules_and_drops_null_ones() {
     .await;
 }
 
+/// Registers the first two runners of the client's scope, and returns their ids.
+async fn register(site: &Site, runners: &Client, names: [&str; 2]) -> [i64; 2] {
+    let token = runners.call("POST ~/registration-token", 201).await.json();
+    for name in names {
+        let message = RegisterRequest {
+            name: name.to_owned(),
+            token: token["token"].as_str().unwrap().to_owned(),
+            labels: vec!["linux".to_owned()],
+            ..RegisterRequest::default()
+        };
+        let request = Request::new("POST", &format!("{SERVICE_PATH}/Register"));
+        let request = request.body("application/proto", message.encode_to_vec());
+        assert_eq!(site.forge.send(request).await.status, 200);
+    }
+    let list = runners.get("~").await;
+    [0, 1].map(|index| list["runners"][index]["id"].as_i64().unwrap())
+}
+
 #[tokio::test]
 async fn runners_register_with_a_token_and_are_deleted_unless_busy() {
     let site = Site::start().await;
     create_organization(&site).await;
     for scope in [ORGANIZATION, REPOSITORY] {
         let client = site.owner.under(&format!("{scope}/runners"));
-        let token = client.call("POST ~/registration-token", 201).await.json();
-        for name in ["busy", "idle"] {
-            let message = RegisterRequest {
-                name: name.to_owned(),
-                token: token["token"].as_str().unwrap().to_owned(),
-                labels: vec!["linux".to_owned()],
-                ..RegisterRequest::default()
-            };
-            let request = Request::new("POST", &format!("{SERVICE_PATH}/Register"));
-            let request = request.body("application/proto", message.encode_to_vec());
-            assert_eq!(site.forge.send(request).await.status, 200);
-        }
-        let list = client.get("~").await;
-        let [busy, idle] = [0, 1].map(|index| list["runners"][index]["id"].as_i64().unwrap());
+        let [busy, idle] = register(&site, &client, ["busy", "idle"]).await;
         let job = site
             .job(&site.run(&workflow("push", "")).await, "build")
             .await;
@@ -212,5 +217,38 @@ async fn runners_register_with_a_token_and_are_deleted_unless_busy() {
                 .replace("IDLE", &idle.to_string()),
         )
         .await;
+    }
+}
+
+#[tokio::test]
+async fn runners_join_and_leave_the_groups_of_an_organisation_and_of_the_site() {
+    let site = Site::start().await;
+    create_organization(&site).await;
+    site.forge.account("admin", true).await;
+    for (user, scope) in [
+        ("alice", ORGANIZATION),
+        ("admin", "/enterprises/any/actions"),
+    ] {
+        let client = site.owner.by(user).under(scope);
+        let runners = client.under(&format!("{scope}/runners"));
+        let [first, second] = register(&site, &runners, ["first", "second"]).await;
+        let new = json!({ "name": "large" });
+        let group = client.send("POST ~/runner-groups", new, 201).await.json();
+        let script = r#"PUT GROUP/runners/FIRST -> 204
+        GET GROUP/runners -> 200; runners/*/id = FIRST
+        PUT GROUP/runners {"runners":[SECOND]} -> 204
+        GET GROUP/runners -> 200; runners/*/id = SECOND
+        DELETE GROUP/runners/SECOND -> 204
+        GET GROUP/runners -> 200; total_count = 0
+        DELETE GROUP -> 204
+        GET GROUP -> 404
+        GET ~/runners/FIRST -> 200; name = first
+        GET ~/runners/FIRST/labels -> 200; labels/*/name = linux
+        DELETE ~/runners/FIRST -> 204
+        GET ~/runners -> 200; runners/*/id = SECOND"#
+            .replace("GROUP", &format!("~/runner-groups/{}", group["id"]))
+            .replace("FIRST", &first.to_string())
+            .replace("SECOND", &second.to_string());
+        site.check(&client, &script).await;
     }
 }
