@@ -38,8 +38,12 @@ pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(45);
 /// The time that a batch waits for the write lock before the caller has to retry.
 pub(crate) const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The time after which the server disconnects a stalled process that holds the write lock.
-pub(crate) const STALLED_WRITER_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time after which the server disconnects a stalled process that holds the write lock. It is
+/// shorter than [`LOCK_TIMEOUT`], so that losing a frontend does not fail the writes of the others.
+pub(crate) const STALLED_WRITER_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The same time for a migration, which costs more to repeat.
+pub(crate) const STALLED_MIGRATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The time for one migration, including the wait for other processes' migrations.
 pub(crate) const MIGRATION_TIMEOUT: Duration = Duration::from_secs(3600);

@@ -4,6 +4,7 @@
 //! wait for the lock and the disk. A caller that is cancelled cannot interrupt the transaction.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use sqlx::{Executor, PgConnection};
 use storage_node_api::Token;
@@ -20,7 +21,7 @@ use crate::connect::{Connection, Connector, LOCK_WRITES, Purpose, READ_COMMITTED
 use crate::failure::is_disk_full;
 use crate::limits::{
     BATCHES_PER_TRANSACTION, LOCK_TIMEOUT, MIGRATION_TIMEOUT, RESPONSE_TIMEOUT,
-    STALLED_WRITER_TIMEOUT, STATEMENT_TIMEOUT,
+    STALLED_MIGRATION_TIMEOUT, STALLED_WRITER_TIMEOUT, STATEMENT_TIMEOUT,
 };
 use crate::sql::{self, Mode};
 use crate::{migrate, statement, watch};
@@ -149,8 +150,9 @@ fn executed(index: u64, results: Vec<Rows>) -> Executed {
 async fn begin<'c>(
     connection: &'c mut Connection,
     timeouts: &str,
+    stalled: Duration,
 ) -> sqlx::Result<&'c mut PgConnection> {
-    let stalled = STALLED_WRITER_TIMEOUT.as_millis();
+    let stalled = stalled.as_millis();
     let lock = format!(
         "{timeouts}; SET LOCAL idle_in_transaction_session_timeout = {stalled}; \
          {LOCK_WRITES}; SAVEPOINT batch"
@@ -164,7 +166,8 @@ async fn run_migration(
     module: Option<&str>,
     migration: &Migration,
 ) -> sqlx::Result<Result<Catalog, ExecuteError>> {
-    let connection = begin(connection, "SET LOCAL lock_timeout = 0").await?;
+    let timeouts = "SET LOCAL lock_timeout = 0";
+    let connection = begin(connection, timeouts, STALLED_MIGRATION_TIMEOUT).await?;
     let outcome = migrate::apply(connection, module, migration).await?;
     if outcome.is_err() {
         connection.execute("ROLLBACK TO batch").await?;
@@ -181,7 +184,7 @@ async fn run_batches(
     let (lock, statement) = (LOCK_TIMEOUT.as_millis(), STATEMENT_TIMEOUT.as_millis());
     let timeouts =
         format!("SET LOCAL lock_timeout = {lock}; SET LOCAL statement_timeout = {statement}");
-    let connection = begin(connection, &timeouts).await?;
+    let connection = begin(connection, &timeouts, STALLED_WRITER_TIMEOUT).await?;
     let ids: Vec<&[u8]> = batches.iter().map(|batch| &batch.id.0[..]).collect();
     let recall = sqlx::query_as(RECALL).bind(ids);
     let recalled: Vec<(i64, Option<Vec<u8>>)> = recall.fetch_all(&mut *connection).await?;

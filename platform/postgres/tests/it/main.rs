@@ -8,6 +8,7 @@ mod pgbouncer;
 mod poolers;
 mod regions;
 mod semantics;
+mod stalls;
 mod transfers;
 
 use std::sync::Arc;
