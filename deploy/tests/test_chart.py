@@ -145,7 +145,10 @@ class Installation(unittest.TestCase):
             common = "image.repository=devflow,image.pullSecrets[0].name=pull,runner.enabled=true,runner.token=t"
             run("helm", "upgrade", "--install", "devflow", CHART, *(f"--set={it}" for it in [common, *settings]))
             [frontend] = get("deployment/devflow-frontend")["spec"]["template"]["spec"]["containers"]
-            caches = sum(int(it["value"]) for it in frontend["env"] if it["name"].endswith("_BYTES"))
+            sizes = {it["name"]: int(it["value"]) for it in frontend["env"] if it["name"].endswith("_BYTES")}
+            total = sizes.pop("DEVFLOW_FRONTEND__DISK_BYTES", 0)
+            caches = sum(sizes.values())
+            self.assertEqual(caches, total)
             return frontend["resources"]["requests"].get("ephemeral-storage"), caches >> 30
 
         def get(name, namespace="forge"):
