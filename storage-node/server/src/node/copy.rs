@@ -7,6 +7,7 @@ use std::collections::HashSet;
 use std::sync::PoisonError;
 use std::time::Duration;
 
+use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef};
 use storage_node_api::content::Session;
 use storage_node_api::map::{ClusterMap, Node as Peer};
@@ -22,6 +23,12 @@ pub(super) const BATCH_BYTES: usize = 512 << 10;
 /// The time for which a peer that has failed is asked last, so that not every batch waits for it.
 const FAILURE_MEMORY: Duration = Duration::from_secs(60);
 
+/// The time between two checks of whether a peer that is being asked has fallen silent.
+const SILENCE_CHECK: Duration = Duration::from_millis(250);
+
+/// A peer's answer to a fetch, with one entry for each chunk.
+type Fetched = Result<Vec<Option<Bytes>>, NodeError>;
+
 /// One round of copying, from the nodes of one map.
 pub(super) struct Copier<'a> {
     node: &'a StorageNode,
@@ -35,6 +42,15 @@ pub(super) struct NotCopied {
     pub(super) chunks: Vec<ChunkRef>,
     /// Every peer has said that it lacks them, and nothing failed.
     pub(super) are_nowhere: bool,
+}
+
+impl NotCopied {
+    fn remove(&mut self, stored: Option<HashSet<ChunkId>>) {
+        match stored {
+            Some(stored) => self.chunks.retain(|chunk| !stored.contains(&chunk.id)),
+            None => self.are_nowhere = false,
+        }
+    }
 }
 
 impl<'a> Copier<'a> {
@@ -62,27 +78,58 @@ impl<'a> Copier<'a> {
         };
         let mut peers = self.peers.clone();
         peers.sort_by_cached_key(|peer| self.node.has_failed(peer.id));
-        for peer in peers {
+        let mut postponed = Vec::new();
+        for (position, peer) in peers.iter().enumerate() {
+            if left.chunks.is_empty() {
+                return left;
+            }
+            let fetched = tokio::select! {
+                biased;
+                () = self.until_cut_off(peer, &peers[position + 1..]) => {
+                    postponed.push(peer);
+                    continue;
+                }
+                fetched = self.fetch(peer, domain, &left.chunks) => fetched,
+            };
+            let stored = self.store(peer, domain, &left.chunks, fetched).await;
+            left.remove(stored);
+        }
+        for peer in postponed {
             if left.chunks.is_empty() {
                 break;
             }
-            match self.copy_from(peer, domain, &left.chunks).await {
-                Some(stored) => left.chunks.retain(|chunk| !stored.contains(&chunk.id)),
-                None => left.are_nowhere = false,
-            }
+            let fetched = self.fetch(peer, domain, &left.chunks).await;
+            let stored = self.store(peer, domain, &left.chunks, fetched).await;
+            left.remove(stored);
         }
         left
     }
 
-    /// What was stored; nothing if the peer or the disk failed.
-    async fn copy_from(
+    /// Returns once a peer misses its health check while an alternative in another region passes it.
+    ///
+    /// A connection to a lost region takes up to 20 seconds to fail, which is longer than a reader waits. An alternative
+    /// in the peer's own region does not count: if the link is merely full, a second transfer would slow it further.
+    async fn until_cut_off(&self, peer: &Peer, alternatives: &[&Peer]) {
+        let responds = |peer: &Peer| self.node.parts.health.has_answered(peer.id);
+        let is_better = |other: &&Peer| other.region != peer.region && responds(other);
+        while responds(peer) || !alternatives.iter().any(is_better) {
+            self.node.parts.runtime.clock.sleep(SILENCE_CHECK).await;
+        }
+    }
+
+    async fn fetch(&self, peer: &Peer, domain: DedupDomain, wanted: &[ChunkRef]) -> Fetched {
+        self.node.parts.peers.node(peer).fetch(domain, wanted).await
+    }
+
+    /// Returns the chunks that were stored, or `None` if the peer or the disk failed.
+    async fn store(
         &self,
         peer: &Peer,
         domain: DedupDomain,
         wanted: &[ChunkRef],
+        fetched: Fetched,
     ) -> Option<HashSet<ChunkId>> {
-        let link = self.node.parts.peers.node(peer);
-        let Ok(answers) = link.fetch(domain, wanted).await else {
+        let Ok(answers) = fetched else {
             self.node.record_failure(peer.id);
             return None;
         };

@@ -7,6 +7,7 @@ mod cold;
 mod collect;
 mod conformance;
 mod crashes;
+mod gate;
 mod identity;
 mod members;
 mod policies;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chunking::{ChunkRef, DigestSet, Profile};
+use chunking::{Chunk, ChunkId, ChunkRef, DigestSet, Profile};
 use runtime::{Runtime, Survives};
 use storage_node_api::blob::{Download, StoredBlob, Upload};
 use storage_node_api::map::{
@@ -22,7 +22,7 @@ use storage_node_server::StorageNode;
 
 use crate::conformance::passes_everything;
 use crate::members::Traffic;
-use crate::world::{Place, World};
+use crate::world::{PATIENCE, Place, World};
 
 /// The domain whose content is to survive a region.
 const WIDE: DedupDomain = DedupDomain(7);
@@ -123,7 +123,7 @@ async fn adopted(world: &World, policies: &Policies) {
                 .is_none_or(|map| map.policies != *policies)
             {
                 let waited = world.runtime.clock.monotonic() - began;
-                assert!(waited < crate::world::PATIENCE, "the policies are adopted");
+                assert!(waited < PATIENCE, "the policies are adopted");
                 let pause = std::time::Duration::from_millis(20);
                 world.runtime.clock.sleep(pause).await;
             }
@@ -267,7 +267,7 @@ async fn content_outlives_a_region_where_the_policy_says_so() {
     for chunk in chunks(&blob).into_iter().chain(chunks(&after)) {
         while copies(&world, chunk).await.iter().any(|copies| *copies < 2) {
             let waited = world.runtime.clock.monotonic() - began;
-            assert!(waited < crate::world::PATIENCE, "two copies in each region");
+            assert!(waited < PATIENCE, "two copies in each region");
             let pause = std::time::Duration::from_millis(50);
             world.runtime.clock.sleep(pause).await;
         }
@@ -340,4 +340,45 @@ async fn content_follows_policies_that_change_and_regions_that_move_while_pushes
     adopted(&world, &Policies::default()).await;
     world.whole(&all).await;
     traffic.end(10).await;
+}
+
+/// Stores a chunk on one node only. No manifest names it, so no other node copies it unasked.
+async fn store_on(world: &World, holder: NodeId) -> ChunkRef {
+    let bytes = Bytes::from(format!("only on node {holder}"));
+    let (id, length) = (ChunkId::of(&bytes), u32::try_from(bytes.len()).unwrap());
+    let session = world.storage().begin(WIDE).await.unwrap();
+    let mut nodes = world.links.running().into_iter();
+    let node = nodes.find(|node| node.id() == holder).unwrap();
+    let chunks = vec![Chunk { id, bytes }];
+    node.store(&session, chunks).await.unwrap();
+    ChunkRef { id, length }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pull_bypasses_a_silent_region_and_returns_to_it_for_what_no_other_has() {
+    let world = World::spread(3, apart).await;
+    let policies = wide(1);
+    assert_eq!(set(&world, &policies).await, Reply::Done);
+    adopted(&world, &policies).await;
+    let in_eu = store_on(&world, NodeId(1)).await;
+    let in_ap = store_on(&world, NodeId(3)).await;
+    let us = Arc::clone(&world.links.running()[1]);
+    let pull = async |chunk| {
+        let pulled = tokio::time::timeout(PATIENCE, us.pull(WIDE, &[chunk])).await;
+        pulled.expect("the pull ends").unwrap();
+        assert!(us.fetch(WIDE, &[chunk]).await.unwrap()[0].is_some());
+    };
+
+    // The first node in the map is asked first, and never answers.
+    let eu = world.links.close_gate(NodeId(1));
+    pull(in_ap).await;
+
+    let earlier = eu.fetches();
+    let open = async {
+        world
+            .wait_until("the silent node is asked last", |_| eu.fetches() > earlier)
+            .await;
+        eu.open();
+    };
+    tokio::join!(pull(in_eu), open);
 }

@@ -26,6 +26,7 @@ use storage_node_server::start::{
 };
 use storage_node_server::volumes::cold;
 
+use crate::gate::Gate;
 use crate::slow::SlowLog;
 
 /// The limit of every wait. Nine nodes can need more than 30 s to form a cluster on two busy cores.
@@ -38,9 +39,17 @@ const WHOLE_LOG: u64 = 1_000_000;
 #[derive(Debug, Default)]
 pub(crate) struct Local {
     nodes: Mutex<BTreeMap<NodeId, Arc<StorageNode>>>,
+    gates: Mutex<BTreeMap<NodeId, Arc<Gate>>>,
 }
 
 impl Local {
+    /// Holds back the calls to a node, except those of Raft, until the gate is opened.
+    pub(crate) fn close_gate(&self, id: NodeId) -> Arc<Gate> {
+        let gate = Arc::new(Gate::closed(Arc::clone(&self.nodes.lock().unwrap()[&id])));
+        self.gates.lock().unwrap().insert(id, Arc::clone(&gate));
+        gate
+    }
+
     fn set(&self, id: NodeId, node: Option<Arc<StorageNode>>) {
         let mut nodes = self.nodes.lock().unwrap();
         match node {
@@ -56,6 +65,9 @@ impl Local {
 
 impl Links for Local {
     fn node(&self, node: &MapNode) -> Arc<dyn Node> {
+        if let Some(gate) = self.gates.lock().unwrap().get(&node.id) {
+            return Arc::clone(gate) as Arc<dyn Node>;
+        }
         match self.nodes.lock().unwrap().get(&node.id) {
             Some(running) => Arc::clone(running) as Arc<dyn Node>,
             None => NoPeers.node(node),

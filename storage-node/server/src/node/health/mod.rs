@@ -68,6 +68,11 @@ impl Health {
         }
     }
 
+    /// Returns whether a peer answered the latest check in time.
+    pub(super) fn has_answered(&self, peer: NodeId) -> bool {
+        self.peers().contains_key(&peer)
+    }
+
     /// The other nodes that say to be too slow to lead.
     pub(super) fn slow(&self) -> BTreeSet<NodeId> {
         let peers = self.peers();
