@@ -143,11 +143,17 @@ pub(super) async fn enqueue(cx: &Context, input: Input<'_>) -> Result<Record> {
 pub(super) async fn dequeue(cx: &Context, input: Input<'_>) -> Result<Record> {
     let node = cx.node_as::<PullNode>(input.text("id")).await?;
     cx.require(&node.repository, Action::Write, Unit::Code)?;
-    let entry = merge_queue::entry(cx, &node)
-        .await?
-        .ok_or_else(|| Error::unprocessable("The pull request is not queued."))?;
-    cx.merger
+    let not_queued = || Error::unprocessable("The pull request is not queued.");
+    let entry = merge_queue::entry(cx, &node).await?;
+    let entry = entry.ok_or_else(not_queued)?;
+    match cx
+        .merger
         .cancel(&cx.viewer, &node.repository, node.pull.number())
-        .await?;
-    Ok(super::payload("mergeQueueEntry", entry))
+        .await
+    {
+        Ok(()) => Ok(super::payload("mergeQueueEntry", entry)),
+        // The queue has merged or dropped it in the meantime.
+        Err(MergeError::NotPending) => Err(not_queued()),
+        Err(error) => Err(error.into()),
+    }
 }

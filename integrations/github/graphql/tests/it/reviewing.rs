@@ -17,8 +17,10 @@ async fn with_pull() -> (Fixture, Script) {
 #[tokio::test]
 async fn an_editor_comments_marks_files_and_uses_the_queue() {
     let (site, mut script) = with_pull().await;
-    site.rest(r#"alice POST ^/branch_protections {"rule_name":"main","enable_merge_queue":true}"#)
-        .await;
+    // The merge group never gets the required status, so the entry stays in the queue.
+    let rule = r#"alice POST ^/branch_protections {"rule_name":"main","enable_merge_queue":true,"merge_queue_method":"squash","enable_status_check":true,"status_check_contexts":["ci"]}
+        alice POST ^/statuses/fix {"context":"ci","state":"success"}"#;
+    site.rest(rule).await;
     let lines = r#"
         alice ? pullRequest(number: 1) { timelineItems { nodes { ... on PullRequestCommit { commit { oid } } ... on DeployedEvent { id } } } } => $head
         alice markFileAsViewed(pullRequestId: $pull, path: "a") { pullRequest { files { nodes { viewerViewedState } } } } => VIEWED
@@ -26,8 +28,12 @@ async fn an_editor_comments_marks_files_and_uses_the_queue() {
         alice addPullRequestReviewComment(pullRequestId: $pull, path: "a", position: 1, body: "x") { comment { id position state } } => $first 1 PENDING
         alice addPullRequestReviewComment(pullRequestId: $pull, inReplyTo: $first, body: "y") { comment { replyTo { id } } } => $first
         alice ? mergeQueue { id } => $queue
-        alice enqueuePullRequest(pullRequestId: $pull) { mergeQueueEntry { mergeQueue { id } position } } => $queue 1
+        alice enqueuePullRequest(pullRequestId: $pull) { mergeQueueEntry { mergeQueue { configuration { mergeMethod } id } position } } => SQUASH $queue 1"#;
+    script.run(lines).await;
+    site.project.forge.run_jobs().await;
+    let lines = r#"
         alice dequeuePullRequest(id: $pull) { mergeQueueEntry { position } } => 1
+        alice dequeuePullRequest(id: $pull) => !UNPROCESSABLE not queued
         alice ? pullRequest(number: 1) { isInMergeQueue } => false"#;
     script.run(lines).await;
 }
@@ -91,7 +97,10 @@ async fn a_job_merges_through_the_queue_and_its_reviewer_is_suggested_next_time(
         "job",
         site.job(&site.project.repository().await, &grant).await,
     );
-    script.run("job enqueuePullRequest(pullRequestId: $pull) { mergeQueueEntry { mergeQueue { configuration { mergeMethod } } } } => SQUASH").await;
+    // With no required status, the entry may be merged before the response is written.
+    script
+        .run("job enqueuePullRequest(pullRequestId: $pull) => null")
+        .await;
     site.project.forge.run_jobs().await;
     script
         .run("alice ? pullRequest(number: 1) { state } => MERGED")
