@@ -184,6 +184,9 @@ pub const RECONCILED: u32 = 256;
 /// The most rows of one table that a purge or a sweep changes in one batch.
 pub const DELETE_BATCH: u64 = 1000;
 
+/// The most modules that purge one repository's data at the same time.
+pub const CONCURRENT_PURGE_STEPS: usize = 8;
+
 /// Rows of one index range that a page of an audit log search examines.
 pub const AUDIT_SCAN_ROWS: usize = 20_000;
 

@@ -8,13 +8,14 @@ use std::fmt::Debug;
 use std::sync::{Arc, PoisonError};
 
 use async_trait::async_trait;
+use futures_util::{StreamExt, stream};
 use platform_db::{Batch, DbError, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
 use storage_node_api::RepositoryId;
 use storage_node_api::order::{Command, Refusal};
 
-use crate::limits::DELETE_BATCH;
+use crate::limits::{CONCURRENT_PURGE_STEPS, DELETE_BATCH};
 use crate::permissions::Subject;
 use crate::repositories::removed::{KIND, select_removed};
 use crate::repositories::repository::select_rows;
@@ -22,7 +23,8 @@ use crate::repositories::{Repositories, Repository};
 use crate::{CommitError, RepositoryKey, keys};
 
 /// A module's part of erasing a repository. Every step is called until all report
-/// [`Progress::Done`] in one round; then the repository's row is deleted.
+/// [`Progress::Done`] in one round; then the repository's row is deleted. Steps run concurrently, so a step must
+/// not find its data through another step's rows.
 ///
 /// The forge owns its steps, so a step must not hold the forge: that cycle would never be dropped.
 #[async_trait]
@@ -118,14 +120,9 @@ impl Repositories {
     async fn erase_round(&self, repository: &Repository) -> Result<Progress, JobError> {
         self.delete_record(repository.storage).await?;
         self.delete_record(repository.wiki().storage).await?;
-        let steps = (self.purge_steps.read())
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
-        let mut has_more = false;
-        for step in steps {
-            has_more |= step.purge(repository).await? == Progress::More;
-        }
-        if has_more || self.erase_dependents(repository.key).await? == Progress::More {
+        if self.run_purge_steps(repository).await? == Progress::More
+            || self.erase_dependents(repository.key).await? == Progress::More
+        {
             return Ok(Progress::More);
         }
         let key = repository.key;
@@ -166,6 +163,20 @@ impl Repositories {
         ]);
         self.db.execute(batch).await?;
         Ok(Progress::Done)
+    }
+
+    /// Runs every step once, even if another fails. Each waits for at least one commit, which may cross regions.
+    async fn run_purge_steps(&self, repository: &Repository) -> Result<Progress, JobError> {
+        let steps = (self.purge_steps.read())
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        let calls = Vec::from_iter(steps.iter().map(|step| step.purge(repository)));
+        let results = stream::iter(calls).buffer_unordered(CONCURRENT_PURGE_STEPS);
+        let mut has_more = false;
+        for result in results.collect::<Vec<_>>().await {
+            has_more |= result? == Progress::More;
+        }
+        Ok(Progress::more_if(has_more))
     }
 
     /// Detaches forks and deletes push certificates, statuses and grants, about [`DELETE_BATCH`] of each.

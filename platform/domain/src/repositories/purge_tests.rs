@@ -8,11 +8,15 @@ use async_trait::async_trait;
 use git_id::HashKind;
 use platform_db::sql;
 use platform_jobs::{Config, JobError, Progress, Registry, Worker};
+use tokio::sync::Barrier;
+use tokio::time::timeout;
 
 use super::{NewRepository, PurgeStep, Repository, RepositoryVisibility};
 use crate::Forge;
 use crate::accounts::User;
-use crate::limits::{DELETE_BATCH, RECONCILE_INTERVAL, SESSION_SWEEP_INTERVAL};
+use crate::limits::{
+    CONCURRENT_PURGE_STEPS, DELETE_BATCH, RECONCILE_INTERVAL, SESSION_SWEEP_INTERVAL,
+};
 use crate::testing::{forge, forge_and_clock, user};
 
 /// The numbers from 1 to `$1`, as the table `n (i)`.
@@ -151,4 +155,28 @@ async fn cron_deletes_more_expired_sessions_than_one_batch_takes() {
     clock.advance(SESSION_SWEEP_INTERVAL);
     worker.run_until_idle().await.unwrap();
     assert_eq!(count(&forge, "tokens").await, 1);
+}
+
+/// A step that ends only when enough others have started.
+#[derive(Debug)]
+struct Waiting(Barrier);
+
+#[async_trait]
+impl PurgeStep for Waiting {
+    async fn purge(&self, _: &Repository) -> Result<Progress, JobError> {
+        timeout(Duration::from_secs(30), self.0.wait()).await?;
+        Ok(Progress::Done)
+    }
+}
+
+#[tokio::test]
+async fn modules_do_not_wait_for_each_other_to_purge_a_repository() {
+    let forge = forge().await;
+    let step = Arc::new(Waiting(Barrier::new(CONCURRENT_PURGE_STEPS)));
+    for _ in 0..2 * CONCURRENT_PURGE_STEPS {
+        forge.repositories.add_purge_step(step.clone());
+    }
+    let deleted = create(&forge, &user(&forge, "alice").await, "project").await;
+    forge.repositories.delete(&deleted).await.unwrap();
+    assert_eq!(count(&forge, "repositories").await, 0);
 }
