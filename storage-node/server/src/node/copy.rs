@@ -3,7 +3,7 @@
 //!
 //! The store holds every chunk against its id, so what came over the network is hashed there and nowhere else.
 
-use std::collections::HashSet;
+use std::collections::{HashSet, VecDeque};
 use std::sync::PoisonError;
 use std::time::Duration;
 
@@ -78,29 +78,23 @@ impl<'a> Copier<'a> {
         };
         let mut peers = self.peers.clone();
         peers.sort_by_cached_key(|peer| self.node.has_failed(peer.id));
-        let mut postponed = Vec::new();
-        for (position, peer) in peers.iter().enumerate() {
-            if left.chunks.is_empty() {
-                return left;
-            }
+        let (mut peers, mut postponed) = (VecDeque::from(peers), HashSet::new());
+        while !left.chunks.is_empty()
+            && let Some(peer) = peers.pop_front()
+        {
+            // A peer is postponed at most once, so that a link that comes and goes cannot keep this from ending.
             let fetched = tokio::select! {
                 biased;
-                () = self.until_cut_off(peer, &peers[position + 1..]) => {
-                    postponed.push(peer);
-                    continue;
-                }
-                fetched = self.fetch(peer, domain, &left.chunks) => fetched,
+                () = self.until_cut_off(peer, &peers), if !postponed.contains(&peer.id) => None,
+                fetched = self.fetch(peer, domain, &left.chunks) => Some(fetched),
             };
-            let stored = self.store(peer, domain, &left.chunks, fetched).await;
-            left.remove(stored);
-        }
-        for peer in postponed {
-            if left.chunks.is_empty() {
-                break;
+            if let Some(fetched) = fetched {
+                let stored = self.store(peer, domain, &left.chunks, fetched).await;
+                left.remove(stored);
+            } else {
+                postponed.insert(peer.id);
+                peers.push_back(peer);
             }
-            let fetched = self.fetch(peer, domain, &left.chunks).await;
-            let stored = self.store(peer, domain, &left.chunks, fetched).await;
-            left.remove(stored);
         }
         left
     }
@@ -109,7 +103,7 @@ impl<'a> Copier<'a> {
     ///
     /// A connection to a lost region takes up to 20 seconds to fail, which is longer than a reader waits. An alternative
     /// in the peer's own region does not count: if the link is merely full, a second transfer would slow it further.
-    async fn until_cut_off(&self, peer: &Peer, alternatives: &[&Peer]) {
+    async fn until_cut_off(&self, peer: &Peer, alternatives: &VecDeque<&Peer>) {
         let responds = |peer: &Peer| self.node.parts.health.has_answered(peer.id);
         let is_better = |other: &&Peer| other.region != peer.region && responds(other);
         while responds(peer) || !alternatives.iter().any(is_better) {

@@ -22,14 +22,17 @@ pub(crate) struct Gate {
     node: Arc<StorageNode>,
     opened: CancellationToken,
     fetches: AtomicUsize,
+    /// Calls pass until this many fetches have arrived.
+    closes_at_fetch: usize,
 }
 
 impl Gate {
-    pub(crate) fn closed(node: Arc<StorageNode>) -> Self {
+    pub(crate) fn new(node: Arc<StorageNode>, closes_at_fetch: usize) -> Self {
         Self {
             node,
             opened: CancellationToken::new(),
             fetches: AtomicUsize::new(0),
+            closes_at_fetch,
         }
     }
 
@@ -43,7 +46,9 @@ impl Gate {
     }
 
     async fn pass(&self) -> &dyn Node {
-        self.opened.cancelled().await;
+        if self.fetches() >= self.closes_at_fetch {
+            self.opened.cancelled().await;
+        }
         &*self.node
     }
 }

@@ -382,3 +382,26 @@ async fn a_pull_bypasses_a_silent_region_and_returns_to_it_for_what_no_other_has
     };
     tokio::join!(pull(in_eu), open);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pull_returns_to_a_region_that_recovers_while_another_is_lost() {
+    let world = World::spread(3, apart).await;
+    let policies = wide(1);
+    assert_eq!(set(&world, &policies).await, Reply::Done);
+    adopted(&world, &policies).await;
+    let in_eu = [store_on(&world, NodeId(1)).await];
+    let us = Arc::clone(&world.links.running()[1]);
+
+    let eu = world.links.close_gate(NodeId(1));
+    let ap = world.links.close_gate_at_fetch(NodeId(3), 1);
+    let recover = async {
+        world
+            .wait_until("the silent node is bypassed", |_| ap.fetches() > 0)
+            .await;
+        eu.open();
+    };
+    let pull = tokio::time::timeout(PATIENCE, us.pull(WIDE, &in_eu));
+    let (pulled, ()) = tokio::join!(pull, recover);
+    pulled.expect("the pull ends").unwrap();
+    assert!(us.fetch(WIDE, &in_eu).await.unwrap()[0].is_some());
+}

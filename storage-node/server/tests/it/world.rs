@@ -45,7 +45,13 @@ pub(crate) struct Local {
 impl Local {
     /// Holds back the calls to a node, except those of Raft, until the gate is opened.
     pub(crate) fn close_gate(&self, id: NodeId) -> Arc<Gate> {
-        let gate = Arc::new(Gate::closed(Arc::clone(&self.nodes.lock().unwrap()[&id])));
+        self.close_gate_at_fetch(id, 0)
+    }
+
+    /// Like [`Self::close_gate`], but lets calls pass until the given number of fetches has arrived.
+    pub(crate) fn close_gate_at_fetch(&self, id: NodeId, count: usize) -> Arc<Gate> {
+        let node = Arc::clone(&self.nodes.lock().unwrap()[&id]);
+        let gate = Arc::new(Gate::new(node, count));
         self.gates.lock().unwrap().insert(id, Arc::clone(&gate));
         gate
     }
