@@ -41,6 +41,7 @@ mod sockets;
 mod startup;
 mod status;
 pub(crate) mod storage_node;
+mod threads;
 mod verdict;
 mod verify;
 
@@ -49,22 +50,7 @@ use std::future::Future;
 use anyhow::Context;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Threads for work that blocks: slow clients keep some hundreds of them waiting, without which nothing
-/// else could be read.
-const BLOCKING_THREADS: usize = 2048;
-
-/// Runs a command's future on a multi-threaded runtime until it ends.
-fn block_on<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .max_blocking_threads(BLOCKING_THREADS)
-        .build()
-        .context("start the asynchronous runtime")?;
-    let result = runtime.block_on(work);
-    // Blocking work that nobody waits for any more does not hold up the end.
-    runtime.shutdown_timeout(std::time::Duration::from_secs(1));
-    result
-}
+use self::threads::block_on;
 
 /// Returns a future that ends with the first SIGTERM or SIGINT after this call. Call it before
 /// announcing a listener, so that an immediate signal still causes a clean shutdown.
