@@ -7,7 +7,6 @@ mod languages;
 mod models;
 mod systems;
 
-use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use crate::{setup, tools};
@@ -55,7 +54,7 @@ pub(crate) fn run_all(names: &[String]) -> Result<(), String> {
     run(&[&["packages".to_owned()], names].concat())
 }
 
-/// Runs the tests of the named types; `packages` stands for all.
+/// Runs the tests of the named types, even after one has failed; `packages` stands for all.
 pub(crate) fn run(names: &[String]) -> Result<(), String> {
     if let Some(name) = names.iter().find(|name| !is_selected(name)) {
         let known = Vec::from_iter(types().map(|(_, clients)| clients.names[0])).join(", ");
@@ -68,30 +67,45 @@ pub(crate) fn run(names: &[String]) -> Result<(), String> {
             .iter()
             .any(|it| it == "packages" || clients.names.contains(&it.as_str()))
     };
-    let mut tests = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
-    tests.args(["test", "--all"]);
-    let mut path = Vec::new();
+    let mut failed = Vec::new();
     for (package, clients) in types().filter(is_named) {
-        let prefix = tools::directory(&format!("{}-clients", clients.names[0]))?;
-        tools::report(setup::packages(clients.debian));
-        tools::report(tools::conda(&prefix, clients.conda));
-        if !clients.python.is_empty() {
-            tools::report(tools::python(&prefix, clients.python));
+        let mut tests = test_command(package, clients)?;
+        if !tests.status().is_ok_and(|it| it.success()) {
+            failed.push(clients.names[0]);
         }
-        if clients.names[0] == "hex" {
-            tools::report(hex::install(&prefix, &mut tests));
-        }
-        let dotnet = prefix.join("lib/dotnet");
-        if dotnet.exists() {
-            tests.env("DOTNET_ROOT", &dotnet);
-            path.push(dotnet);
-        }
-        path.push(prefix.join("bin"));
-        tests.args(["-p", package, &format!("{}::", clients.names[0])]);
+    }
+    match failed.is_empty() {
+        true => Ok(()),
+        false => Err(format!("tests failed for {}", failed.join(", "))),
+    }
+}
+
+/// Installs the clients of one type, and returns the command that runs its tests.
+///
+/// Types cannot share a `PATH`, because several bring a `python3` with modules of their own.
+fn test_command(package: &str, clients: &Clients) -> Result<Command, String> {
+    let name = clients.names[0];
+    let mut tests = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
+    tests.args(["test", "--all", "-p", package, &format!("{name}::")]);
+    let prefix = tools::directory(&format!("{name}-clients"))?;
+    tools::report(setup::packages(clients.debian));
+    tools::report(tools::conda(&prefix, clients.conda));
+    if !clients.python.is_empty() {
+        tools::report(tools::python(&prefix, clients.python));
+    }
+    if name == "hex" {
+        tools::report(hex::install(&prefix, &mut tests));
+    }
+    let mut path = vec![prefix.join("bin")];
+    let dotnet = prefix.join("lib/dotnet");
+    if dotnet.exists() {
+        tests.env("DOTNET_ROOT", &dotnet);
+        path.insert(0, dotnet);
     }
     path.extend(std::env::split_paths(
         &std::env::var_os("PATH").unwrap_or_default(),
     ));
     let path = std::env::join_paths(path).map_err(|error| error.to_string())?;
-    Err(format!("run the tests: {}", tests.env("PATH", path).exec()))
+    tests.env("PATH", path);
+    Ok(tests)
 }
