@@ -12,7 +12,18 @@ use super::{parse_rate, parse_size, read_text};
 const PREFIX: &str = "DEVFLOW_";
 
 /// Variables with the prefix that are not settings.
-const UNRELATED: [&str; 3] = ["BINARY", "CONFIG", "TOKEN"];
+const UNRELATED: &[&str] = &[
+    "BINARY",
+    "CONFIG",
+    "TOKEN",
+    // CI jobs have these, and a job may run `devflow`.
+    "API_URL",
+    "FORWARD_PORTS",
+    "GH_HOST",
+    "GH_TOKEN",
+    "PUBLISH_TOKEN",
+    "STEP",
+];
 
 /// Settings whose variables are never parsed as quoted strings, lists or tables.
 const VERBATIM: &[&str] = &[

@@ -128,6 +128,32 @@ fn the_token_of_package_clients_is_no_setting() {
 }
 
 #[test]
+fn no_variable_of_a_ci_job_is_taken_for_a_setting() {
+    let mut names = std::collections::BTreeSet::new();
+    let mut pending = vec![
+        std::path::PathBuf::from("../ci"),
+        "../deploy/runner.Containerfile".into(),
+    ];
+    while let Some(path) = pending.pop() {
+        if path.is_file() {
+            let text = std::fs::read_to_string(&path).unwrap_or_default();
+            let words = text.split(|it: char| !it.is_ascii_uppercase() && it != '_');
+            let variables = words.filter(|it| it.starts_with("DEVFLOW_") && !it.contains("__"));
+            names.extend(variables.map(str::to_owned));
+        } else if !path.ends_with("tests") {
+            pending.extend(path.read_dir().unwrap().map(|it| it.unwrap().path()));
+        }
+    }
+    // Comments abbreviate, as in `DEVFLOW_GH_*`.
+    names.retain(|it| !it.ends_with('_'));
+    assert!(names.contains("DEVFLOW_API_URL"), "{names:?}");
+    for name in names {
+        let config = load("", &[(&name, "true")]).unwrap();
+        assert!(config.ignored_variables.is_empty(), "{name}");
+    }
+}
+
+#[test]
 fn errors_name_the_setting_and_its_source() {
     for (name, value) in [
         ("DEVFLOW_HTTP__ADRESS", ":3000"),
