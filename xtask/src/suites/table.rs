@@ -84,7 +84,7 @@ pub(crate) const SUITES: &[Suite] = &[
     // Registries.
     suite("oci", 1, "./dev clients oci", "jepsen/src/clients/oci registry/core registry/oci").runs_with(clients::oci).needs("micromamba"),
     suite("packages", 60, "./dev clients packages", "registry xtask/src/package_clients").runs_with(package_clients::run_all)
-        .needs("micromamba apk").may_skip(&["*: DEVFLOW_*_MIRROR is not set", "*: WINGET_OPENAPI does not name *"]),
+        .needs("micromamba apk").may_skip(&["*: *_MIRROR_FILES is not set", "*: WINGET_OPENAPI does not name *"]),
     suite("proxy", 11, "./dev clients proxy", "e2e/proxy/builds.test.js e2e/proxy registry").runs_with(proxy_clients::run).needs("micromamba"),
 
     // CI and deployment.
@@ -127,7 +127,7 @@ pub(crate) const SUITES: &[Suite] = &[
         .needs("cosign gitleaks $SYFT $IMAGE_LAYER $SCANNERS_PATH"),
     suite("osv", 5, "./dev test --all -p review-dependencies peer::", "security/dependencies security/manifests").needs("$OSV_CORPUS"),
     suite("histories", 10, "./dev test --all -p scan-quality -p scan-sast -p review-suggestions", "review/suggestions review/quality security/sast")
-        .needs("$DEVFLOW_REVIEW_REPOSITORIES $SAST_HISTORIES $REVIEWED_HISTORY"),
+        .needs("$REVIEW_REPOSITORIES $SAST_HISTORIES $REVIEWED_HISTORY"),
 
     // The whole product.
     suite("advisories", 5, r#"./dev advisories ${RUSTSEC_DATABASE:+"${RUSTSEC_DATABASE}"}"#, "Cargo.lock"),

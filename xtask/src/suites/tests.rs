@@ -37,6 +37,16 @@ fn names_are_unique_and_watched_paths_exist() {
     );
 }
 
+/// One run of `release-check` sets them all, and the servers of other suites inherit them.
+#[test]
+fn no_variable_of_a_suite_looks_like_a_setting() {
+    for suite in SUITES {
+        for text in suite.prerequisites().chain(suite.expected_skips.to_vec()) {
+            assert!(!text.contains("DEVFLOW_"), "{}: {text}", suite.name);
+        }
+    }
+}
+
 #[test]
 fn every_end_to_end_test_is_named_by_a_suite() {
     let watched = BTreeSet::from_iter(SUITES.iter().flat_map(|it| it.watched.split(' ')));

@@ -43,10 +43,10 @@ fn changed_files(repository: &Path, commit: &str) -> Vec<ChangedFile> {
 }
 
 #[test]
-#[ignore = "long: reads 200 commits of each repository in DEVFLOW_REVIEW_REPOSITORIES"]
+#[ignore = "long: reads 200 commits of each repository in REVIEW_REPOSITORIES"]
 fn real_commits_have_few_errors() {
-    let Some(repositories) = std::env::var_os("DEVFLOW_REVIEW_REPOSITORIES") else {
-        return println!("SKIPPED: DEVFLOW_REVIEW_REPOSITORIES is not set");
+    let Some(repositories) = std::env::var_os("REVIEW_REPOSITORIES") else {
+        return println!("SKIPPED: REVIEW_REPOSITORIES is not set");
     };
     for repository in std::env::split_paths(&repositories) {
         let log = git(&repository, &["log", "--no-merges", "-200", "--format=%h"]);

@@ -162,10 +162,10 @@ async fn the_key_of_a_remote_must_be_public_and_strong() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: needs files of repo.hex.pm in DEVFLOW_HEX_MIRROR"]
+#[ignore = "long: needs files of repo.hex.pm in HEX_MIRROR_FILES"]
 async fn real_indexes_are_verified_and_real_tarballs_are_published() {
-    let Some(root) = std::env::var_os("DEVFLOW_HEX_MIRROR") else {
-        return println!("SKIPPED: DEVFLOW_HEX_MIRROR is not set");
+    let Some(root) = std::env::var_os("HEX_MIRROR_FILES") else {
+        return println!("SKIPPED: HEX_MIRROR_FILES is not set");
     };
     let (h, upstream) = (
         Harness::start(crate::registry_languages::ALL).await,

@@ -90,10 +90,10 @@ async fn a_virtual_registry_signs_only_what_it_has_verified() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: needs an x86_64 index with its key and some packages in DEVFLOW_ALPINE_MIRROR"]
+#[ignore = "long: needs an x86_64 index with its key and some packages in ALPINE_MIRROR_FILES"]
 async fn a_real_index_is_verified_and_real_packages_get_its_entries() {
-    let Some(root) = std::env::var_os("DEVFLOW_ALPINE_MIRROR") else {
-        return println!("SKIPPED: DEVFLOW_ALPINE_MIRROR is not set");
+    let Some(root) = std::env::var_os("ALPINE_MIRROR_FILES") else {
+        return println!("SKIPPED: ALPINE_MIRROR_FILES is not set");
     };
     let read = |suffix: &str| {
         let paths = std::fs::read_dir(&root)
