@@ -75,8 +75,13 @@ async fn the_inventory_equals_that_of_syft() {
     command.args(["-o=json", "--override-default-catalogers=image"]);
     command.arg(format!("file:{}", archive.display()));
     command.env("SYFT_CHECK_FOR_APP_UPDATE", "false");
-    let report: serde_json::Value =
+    let mut report: serde_json::Value =
         serde_json::from_slice(&command.output().await.unwrap().stdout).unwrap();
+    // syft takes every `package.json` for an installed package, also that of a sample in a gem.
+    report["artifacts"].as_array_mut().unwrap().retain(|it| {
+        let path = it["locations"][0]["path"].as_str().unwrap();
+        it["type"] != "npm" || path.contains("node_modules/")
+    });
     // syft leaves out Maven's group and an epoch of 0, and keeps Go's prefixes.
     let normalize = |row: String| {
         let (name, version) = row.split_once(' ').unwrap();

@@ -75,8 +75,10 @@ async fn a_real_model_is_described_and_loaded() {
     if Shell::with(&["hf"]).is_none() {
         return;
     }
+    // Offline, `hf download` reports success if the directory has any file.
     let download = "HF_HOME=$PWD/cache HF_HUB_DISABLE_TELEMETRY=1 HF_HUB_DISABLE_UPDATE_CHECK=1 \
-        hf download Xenova/all-MiniLM-L6-v2 onnx/model.onnx README.md --local-dir .";
+        hf download Xenova/all-MiniLM-L6-v2 onnx/model.onnx README.md --local-dir .
+        test -f onnx/model.onnx";
     if !client
         .shell
         .download(PublicRegistry::HUGGING_FACE, download)
