@@ -67,6 +67,11 @@ impl Gitea {
             commit(&work, &format!("{branch}.txt"), "1\n2\n3\n").await;
         }
         run(&format!("push -q {url} main open merged")).await;
+        // Gitea records a push from a queue, and refuses pull requests while it takes the repository for empty.
+        let line = format!("GET {SOURCE}");
+        while self.api("one", &line, Value::Null).await["empty"] == true {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
     }
 
     async fn add_issues(&self) {
