@@ -177,7 +177,9 @@ data.select(range(10)).push_to_hub("alice/rows", split="test")
 loaded = datasets.load_dataset("alice/rows")
 assert loaded["train"].to_dict() == rows and len(loaded["test"]) == 10
 assert loaded["train"].features == features
-assert next(iter(datasets.load_dataset("alice/rows", split="test", streaming=True)))["text"] == "row 0"
+# pyarrow may abort at exit if a stream has not been read to its end.
+streamed = datasets.load_dataset("alice/rows", split="test", streaming=True)
+assert [row["text"] for row in streamed] == rows["text"][:10]
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
