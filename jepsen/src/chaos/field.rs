@@ -390,6 +390,13 @@ pub(super) fn variables(
             own.push((key.to_owned(), value.to_owned()));
         }
     }
+    if needs.paced && needs.regions && !needs.postgres {
+        // docs/regions.md asks for this, because each query of a job waits for another region.
+        let (key, value) = ("DEVFLOW_FRONTEND__JOB_CONCURRENCY", "16");
+        for own in &mut variables[nodes..] {
+            own.push((key.to_owned(), value.to_owned()));
+        }
+    }
     if let Some(after) = needs.hibernate_after {
         let (key, value) = ("DEVFLOW_NODE__RAFT__HIBERNATE_AFTER", after.as_millis());
         for own in &mut variables[..nodes] {
