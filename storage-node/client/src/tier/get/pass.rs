@@ -36,7 +36,7 @@ pub(super) struct Heard {
 /// A chunk on its way through the nodes that may have it.
 struct Track {
     chunk: ChunkRef,
-    candidates: std::vec::IntoIter<NodeId>,
+    candidates: Vec<NodeId>,
 }
 
 impl Client {
@@ -55,10 +55,10 @@ impl Client {
             from_all: true,
             cold: None,
         };
-        let mut down = BTreeSet::new();
+        let (mut down, mut suspects) = (BTreeSet::new(), BTreeSet::new());
         let mut tracks = self.tracks(map, domain, wanted);
         while !tracks.is_empty() && !deadline.left().is_zero() {
-            let fetches = plan(&mut tracks, &down);
+            let fetches = plan(&mut tracks, &down, &suspects);
             let fetches = iter(fetches).map(|(node, chunks)| async move {
                 let fetched = self
                     .fetch_or_pull(map, node, domain, chunks, deadline)
@@ -81,6 +81,9 @@ impl Client {
                         if let NodeError::ColdAway { node } = error {
                             heard.cold = Some(node);
                         }
+                        if let NodeError::Silent { .. } | NodeError::Unreachable { .. } = error {
+                            suspects.extend(self.remote_neighbours(map, node));
+                        }
                         down.insert(node);
                         self.maps.doubt();
                     }
@@ -93,6 +96,14 @@ impl Client {
         heard
     }
 
+    /// Returns the nodes that may be cut off together with this one: those of its region, unless that is our own.
+    fn remote_neighbours(&self, map: &ClusterMap, node: NodeId) -> Vec<NodeId> {
+        let region = map.node(node).map(|it| it.region.as_str());
+        let region = region.filter(|it| Some(*it) != self.region(map));
+        let nodes = map.nodes.iter().filter(|it| Some(&*it.region) == region);
+        nodes.map(|it| it.id).collect()
+    }
+
     fn tracks(&self, map: &ClusterMap, domain: DedupDomain, wanted: &[ChunkRef]) -> Vec<Track> {
         let ranks = self.ranks(map, &self.bulk);
         let placement = Placement::new(domain, map);
@@ -100,7 +111,7 @@ impl Client {
             .iter()
             .map(|chunk| Track {
                 chunk: *chunk,
-                candidates: candidates(&chunk.id, &placement, &ranks).into_iter(),
+                candidates: candidates(&chunk.id, &placement, &ranks),
             })
             .collect()
     }
@@ -120,15 +131,23 @@ fn candidates(
 }
 
 /// The next node for each chunk, in requests that a node takes. Chunks that
-/// have no node left are dropped.
-fn plan(tracks: &mut Vec<Track>, down: &BTreeSet<NodeId>) -> Vec<(NodeId, Arc<[ChunkRef]>)> {
+/// have no node left are dropped. `suspects` are asked last.
+fn plan(
+    tracks: &mut Vec<Track>,
+    down: &BTreeSet<NodeId>,
+    suspects: &BTreeSet<NodeId>,
+) -> Vec<(NodeId, Arc<[ChunkRef]>)> {
     let mut by_node: BTreeMap<NodeId, Vec<ChunkRef>> = BTreeMap::new();
     tracks.retain_mut(|track| {
-        let node = track.candidates.find(|node| !down.contains(node));
-        if let Some(node) = node {
-            by_node.entry(node).or_default().push(track.chunk);
+        let left = &mut track.candidates;
+        left.retain(|node| !down.contains(node));
+        if left.is_empty() {
+            return false;
         }
-        node.is_some()
+        let next = left.iter().position(|node| !suspects.contains(node));
+        let node = left.remove(next.unwrap_or(0));
+        by_node.entry(node).or_default().push(track.chunk);
+        true
     });
     let requests = |(node, chunks): (NodeId, Vec<ChunkRef>)| {
         batches(&chunks, FETCH_BYTES)

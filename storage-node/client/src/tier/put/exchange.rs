@@ -38,8 +38,8 @@ pub(super) enum Event {
     Failed(NodeError),
 }
 
-/// How many reports an exchange makes at most.
-pub(super) const REPORTS: usize = 3;
+/// How many reports an exchange and its probe make at most.
+pub(super) const REPORTS: usize = 4;
 
 pub(super) struct Exchange {
     id: NodeId,

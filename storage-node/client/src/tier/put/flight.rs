@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use chunking::Chunk;
+use futures_util::future::select;
 use runtime::{Runtime, TaskHandle};
 use storage_node_api::content::Session;
 use storage_node_api::map;
@@ -16,6 +18,7 @@ use super::super::client::Client;
 use super::super::links::Links;
 use super::super::pace::Deadline;
 use super::exchange::{Exchange, REPORTS, Report};
+use super::probe::Probe;
 use super::questions::Questions;
 
 /// The most bytes of chunks that may still be on their way to nodes although
@@ -53,6 +56,7 @@ pub(super) struct Flight {
     links: Arc<dyn Links>,
     runtime: Runtime,
     patience: Duration,
+    hedge: Duration,
     deadline: Deadline,
     session: Session,
     batch: Arc<[Chunk]>,
@@ -78,6 +82,7 @@ impl Flight {
             links: Arc::clone(&client.links),
             runtime: client.runtime.clone(),
             patience: client.config.patience,
+            hedge: client.config.hedge,
             deadline: deadline.clone(),
             session: *session,
             batch: Arc::clone(batch),
@@ -92,7 +97,7 @@ impl Flight {
 
     /// Begins to make a node hold these chunks of the batch.
     pub(super) fn launch(&mut self, node: &map::Node, chunks: Vec<usize>) {
-        self.spawn(node, chunks, Vec::new(), None);
+        self.spawn(node, chunks, Vec::new(), None, None);
     }
 
     /// Like [`launch`](Self::launch) for a node in another region, which pulls what was sent to its neighbours.
@@ -104,10 +109,24 @@ impl Flight {
         if !new.is_empty() {
             let (delivered, delivery) = watch::channel(false);
             region.extend(new.iter().map(|it| (*it, delivery.clone())));
-            self.spawn(node, new, Vec::new(), Some(delivered));
+            let probe = self.probe(node);
+            self.spawn(node, new, Vec::new(), Some(delivered), Some(probe));
         }
         if !sent.is_empty() {
-            self.spawn(node, sent, earlier, None);
+            let probe = self.probe(node);
+            self.spawn(node, sent, earlier, None, Some(probe));
+        }
+    }
+
+    fn probe(&self, node: &map::Node) -> Probe {
+        Probe {
+            id: node.id,
+            node: self.links.node(node),
+            session: self.session,
+            clock: Arc::clone(&self.runtime.clock),
+            interval: self.hedge,
+            timeout: self.patience / 3,
+            reports: self.sender.clone(),
         }
     }
 
@@ -117,6 +136,7 @@ impl Flight {
         chunks: Vec<usize>,
         earlier: Vec<watch::Receiver<bool>>,
         delivered: Option<watch::Sender<bool>>,
+        probe: Option<Probe>,
     ) {
         let mut exchange = Exchange::new(
             node,
@@ -130,8 +150,14 @@ impl Flight {
         let deadline = self.deadline.clone();
         let room = Arc::clone(&self.room);
         let put = async move {
-            exchange.pull_after(earlier, patience, &deadline).await;
-            exchange.run(clock, patience, deadline, delivered).await;
+            let work = pin!(async move {
+                exchange.pull_after(earlier, patience, &deadline).await;
+                exchange.run(clock, patience, deadline, delivered).await;
+            });
+            match probe {
+                Some(probe) => drop(select(work, pin!(probe.run())).await),
+                None => work.await,
+            }
             drop(room);
         };
         let put = Box::pin(put.in_current_span());

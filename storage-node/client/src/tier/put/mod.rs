@@ -3,6 +3,7 @@
 mod batch;
 mod exchange;
 mod flight;
+mod probe;
 mod questions;
 
 use std::collections::HashMap;

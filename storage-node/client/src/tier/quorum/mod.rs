@@ -6,7 +6,8 @@
 //! names none). Those that should hold it are asked at once; one that fails, or
 //! is late, is replaced by the next of its region. If a region has none left and
 //! failure domains are still short, candidates of further domains are asked,
-//! wherever they are. A late node is still listened to.
+//! wherever they are, but last in a region with a late node, which may be cut off.
+//! A late node is still listened to.
 
 #[cfg(test)]
 mod tests;
@@ -307,13 +308,21 @@ impl Track {
             let domain = rules.domains.get(node);
             domain.is_some() && holders.iter().all(|held| rules.domains.get(held) != domain)
         };
+        let has_late_neighbour =
+            |node: &NodeId| self.late.iter().any(|it| scope_of(it) == scope_of(node));
+        let new_domain = || {
+            let candidates = self.candidates.iter().enumerate();
+            let (index, _) = candidates
+                .filter(|(_, node)| of_new_domain(node))
+                .min_by_key(|(_, node)| has_late_neighbour(node))?;
+            Some(index)
+        };
         let index = self
             .candidates
             .iter()
             .position(of_short_scope)
             .or_else(|| {
                 let reached = rules.count(holders.iter().copied());
-                let new_domain = || self.candidates.iter().position(of_new_domain);
                 (reached < rules.needed).then(new_domain).flatten()
             })?;
         self.candidates.remove(index)

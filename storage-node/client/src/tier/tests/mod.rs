@@ -8,5 +8,6 @@ mod map;
 mod propose;
 mod put;
 mod read;
+mod regions;
 mod upgrade;
 mod world;
