@@ -64,6 +64,12 @@ impl Load {
         lock(&self.state).stretch
     }
 
+    /// Returns whether the run is paced and a fault is in effect or about to begin.
+    pub(super) fn is_in_paced_fault(&self) -> bool {
+        let state = lock(&self.state);
+        state.stretch.is_some() && !state.is_calm
+    }
+
     /// Adjusts the pace to the shares of the CPU budget that were used lately and since the start.
     pub(super) fn adjust(&self, lately: f64, overall: f64) {
         let mut state = lock(&self.state);
@@ -138,9 +144,13 @@ mod tests {
                 assert!(!calm.is_finished());
                 thread::yield_now();
             }
+            assert!(!load.is_in_paced_fault());
             load.adjust(1.0, 1.0);
         });
         assert_eq!(pause(), 30);
+        assert!(load.is_in_paced_fault());
+        load.release();
+        assert!(!load.is_in_paced_fault());
     }
 
     #[test]

@@ -79,6 +79,11 @@ impl Workload {
                 shared.refs.work(shared, number)
             }));
         }
+        for number in 0..shared.doors.len() {
+            clients.push(client(shared, move |shared| {
+                shared.refs.work_through(shared, &shared.doors[number])
+            }));
+        }
         for number in 0..CLIENTS[1] {
             clients.push(client(shared, move |shared| {
                 shared.groups.work(shared, number)

@@ -1,5 +1,6 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
+use std::thread;
 use std::time::Duration;
 
 use rand::Rng;
@@ -16,6 +17,8 @@ const SLOTS: usize = 3;
 const CALLS: usize = 50;
 /// The longest pause between two calls of a client, in milliseconds.
 const PAUSE_MS: u64 = 60;
+/// The pause of a client that stays with one frontend. The pace does not lengthen it.
+const STEADY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Clients that compare and swap refs, one at a time or several that only ever
 /// move together, and read them.
@@ -77,6 +80,25 @@ impl Refs {
                 self.remember(slot, &key, found);
             }
             shared.rest(Duration::from_millis(random.random_range(0..PAUSE_MS)));
+        }
+        Ok(())
+    }
+
+    /// Writes through one frontend during each fault of a paced run. The other clients may all be resting or waiting
+    /// for a lost frontend then, which would look like a site that takes no writes.
+    pub(super) fn work_through(&self, shared: &Shared, door: &Door) -> anyhow::Result<()> {
+        let process = format!("{}-{}", self.name, door.name);
+        while shared.is_running() {
+            if shared.load().is_in_paced_fault() {
+                let slot = rand::random_range(0..SLOTS);
+                let (key, _) = self.choose(slot);
+                if let Some(last) = self.read(shared, process.clone(), &key, door)?
+                    && let Some(new) = self.swap(shared, process.clone(), &key, last, door)?
+                {
+                    self.remember(slot, &key, new);
+                }
+            }
+            thread::sleep(STEADY_PAUSE);
         }
         Ok(())
     }
