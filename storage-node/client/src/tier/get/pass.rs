@@ -1,10 +1,10 @@
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use chunking::{ChunkId, ChunkRef};
 use futures_util::StreamExt;
-use futures_util::stream::iter;
+use futures_util::stream::FuturesUnordered;
 use storage_node_api::content::batches;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::node::NodeError;
@@ -33,10 +33,35 @@ pub(super) struct Heard {
     pub(super) cold: Option<NodeId>,
 }
 
+impl Heard {
+    fn record_failure(&mut self, error: &NodeError) {
+        // A failing disk says as much as "not here".
+        let is_answer = matches!(error, NodeError::Failing { .. });
+        self.from_all &= is_answer;
+        self.an_answer |= is_answer;
+        if let NodeError::ColdAway { node } = error {
+            self.cold = Some(*node);
+        }
+    }
+}
+
 /// A chunk on its way through the nodes that may have it.
 struct Track {
     chunk: ChunkRef,
     candidates: Vec<NodeId>,
+    /// How many of the first candidates should hold the chunk.
+    placed: usize,
+}
+
+/// What a pass has learned about the nodes.
+#[derive(Default)]
+struct Findings {
+    /// Nodes that have failed. They are not asked again.
+    down: BTreeSet<NodeId>,
+    /// Nodes that may be cut off. They are asked after others that are as likely to hold a chunk.
+    suspects: BTreeSet<NodeId>,
+    /// Chunks that a node was asked for and did not return.
+    lacking: HashSet<(NodeId, ChunkRef)>,
 }
 
 impl Client {
@@ -55,41 +80,40 @@ impl Client {
             from_all: true,
             cold: None,
         };
-        let (mut down, mut suspects) = (BTreeSet::new(), BTreeSet::new());
+        let fetch = |(node, chunks): (NodeId, Arc<[ChunkRef]>)| async move {
+            let fetching = self.fetch_or_pull(map, node, domain, Arc::clone(&chunks), deadline);
+            (node, chunks, fetching.await)
+        };
+        let mut findings = Findings::default();
         let mut tracks = self.tracks(map, domain, wanted);
         while !tracks.is_empty() && !deadline.left().is_zero() {
-            let fetches = plan(&mut tracks, &down, &suspects);
-            let fetches = iter(fetches).map(|(node, chunks)| async move {
-                let fetched = self
-                    .fetch_or_pull(map, node, domain, chunks, deadline)
-                    .await;
-                (node, fetched)
-            });
-            let mut fetches = fetches.buffer_unordered(FETCHES_IN_FLIGHT);
-            while let Some((node, fetched)) = fetches.next().await {
-                match fetched {
-                    Ok(chunks) => {
+            let mut queued = plan(&mut tracks, &findings);
+            let mut running = FuturesUnordered::new();
+            loop {
+                let room = FETCHES_IN_FLIGHT - running.len();
+                running.extend(queued.drain(..room.min(queued.len())).map(fetch));
+                match running.next().await {
+                    None => break,
+                    Some((node, asked, Ok(chunks))) => {
                         heard.an_answer = true;
                         found.extend(chunks);
+                        let missing = asked.iter().filter(|it| !found.contains_key(it));
+                        findings.lacking.extend(missing.map(|it| (node, *it)));
                     }
-                    Err(error) => {
+                    Some((node, _, Err(error))) => {
                         tracing::debug!(node.id = node.0, %error, "cannot read chunks from a node");
-                        // A failing disk says as much as "not here".
-                        let is_answer = matches!(error, NodeError::Failing { .. });
-                        heard.from_all &= is_answer;
-                        heard.an_answer |= is_answer;
-                        if let NodeError::ColdAway { node } = error {
-                            heard.cold = Some(node);
-                        }
+                        heard.record_failure(&error);
                         if let NodeError::Silent { .. } | NodeError::Unreachable { .. } = error {
-                            suspects.extend(self.remote_neighbours(map, node));
+                            let suspects = self.remote_neighbours(map, node);
+                            // The next round plans these requests again.
+                            queued.retain(|(node, _)| !suspects.contains(node));
+                            findings.suspects.extend(suspects);
                         }
-                        down.insert(node);
+                        findings.down.insert(node);
                         self.maps.doubt();
                     }
                 }
             }
-            drop(fetches);
             tracks.retain(|track| !found.contains_key(&track.chunk));
         }
         heard.from_all &= tracks.is_empty();
@@ -112,6 +136,7 @@ impl Client {
             .map(|chunk| Track {
                 chunk: *chunk,
                 candidates: candidates(&chunk.id, &placement, &ranks),
+                placed: placement.copies(),
             })
             .collect()
     }
@@ -131,23 +156,18 @@ fn candidates(
 }
 
 /// The next node for each chunk, in requests that a node takes. Chunks that
-/// have no node left are dropped. `suspects` are asked last.
-fn plan(
-    tracks: &mut Vec<Track>,
-    down: &BTreeSet<NodeId>,
-    suspects: &BTreeSet<NodeId>,
-) -> Vec<(NodeId, Arc<[ChunkRef]>)> {
+/// have no node left are dropped.
+fn plan(tracks: &mut Vec<Track>, findings: &Findings) -> VecDeque<(NodeId, Arc<[ChunkRef]>)> {
     let mut by_node: BTreeMap<NodeId, Vec<ChunkRef>> = BTreeMap::new();
-    tracks.retain_mut(|track| {
-        let left = &mut track.candidates;
-        left.retain(|node| !down.contains(node));
-        if left.is_empty() {
-            return false;
+    tracks.retain(|track| {
+        let next = (track.candidates.iter().enumerate())
+            .filter(|(_, node)| !findings.down.contains(node))
+            .filter(|(_, node)| !findings.lacking.contains(&(**node, track.chunk)))
+            .min_by_key(|(index, node)| (*index >= track.placed, findings.suspects.contains(node)));
+        if let Some((_, node)) = next {
+            by_node.entry(*node).or_default().push(track.chunk);
         }
-        let next = left.iter().position(|node| !suspects.contains(node));
-        let node = left.remove(next.unwrap_or(0));
-        by_node.entry(node).or_default().push(track.chunk);
-        true
+        next.is_some()
     });
     let requests = |(node, chunks): (NodeId, Vec<ChunkRef>)| {
         batches(&chunks, FETCH_BYTES)

@@ -1,7 +1,7 @@
 //! Finds out early that a node in another region has stopped responding.
 //!
 //! A transfer may take seconds on a slow link, so its duration says little. An empty request on a separate
-//! connection tells a slow node from one that is cut off.
+//! stream tells a slow node from one that is cut off.
 
 use std::convert::Infallible;
 use std::future::pending;

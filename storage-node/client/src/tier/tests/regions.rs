@@ -39,10 +39,14 @@ fn nodes_in<'a>(world: &'a World, region: &str) -> impl Iterator<Item = &'a Fake
     nodes.take(NODES_PER_REGION).map(|node| &**node)
 }
 
-fn full_batch(number: u8) -> Vec<Chunk> {
-    let bytes = Bytes::from(vec![number; PUT_BATCH_BYTES]);
+fn filled(byte: u8, length: usize) -> Chunk {
+    let bytes = Bytes::from(vec![byte; length]);
     let id = ChunkId::of(&bytes);
-    vec![Chunk { id, bytes }]
+    Chunk { id, bytes }
+}
+
+fn full_batch(number: u8) -> Vec<Chunk> {
+    vec![filled(number, PUT_BATCH_BYTES)]
 }
 
 #[tokio::test]
@@ -96,19 +100,23 @@ async fn a_slow_region_that_responds_gets_the_only_transfer() {
 }
 
 #[tokio::test]
-async fn a_get_waits_for_one_node_of_a_region_that_is_cut_off() {
+async fn a_get_waits_only_once_for_a_region_that_is_cut_off() {
+    // Each is a request of its own, and they are more than can run at a time.
+    let chunks = Vec::from_iter((0..40).map(|number| filled(number, 512 << 10)));
     let mut longest = Duration::ZERO;
     for lost in REGIONS {
-        for text in ["a", "b", "c", "d", "e", "f"] {
+        for wanted in chunks.chunks(1).take(6).chain([&chunks[..]]) {
             let world = three_regions("a region without nodes", 3, FailureDomain::Region);
-            let one = chunk(text);
-            world.nodes.iter().for_each(|node| node.keep(&one.bytes));
+            for node in &world.nodes {
+                let mut kept = node.chunks.lock().unwrap();
+                kept.extend(wanted.iter().map(|it| (it.id, it.bytes.clone())));
+            }
             for node in nodes_in(&world, lost) {
                 node.always(&[Call::Fetch], Do::Hang);
             }
-            let wanted = [reference(&one)];
-            let (got, took) = world.run(world.client.get(DOMAIN, &wanted)).await;
-            assert_eq!(got, Ok(vec![one.bytes]));
+            let references = Vec::from_iter(wanted.iter().map(reference));
+            let (got, took) = world.run(world.client.get(DOMAIN, &references)).await;
+            assert!(got.unwrap().iter().eq(wanted.iter().map(|it| &it.bytes)));
             longest = longest.max(took);
         }
     }
@@ -116,16 +124,22 @@ async fn a_get_waits_for_one_node_of_a_region_that_is_cut_off() {
 }
 
 #[tokio::test]
-async fn a_get_still_finds_the_only_copy_beside_a_silent_node() {
+async fn a_get_asks_the_holders_beside_a_failed_node_before_nodes_without_a_copy() {
     for holder in 4..=6 {
         let world = three_regions("eu", 3, FailureDomain::Region);
+        let (region, copies) = ("us".to_owned(), 3);
+        let only_us = Copies::Regions(vec![RegionShare { region, copies }]);
+        world.remap(|map| map.policies.default.copies = only_us.clone());
         let one = chunk("one");
         world.node(holder).keep(&one.bytes);
         for node in nodes_in(&world, "us").filter(|node| !node.has(one.id)) {
-            node.always(&[Call::Fetch], Do::Hang);
+            node.cut_off();
         }
         let wanted = [reference(&one)];
         let (got, _) = world.run(world.client.get(DOMAIN, &wanted)).await;
         assert_eq!(got, Ok(vec![one.bytes]));
+        for node in nodes_in(&world, "eu").chain(nodes_in(&world, "ap")) {
+            assert_eq!(node.take_calls(Call::Fetch), 0);
+        }
     }
 }
