@@ -155,7 +155,7 @@ impl Flight {
                 exchange.run(clock, patience, deadline, delivered).await;
             });
             match probe {
-                Some(probe) => drop(select(work, pin!(probe.run())).await),
+                Some(probe) => _ = select(work, pin!(probe.run())).await,
                 None => work.await,
             }
             drop(room);
