@@ -53,14 +53,14 @@ struct Track {
     placed: usize,
 }
 
-/// What a pass has learned about the nodes.
+/// The node failures and missing copies found in one pass.
 #[derive(Default)]
 struct Findings {
-    /// Nodes that have failed. They are not asked again.
+    /// Nodes that have failed. They get no further requests.
     down: BTreeSet<NodeId>,
-    /// Nodes that may be cut off. They are asked after others that are as likely to hold a chunk.
+    /// Nodes that may be cut off. They are tried after others that are as likely to hold a chunk.
     suspects: BTreeSet<NodeId>,
-    /// Chunks that a node was asked for and did not return.
+    /// Requested chunks that a node did not return.
     lacking: HashSet<(NodeId, ChunkRef)>,
 }
 
