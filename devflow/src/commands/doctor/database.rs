@@ -13,7 +13,7 @@ use storage_node_client::tier::{Client, Links};
 use storage_node_metadata::{MemoryMetadata, Reader};
 
 use super::report::{Check, Report};
-use super::{Role, Subject, advisories};
+use super::{Role, Subject, advisories, breaks};
 
 const KEY_FIX: &str = "restore the key file from your copy or from another frontend; if the key is lost, run `devflow admin secrets new-key` and `devflow admin secrets rotate --accept-loss`";
 
@@ -27,6 +27,7 @@ pub(super) async fn check(subject: &Subject, links: Option<Arc<dyn Links>>, repo
         let database = check_choice(subject, tier, report).await;
         check_key(subject, database.as_deref(), report).await;
         advisories::check(subject, database.as_deref(), report).await;
+        breaks::check(subject, database.as_deref(), report).await;
     }
 }
 

@@ -1,6 +1,7 @@
 //! `devflow doctor`: checks an installation without locking or changing its data directory.
 
 mod advisories;
+mod breaks;
 mod certificates;
 mod clocks;
 mod configuration;

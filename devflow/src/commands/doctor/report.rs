@@ -21,6 +21,7 @@ pub(super) enum Check {
     Key,
     Advisories,
     Sandbox,
+    Upgrade,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -28,6 +29,7 @@ pub(super) enum Check {
 enum Status {
     Ok,
     Skipped,
+    Notice,
     Warning,
     Failure,
 }
@@ -60,6 +62,10 @@ impl Report {
 
     pub(super) fn skip(&mut self, check: Check, reason: impl Display) {
         self.add(check, Status::Skipped, reason, None);
+    }
+
+    pub(super) fn notify(&mut self, check: Check, message: impl Display, fix: &str) {
+        self.add(check, Status::Notice, message, Some(fix));
     }
 
     pub(super) fn warn(&mut self, check: Check, message: impl Display, fix: &str) {
