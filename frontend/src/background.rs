@@ -1,25 +1,15 @@
 //! The work that a frontend does besides serving requests.
 
-use frontend_core::error::error_chain;
 use frontend_core::{AppState, Module};
 use futures_util::future::join_all;
-use platform_jobs::Worker;
-use tokio_util::sync::CancellationToken;
 
 use crate::limits::{DISK_INTERVAL, FLUSH_INTERVAL};
-use crate::schema::Migrator;
 
 /// Runs until the future is dropped.
-pub(crate) async fn run(state: &AppState, modules: &[Box<dyn Module>], migrator: &Migrator) {
+pub(crate) async fn run(state: &AppState, modules: &[Box<dyn Module>]) {
     let periodic = async {
         loop {
             flush(modules).await;
-            // The reconciler is a cron job, but jobs wait for the storage nodes' upgrade.
-            if !migrator.is_ready()
-                && let Err(error) = state.forge.reconcile().await
-            {
-                tracing::warn!(error = %error_chain(&*error), "the reconciler failed");
-            }
             state.runtime.clock.sleep(FLUSH_INTERVAL).await;
         }
     };
@@ -51,16 +41,5 @@ async fn balance_disk(state: &AppState) {
 pub(crate) async fn flush(modules: &[Box<dyn Module>]) {
     for module in modules {
         module.flush().await;
-    }
-}
-
-/// Runs jobs from when their tables exist until `shutdown` is cancelled.
-pub(crate) async fn run_jobs(worker: &Worker, migrator: &Migrator, shutdown: CancellationToken) {
-    if shutdown
-        .run_until_cancelled(migrator.finish())
-        .await
-        .is_some()
-    {
-        worker.run(shutdown).await;
     }
 }

@@ -13,7 +13,7 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use crate::reads::ScopeLayer;
-use crate::schema::{Migrator, SchemaError};
+use crate::schema::{self, SchemaError};
 use crate::server::ServerCertificate;
 use crate::{MetricsAccess, background, router, server};
 
@@ -22,7 +22,7 @@ use crate::{MetricsAccess, background, router, server};
 pub struct Frontend {
     state: Arc<AppState>,
     modules: Arc<[Box<dyn Module>]>,
-    migrator: Arc<Migrator>,
+    schemas: Arc<[Schema]>,
     worker: Arc<Worker>,
     router: Router,
     metrics: Arc<Registry>,
@@ -105,18 +105,18 @@ impl Frontend {
         if let Some(delegation) = modules.iter().find_map(|module| module.branch_delegation()) {
             state.git.set_delegation(delegation);
         }
-        let migrator = Arc::new(Migrator::new(&state, &modules));
+        let schemas = schema::list(&modules);
         let reads = ScopeLayer::new(&state, &mut metrics);
         let metrics = Arc::new(metrics);
         let metrics_route = access.routes(Arc::clone(&metrics));
         Self {
             router: router::measured(
                 &state,
-                reads.wrap(router::build(&state, &modules, &migrator, metrics_route)),
+                reads.wrap(router::build(&state, &modules, metrics_route)),
             ),
             metrics,
             modules: modules.into(),
-            migrator,
+            schemas,
             worker: Arc::new(worker),
             state,
         }
@@ -144,13 +144,13 @@ impl Frontend {
 
     /// Returns the schemas of the platform and the modules, in the order in which they are migrated.
     pub fn schemas(&self) -> &[Schema] {
-        &self.migrator.schemas
+        &self.schemas
     }
 
     /// Brings the database schema up to date. Call it before serving.
     #[boxed::future]
     pub async fn migrate(&self) -> Result<(), SchemaError> {
-        self.migrator.migrate().await?;
+        schema::migrate(&self.state, &self.schemas).await?;
         for module in self.modules.iter() {
             module.prepare().await.map_err(SchemaError::Settings)?;
         }
@@ -189,14 +189,12 @@ impl Frontend {
             ssh,
         } = listeners;
         let (state, modules) = (Arc::clone(&self.state), Arc::clone(&self.modules));
-        let migrator = Arc::clone(&self.migrator);
-        let work = Box::pin(async move { background::run(&state, &modules, &migrator).await });
+        let work = Box::pin(async move { background::run(&state, &modules).await });
         let work = self.state.runtime.tasks.spawn("background work", work);
         let closing = CancellationToken::new();
-        let (worker, migrator) = (Arc::clone(&self.worker), Arc::clone(&self.migrator));
+        let worker = Arc::clone(&self.worker);
         let stop_jobs = closing.clone();
-        let jobs =
-            Box::pin(async move { background::run_jobs(&worker, &migrator, stop_jobs).await });
+        let jobs = Box::pin(async move { worker.run(stop_jobs).await });
         let jobs = self.state.runtime.tasks.spawn("jobs", jobs);
         let serve_ssh = async {
             if let Some(listener) = ssh {

@@ -45,14 +45,8 @@ pub const READY_TIMEOUT: Duration = Duration::from_secs(2);
 /// The interval at which modules write values gathered in memory.
 pub const FLUSH_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The pause between attempts to migrate while the cluster is being upgraded.
-pub const MIGRATION_RETRY: Duration = Duration::from_millis(500);
-
 /// The time between log messages while a module's migrations run.
 pub const MIGRATION_REPORT_INTERVAL: Duration = Duration::from_secs(2);
-
-/// How long a request waits for pending migrations, which covers a single node's own upgrade.
-pub const MIGRATION_WAIT: Duration = Duration::from_secs(5);
 
 /// How often the disk budget is divided again.
 pub(crate) const DISK_INTERVAL: Duration = Duration::from_secs(1);

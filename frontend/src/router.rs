@@ -13,34 +13,19 @@ use frontend_core::{AppState, Module, Overlay};
 use platform_resources::Work;
 use tower::ServiceExt;
 
-use crate::schema::{Migrator, require_tables};
 use crate::{health, openapi};
 
 /// Returns every route of a frontend.
 pub(crate) fn build(
     state: &Arc<AppState>,
     modules: &[Box<dyn Module>],
-    migrator: &Arc<Migrator>,
     metrics: Router<Arc<AppState>>,
 ) -> Router {
     let (mut api, mut pages, mut protocols) = (ApiRouter::new(), Router::new(), Router::new());
     for module in modules {
-        let mut routes = (
-            module.api_routes(),
-            module.page_routes(),
-            module.protocol_routes(),
-        );
-        if module.needs_tables() {
-            let gate = from_fn_with_state(Arc::clone(migrator), require_tables);
-            routes = (
-                routes.0.map_handlers(&|it| it.layer(gate.clone())),
-                routes.1.layer(gate.clone()),
-                routes.2.layer(gate),
-            );
-        }
-        api = api.merge(routes.0);
-        pages = pages.merge(routes.1);
-        protocols = protocols.merge(routes.2);
+        api = api.merge(module.api_routes());
+        pages = pages.merge(module.page_routes());
+        protocols = protocols.merge(module.protocol_routes());
     }
     let (api, description) = api.into_parts();
     let pages = modules

@@ -1,26 +1,15 @@
 //! Migrations of the platform and the modules.
-//!
-//! Their tables need machine version 14. During a rolling upgrade frontends are replaced before the
-//! last storage node, so a frontend serves what it can and migrates once the version has risen.
 
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::{Request, State};
-use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
-use frontend_core::api::ApiError;
-use frontend_core::error::error_chain;
-use frontend_core::request::drain_body;
 use frontend_core::{AppState, Module};
-use http::StatusCode;
 use platform_db::{DbError, Schema, scope};
 use runtime::Clock;
 use storage_node_api::metadata::MigrateError;
-use tokio::sync::watch;
 
-use crate::limits::{MIGRATION_REPORT_INTERVAL, MIGRATION_RETRY, MIGRATION_WAIT};
+use crate::limits::MIGRATION_REPORT_INTERVAL;
 
 /// The schemas that modules build on, in order.
 const PLATFORM: &[Schema] = &[
@@ -44,78 +33,40 @@ pub enum SchemaError {
     Settings(#[source] DbError),
 }
 
-/// Applies migrations and tracks whether all are applied.
-#[derive(Debug)]
-pub(crate) struct Migrator {
-    state: Arc<AppState>,
-    pub(crate) schemas: Vec<Schema>,
-    is_ready: watch::Sender<bool>,
+/// Returns the schemas of the platform and of `modules`, in the order in which they are migrated.
+pub(crate) fn list(modules: &[Box<dyn Module>]) -> Arc<[Schema]> {
+    let of_modules = modules.iter().filter_map(|module| module.schema());
+    PLATFORM.iter().copied().chain(of_modules).collect()
 }
 
-impl Migrator {
-    pub(crate) fn new(state: &Arc<AppState>, modules: &[Box<dyn Module>]) -> Self {
-        let of_modules = modules.iter().filter_map(|module| module.schema());
-        Self {
-            state: Arc::clone(state),
-            schemas: PLATFORM.iter().copied().chain(of_modules).collect(),
-            is_ready: watch::Sender::new(false),
-        }
+/// Applies every missing migration.
+pub(crate) async fn migrate(state: &AppState, schemas: &[Schema]) -> Result<(), SchemaError> {
+    let forge = &state.forge;
+    migrate_module(state, "accounts and repositories", forge.migrate()).await?;
+    // An installation that can be read offline is not new.
+    if scope::offline_age().is_none() {
+        forge.secrets.initialize().await?;
     }
+    for schema in schemas {
+        migrate_module(state, schema.module, forge.db.migrate(schema)).await?;
+    }
+    if let Err(error) = forge.automations.start_reconciling().await {
+        tracing::warn!(%error, "cannot record existing automations, leaving it to their job");
+    }
+    Ok(())
+}
 
-    /// Applies every migration that the cluster's machine version allows.
-    pub(crate) async fn migrate(&self) -> Result<(), SchemaError> {
-        let module = "accounts and repositories";
-        let migrated = self.logged(module, self.state.forge.migrate()).await;
-        migrated.map_err(|source| SchemaError::Migrate(module, source))?;
-        // An installation that can be read offline is not new.
-        if scope::offline_age().is_none() {
-            self.state.forge.secrets.initialize().await?;
-        }
-        self.migrate_modules().await?;
-        if !*self.is_ready.borrow() {
-            tracing::info!("packages and jobs start when all storage nodes are upgraded");
-        }
-        Ok(())
-    }
-
-    async fn migrate_modules(&self) -> Result<(), SchemaError> {
-        for schema in &self.schemas {
-            let migration = self.state.forge.db.migrate(schema);
-            match self.logged(schema.module, migration).await {
-                Ok(()) => {}
-                Err(MigrateError::UpgradePending) => return Ok(()),
-                Err(source) => return Err(SchemaError::Migrate(schema.module, source)),
-            }
-        }
-        if let Err(error) = self.state.forge.automations.start_reconciling().await {
-            tracing::warn!(%error, "cannot record existing automations, leaving it to their job");
-        }
-        self.is_ready.send_replace(true);
-        Ok(())
-    }
-
-    /// Awaits a module's migrations, and logs while they take long.
-    async fn logged<T>(&self, module: &str, migration: impl Future<Output = T>) -> T {
-        let report = |time: Duration| {
-            tracing::info!(module, seconds = time.as_secs(), "migrating the database");
-        };
-        report_while_pending(&*self.state.runtime.clock, migration, report).await
-    }
-
-    /// Returns whether every migration is applied.
-    pub(crate) fn is_ready(&self) -> bool {
-        *self.is_ready.borrow()
-    }
-
-    /// Retries until every migration is applied.
-    pub(crate) async fn finish(&self) {
-        while !*self.is_ready.borrow() {
-            self.state.runtime.clock.sleep(MIGRATION_RETRY).await;
-            if let Err(error) = self.migrate_modules().await {
-                tracing::warn!(error = %error_chain(&error), "migration failed, retrying");
-            }
-        }
-    }
+/// Awaits a module's migrations, and logs while they take long.
+async fn migrate_module(
+    state: &AppState,
+    module: &'static str,
+    migration: impl Future<Output = Result<(), MigrateError>>,
+) -> Result<(), SchemaError> {
+    let report = |time: Duration| {
+        tracing::info!(module, seconds = time.as_secs(), "migrating the database");
+    };
+    let result = report_while_pending(&*state.runtime.clock, migration, report).await;
+    result.map_err(|source| SchemaError::Migrate(module, source))
 }
 
 /// Awaits `work`, and calls `report` at intervals with the time that it has taken so far.
@@ -134,28 +85,6 @@ async fn report_while_pending<T>(
             }
         }
     }
-}
-
-/// Middleware for routes that need their module's tables.
-pub(crate) async fn require_tables(
-    State(migrator): State<Arc<Migrator>>,
-    request: Request,
-    next: Next,
-) -> Response {
-    if !*migrator.is_ready.borrow() {
-        let (mut is_ready, runtime) = (migrator.is_ready.subscribe(), &migrator.state.runtime);
-        let is_ready = tokio::select! {
-            _ = is_ready.wait_for(|is_ready| *is_ready) => true,
-            () = runtime.clock.sleep(MIGRATION_WAIT) => false,
-        };
-        if !is_ready {
-            let (parts, body) = request.into_parts();
-            drain_body(&parts.headers, body, runtime).await;
-            let message = "this feature is available once all storage nodes are upgraded";
-            return ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message).into_response();
-        }
-    }
-    next.run(request).await
 }
 
 #[cfg(test)]

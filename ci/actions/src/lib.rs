@@ -135,10 +135,7 @@ impl Module for ActionsModule {
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
-        vec![Arc::new(index::Purge(
-            self.engine.state.forge.blobs.clone(),
-            self.engine.db.clone(),
-        ))]
+        vec![Arc::new(index::Purge(self.engine.db.clone()))]
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

@@ -99,10 +99,6 @@ pub(crate) async fn remove_of_run(
 #[async_trait]
 impl PurgeStep for Artifacts {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if !self.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         self.delete_some(sql!("WHERE repository_id = $1", repository.key))
             .await
     }

@@ -92,11 +92,6 @@ pub(crate) struct PurgeChecks(pub(crate) Db);
 impl PurgeStep for PurgeChecks {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
         let all = sql!("repository_id = $1", repository.key);
-        match delete_batch(&self.0, all.clone(), Some(all)).await {
-            Err(error) if self.0.is_missing_table(crate::SCHEMA.module, &error).await => {
-                Ok(Progress::Done)
-            }
-            result => Ok(result?),
-        }
+        Ok(delete_batch(&self.0, all.clone(), Some(all)).await?)
     }
 }

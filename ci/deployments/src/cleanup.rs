@@ -68,11 +68,6 @@ pub(crate) struct Purge(pub(crate) Db);
 #[async_trait]
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        match remove(&self.0, sql!("repository_id = $1", repository.key)).await {
-            Err(error) if self.0.is_missing_table("ci_deployments", &error).await => {
-                Ok(Progress::Done)
-            }
-            result => Ok(result?),
-        }
+        Ok(remove(&self.0, sql!("repository_id = $1", repository.key)).await?)
     }
 }

@@ -87,17 +87,7 @@ impl PurgeStep for PurgeRuns {
             repository.key,
             RUNS_PER_STEP
         );
-        let runs: Vec<RunId> = match self.0.fetch_all(query).await {
-            Err(error)
-                if self
-                    .0
-                    .is_missing_table(crate::schema::SCHEMA.module, &error)
-                    .await =>
-            {
-                return Ok(Progress::Done);
-            }
-            runs => runs?,
-        };
+        let runs: Vec<RunId> = self.0.fetch_all(query).await?;
         let mut batch = Batch::from(Vec::from_iter(runs.iter().copied().flat_map(delete_run)));
         if runs.len() < RUNS_PER_STEP {
             let held = "holder_id = $1 OR holder_id IN (SELECT id FROM ci_environments WHERE repository_id = $1)";

@@ -132,19 +132,8 @@ impl Remover {
 #[async_trait]
 impl PurgeStep for Remover {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        match self
+        Ok(self
             .remove(sql!("repository_id = $1", repository.key), DELETE)
-            .await
-        {
-            Err(error)
-                if self
-                    .db
-                    .is_missing_table(crate::schema::SCHEMA.module, &error)
-                    .await =>
-            {
-                Ok(Progress::Done)
-            }
-            result => Ok(result?),
-        }
+            .await?)
     }
 }

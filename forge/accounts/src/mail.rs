@@ -12,9 +12,7 @@ use domain::organizations::{InvitationFilter, InvitationMail};
 use domain::tokens::ExpiryWarning;
 use domain::{AccountId, Accounts, DbError, Organizations, Tokens};
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
 use frontend_core::time::rfc3339;
-use http::StatusCode;
 use platform_db::ReadPoint;
 use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
 use platform_outbound::{Mail, Mailer};
@@ -27,17 +25,9 @@ use crate::pages::paths::{
 };
 use crate::rate_limit::RateLimits;
 
-/// Returns whether mail can be enqueued: it is configured, and the job tables exist.
-pub(crate) async fn is_available(state: &AppState) -> Result<bool, ApiError> {
-    if state.site().mailer.is_none() {
-        return Ok(false);
-    }
-    // The blob tables are created after the job tables.
-    if !state.forge.blobs.is_ready().await? {
-        let message = "mail can be sent once all storage nodes are upgraded";
-        return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message));
-    }
-    Ok(true)
+/// Returns whether mail is configured.
+pub(crate) fn is_available(state: &AppState) -> bool {
+    state.site().mailer.is_some()
 }
 
 /// Finds the tokens of service accounts that expire soon.

@@ -284,10 +284,6 @@ impl PendingStore {
 #[async_trait]
 impl PurgeStep for PendingStore {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module's table is missing too.
-        if !self.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         self.delete_groups(sql!("repository_id = $1 ORDER BY group_id", repository.key))
             .await
     }

@@ -86,15 +86,13 @@ pub(crate) async fn all_teams(
 }
 
 /// Returns a request by `caller` to add a user, without a role or teams.
-pub(crate) async fn admission<'a>(
+pub(crate) fn admission<'a>(
     state: &AppState,
     organization: &'a Owner,
     user: &'a User,
     caller: &'a User,
 ) -> Admission<'a> {
-    // While a cluster upgrade delays the blob tables, the job tables are missing too.
-    let send_mail =
-        state.site().mailer.is_some() && !matches!(state.forge.blobs.is_ready().await, Ok(false));
+    let send_mail = state.site().mailer.is_some();
     Admission {
         organization,
         user,

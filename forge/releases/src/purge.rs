@@ -12,10 +12,6 @@ use crate::store::ReleaseStore;
 #[async_trait]
 impl PurgeStep for ReleaseStore {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if !self.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         let next =
             |table| format!("SELECT id FROM {table} WHERE repository_id = $1 ORDER BY id LIMIT $2");
         let key = repository.key;

@@ -39,7 +39,7 @@ pub(crate) struct Stored {
 
 pub(crate) async fn revision(db: &Db) -> Result<i64, DbError> {
     let revisions = db
-        .fetch_if_migrated::<i64>(SCHEMA.module, sql!("SELECT revision FROM site_settings"))
+        .fetch_all::<i64>(sql!("SELECT revision FROM site_settings"))
         .await?;
     Ok(revisions.into_iter().max().unwrap_or(0))
 }

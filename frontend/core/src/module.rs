@@ -21,15 +21,9 @@ use crate::{AppState, HelpLookup, NavigationEntry};
 /// its handlers with `Router::with_state` or an [`extension`](crate::routing::extension) layer.
 #[async_trait]
 pub trait Module: Debug + Send + Sync {
-    /// Returns the module's tables. While a cluster upgrade delays their creation, the module's
-    /// routes respond with 503.
+    /// Returns the module's tables.
     fn schema(&self) -> Option<Schema> {
         None
-    }
-
-    /// Returns whether the module's routes must wait for tables, its own or those of other modules.
-    fn needs_tables(&self) -> bool {
-        self.schema().is_some()
     }
 
     /// Returns REST routes, relative to `/api/v1`, with their OpenAPI description. They run

@@ -9,11 +9,8 @@ use domain::repositories::PurgeStep;
 use frontend_core::Module;
 use platform_db::Batch;
 use platform_jobs::{Job, JobError, Progress, RefsPushed, Registry};
-use runtime::Runtime;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use storage_node_memory::MemoryStorage;
-use storage_node_metadata::MemoryMetadata;
 
 use crate::forge::{Builder, TestForge};
 use crate::http::Request;
@@ -131,16 +128,4 @@ async fn administrators_list_retry_and_delete_dead_jobs() {
     for (method, path) in [("POST", &retry), ("DELETE", &path), ("DELETE", &invalid)] {
         assert_eq!(status(&forge, "root", method, path).await, 404);
     }
-}
-
-#[tokio::test]
-async fn a_repository_is_deleted_and_its_name_reused_before_the_job_tables_exist() {
-    let old = MemoryMetadata::new(Runtime::real()).at_machine_version(13);
-    let old = Arc::new(MemoryStorage::with_metadata(Arc::new(old)));
-    let (mut forge, _) = start(TestForge::builder().storage(old)).await;
-    let path = "/api/v1/repos/alice/project";
-    assert_eq!(status(&forge, "alice", "DELETE", path).await, 204);
-    assert_eq!(status(&forge, "alice", "GET", path).await, 404);
-    assert_eq!(create_project(&forge).await, 201);
-    forge.stop().await;
 }

@@ -1,18 +1,12 @@
-//! LFS on the blob service: the cache, upload sessions, and a cluster that is being upgraded.
-
-use std::sync::Arc;
+//! LFS on the blob service: the cache and upload sessions.
 
 use domain::lfs::{LfsObject, ResumableTransfer, UploadKey};
 use platform_blobs::Expected;
-use runtime::Runtime;
-use serde_json::json;
-use storage_node_memory::MemoryStorage;
-use storage_node_metadata::MemoryMetadata;
 
 use crate::clone_and_push::create;
 use crate::forge::TestForge;
 use crate::http::{Request, Response};
-use crate::lfs::{batch, bytes, oid};
+use crate::lfs::{bytes, oid};
 use crate::resumable::{offset, patch};
 use crate::site;
 
@@ -88,30 +82,5 @@ async fn a_tus_upload_interrupted_after_its_last_part_is_completed_on_resume() {
     let (download, upload) = paths(&content);
     assert_eq!(forge.get(&download).await.status, 404);
     assert_eq!(offset(&forge, &upload).await.as_deref(), Some("1000"));
-    assert_eq!(forge.get(&download).await.body, content);
-}
-
-#[tokio::test]
-async fn at_machine_version_13_clients_use_the_basic_transfer() {
-    let metadata = MemoryMetadata::new(Runtime::real());
-    let old = MemoryStorage::with_metadata(Arc::new(metadata.at_machine_version(13)));
-    let forge = TestForge::builder().storage(Arc::new(old)).start().await;
-    create(&forge, &forge.user("alice").await, "project", false).await;
-    let content = bytes(3, 100_000);
-    let (download, upload) = paths(&content);
-    let request = json!({
-        "operation": "upload",
-        "transfers": ["basic", "tus"],
-        "objects": [{ "oid": oid(&content), "size": content.len() }],
-    });
-    let response = batch(&forge, Some("alice"), "alice/project.git", &request).await;
-    assert_eq!(response.json()["transfer"], "basic");
-
-    let refused = patch(&forge, &upload, 0, &content).await;
-    assert_eq!(refused.status, 503);
-    assert!(refused.message().contains("storage nodes are upgraded"));
-    assert!(refused.header("retry-after").is_some());
-
-    assert_eq!(put(&forge, &upload, &content).await.status, 200);
     assert_eq!(forge.get(&download).await.body, content);
 }

@@ -14,12 +14,9 @@ use frontend_home::HomeModule;
 use platform_db::{Schema, sql};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
-use runtime::Runtime;
 use serde_json::json;
-use storage_node_memory::MemoryStorage;
-use storage_node_metadata::MemoryMetadata;
 
-use crate::forge::{Builder, TestForge, manual_clock};
+use crate::forge::{Builder, TestForge};
 use crate::http::Request;
 
 #[derive(Debug)]
@@ -116,25 +113,4 @@ async fn a_module_appears_in_navigation_metrics_and_the_api_description() {
     let description = forge.get("/api/openapi.json").await.json();
     let operation = &description["paths"]["/repos/{owner}/{repo}/notes/{path}"]["get"];
     assert_eq!(operation["summary"], "Counts the notes.");
-}
-
-#[tokio::test]
-async fn during_a_cluster_upgrade_only_modules_with_tables_wait() {
-    let metadata = MemoryMetadata::new(Runtime::real());
-    let old = MemoryStorage::with_metadata(Arc::new(metadata.at_machine_version(13)));
-    let (runtime, clock) = manual_clock();
-    let forge = start(TestForge::builder().storage(Arc::new(old)).runtime(runtime)).await;
-    let mut pending = std::pin::pin!(forge.send(notes("open").by("alice")));
-    let response = loop {
-        tokio::select! {
-            response = &mut pending => break response,
-            () = tokio::time::sleep(std::time::Duration::from_millis(20)) => {
-                clock.advance(std::time::Duration::from_secs(1));
-            }
-        }
-    };
-    assert_eq!(response.status, 503);
-    assert!(response.message().contains("storage nodes are upgraded"));
-    assert!(response.header("retry-after").is_some());
-    assert_eq!(forge.get("/api/v1/repos/alice/open").await.status, 200);
 }

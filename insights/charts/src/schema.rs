@@ -47,10 +47,6 @@ CREATE TABLE insight_complexity (
 impl PurgeStep for InsightsModule {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
         let (forge, key) = (&self.state.forge, repository.key);
-        // While a cluster upgrade delays the blob tables, modules have none either.
-        if !forge.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         let commits = "DELETE FROM insight_commits WHERE repository_id = $1 AND day IN \
                        (SELECT day FROM insight_commits WHERE repository_id = $1 ORDER BY day LIMIT $2)";
         let mut batch = Batch::from(sql!(commits, key, DELETE_BATCH));

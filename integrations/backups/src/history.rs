@@ -34,7 +34,7 @@ pub(crate) struct Run {
 pub(crate) async fn runs(db: &Db) -> Result<Vec<Run>, DbError> {
     let select = "SELECT started, finished, backup, written_bytes, is_verified, is_removed, pruning, error \
          FROM backup_runs ORDER BY started DESC";
-    db.fetch_if_migrated(SCHEMA.module, sql!(select)).await
+    db.fetch_all(sql!(select)).await
 }
 
 /// Returns when the newest usable backup began.

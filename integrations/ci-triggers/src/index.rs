@@ -177,7 +177,7 @@ impl PurgeStep for Purge {
             "SELECT version FROM ci_workflow_indexes WHERE repository_id = $1",
             repository.key
         );
-        let versions: Vec<u64> = self.0.fetch_if_migrated(SCHEMA.module, exists).await?;
+        let versions: Vec<u64> = self.0.fetch_all(exists).await?;
         if !versions.is_empty() {
             self.0.execute(delete(repository.key)).await?;
         }

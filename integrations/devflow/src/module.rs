@@ -160,10 +160,6 @@ struct Purge(Forge);
 #[async_trait]
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> JobResult {
-        // While a cluster upgrade delays the blob tables, modules have none either.
-        if !self.0.blobs.is_ready().await? {
-            return DONE;
-        }
         let ids = "SELECT id FROM devflow_environments WHERE repository_id = $1";
         let secrets = Secrets::delete_selected(values::SECRET_KIND, sql!(ids, repository.key));
         self.0.db.execute(secrets).await?;

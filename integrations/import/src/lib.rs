@@ -132,13 +132,8 @@ impl Module for ImportModule {
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
-        let (db, blobs) = (self.db.clone(), self.state.forge.blobs.clone());
-        let publisher = self.publisher.clone();
-        vec![Arc::new(schema::Purge {
-            db,
-            blobs,
-            publisher,
-        })]
+        let (db, publisher) = (self.db.clone(), self.publisher.clone());
+        vec![Arc::new(schema::Purge { db, publisher })]
     }
 
     fn owned_data(&self) -> Vec<OwnedData> {

@@ -5,7 +5,6 @@ use domain::Repository;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use domain::secrets::Secrets;
-use platform_blobs::Blobs;
 use platform_db::{Db, Schema, sql};
 use platform_jobs::{JobError, Progress};
 
@@ -111,43 +110,39 @@ pub(crate) const OWNED_DATA: OwnedData = OwnedData {
 #[derive(Debug)]
 pub(crate) struct Purge {
     pub(crate) db: Db,
-    pub(crate) blobs: Blobs,
     pub(crate) publisher: Publisher,
 }
 
 #[async_trait]
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if self.blobs.is_ready().await? {
-            if self.publisher.discard(repository).await? {
+        if self.publisher.discard(repository).await? {
+            return Ok(Progress::More);
+        }
+        let ids = "SELECT id FROM imports WHERE repository_id = $1";
+        for table in ["import_records", "import_omissions"] {
+            let own = format!("FROM {table} WHERE import_id = ({ids})");
+            let delete = format!(
+                "DELETE FROM {table} WHERE import_id = ({ids}) \
+                 AND id IN (SELECT id {own} ORDER BY id LIMIT $2)"
+            );
+            let delete = sql!(delete, repository.key, DELETED_ITEMS);
+            if self.db.execute(delete).await?.changed(0) == DELETED_ITEMS {
                 return Ok(Progress::More);
             }
-            let ids = "SELECT id FROM imports WHERE repository_id = $1";
-            for table in ["import_records", "import_omissions"] {
-                let own = format!("FROM {table} WHERE import_id = ({ids})");
-                let delete = format!(
-                    "DELETE FROM {table} WHERE import_id = ({ids}) \
-                     AND id IN (SELECT id {own} ORDER BY id LIMIT $2)"
-                );
-                let delete = sql!(delete, repository.key, DELETED_ITEMS);
-                if self.db.execute(delete).await?.changed(0) == DELETED_ITEMS {
-                    return Ok(Progress::More);
-                }
-            }
-            let batch = vec![
-                sql!(
-                    format!("DELETE FROM import_updates WHERE id IN ({ids})"),
-                    repository.key
-                ),
-                Secrets::delete_selected(SECRET_KIND, sql!(ids, repository.key)),
-                sql!(
-                    "DELETE FROM imports WHERE repository_id = $1",
-                    repository.key
-                ),
-            ];
-            self.db.execute(batch).await?;
         }
+        let batch = vec![
+            sql!(
+                format!("DELETE FROM import_updates WHERE id IN ({ids})"),
+                repository.key
+            ),
+            Secrets::delete_selected(SECRET_KIND, sql!(ids, repository.key)),
+            sql!(
+                "DELETE FROM imports WHERE repository_id = $1",
+                repository.key
+            ),
+        ];
+        self.db.execute(batch).await?;
         Ok(Progress::Done)
     }
 }

@@ -249,10 +249,7 @@ impl PurgeStep for PurgeMirrors {
             "SELECT id FROM mirrors WHERE repository_id = $1",
             repository.key
         );
-        let mirrors: Vec<MirrorId> = self
-            .0
-            .fetch_if_migrated(crate::schema::SCHEMA.module, query)
-            .await?;
+        let mirrors: Vec<MirrorId> = self.0.fetch_all(query).await?;
         for id in mirrors {
             let delete = sql!("DELETE FROM mirrors WHERE id = $1", id);
             self.0.execute(vec![delete_credentials(id), delete]).await?;

@@ -53,10 +53,6 @@ pub(crate) struct Purge(pub(crate) Forge);
 #[async_trait]
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if !self.0.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         delete_some(&self.0.db, "repository_id = $1", repository.key).await
     }
 }

@@ -104,10 +104,7 @@ impl FailedRun {
         let select = "SELECT p.issue_id FROM pulls p CROSS JOIN issues i WHERE p.repository_id = $1 AND p.head_commit = $2 \
             AND i.id = p.issue_id AND i.is_closed = 0 ORDER BY p.number LIMIT 1";
         Ok(db
-            .fetch_if_migrated(
-                review_pulls::SCHEMA.module,
-                sql!(select, self.run.repository_id, self.run.head_sha),
-            )
+            .fetch_all(sql!(select, self.run.repository_id, self.run.head_sha))
             .await?
             .pop())
     }

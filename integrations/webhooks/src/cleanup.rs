@@ -75,10 +75,7 @@ pub(crate) struct PurgeHooks(pub(crate) Db);
 impl PurgeStep for PurgeHooks {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
         let query = "SELECT id FROM webhooks WHERE holder_id = $1 AND scope = 'repository'";
-        let hooks: Vec<HookId> = self
-            .0
-            .fetch_if_migrated(crate::schema::SCHEMA.module, sql!(query, repository.key))
-            .await?;
+        let hooks: Vec<HookId> = self.0.fetch_all(sql!(query, repository.key)).await?;
         for hook in hooks {
             if delete_deliveries(&self.0, sql!("hook_id = $1", hook)).await? == Progress::More {
                 return Ok(Progress::More);

@@ -40,6 +40,7 @@ use review_reviews::Reviews;
 
 use crate::limits::{CONCURRENT_HOOKS, SWEEP_INTERVAL};
 use crate::metrics::Metrics;
+pub use crate::schema::SCHEMA;
 
 /// The webhooks module. Cheap to clone.
 #[derive(Clone, Debug)]

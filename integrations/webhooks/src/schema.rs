@@ -2,7 +2,8 @@
 
 use platform_db::Schema;
 
-pub(crate) const SCHEMA: Schema = Schema {
+/// The tables of webhooks and their deliveries.
+pub const SCHEMA: Schema = Schema {
     module: "webhooks",
     migrations: &[
         ("hooks and deliveries", TABLES),

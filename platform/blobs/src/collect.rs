@@ -38,10 +38,7 @@ impl Blobs {
     pub fn register_jobs(&self, registry: &mut Registry) {
         let schedule = self.0.config.collect_schedule.clone();
         registry.schedule(schedule, self.clone(), |blobs, Collect| async move {
-            match blobs.is_ready().await? {
-                true => Ok(blobs.collect_batch(&mut Collected::default(), None).await?),
-                false => Ok(Progress::Done),
-            }
+            Ok(blobs.collect_batch(&mut Collected::default(), None).await?)
         });
     }
 

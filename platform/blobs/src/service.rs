@@ -1,10 +1,10 @@
 //! The handle of the blob service.
 
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, Weak};
 
-use platform_db::{Commits, Db, sql};
+use platform_db::{Commits, Db};
 use runtime::Runtime;
 use storage_node_api::DedupDomain;
 use storage_node_api::Storage;
@@ -37,7 +37,6 @@ pub(crate) struct Inner {
     pub(crate) joined: Mutex<WeightedLru<SessionId, Joined>>,
     /// Has one more reference for each writer and spool whose chunks have no owner yet.
     pub(crate) writers: Arc<()>,
-    is_ready: AtomicBool,
 }
 
 impl Blobs {
@@ -62,7 +61,6 @@ impl Blobs {
             spooled_bytes: AtomicU64::new(0),
             joined: Mutex::new(WeightedLru::new(JOINED_CHUNKS)),
             writers: Arc::default(),
-            is_ready: AtomicBool::new(false),
             db,
             storage,
             runtime,
@@ -74,28 +72,5 @@ impl Blobs {
     /// Returns whether this process depends on chunks that a garbage collection would drop.
     pub fn is_writing(&self) -> bool {
         Arc::strong_count(&self.0.writers) > 1
-    }
-
-    /// Returns whether the tables exist. They do not during a rolling upgrade from machine
-    /// version 13; only content with a slot hint can be read then.
-    #[boxed::future]
-    pub async fn is_ready(&self) -> Result<bool, BlobError> {
-        if !self.0.is_ready.load(Ordering::Relaxed) {
-            let probe = sql!("SELECT id FROM blobs LIMIT 1");
-            match self.0.db.fetch_all::<i64>(probe).await {
-                Ok(_) => self.0.is_ready.store(true, Ordering::Relaxed),
-                Err(error)
-                    if self
-                        .0
-                        .db
-                        .is_missing_table(crate::SCHEMA.module, &error)
-                        .await =>
-                {
-                    return Ok(false);
-                }
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Ok(true)
     }
 }

@@ -65,7 +65,6 @@ impl Db {
     }
 
     /// Applies a module's missing migrations. Safe at every start and from many processes at once.
-    /// Fails with [`MigrateError::UpgradePending`] until every storage node is upgraded.
     #[boxed::future]
     pub async fn migrate(&self, schema: &Schema) -> Result<(), MigrateError> {
         let migrations = schema.numbered();

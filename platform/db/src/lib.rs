@@ -15,7 +15,6 @@ mod decode;
 mod error;
 mod failure;
 mod ids;
-mod missing_tables;
 mod page;
 mod read_set;
 mod schema;

@@ -46,9 +46,6 @@ pub enum AvatarError {
     /// The width or height is 0 or over [`AVATAR_PIXELS`].
     #[error("an avatar is 1 to {AVATAR_PIXELS} pixels wide and high")]
     Dimensions,
-    /// The blob tables do not exist yet.
-    #[error("avatars can be uploaded once all storage nodes are upgraded")]
-    UpgradePending,
     /// The bytes could not be stored or read.
     #[error(transparent)]
     Blob(#[from] BlobError),
@@ -62,7 +59,6 @@ impl AvatarError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::Format | Self::TooLarge | Self::Dimensions => Failure::Invalid,
-            Self::UpgradePending => Failure::Unavailable,
             Self::Blob(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
@@ -135,10 +131,6 @@ impl Forge {
         image: Bytes,
     ) -> Result<(), AvatarError> {
         inspect(&image)?;
-        if !self.blobs.is_ready().await? {
-            return Err(AvatarError::UpgradePending);
-        }
-
         let (options, expected) = (
             WriteOptions::new(self.repositories.domain_of(&holder.owner().name)),
             Expected::default(),
@@ -202,10 +194,8 @@ pub(crate) struct PurgeAvatar(pub(crate) Blobs);
 #[async_trait]
 impl PurgeStep for PurgeAvatar {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        if self.0.is_ready().await? {
-            let Reference { kind, holder } = AvatarHolder::Repository(repository).reference();
-            self.0.release_now(kind, &[holder]).await?;
-        }
+        let Reference { kind, holder } = AvatarHolder::Repository(repository).reference();
+        self.0.release_now(kind, &[holder]).await?;
         Ok(Progress::Done)
     }
 }

@@ -104,11 +104,7 @@ impl ObjectChanged {
             "SELECT id FROM event_subscriptions WHERE event = $1 LIMIT 1",
             Self::NAME
         );
-        match db
-            .fetch_if_migrated::<i64>(platform_jobs::SCHEMA.module, query)
-            .await?
-            .is_empty()
-        {
+        match db.fetch_all::<i64>(query).await?.is_empty() {
             true => Ok(()),
             false => self.add_unchecked(db, batch),
         }

@@ -26,10 +26,7 @@ impl Analyzer {
         let query = "SELECT type, name FROM registry_packages \
                      WHERE owner_id = $1 AND tombstone = 0 AND repository_id = $2 LIMIT $3";
         self.db
-            .fetch_if_migrated(
-                "registry",
-                sql!(query, repository.owner.id, repository.key, PACKAGES),
-            )
+            .fetch_all(sql!(query, repository.owner.id, repository.key, PACKAGES))
             .await
     }
 }

@@ -198,7 +198,7 @@ impl PurgeStep for Analyzer {
             &self.state().forge,
             sql!("repository_id = $1", repository.key),
         );
-        if forge.blobs.is_ready().await? && self.delete_coverage(own).await? == Progress::More {
+        if self.delete_coverage(own).await? == Progress::More {
             return Ok(Progress::More);
         }
         purge_rows(

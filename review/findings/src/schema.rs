@@ -126,10 +126,6 @@ pub async fn purge_rows(
     tables: &[&str],
     repository: &Repository,
 ) -> Result<Progress, JobError> {
-    // While a cluster upgrade delays the blob tables, modules have none either.
-    if !forge.blobs.is_ready().await? {
-        return Ok(Progress::Done);
-    }
     let mut batch = Batch::new();
     for table in tables {
         let delete = format!(

@@ -122,10 +122,7 @@ impl Policy {
                      OR (repository_id = 0 AND owner_id = $2) ORDER BY owner_id DESC";
         let rows: Vec<(i64, String)> = forge
             .db
-            .fetch_if_migrated(
-                crate::schema::SCHEMA.module,
-                sql!(query, repository, owner.id),
-            )
+            .fetch_all(sql!(query, repository, owner.id))
             .await?;
         let mut policy = Self::of_site(config);
         for (owner_id, row) in rows {

@@ -177,7 +177,6 @@ impl Module for Merger {
         let forge = &self.state().forge;
         vec![Arc::new(schema::Purge {
             db: forge.db.clone(),
-            blobs: forge.blobs.clone(),
         })]
     }
 }

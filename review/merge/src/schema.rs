@@ -4,7 +4,6 @@ use async_trait::async_trait;
 use domain::Repository;
 use domain::limits::DELETE_BATCH;
 use domain::repositories::PurgeStep;
-use platform_blobs::Blobs;
 use platform_db::{Batch, Db, Schema, sql};
 use platform_jobs::{JobError, Progress};
 
@@ -52,16 +51,11 @@ CREATE INDEX pending_merges_group ON pending_merges (repository_id, group_commit
 #[derive(Debug)]
 pub(crate) struct Purge {
     pub(crate) db: Db,
-    pub(crate) blobs: Blobs,
 }
 
 #[async_trait]
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if !self.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         let mut batch = Batch::new();
         let deletions = ["merge_intents", "pending_merges"].map(|table| {
             let delete = format!(

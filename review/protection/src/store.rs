@@ -135,11 +135,6 @@ fn decode(stored: &str) -> serde_json::Result<serde_json::Value> {
     Ok(settings)
 }
 
-/// Returns no rows while a cluster upgrade delays the table.
-async fn fetch_rows(db: &Db, query: Statement) -> Result<Vec<Row>, DbError> {
-    db.fetch_if_migrated(SCHEMA.module, query).await
-}
-
 fn select_own(repository: &Repository) -> Statement {
     let query = "SELECT id, kind, pattern, priority, settings, created, updated, revision, '' AS selection \
                  FROM protection_rules WHERE repository_id = $1 ORDER BY priority, created, id";
@@ -162,7 +157,7 @@ impl RuleStore {
 
     async fn load(&self, query: Statement) -> Result<Rules, DbError> {
         let mut rules = Rules::default();
-        for row in fetch_rows(&self.db, query).await? {
+        for row in self.db.fetch_all::<Row>(query).await? {
             match row.kind.as_str() {
                 BranchSettings::KIND => {
                     match row.pattern.strip_prefix(RULESET_MARK).map(str::to_owned) {
@@ -340,7 +335,9 @@ pub(crate) struct Purge(pub(crate) Db);
 #[async_trait]
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        if !fetch_rows(&self.0, select_own(repository))
+        if !self
+            .0
+            .fetch_all::<Row>(select_own(repository))
             .await?
             .is_empty()
         {

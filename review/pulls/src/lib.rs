@@ -127,7 +127,7 @@ impl Module for Pulls {
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
-        let (db, blobs) = (self.db().clone(), self.state().forge.blobs.clone());
-        vec![Arc::new(schema::Purge { db, blobs })]
+        let db = self.db().clone();
+        vec![Arc::new(schema::Purge { db })]
     }
 }

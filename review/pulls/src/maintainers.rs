@@ -29,7 +29,6 @@ impl BranchDelegation for MaintainerBranches {
             .user()
             .is_none_or(|user| user.job.is_some() || !repository.is_chosen_by(user))
             || repository.fork_of.is_none()
-            || !forge.blobs.is_ready().await.unwrap_or(false)
         {
             return Ok(Vec::new());
         }

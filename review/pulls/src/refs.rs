@@ -264,9 +264,7 @@ impl PushCheck for ReadOnlyRefs {
         let pushed: Vec<u64> = numbers.iter().flatten().copied().collect();
         let is_exempt = pushed.is_empty()
             || push.origin == PushOrigin::Server
-            || push.repository.git_unit() != Unit::Code
-            // While a cluster upgrade delays the blob tables, this module has none either.
-            || !self.forge.blobs.is_ready().await?;
+            || push.repository.git_unit() != Unit::Code;
         let taken = match is_exempt {
             true => HashSet::new(),
             false => existing(&self.forge.db, push.repository.key, pushed).await?,

@@ -4,7 +4,6 @@ use async_trait::async_trait;
 use domain::Repository;
 use domain::limits::DELETE_BATCH;
 use domain::repositories::PurgeStep;
-use platform_blobs::Blobs;
 use platform_db::{Db, Schema, sql};
 use platform_jobs::{JobError, Progress};
 
@@ -84,16 +83,11 @@ const HEAD_BRANCH_INDEX: &str =
 #[derive(Debug)]
 pub(crate) struct Purge {
     pub(crate) db: Db,
-    pub(crate) blobs: Blobs,
 }
 
 #[async_trait]
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if !self.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         for (table, key) in [
             ("commit_pushers", "id"),
             ("renamed_branches", "id"),

@@ -97,10 +97,6 @@ CREATE INDEX review_viewed_files_repository ON review_viewed_files (repository_i
 #[async_trait]
 impl PurgeStep for Reviews {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if !self.state().forge.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         let tables = [
             "review_comments",
             "review_threads",

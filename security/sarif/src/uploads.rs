@@ -153,10 +153,6 @@ impl Cleanup {
 #[async_trait]
 impl PurgeStep for Cleanup {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, modules have none either.
-        if !self.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         let condition = sql!("repository_id = $1", repository.key);
         self.delete(condition.clone(), condition).await
     }

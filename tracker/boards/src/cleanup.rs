@@ -54,10 +54,6 @@ pub(crate) struct Purge(pub(crate) Forge);
 #[async_trait]
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if !self.0.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         let (db, key) = (&self.0.db, repository.key);
         if delete_one(db, sql!("owner_id = $1 AND is_organization = 0", key)).await? {
             return Ok(Progress::More);

@@ -6,7 +6,6 @@
 use async_trait::async_trait;
 use domain::repositories::AdoptionStep;
 use domain::{DbError, Repository, RepositoryKey};
-use platform_blobs::Blobs;
 use platform_db::{Batch, Db, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
@@ -29,16 +28,11 @@ const REPLACEMENT: &str = "COALESCE(\
 #[derive(Debug)]
 pub(crate) struct KeepLabels {
     pub(crate) db: Db,
-    pub(crate) blobs: Blobs,
 }
 
 #[async_trait]
 impl AdoptionStep for KeepLabels {
     async fn prepare(&self, repository: &Repository) -> Result<Batch, DbError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if matches!(self.blobs.is_ready().await, Ok(false)) {
-            return Ok(Batch::new());
-        }
         prepare_round(&self.db, repository, i64::MAX).await
     }
 }

@@ -191,10 +191,6 @@ pub(crate) struct Purge {
 #[async_trait]
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if !self.blobs.is_ready().await? {
-            return Ok(Progress::Done);
-        }
         let (db, key, mut batch) = (&self.db, repository.key, Batch::new());
         let select = "SELECT id FROM issues WHERE repository_id = $1 ORDER BY number LIMIT $2";
         let issues: Vec<IssueId> = db.fetch_all(sql!(select, key, PURGED_ISSUES)).await?;

@@ -154,7 +154,6 @@ impl Tracker {
         repositories.add_activity_source(activity::select_latest);
         repositories.add_adoption_step(Arc::new(adoption::KeepLabels {
             db: state.forge.db.clone(),
-            blobs: state.forge.blobs.clone(),
         }));
         let search = Arc::new(search::SearchIndex::new(&state.config.cache_directory));
         state.config.disk.add(search.clone());

@@ -116,10 +116,7 @@ impl Tracker {
     /// Applies a bounded number of changes, so that searches seldom have to.
     pub(crate) async fn index_in_background(&self) {
         let work = async {
-            // While a cluster upgrade delays the blob tables, this module has none either.
-            if self.state.forge.blobs.is_ready().await?
-                && exists(&self.db, sql!("SELECT revision FROM issue_revisions")).await?
-            {
+            if exists(&self.db, sql!("SELECT revision FROM issue_revisions")).await? {
                 self.catch_up(BACKGROUND_BATCHES).await?;
             }
             Ok::<(), TrackerError>(())

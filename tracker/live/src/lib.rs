@@ -36,10 +36,6 @@ impl LiveModule {
 }
 
 impl Module for LiveModule {
-    fn needs_tables(&self) -> bool {
-        true
-    }
-
     /// As a page, a stream would hold an admission permit for as long as it is open.
     fn protocol_routes(&self) -> Router<Arc<AppState>> {
         let area = (Arc::clone(&self.0.tracker.state), Area("live"));

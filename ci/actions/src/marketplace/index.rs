@@ -10,7 +10,6 @@ use domain::repositories::{ContentError, PurgeStep};
 use domain::{Failure, Repository};
 use frontend_core::AppState;
 use git_store::{View, ViewError};
-use platform_blobs::Blobs;
 use platform_db::{Db, sql};
 use platform_jobs::{JobError, Progress, RefsPushed, RepositoryChange, RepositoryChanged};
 use storage_node_api::RepositoryId;
@@ -116,31 +115,27 @@ async fn update(
 }
 
 #[derive(Debug)]
-pub(crate) struct Purge(pub(crate) Blobs, pub(crate) Db);
+pub(crate) struct Purge(pub(crate) Db);
 
 #[async_trait]
 impl PurgeStep for Purge {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if self.0.is_ready().await? {
-            let delete = |table| {
-                sql!(
-                    format!("DELETE FROM {table} WHERE repository_id = $1"),
-                    repository.key
-                )
-            };
-            let publisher =
-                "SELECT CAST($2 AS BIGINT) FROM ci_marketplace WHERE repository_id = $1";
-            let publisher = sql!(publisher, repository.key, repository.owner.id);
-            self.1
-                .execute(vec![
-                    Published::Actions.record(publisher),
-                    delete("ci_marketplace"),
-                    delete("ci_action_uses"),
-                    delete("ci_action_usage"),
-                ])
-                .await?;
-        }
+        let delete = |table| {
+            sql!(
+                format!("DELETE FROM {table} WHERE repository_id = $1"),
+                repository.key
+            )
+        };
+        let publisher = "SELECT CAST($2 AS BIGINT) FROM ci_marketplace WHERE repository_id = $1";
+        let publisher = sql!(publisher, repository.key, repository.owner.id);
+        self.0
+            .execute(vec![
+                Published::Actions.record(publisher),
+                delete("ci_marketplace"),
+                delete("ci_action_uses"),
+                delete("ci_action_usage"),
+            ])
+            .await?;
         Ok(Progress::Done)
     }
 }

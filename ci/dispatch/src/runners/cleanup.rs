@@ -76,16 +76,6 @@ pub(crate) fn register_jobs(runners: &Runners, registry: &mut Registry) {
 #[async_trait]
 impl PurgeStep for Runners {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        match self
-            .db
-            .fetch_all::<i64>(sql!("SELECT id FROM ci_runners LIMIT 1"))
-            .await
-        {
-            Err(error) if self.db.is_missing_table(SCHEMA.module, &error).await => {
-                return Ok(Progress::Done);
-            }
-            probe => probe?,
-        };
         let deletes = OWNED_DATA
             .delete
             .iter()

@@ -18,6 +18,7 @@ pub mod region;
 pub mod script;
 mod server;
 pub mod smtp;
+mod tables;
 pub mod two_factor;
 
 pub use browser::Browser;
@@ -25,3 +26,4 @@ pub use forge::{PASSWORD, Server, TestForge, manual_clock};
 pub use http::{Request, Response};
 pub use platform_postgres::testing::storage;
 pub use queries::QueryLog;
+pub use tables::Tables;

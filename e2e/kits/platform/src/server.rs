@@ -51,8 +51,8 @@ impl Server {
             database.fill(frontend.schemas()).await;
         }
         frontend.migrate().await.unwrap();
-        // Cron jobs must exist before a test advances the clock. At machine version 13 they cannot.
-        let _installed = frontend.worker().install().await;
+        // Cron jobs must exist before a test advances the clock.
+        frontend.worker().install().await.unwrap();
         let http = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let ssh = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let [http_address, ssh_address] = [&http, &ssh].map(|socket| socket.local_addr().unwrap());

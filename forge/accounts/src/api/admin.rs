@@ -164,7 +164,7 @@ pub(super) async fn create_user(
         visibility: parse_visibility(&body.visibility)?.unwrap_or_default(),
         is_restricted: body.restricted,
         must_change_password: body.must_change_password,
-        send_mail: body.send_notify && mail::is_available(&state).await?,
+        send_mail: body.send_notify && mail::is_available(&state),
         ..NewUser::default()
     };
     let user = state.forge.accounts.create(new).await?;

@@ -103,7 +103,7 @@ pub(super) async fn add(
             "invalid field `emails`: the list is empty",
         ));
     }
-    let send_mail = mail::is_available(&state).await?;
+    let send_mail = mail::is_available(&state);
     if send_mail && body.emails.len() < domain::limits::EMAILS_PER_ACCOUNT {
         (0..body.emails.len()).try_for_each(|_| limits.mail_by(&state, user))?;
     }

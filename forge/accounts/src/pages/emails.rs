@@ -61,7 +61,7 @@ pub(super) async fn add(
 ) -> Result<Response, PageError> {
     let (state, email) = (visitor.state(), form.email.trim());
     let added = async {
-        let send_mail = mail::is_available(state).await?;
+        let send_mail = mail::is_available(state);
         if send_mail {
             limits.mail_by(state, &user)?;
         }
@@ -114,7 +114,7 @@ async fn resend(
     email: &str,
 ) -> Result<(), ApiError> {
     let state = visitor.state();
-    if !mail::is_available(state).await? {
+    if !mail::is_available(state) {
         return Err(ApiError::invalid("mail is not configured on this server"));
     }
     let own = state.forge.accounts.emails(user.id).await?;

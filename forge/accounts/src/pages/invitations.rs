@@ -95,7 +95,7 @@ pub(super) async fn create(
                 .organization
                 .as_ref()
                 .map(|namespace| &namespace.owner),
-            send_mail: mail::is_available(state).await?,
+            send_mail: mail::is_available(state),
         };
         Ok::<_, ApiError>(state.forge.accounts.invite(new).await?)
     };

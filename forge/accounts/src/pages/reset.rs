@@ -49,7 +49,7 @@ pub(super) async fn request(
         if state.site().passwords == PasswordPolicy::Off {
             return Err(ApiError::invalid("passwords are turned off on this server"));
         }
-        if !mail::is_available(state).await? {
+        if !mail::is_available(state) {
             return Err(ApiError::invalid("mail is not configured on this server"));
         }
         limits.reset(state, peer)?;

@@ -114,7 +114,7 @@ async fn sign_up(
         ));
     }
     limits.sign_up(state, peer).map_err(general_error)?;
-    let send_mail = mail::is_available(state).await.map_err(general_error)?;
+    let send_mail = mail::is_available(state);
     if config.confirm_email {
         limits.mail_to(state, email).map_err(general_error)?;
         let new = NewInvitation {

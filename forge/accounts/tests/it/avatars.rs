@@ -1,16 +1,11 @@
 //! Uploaded and generated avatars.
 
-use std::sync::Arc;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use domain::limits::AVATAR_BYTES;
+use platform_testkit::Browser;
 use platform_testkit::api::{call, send};
-use platform_testkit::{Browser, TestForge};
-use runtime::Runtime;
 use serde_json::{Value, json};
-use storage_node_memory::MemoryStorage;
-use storage_node_metadata::MemoryMetadata;
 
 use crate::frontend_accounts::site;
 use crate::frontend_accounts::support::{assert_page, audited, get, organization, texts};
@@ -170,16 +165,4 @@ async fn organizations_and_repositories_have_avatars() {
     assert_eq!(forge.get(&path).await.status, 404);
     call(&forge, "alice", "DELETE /repos/alice/app", 204).await;
     assert_eq!(texts(&forge, REFERENCES).await, ["account_avatar"]);
-}
-
-#[tokio::test]
-async fn avatars_are_served_while_module_tables_are_pending() {
-    let metadata = MemoryMetadata::new(Runtime::real()).at_machine_version(13);
-    let storage = Arc::new(MemoryStorage::with_metadata(Arc::new(metadata)));
-    let forge = TestForge::start_on(storage, |_| {}).await;
-    forge.user("alice").await;
-    assert_page(&forge.get("/avatars/alice").await, 200, "<svg");
-    let refused = send(&forge, "alice", "POST /user/avatar", upload(&gif(1)), 503).await;
-    assert!(refused.message().contains("upgraded"));
-    call(&forge, "alice", "DELETE /user/avatar", 204).await;
 }

@@ -21,7 +21,6 @@ use frontend_core::permission::{Org, Owners};
 use frontend_core::routing::ApiRouter;
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use http::request::Parts;
-use platform_blobs::Blobs;
 use platform_db::{Db, Schema};
 use platform_jobs::{Registry, Schedule};
 
@@ -52,7 +51,7 @@ impl RepositoryPolicies {
         let forge = &state.forge;
         forge
             .repositories
-            .set_deletion_policy(DeletionRules(forge.db.clone(), forge.blobs.clone()));
+            .set_deletion_policy(DeletionRules(forge.db.clone()));
         Self(Arc::clone(state))
     }
 }
@@ -98,15 +97,11 @@ impl Module for RepositoryPolicies {
 }
 
 #[derive(Debug)]
-struct DeletionRules(Db, Blobs);
+struct DeletionRules(Db);
 
 #[async_trait]
 impl DeletionPolicy for DeletionRules {
     async fn check(&self, repository: &Repository) -> Result<Duration, DeleteRepositoryError> {
-        // While a cluster upgrade delays the blob tables, this module has none either.
-        if matches!(self.1.is_ready().await, Ok(false)) {
-            return Ok(Duration::ZERO);
-        }
         let policy = StoredPolicy::read(&self.0, repository.owner.id)
             .await?
             .policy;

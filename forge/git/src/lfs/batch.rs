@@ -84,12 +84,7 @@ pub(super) async fn batch(
     let context = LfsContext::authorize(&state, &head, (&owner, &name), operation).await?;
     let _permit = state.requests.enter(context.tenant, Cost::ONE).await?;
     let (forge, repository) = (&state.forge, &context.repository);
-    let transfer = match batch.transfer() {
-        Transfer::Basic => Transfer::Basic,
-        // Upload sessions are unavailable during a rolling upgrade. Every client knows `basic`.
-        _ if !forge.blobs.is_ready().await? => Transfer::Basic,
-        resumable => resumable,
-    };
+    let transfer = batch.transfer();
     let objects: Vec<_> = batch.objects.iter().filter_map(parse_object).collect();
     let ids: Vec<_> = objects.iter().map(|object| object.id).collect();
     let stored = forge.lfs.find(repository.key, &ids).await?;

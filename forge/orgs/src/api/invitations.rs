@@ -157,7 +157,7 @@ pub(super) async fn create(
     let request = Admission {
         role,
         teams: &teams,
-        ..admission(&api.state, &org.owner, &user, api.privileged_user()?).await
+        ..admission(&api.state, &org.owner, &user, api.privileged_user()?)
     };
     let invitation = api.organizations().invite(request).await?;
     Ok(respond_with_invitation(StatusCode::CREATED, invitation))

@@ -59,7 +59,7 @@ impl Caller<'_> {
         let request = Admission {
             role,
             teams,
-            ..admission(self.state, &org.owner, &user, self.privileged_user()?).await
+            ..admission(self.state, &org.owner, &user, self.privileged_user()?)
         };
         let invitation = self.organizations().admit(request).await?;
         Ok((user, invitation))

@@ -84,7 +84,7 @@ impl Caller<'_> {
         }
         let request = Admission {
             teams: std::slice::from_ref(team),
-            ..admission(self.state, &org.owner, &user, caller).await
+            ..admission(self.state, &org.owner, &user, caller)
         };
         let invitation = organizations.admit(request).await?;
         if let Some(is_maintainer) = is_maintainer {

@@ -159,7 +159,7 @@ pub(super) async fn set_role(
         (Some(user), Some(role)) => {
             let request = Admission {
                 role: Some(role),
-                ..admission(state, &org.owner, &user, &caller).await
+                ..admission(state, &org.owner, &user, &caller)
             };
             match state.forge.organizations.admit(request).await {
                 Ok(invitation) => {

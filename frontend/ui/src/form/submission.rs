@@ -3,7 +3,7 @@
 //! A form carries a random value. Before its handler runs, a hash of the session, the address and
 //! all fields is inserted into a table. A request that finds its hash there waits for the first, and
 //! is sent to the same page. A failure deletes the row, so the form can be sent again. If the table
-//! is unavailable, as during an upgrade, forms work without this protection.
+//! is unavailable, forms work without this protection.
 
 use std::pin::Pin;
 use std::sync::OnceLock;
@@ -96,18 +96,12 @@ pub(super) async fn claim(visitor: &Visitor, fields: &[u8]) -> Result<(), PageEr
 pub(super) async fn lock(visitor: &Visitor, key: &str) -> Result<(), PageError> {
     let (db, submission) = (&visitor.state().forge.db, &visitor.context.submission);
     submission.has_started.store(true, Ordering::Relaxed);
-    let error = match insert_or_wait(db, key.to_owned()).await {
-        Ok(Some(_)) => return Ok(()),
-        Ok(None) => {
+    match insert_or_wait(db, key.to_owned()).await? {
+        Some(_) => Ok(()),
+        None => {
             let message = "Somebody else is saving this form. Try again in a moment.";
-            return Err(PageError::new(StatusCode::CONFLICT, message));
+            Err(PageError::new(StatusCode::CONFLICT, message))
         }
-        Err(error) => error,
-    };
-    let probe = sql!("SELECT location FROM form_submissions WHERE hash = $1", key);
-    match db.fetch_optional::<Row>(probe).await {
-        Err(cause) if db.is_missing_table(SCHEMA.module, &cause).await => Ok(()),
-        _ => Err(error.into()),
     }
 }
 

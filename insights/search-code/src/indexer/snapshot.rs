@@ -34,9 +34,6 @@ struct Snapshot {
 impl Indexer {
     async fn snapshots(&self) -> Result<Vec<Snapshot>> {
         let forge = &self.state.forge;
-        if !forge.blobs.is_ready().await? {
-            return Ok(Vec::new());
-        }
         let select = "SELECT holder FROM blob_references WHERE kind = $1 ORDER BY holder LIMIT 100";
         let holders: Vec<String> = forge.db.fetch_all(sql!(select, KIND)).await?;
         let snapshots = holders.into_iter().map(|holder| {

@@ -68,10 +68,6 @@ impl Module for GithubModule {
         self.unserved.flush(&self.state.forge.db).await;
     }
 
-    fn needs_tables(&self) -> bool {
-        true
-    }
-
     fn protocol_routes(&self) -> Router<Arc<AppState>> {
         let state = &self.state;
         let (router, templates) = self.routes.clone().into_parts();

@@ -20,10 +20,6 @@ use frontend_ui::icons;
 pub struct GithubSettingsModule;
 
 impl Module for GithubSettingsModule {
-    fn needs_tables(&self) -> bool {
-        true
-    }
-
     fn api_routes(&self) -> ApiRouter {
         api::routes()
     }

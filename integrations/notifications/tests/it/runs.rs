@@ -26,7 +26,13 @@ async fn start(sink: Option<&Sink>) -> Harness {
         let (engine, tracker) = (Engine::new(state, config), Tracker::new(state));
         slot.get_or_init(|| engine.clone());
         let notifications = NotificationsModule::new(&tracker).with_runs(&engine);
-        vec![Box::new(engine), Box::new(tracker), Box::new(notifications)]
+        let pulls = platform_testkit::Tables(review_pulls::SCHEMA);
+        vec![
+            Box::new(engine),
+            Box::new(tracker),
+            Box::new(pulls),
+            Box::new(notifications),
+        ]
     });
     let started = builder.start_with(|config| {
         if let Some(sink) = sink {

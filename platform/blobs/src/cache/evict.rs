@@ -44,7 +44,7 @@ impl Blobs {
         };
         let (tasks, cache) = (&*self.0.runtime.tasks, Arc::clone(disk));
         let keys = run_blocking(tasks, "list blob cache", move || cache.keys()).await?;
-        if keys.is_empty() || !self.is_ready().await? {
+        if keys.is_empty() {
             return Ok(());
         }
         for keys in keys.chunks(COLLECT_BATCH as usize) {

@@ -3,7 +3,6 @@
 #![allow(clippy::unwrap_used, reason = "test support code")]
 
 mod batches;
-mod missing_tables;
 mod rows;
 
 use std::sync::Arc;

@@ -180,10 +180,6 @@ impl Accounts {
             .read()
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
-        // While a cluster upgrade delays the blob tables, the modules have none either.
-        if conditions.is_empty() || matches!(self.blobs.is_ready().await, Ok(false)) {
-            return Ok(());
-        }
         for (kind, condition) in conditions {
             let both = SqlBuilder::new(accounts.clone())
                 .push(sql!(format!("AND ({condition})")))

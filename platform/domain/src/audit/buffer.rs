@@ -17,7 +17,7 @@ const FLUSH_DELAY: Duration = Duration::from_secs(5);
 /// flood of clones cannot displace a force-push.
 const EVENTS_PER_ACTION: usize = 10_000;
 
-/// The size of one SQL batch. A cluster below machine version 14 accepts 64 KiB.
+/// The size of one SQL batch.
 const BATCH_BYTES: usize = 56 << 10;
 
 /// A bounded buffer of audit events. Clones share it.

@@ -75,9 +75,6 @@ impl Job for ReconcileAutomations {
     const NAME: &'static str = "automation.reconcile";
 }
 
-/// The module that stands for those of all sources, since a cluster upgrade delays their tables together.
-const MODULE: &str = platform_jobs::SCHEMA.module;
-
 impl Automations {
     /// Runs one round, and leaves the rest to a job. It writes only if there is something to do.
     #[boxed::future]
@@ -97,7 +94,7 @@ impl Automations {
         for Source { kind, exists, .. } in self.sources() {
             let is_gone = format!("SELECT au.id FROM automations au WHERE NOT EXISTS ({exists})");
             let query = sql!(format!("{is_gone} AND au.kind = $1 LIMIT $2"), kind, ROUND);
-            let gone: Vec<i64> = self.db.fetch_if_migrated(MODULE, query).await?;
+            let gone: Vec<i64> = self.db.fetch_all(query).await?;
             has_more |= gone.len() == ROUND;
             if !gone.is_empty() {
                 let ids = SqlBuilder::new(sql!(is_gone))
@@ -128,7 +125,7 @@ impl Automations {
                 query.push(sql!("AND s.repository_id = $1", repository));
             }
             let query = query.push(sql!("LIMIT $1", ROUND)).build();
-            let rows: Vec<SourceRow> = self.db.fetch_if_migrated(MODULE, query).await?;
+            let rows: Vec<SourceRow> = self.db.fetch_all(query).await?;
             has_more |= self.record_rows(&source, &rows).await? == Progress::More;
         }
         Ok(Progress::more_if(has_more))

@@ -88,11 +88,7 @@ impl Lfs {
             return Ok(0);
         }
         let owners: Vec<_> = queued.iter().map(|(owner, ..)| owner.clone()).collect();
-        // Checked after the query: if the tables do not exist now, none of these is a reference.
-        let mut released = match self.blobs.is_ready().await? {
-            true => self.blobs.release_now(REFERENCE_KIND, &owners).await?,
-            false => Vec::new(),
-        };
+        let mut released = self.blobs.release_now(REFERENCE_KIND, &owners).await?;
         for (owner, oid, slot) in queued {
             if !released.contains(&owner) {
                 let (digest, id) = (parse_id(&oid)?, parse_id(&owner)?);

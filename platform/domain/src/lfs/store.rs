@@ -14,9 +14,6 @@ pub enum StoreError {
     /// The repository was deleted meanwhile.
     #[error("the repository does not exist")]
     Gone,
-    /// Upload sessions need tables that the cluster cannot create yet.
-    #[error("resumable uploads are available once all storage nodes are upgraded; try again")]
-    UpgradePending,
     /// The repository's record could not be read.
     #[error(transparent)]
     Content(#[from] ContentError),
@@ -33,7 +30,6 @@ impl StoreError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::Gone => Failure::NotFound,
-            Self::UpgradePending => Failure::Unavailable,
             Self::Content(error) => error.failure(),
             Self::Blob(error) => error.failure(),
             Self::Db(error) => error.failure(),
@@ -73,9 +69,6 @@ impl Lfs {
         repository: &Repository,
         content: &BlobContent,
     ) -> Result<(), StoreError> {
-        if !self.blobs.is_ready().await? {
-            return self.store_as_owner_record(repository, content).await;
-        }
         let staged = self.blobs.stage(content).await?;
         self.attach(repository.key, &staged).await
     }
@@ -98,47 +91,6 @@ impl Lfs {
             Ok(_) => Ok(()),
             Err(BlobError::Db(error)) if error.failure() == Failure::Conflict => {
                 self.confirm(repository, object).await
-            }
-            Err(error) => Err(error.into()),
-        }
-    }
-
-    /// Stores an object without the blob tables, during a rolling upgrade. A `storing` row in
-    /// `lfs_owners` precedes the owner record, so that the reconciler finds it after a crash.
-    async fn store_as_owner_record(
-        &self,
-        repository: &Repository,
-        content: &BlobContent,
-    ) -> Result<(), StoreError> {
-        let object = LfsObject {
-            id: content.digest(),
-            size: content.size(),
-        };
-        let (slot, owner) = (repository.slot(), self.new_owner());
-        let intent = sql!(
-            "INSERT INTO lfs_owners (owner, oid, slot, state, updated) \
-             VALUES ($1, $2, $3, 'storing', $4)",
-            owner.to_string(),
-            object.id.to_string(),
-            slot.0,
-            self.db.now(),
-        );
-        self.db.execute(intent).await?;
-        self.blobs.add_owner(content, slot, owner).await?;
-        let claim = sql!(
-            "DELETE FROM lfs_owners WHERE owner = $1 AND state = 'storing'",
-            owner.to_string()
-        );
-        let mut batch = self.insert(repository.key, object, owner);
-        let claim_index = batch.len();
-        batch.push(claim.guarded(Guard::Rows(1)));
-        match self.db.execute(batch).await {
-            Ok(_) => Ok(()),
-            Err(error) if error.failed_guard() == Some(claim_index) => {
-                Err(BlobError::Expired.into())
-            }
-            Err(error) if error.failure() == Failure::Conflict => {
-                self.confirm(repository.key, object).await
             }
             Err(error) => Err(error.into()),
         }

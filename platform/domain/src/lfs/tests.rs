@@ -12,7 +12,7 @@ use storage_node_api::OwnerId;
 
 use super::{LfsObject, ResumableTransfer, StoreError, UploadKey};
 use crate::accounts::User;
-use crate::limits::{DELETE_BATCH, LFS_GIVEN_UP_AFTER, LFS_UNFINISHED_FOR};
+use crate::limits::{DELETE_BATCH, LFS_UNFINISHED_FOR};
 use crate::repositories::NewRepository;
 use crate::testing::{Faulty, faulty_forge, user};
 use crate::{Forge, Repository};
@@ -47,13 +47,6 @@ struct World {
 
 impl World {
     async fn new() -> Self {
-        let world = Self::without_blob_tables().await;
-        let migrated = world.forge.db.migrate(&platform_blobs::SCHEMA).await;
-        migrated.unwrap();
-        world
-    }
-
-    async fn without_blob_tables() -> Self {
         let (forge, clock, faulty) = faulty_forge().await;
         let alice = user(&forge, "alice").await;
         let one = create(&forge, &alice, "one").await;
@@ -339,36 +332,6 @@ async fn a_crash_anywhere_leaves_the_object_or_nothing() {
         assert_eq!(has(forge, one).await, writes == 3);
         let strays = u64::from((1..3).contains(&writes));
         assert_eq!(world.collect().await, (0, strays));
-        assert_eq!(world.is_kept().await, writes == 3);
-    }
-}
-
-#[tokio::test]
-async fn objects_are_stored_and_read_before_the_blob_tables_exist() {
-    // The intent row, the owner record, the object's row.
-    for writes in 0..=3 {
-        let world = World::without_blob_tables().await;
-        let (forge, one) = (&world.forge, &world.one);
-        let content = write(forge, one, BYTES).await;
-        world.faulty.allow_writes(writes);
-        let stored = forge.lfs.store(one, &content).await;
-        world.faulty.allow_writes(i64::MAX);
-        assert_eq!(stored.is_ok(), writes == 3, "{stored:?}");
-        assert_eq!(has(forge, one).await, writes == 3);
-        if stored.is_ok() {
-            assert_eq!(read_from(forge, one, 0).await, BYTES);
-        }
-        let options = forge.lfs.write_options(one).await.unwrap();
-        let key = world.key(ResumableTransfer::Tus);
-        let session = forge.lfs.session(&key, &options).await;
-        assert_eq!(session.unwrap_err(), StoreError::UpgradePending);
-
-        forge.db.migrate(&platform_blobs::SCHEMA).await.unwrap();
-        assert_eq!(forge.lfs.reconcile().await, Ok(0), "it may still commit");
-        world.clock.advance(LFS_GIVEN_UP_AFTER);
-        let strays = u64::from((1..3).contains(&writes));
-        assert_eq!(world.collect().await, (strays, 0));
-        assert_eq!(world.rows("lfs_owners").await, 0);
         assert_eq!(world.is_kept().await, writes == 3);
     }
 }

@@ -55,9 +55,6 @@ impl Lfs {
         key: &UploadKey,
         options: &WriteOptions,
     ) -> Result<UploadSession, StoreError> {
-        if !self.blobs.is_ready().await? {
-            return Err(StoreError::UpgradePending);
-        }
         let owner = key.owner();
         Ok(self.blobs.named_session(&owner, options.domain).await?)
     }

@@ -82,8 +82,8 @@ impl Repositories {
     ) -> Result<Batch, DbError> {
         let mut batch = Batch::from(statements);
         let query = "SELECT id FROM event_subscriptions WHERE event = $1 LIMIT 1";
-        let (jobs, query) = (platform_jobs::SCHEMA.module, sql!(query, E::NAME));
-        let subscribers: Vec<i64> = self.db.fetch_if_migrated(jobs, query).await?;
+        let query = sql!(query, E::NAME);
+        let subscribers: Vec<i64> = self.db.fetch_all(query).await?;
         if !subscribers.is_empty() {
             event.publish(&self.db, &mut batch)?;
         }

@@ -1,10 +1,8 @@
 use std::sync::Arc;
 
-use platform_db::{Batch, Db, Slice};
-use platform_jobs::limits::{ERROR_PAUSE, LEASE};
+use platform_db::{Batch, Slice};
+use platform_jobs::limits::LEASE;
 use platform_jobs::{Config, DeadJobs, Job, Progress, Registry, Role, Worker};
-use storage_node_memory::MemoryStorage;
-use storage_node_metadata::MemoryMetadata;
 
 use crate::world::{SECOND, Task, World, run_task, settle, start};
 
@@ -203,24 +201,6 @@ async fn a_stopping_worker_releases_its_jobs_at_once() {
     stopping.await.unwrap();
     settle().await;
     assert_eq!(world.script.runs(), ["a", "a"]);
-}
-
-#[tokio::test]
-async fn a_worker_waits_while_the_cluster_cannot_create_its_tables() {
-    let world = World::new().await;
-    let runtime = world.db.runtime().clone();
-    let old = MemoryMetadata::new(runtime.clone()).at_machine_version(13);
-    let db = Db::new(
-        Arc::new(MemoryStorage::with_metadata(Arc::new(old))),
-        runtime,
-    );
-    let worker = Arc::new(Worker::new(db, Registry::new(), Config::default()));
-    let (shutdown, task) = start(&worker);
-    world.pass(3 * ERROR_PAUSE).await;
-    assert!(!task.is_finished());
-    assert!(worker.install().await.is_err());
-    shutdown.cancel();
-    task.await.unwrap();
 }
 
 #[derive(serde::Serialize, serde::Deserialize)]

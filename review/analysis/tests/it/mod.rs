@@ -117,7 +117,11 @@ impl Site {
                 Model::new(&model, http, runtime).unwrap(),
             );
             let analyzer = Analyzer::new(findings, &reviews, &Suggestions::new(pulls), model);
-            let modules: Vec<Box<dyn Module>> = vec![Box::new(reviews), Box::new(analyzer)];
+            let modules: Vec<Box<dyn Module>> = vec![
+                Box::new(reviews),
+                Box::new(analyzer),
+                Box::new(platform_testkit::Tables(registry_core::SCHEMA)),
+            ];
             (vec![Arc::new(Words) as Arc<dyn Scanner>], modules)
         });
         Self(Box::pin(harness).await)

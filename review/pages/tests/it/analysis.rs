@@ -26,6 +26,7 @@ async fn start() -> Project {
             Box::new(DashboardModule::new(&findings, pulls)),
             Box::new(pages.with_analysis(&analyzer)),
             Box::new(analyzer),
+            Box::new(platform_testkit::Tables(registry_core::SCHEMA)),
         ]
     }))
     .await

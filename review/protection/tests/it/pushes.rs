@@ -1,19 +1,15 @@
 //! Enforcement on every way of changing a ref.
 
 use std::process::Command;
-use std::sync::Arc;
 
 use domain::Viewer;
 use git_id::RefName;
 use git_store::{PushOrigin, RefUpdate};
 use platform_testkit::pulls::Project;
 use platform_testkit::{Browser, api};
-use runtime::Runtime;
 use serde_json::json;
-use storage_node_memory::MemoryStorage;
-use storage_node_metadata::MemoryMetadata;
 
-use crate::review_protection::{change, expect, protect, push, start, start_on};
+use crate::review_protection::{change, expect, protect, push, start};
 
 const MAIN: &str = "HEAD:refs/heads/main";
 const NO_PUSH: &str = "the branch rule \"main\" does not allow you to push";
@@ -251,19 +247,4 @@ async fn only_listed_people_change_protected_tags() {
         assert!(refused.await.message().contains(refusal));
     }
     assert_eq!(project.tip("alice", "refs/tags/v2").await, None);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn pushes_and_purges_work_while_the_table_is_pending() {
-    let metadata = MemoryMetadata::new(Runtime::real()).at_machine_version(13);
-    let old = Arc::new(MemoryStorage::with_metadata(Arc::new(metadata)));
-    let (project, protection) = start_on(platform_testkit::TestForge::builder().storage(old)).await;
-    project.commit("main", &[("a", "1")]).await;
-    assert_eq!(project.get("/branches/main").await["protected"], false);
-    let (repositories, repository) = (
-        &protection.state.forge.repositories,
-        project.repository().await,
-    );
-    repositories.delete(&repository).await.unwrap();
-    assert_eq!(repositories.by_storage(repository.storage).await, Ok(None));
 }

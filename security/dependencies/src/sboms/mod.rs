@@ -241,14 +241,11 @@ impl Advisories {
 #[async_trait]
 impl PurgeStep for Advisories {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        // While a cluster upgrade delays the blob tables, modules have none either.
-        if self.findings.state.forge.blobs.is_ready().await? {
-            self.db
-                .execute(Batch::from(
-                    self.delete_uploads(sql!("repository_id = $1", repository.key)),
-                ))
-                .await?;
-        }
+        self.db
+            .execute(Batch::from(
+                self.delete_uploads(sql!("repository_id = $1", repository.key)),
+            ))
+            .await?;
         Ok(Progress::Done)
     }
 }

@@ -17,13 +17,7 @@ impl Events {
         ))
         .push_in("AND holder_id", apps)
         .build();
-        Ok(Self(
-            cx.state
-                .forge
-                .db
-                .fetch_if_migrated("webhooks", query)
-                .await?,
-        ))
+        Ok(Self(cx.state.forge.db.fetch_all(query).await?))
     }
 
     fn of(&self, app: i64) -> Vec<&str> {

@@ -37,6 +37,7 @@ pub(crate) fn modules_with_index(state: &Arc<AppState>, enabled: bool) -> Vec<Bo
         Box::new(tracker),
         Box::new(protection),
         Box::new(pulls),
+        Box::new(platform_testkit::Tables(integrations_webhooks::SCHEMA)),
         Box::new(GithubModule::new(state, routes)),
     ]
 }
