@@ -1,6 +1,6 @@
 //! The style sheet, scripts and icon, addressed by the hash of their content.
 //!
-//! Pages load the scripts as one bundle. They are also served singly, for the pages of an older frontend in an upgrade.
+//! The scripts are served as one bundle.
 
 use std::sync::{Arc, OnceLock};
 
@@ -46,7 +46,6 @@ const SCRIPTS: &[(&str, &str)] = &[
 ];
 pub(crate) const LOGO: &str = include_str!("../assets/logo.svg");
 
-const STYLE_NAME: &str = "style.css";
 const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
 
 #[derive(Debug)]
@@ -103,19 +102,14 @@ impl Assets {
             }
         }
         let script = File::new("site.js", JAVASCRIPT, crate::bundle::bundle(&scripts));
-        let mut files = Vec::from_iter(
-            scripts
-                .into_iter()
-                .map(|(name, source)| File::new(name, JAVASCRIPT, source)),
-        );
-        let style = File::new(STYLE_NAME, "text/css; charset=utf-8", css);
+        let style = File::new("style.css", "text/css; charset=utf-8", css);
         let logo = File::new("logo.svg", "image/svg+xml", LOGO);
         let head = html! {
             link rel="stylesheet" href=(style.path());
             link rel="icon" type="image/svg+xml" href=(logo.path());
             script type="module" src=(script.path()) {}
         };
-        files.extend([script, style, logo]);
+        let files = vec![script, style, logo];
         Self { files, head }
     }
 
@@ -125,12 +119,8 @@ impl Assets {
             async |State(assets): State<Arc<Self>>,
                    Path(path): Path<(String, String)>,
                    headers: HeaderMap| { assets.serve(&path.0, &path.1, &headers) };
-        let by_version = async |State(assets): State<Arc<Self>>, headers: HeaderMap| {
-            assets.serve("", STYLE_NAME, &headers)
-        };
         Router::new()
             .route("/-/assets/{hash}/{name}", get(by_hash))
-            .route("/-/0.1.0/style.css", get(by_version))
             .with_state(Arc::clone(self))
     }
 

@@ -1,7 +1,7 @@
 //! Adopting a default branch while HEAD is unborn.
 //!
 //! HEAD moves after the push that created the branch, and whenever refs are read in that state.
-//! The latter repairs repositories of earlier releases, and a crash between the two steps.
+//! The latter repairs a crash between the two steps.
 
 use std::sync::{Arc, PoisonError};
 

@@ -200,10 +200,6 @@ async fn pages_know_the_visitor_and_load_cacheable_assets() {
                 && asset.header("cache-control").unwrap().contains("immutable")
         );
     }
-    for outdated in ["/-/assets/0/style.css", "/-/0.1.0/style.css"] {
-        assert_eq!(
-            forge.get(outdated).await.header("cache-control"),
-            Some("no-store")
-        );
-    }
+    let outdated = forge.get("/-/assets/0/style.css").await;
+    assert_eq!(outdated.header("cache-control"), Some("no-store"));
 }

@@ -1,6 +1,6 @@
 //! Repositories that stay hidden until they have their first commit.
 //!
-//! Such a row has the state `importing`, which older frontends leave alone, and `is_initializing`.
+//! Such a row has the state `importing` and `is_initializing`.
 //! Nobody has seen it, so the next creation under its name erases it, and so does the reconciler.
 
 use platform_db::{DbError, Guard, SqlBuilder, Statement, sql};

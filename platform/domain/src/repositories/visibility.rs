@@ -3,8 +3,7 @@ use platform_db::text_enum;
 text_enum! {
     /// The audience of a repository, ordered from the widest to the narrowest.
     ///
-    /// An internal repository is stored as private with the flag `is_internal`, so that a frontend
-    /// of an earlier release treats it as private.
+    /// An internal repository is stored as private with the flag `is_internal`.
     #[derive(Default, PartialOrd, Ord)]
     pub enum RepositoryVisibility {
         /// Everyone.
