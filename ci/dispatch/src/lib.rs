@@ -97,6 +97,7 @@ impl Module for Dispatch {
 
     fn register_jobs(&self, registry: &mut platform_jobs::Registry) {
         runners::register_jobs(&self.runners, registry);
+        registry.subscribe("runners", self.engine.db.clone(), runners::revoke_published);
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

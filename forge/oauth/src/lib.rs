@@ -20,6 +20,7 @@ mod grant;
 mod limits;
 mod pages;
 mod parameters;
+mod published;
 mod rate_limit;
 mod redirect_uri;
 mod request;
@@ -81,6 +82,7 @@ impl Module for OauthModule {
     fn register_jobs(&self, registry: &mut Registry) {
         let sweeps = Schedule::every(SWEEP_INTERVAL);
         registry.schedule(sweeps, self.db.clone(), authorization::sweep);
+        registry.subscribe("oauth", self.db.clone(), published::revoke);
     }
 
     fn owned_data(&self) -> Vec<OwnedData> {

@@ -68,6 +68,7 @@ impl Module for ScimModule {
 
     fn register_jobs(&self, registry: &mut Registry) {
         registry.register(self.clone(), rights::run);
+        registry.subscribe("scim", self.db.clone(), tokens::revoke_published);
     }
 
     fn owned_data(&self) -> Vec<OwnedData> {

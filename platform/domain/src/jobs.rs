@@ -9,6 +9,7 @@ use crate::limits::{
     AUTOMATION_RECONCILE_INTERVAL, LFS_RECONCILE_BATCH, RECONCILE_INTERVAL, RECONCILED,
     SESSION_SWEEP_INTERVAL,
 };
+use crate::published::CredentialsPublished;
 use crate::repositories::PurgeRepository;
 use crate::{Forge, RepositoryKey};
 
@@ -46,6 +47,11 @@ impl Forge {
         });
         self.blobs.register_jobs(registry);
         registry.register(self.repositories.clone(), PurgeRepository::run);
+        registry.subscribe(
+            "accounts",
+            self.db.clone(),
+            CredentialsPublished::revoke_own,
+        );
         registry.schedule(
             Schedule::every(AUTOMATION_RECONCILE_INTERVAL),
             self.automations.clone(),

@@ -35,6 +35,7 @@ pub mod organizations;
 pub mod permissions;
 pub mod policy;
 pub mod protection;
+pub mod published;
 mod push_certificates;
 pub mod quotas;
 pub mod repositories;

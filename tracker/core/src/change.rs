@@ -56,6 +56,9 @@ impl Event for IssueChanged {
         ) {
             skipped.push("proposals");
         }
+        if !self.change.publishes_text() {
+            skipped.push("credentials");
+        }
         if matches!(self.change, Change::Commented) {
             skipped.push("boards");
         }
@@ -316,6 +319,24 @@ impl Change {
             } => Some(*team),
             _ => None,
         }
+    }
+
+    /// Returns whether it shows text to the issue's readers, or replaces text that they may have seen.
+    fn publishes_text(&self) -> bool {
+        matches!(
+            self,
+            Self::Opened
+                | Self::BodyEdited { .. }
+                | Self::TitleChanged { .. }
+                | Self::Commented
+                | Self::CommentEdited { .. }
+                | Self::CommentDeleted { .. }
+                | Self::ReviewSubmitted { .. }
+                | Self::ReviewEdited { .. }
+                | Self::ReviewCommentEdited { .. }
+                | Self::ReviewCommentDeleted { .. }
+                | Self::Transferred { .. }
+        )
     }
 
     /// Returns whether the timeline keeps it. Edits are in the history of their text instead.

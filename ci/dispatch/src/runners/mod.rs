@@ -9,6 +9,7 @@ mod groups;
 mod health;
 mod personal_tokens;
 mod pools;
+mod published;
 mod register;
 mod tokens;
 
@@ -30,6 +31,7 @@ pub(crate) use self::automation::AUTOMATIONS;
 pub(crate) use self::cleanup::{OWNED_DATA, SCHEMA, register_jobs};
 pub use self::groups::{DEFAULT_GROUP, GroupId, GroupSettings, RunnerGroup};
 pub use self::health::Health;
+pub(crate) use self::published::revoke_published;
 pub(crate) use self::register::label_names;
 
 id_type! {

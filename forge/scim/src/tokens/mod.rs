@@ -5,10 +5,12 @@ pub(crate) mod page;
 
 use domain::User;
 use domain::audit::Event;
+use domain::published::{CredentialsPublished, Revocation};
 use domain::tokens::TokenSecret;
 use frontend_core::api::ApiError;
 use http::{HeaderMap, StatusCode, header};
-use platform_db::{DbError, Guard, SqlBuilder, Statement, sql};
+use platform_db::{Db, DbError, Guard, SqlBuilder, Statement, sql};
+use platform_jobs::{JobError, Progress};
 use runtime::Timestamp;
 use serde::Deserialize;
 
@@ -33,6 +35,25 @@ fn select(rest: Statement) -> Statement {
          u.is_admin * u.is_active AS is_creator_admin, t.created, t.expires, t.last_used \
          FROM scim_tokens t JOIN users u ON u.id = t.creator_id";
     SqlBuilder::new(sql!(select)).push(rest).build()
+}
+
+/// Revokes the tokens that were published.
+pub(crate) async fn revoke_published(
+    db: Db,
+    event: CredentialsPublished,
+) -> Result<Progress, JobError> {
+    let query = event.select("SELECT id, provider FROM scim_tokens", "hash");
+    for (id, provider) in db.fetch_all::<(i64, String)>(query).await? {
+        let delete = sql!("DELETE FROM scim_tokens WHERE id = $1", id);
+        let revocation = Revocation {
+            owner: None,
+            description: format!("a SCIM token of the provider {provider}"),
+            event: Event::new("scim_token.revoke", format!("SCIM token {id}")),
+            statements: vec![delete.guarded(Guard::Rows(1))],
+        };
+        event.revoke(&db, revocation).await?;
+    }
+    Ok(Progress::Done)
 }
 
 impl ScimModule {

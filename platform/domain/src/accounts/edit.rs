@@ -1,4 +1,5 @@
 use platform_db::{DbError, Guard, Statement, sql};
+use platform_jobs::Event as _;
 use storage_node_api::Timestamp;
 
 use crate::Failure;
@@ -10,6 +11,7 @@ use crate::accounts::{
 };
 use crate::audit::Event;
 use crate::organizations::Change;
+use crate::published::AudienceWidened;
 
 /// The changes to an account; `None` keeps a setting.
 #[derive(Clone, Copy, Default)]
@@ -182,6 +184,9 @@ impl Accounts {
         }
         let changed = EditAccountError::Changed(user.name.clone());
         change.require(update(user, &edited, password), changed);
+        if user.visibility == Visibility::Private && edited.visibility != Visibility::Private {
+            AudienceWidened::Owner(user.id).publish(&self.db, &mut change.batch)?;
+        }
         if is_administrator(user) && !is_administrator(&edited) {
             let last = EditAccountError::LastAdministrator(user.name.clone());
             change.require(an_administrator_remains(), last);

@@ -2,6 +2,7 @@
 
 use platform_db::ShortId;
 use platform_db::{Statement, sql};
+use platform_jobs::Event as _;
 
 use crate::accounts::{CreateUserError, Owner, USER_COLUMNS, Visibility, check_email, read_user};
 use crate::audit::{Actor, Event};
@@ -12,6 +13,7 @@ use crate::organizations::{
     Change, Organization, OrganizationError, Organizations, Role, add_member, is_user,
 };
 use crate::permissions::{AccessLevel, Grant, Rights, table};
+use crate::published::AudienceWidened;
 use crate::repositories::is_website;
 use crate::{AccountId, Namespace, User};
 
@@ -190,6 +192,9 @@ impl Organizations {
         if let Some(visibility) = edit.visibility {
             let follow = "UPDATE users SET visibility = $2 WHERE service_of = $1";
             change.batch.push(sql!(follow, id, visibility));
+            if organization.visibility == Visibility::Private && visibility != Visibility::Private {
+                AudienceWidened::Owner(id).publish(&self.db, &mut change.batch)?;
+            }
         }
         if edit.base_level.is_some() || edit.members_create_repositories.is_some() {
             change.batch.extend(table::sync_roles(id, None));

@@ -1,5 +1,6 @@
 use git_id::{RefName, RefNameError};
 use platform_db::{Batch, DbError, Guard, sql};
+use platform_jobs::Event as _;
 use serde_json::json;
 use storage_node_api::order::Command;
 
@@ -10,6 +11,7 @@ use crate::limits::{DESCRIPTION, WEBSITE};
 use crate::permissions::{Unit, Units};
 use crate::policy::PolicyError;
 use crate::protection::LostRule;
+use crate::published::AudienceWidened;
 use crate::repositories::content::ContentError;
 use crate::repositories::create::check_description;
 use crate::repositories::redirect::{forget_name, remember_name};
@@ -438,6 +440,9 @@ impl Repositories {
         batch.push(update.guarded(Guard::Rows(1)));
         if edit.has_mirror_settings() {
             batch.push(update_mirror(repository, edit));
+        }
+        if repository.audience() == RepositoryVisibility::Private && edit.visibility.is_some() {
+            AudienceWidened::Repository(repository.key).publish(&self.db, &mut batch)?;
         }
         for event in super::events::of_edit(repository, edit) {
             event.add_to(&self.db, &mut batch).await?;
