@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use jepsen::harness::{ADMINISTRATOR, Cluster, Git, PASSWORD};
+use jepsen::harness::{ADMINISTRATOR, Cluster, Git, Http, PASSWORD};
 use serde_json::json;
 
 use crate::clients::concurrently;
 use crate::git::apache::Apache;
 use crate::git::commits::Base;
-use crate::git::http::{Connection, Request, Target};
+use crate::git::http::{Connection, Target};
 use crate::git::installed::Installed;
 use crate::git::protocol::{Update, Visit, fetch, list, push};
 use crate::processes::{of_cluster, total_time, wait_until_quiet};
@@ -181,10 +181,7 @@ fn pulls(options: &Options, cluster: &Cluster, directory: &Path) -> Result<(Cost
 }
 
 fn packs_built(frontend: &str) -> Result<f64> {
-    let metrics = Connection::open(&client::anonymous(frontend))?
-        .send(Request::get("/metrics"), |body| {
-            Ok(std::io::read_to_string(body)?)
-        })?;
+    let metrics = Http::new(frontend).metrics()?;
     let count = |kind| {
         let name = format!("devflow_frontend_answers_{kind}_total ");
         metrics

@@ -63,13 +63,8 @@ impl From<TcpListener> for Listeners {
 }
 
 impl Frontend {
-    /// Mounts the modules in their order. `/metrics` serves `metrics`.
-    pub fn new(state: Arc<AppState>, modules: Vec<Box<dyn Module>>, metrics: Registry) -> Self {
-        Self::with_metrics_access(state, modules, metrics, MetricsAccess::Open)
-    }
-
-    /// Like [`new`](Self::new), with an access rule for `/metrics`.
-    pub fn with_metrics_access(
+    /// Mounts the modules in their order. `/metrics` serves `metrics` to those whom `access` admits.
+    pub fn new(
         state: Arc<AppState>,
         modules: Vec<Box<dyn Module>>,
         mut metrics: Registry,
@@ -108,7 +103,7 @@ impl Frontend {
         let schemas = schema::list(&modules);
         let reads = ScopeLayer::new(&state, &mut metrics);
         let metrics = Arc::new(metrics);
-        let metrics_route = access.routes(Arc::clone(&metrics));
+        let metrics_route = access.routes(Arc::clone(&metrics), Some(Arc::clone(&state)));
         Self {
             router: router::measured(
                 &state,

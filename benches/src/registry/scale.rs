@@ -4,9 +4,9 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
-use jepsen::harness::{Cluster, Layout, serve};
+use jepsen::harness::{Cluster, Http, Layout, serve};
 
-use super::client::{Content, Image};
+use super::client::Content;
 use super::servers;
 use crate::clients::concurrently;
 use crate::processes::resident_mib;
@@ -66,17 +66,18 @@ pub(super) fn far_region(layer_bytes: usize, report: &mut Report) -> anyhow::Res
     let layer = Content::random(layer_bytes)?;
     servers::devflow(&cluster.frontends[0])?.push("v1", &[&layer])?;
     let far = servers::devflow(&cluster.frontends[1])?;
+    let http = Http::new(&cluster.base(1)?);
     for (pull, goal) in [("first", Goal::None), ("second", Goal::Most(0.0))] {
-        let before = fetched_bytes(&far)?;
+        let before = fetched_bytes(&http)?;
         far.pull_blob(&layer)?;
         let what = format!("blob bytes between regions, {pull} pull");
-        report.alone(&what, "MB", (fetched_bytes(&far)? - before) / 1e6, goal);
+        report.alone(&what, "MB", (fetched_bytes(&http)? - before) / 1e6, goal);
     }
     Ok(())
 }
 
-fn fetched_bytes(image: &Image) -> anyhow::Result<f64> {
-    let metrics = image.get_text("/metrics")?;
+fn fetched_bytes(frontend: &Http) -> anyhow::Result<f64> {
+    let metrics = frontend.metrics()?;
     let mut lines = metrics.lines();
     let value = lines.find_map(|line| line.strip_prefix("devflow_blob_fetched_bytes_total "));
     Ok(value.context("the frontend has no blob metrics")?.parse()?)

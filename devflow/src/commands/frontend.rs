@@ -165,7 +165,7 @@ pub(super) async fn serve(
     let mut modules = crate::modules::base(&state, &git);
     modules.extend(features);
     let frontend =
-        Frontend::with_metrics_access(state, modules, registry, sockets.metrics_access());
+        Frontend::new(state, modules, registry, sockets.metrics_access());
     let prepare = Box::pin(async {
         sockets.migrate(&*storage, frontend.migrate()).await?;
         frontend.state().runtime.tasks.spawn("gauges", gauges);

@@ -123,7 +123,7 @@ impl Sockets {
             let address = listener.local_addr()?;
             lines.push(format!("listening on http://{address} for metrics"));
             let access = MetricsAccess::from(self.metrics_token.as_deref());
-            let routes = access.routes(frontend.metrics());
+            let routes = access.routes(frontend.metrics(), Some(frontend.state().clone()));
             probes::spawn(&frontend.state().runtime, listener, routes);
         }
         announce!("{}", lines.join("\n"));

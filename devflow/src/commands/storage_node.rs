@@ -83,7 +83,7 @@ async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> 
     announce!("listening on tls://{} for bulk", addresses.bulk);
     watch_directory(&config, &runtime, &mut registry)?;
     watch_node(&node, &config, &runtime, &mut registry);
-    let mut metrics_routes = MetricsAccess::from(token.as_deref()).routes(Arc::new(registry));
+    let mut metrics_routes = MetricsAccess::from(token.as_deref()).routes(Arc::new(registry), None);
     if let Some(listener) = http {
         announce!("listening on http://{}", listener.local_addr()?);
         let ready = node.clone();

@@ -160,13 +160,13 @@ pub(crate) struct AdminConfig {
     pub(crate) password: Option<String>,
 }
 
-/// Access to `/metrics`, which by default is open and served on the HTTP address.
+/// Access to `/metrics`, which by default admits only administrators and is served on the HTTP address.
 #[derive(Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct MetricsConfig {
     /// A separate address, which replaces the HTTP address for `/metrics`.
     pub(crate) address: Option<Address>,
-    /// The bearer token that requests must carry.
+    /// The bearer token that admits a request.
     token: Option<String>,
     /// A file with that token.
     token_file: Option<PathBuf>,
@@ -263,7 +263,7 @@ impl std::fmt::Debug for AdminConfig {
 }
 
 impl MetricsConfig {
-    /// Returns the token, if one is configured. An empty one is an error, not open access.
+    /// Returns the token, if one is configured. An empty one is an error.
     pub(crate) fn read_token(&self) -> anyhow::Result<Option<String>> {
         let text = match (&self.token, &self.token_file) {
             (None, None) => return Ok(None),

@@ -68,7 +68,7 @@ async fn nodes_are_known_by_name_and_the_verdict_follows_their_number() {
     };
     let own = free_address().unwrap();
     let n2 = join("n2", &format!(" --http localhost:0 --metrics {own}"), 4);
-    assert_eq!(scrape(own, [""]).await, [200]);
+    assert_eq!(scrape(own, ["", "secret"]).await, [401, 401]);
     assert_eq!(scrape(http_address(&n2), [""]).await, [404]);
     let n3 = join("n3", "", 2);
     let text = wait_for_verdict(

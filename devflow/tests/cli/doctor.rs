@@ -142,7 +142,7 @@ fn a_wrong_directory_or_setting_is_named() {
     ] {
         check(&[(name, value)]).has("failure configuration", expected);
     }
-    check(&[("DEVFLOW_HTTP__ADDRESS", ":3000")])
+    check(&[("DEVFLOW_METRICS__ADDRESS", "127.0.0.1:0")])
         .passes()
         .has("warning configuration", "/metrics");
     let secret = sandbox.root().join("secret");

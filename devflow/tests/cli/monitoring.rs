@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use jepsen::harness::{ADMINISTRATOR, Git, Http, PASSWORD, Process, free_address};
+use jepsen::harness::{ADMINISTRATOR, Git, Http, METRICS_TOKEN, PASSWORD, Process, free_address};
 use platform_testkit::Request;
 use serde_json::{Value, json};
 
@@ -84,7 +84,8 @@ impl Site {
         sandbox.run(&format!(
             "cluster init --data @/node --listen {listen} --bulk {bulk}"
         ));
-        let node = sandbox.start("storage-node --data @/node --http 127.0.0.1:0", &[], 3);
+        let line = "storage-node --data @/node --http 127.0.0.1:0";
+        let node = sandbox.start(line, &[METRICS_TOKEN], 3);
         sandbox.run("cluster invite frontend --data @/node --out @/invitation");
         sandbox.run("cluster join --data @/frontend --invitation @/invitation");
         let line = format!("frontend --data @/frontend --http {address} --ssh 127.0.0.1:0");
@@ -167,7 +168,8 @@ async fn every_metric_in_dashboards_and_alerts_exists_and_none_names_a_private_p
     site.make_traffic(1, "README.md").await;
     let late = ["org.example:open", "audit_recent_events", "jobs_depth"];
     let frontend = wait_for("the gauges", || {
-        get(site.address, "/metrics").filter(|text| late.iter().all(|it| text.contains(it)))
+        let metrics = Http::new(&site.url()).metrics().ok();
+        metrics.filter(|text| late.iter().all(|it| text.contains(it)))
     });
     assert!(!frontend.contains("org.example:secret"));
     for sample in [
@@ -185,7 +187,8 @@ async fn every_metric_in_dashboards_and_alerts_exists_and_none_names_a_private_p
         assert!(bytes.unwrap().parse::<u64>().unwrap() > 200_000, "{name}");
     }
 
-    let served = frontend + &get(http_address(&site.node), "/metrics").unwrap();
+    let node = Http::new(&format!("http://{}", http_address(&site.node)));
+    let served = frontend + &node.anonymous().metrics().unwrap();
     assert_help_uses_standard_terms(&served);
     let samples = Vec::from_iter(served.lines().filter(|line| !line.starts_with('#'))).join("\n");
     let pages = [
@@ -241,7 +244,7 @@ fn promtool_accepts_the_configuration_and_the_alerts_pass_their_tests() {
     if !has_prometheus() {
         return;
     }
-    for line in ["check config prometheus.yml", "test rules alerts_test.yml"] {
+    for line in ["check config --syntax-only prometheus.yml", "test rules alerts_test.yml"] {
         let mut promtool = Command::new("promtool");
         promtool.current_dir(path("deploy/monitoring"));
         let output = promtool.args(line.split(' ')).output().unwrap();
@@ -322,8 +325,8 @@ async fn every_query_has_a_value_in_prometheus_and_outages_start_alerts() {
     if !has_prometheus() {
         return;
     }
-    let mut site = Site::start(&[("DEVFLOW_METRICS__TOKEN", "scrape")]).await;
-    let prometheus = Prometheus::start(&site, "scrape");
+    let mut site = Site::start(&[METRICS_TOKEN]).await;
+    let prometheus = Prometheus::start(&site, METRICS_TOKEN.1);
     let route = "/api/v1/admin/actions/runners/registration-token";
     let token = Http::new(&site.url()).call("POST", route, None).unwrap();
     let variables = [("DEVFLOW_RUNNER__TOKEN", token["token"].as_str().unwrap())];

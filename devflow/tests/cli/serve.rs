@@ -45,7 +45,7 @@ fn bad_settings_stop_the_start_and_name_the_cause() {
 }
 
 #[tokio::test]
-async fn metrics_can_require_a_token_or_move_to_their_own_address() {
+async fn metrics_take_a_token_and_can_move_to_their_own_address() {
     let sandbox = Sandbox::new();
     let server = sandbox.start(SERVE, &[("DEVFLOW_METRICS__TOKEN", "0123")], 2);
     let statuses = scrape(http_address(&server), ["", "123", "0123"]).await;
@@ -59,6 +59,8 @@ async fn metrics_can_require_a_token_or_move_to_their_own_address() {
     let variables = [("DEVFLOW_METRICS__TOKEN_FILE", file.to_str().unwrap())];
     let server = sandbox.start(&format!("{SERVE} --metrics {own}"), &variables, 3);
     assert_eq!(scrape(own, ["", "secret"]).await, [401, 200]);
+    let administrator = jepsen::harness::Http::new(&format!("http://{own}"));
+    assert!(administrator.metrics().unwrap().contains("devflow_"));
     assert_eq!(
         scrape(http_address(&server), ["", "secret"]).await,
         [404, 404]

@@ -84,7 +84,7 @@ async fn a_full_backlog_refuses_changes_but_not_reads_sign_in_or_administration(
     let user =
         json!({ "username": "bob", "email": "bob@example.org", "password": "a long phrase" });
     api::send(&forge, "root", "POST /admin/users", user, 201).await;
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     assert!(metrics.contains("jobs_backlog 3\n") && metrics.contains("jobs_backlog_limit 3\n"));
 
     drain(&forge).await;

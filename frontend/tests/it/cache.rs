@@ -80,7 +80,7 @@ async fn a_frontend_without_a_cache_fetches_what_it_needs() {
     for clone in clones.collect::<Vec<_>>() {
         clone.await.unwrap();
     }
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     assert!(
         metrics.contains("devflow_frontend_cache_fetched_total 1\n"),
         "{metrics}"
@@ -178,7 +178,7 @@ async fn many_small_pushes_need_no_fetch_from_the_storage() {
         git(&clone, &["rev-parse", "HEAD"]).await,
         git(&work, &["rev-parse", "HEAD"]).await
     );
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     assert!(
         metrics.contains("devflow_frontend_cache_fetched_total 0\n"),
         "{metrics}"

@@ -94,7 +94,7 @@ async fn a_module_hears_of_pushes_and_takes_part_in_a_purge() {
     assert_eq!(status(&forge, "alice", "DELETE", path).await, 204);
     forge.run_jobs().await;
     assert_eq!(probe.purge_rounds.load(Ordering::Relaxed), 3);
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     let line = r#"jobs_runs_total{job="repository.purge",outcome="done"} 1"#;
     assert!(metrics.contains(line), "{metrics}");
 }

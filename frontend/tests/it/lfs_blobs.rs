@@ -24,7 +24,7 @@ async fn put(forge: &TestForge, path: &str, content: &[u8]) -> Response {
 }
 
 async fn fetched_bytes(forge: &TestForge) -> usize {
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     let mut lines = metrics.lines();
     let value = lines.find_map(|line| line.strip_prefix("devflow_blob_fetched_bytes_total "));
     value.unwrap().parse().unwrap()

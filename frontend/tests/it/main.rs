@@ -27,6 +27,7 @@ mod links;
 mod maintenance;
 mod manage;
 mod merging;
+mod metrics;
 mod modules;
 mod old_history;
 mod openapi;

@@ -109,7 +109,7 @@ async fn a_module_appears_in_navigation_metrics_and_the_api_description() {
         page.contains(r#"<a href="/alice/-/notes">Notes</a>"#),
         "{page}"
     );
-    assert!(forge.get("/metrics").await.text().contains("notes_total 0"));
+    assert!(forge.metrics().await.contains("notes_total 0"));
     let description = forge.get("/api/openapi.json").await.json();
     let operation = &description["paths"]["/repos/{owner}/{repo}/notes/{path}"]["get"];
     assert_eq!(operation["summary"], "Counts the notes.");

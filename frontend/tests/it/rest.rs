@@ -325,7 +325,7 @@ async fn the_process_says_how_it_is() {
     assert_eq!(forge.get("/healthz").await.text(), "ok\n");
     assert_eq!(forge.get("/readyz").await.text(), "ready\n");
     forge.get("/api/v1/version").await;
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     assert!(
         metrics.contains("devflow_frontend_requests_total{area=\"api\",status=\"200\"} 1"),
         "{metrics}"

@@ -4,7 +4,7 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, ensure};
 use serde_json::Value;
 
-use super::{ADMINISTRATOR, PASSWORD};
+use super::{ADMINISTRATOR, METRICS_TOKEN, PASSWORD};
 
 /// HTTP as its users send it: through curl.
 #[derive(Clone, Debug)]
@@ -47,9 +47,30 @@ impl Http {
         }
     }
 
+    /// Returns the metrics of a frontend, or of any process that was started with [`METRICS_TOKEN`]
+    /// if these requests are anonymous.
+    pub fn metrics(&self) -> anyhow::Result<String> {
+        let mut curl = Command::new("curl");
+        if self.credentials.is_none() {
+            curl.args(["--oauth2-bearer", METRICS_TOKEN.1]);
+        }
+        let answer = self.send_with(curl, "GET", "/metrics", None)?;
+        ensure!(answer.status == 200, "GET /metrics: {answer:?}");
+        Ok(answer.body)
+    }
+
     /// Sends one request, with a JSON body if there is one.
     pub fn send(&self, method: &str, path: &str, body: Option<&Value>) -> anyhow::Result<Answer> {
-        let mut curl = Command::new("curl");
+        self.send_with(Command::new("curl"), method, path, body)
+    }
+
+    fn send_with(
+        &self,
+        mut curl: Command,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> anyhow::Result<Answer> {
         curl.args([
             "--silent",
             "--show-error",

@@ -22,3 +22,5 @@ pub use process::{Process, devflow};
 pub const ADMINISTRATOR: &str = "root-admin";
 /// And the password.
 pub const PASSWORD: &str = "correct horse battery staple";
+/// The variable that lets [`Http::metrics`] read a storage node's metrics.
+pub const METRICS_TOKEN: (&str, &str) = ("DEVFLOW_METRICS__TOKEN", "metrics-token-of-tests");

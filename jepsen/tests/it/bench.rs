@@ -114,7 +114,7 @@ fn a_bench_counts_what_the_server_saw_and_leaves_nothing() {
 
 /// Returns the sum of a metric's series that contain `label`.
 fn metric(http: &Http, name: &str, label: &str) -> u64 {
-    let text = http.send("GET", "/metrics", None).unwrap().body;
+    let text = http.metrics().unwrap();
     let lines = text.lines();
     let series = lines.filter(|line| line.starts_with(name) && line.contains(label));
     series

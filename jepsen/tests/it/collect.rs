@@ -168,7 +168,7 @@ fn many_small_packs_become_one_and_the_collector_takes_them() {
     http.call("POST", &path, Some(&body)).unwrap();
     let mut tries = 0..600;
     let is_replaced = || {
-        let metrics = http.send("GET", "/metrics", None).unwrap().body;
+        let metrics = http.metrics().unwrap();
         metrics.contains("maintained_total{outcome=\"replaced\"} 1")
     };
     while !is_replaced() {

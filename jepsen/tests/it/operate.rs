@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use jepsen::clients::made_history;
-use jepsen::harness::{ADMINISTRATOR, Cluster, Git, Http, Operator, free_address};
+use jepsen::harness::{ADMINISTRATOR, Cluster, Git, Http, METRICS_TOKEN, Operator, free_address};
 use serde_json::Value;
 
 use crate::rebuild::devflow;
@@ -43,13 +43,14 @@ fn a_new_node_is_watched_until_it_has_its_share_and_its_metrics_say_the_same() {
 
     let address = free_address().unwrap().to_string();
     cluster.nodes[2].stop().unwrap();
+    cluster.nodes[2].add_variables([(METRICS_TOKEN.0.to_owned(), METRICS_TOKEN.1.to_owned())]);
     cluster.nodes[2]
         .restart_with(&["--http", &address])
         .unwrap();
     let node = Http::new(&format!("http://{address}")).anonymous();
     let shown = operator.wait_until(PATIENCE, |_| {
         cluster.collect(false)?;
-        let page = node.send("GET", "/metrics", None)?.body;
+        let page = node.metrics()?;
         let of = |name: &str| metric(&page, &format!("devflow_{name}"));
         ensure!(of("members_missing_chunks")? == 0.0, "{page}");
         ensure!(

@@ -36,12 +36,9 @@ pub(super) fn check(subject: &Subject, report: &mut Report) {
         let fix = format!("run `chmod o= {}`", file.display());
         report.warn(Check::Configuration, message, &fix);
     }
-    let metrics = config.metrics.address.as_ref();
-    let has_no_token = matches!(config.metrics.read_token(), Ok(None));
-    let is_public = config.http.address.is_unspecified() && metrics.is_none();
-    if subject.role != Role::Node && is_public && has_no_token {
-        let message = "every HTTP client can read /metrics";
-        let fix = "set metrics.token_file, or move it with metrics.address";
+    if config.metrics.address.is_some() && matches!(config.metrics.read_token(), Ok(None)) {
+        let message = "metrics.address is set, but /metrics has no token for Prometheus";
+        let fix = "set metrics.token_file, and give Prometheus that token";
         report.warn(Check::Configuration, message, fix);
     }
 }

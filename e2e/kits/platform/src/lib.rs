@@ -11,6 +11,7 @@ pub mod git;
 pub mod gitea;
 pub mod gpg;
 pub mod http;
+pub mod metrics;
 pub mod openapi;
 pub mod pulls;
 mod queries;

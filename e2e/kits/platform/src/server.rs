@@ -110,7 +110,8 @@ async fn open(setup: &Setup, config: Config) -> (Frontend, GitModule) {
                     Box::new(JobsModule),
                 ];
                 modules.extend(features);
-                return (Frontend::new(state, modules, metrics), git);
+                let access = Some(crate::metrics::TOKEN).into();
+                return (Frontend::new(state, modules, metrics, access), git);
             }
             Err(CacheError::InUse(_)) => tokio::time::sleep(Duration::from_millis(10)).await,
             Err(error) => panic!("{error}"),

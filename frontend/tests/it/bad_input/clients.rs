@@ -65,7 +65,7 @@ const WAITING: &str = "devflow_frontend_waiting{kind=\"fetch\"} ";
 
 /// What a metric is now.
 async fn metric(forge: &TestForge, name: &str) -> usize {
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     let value = metrics.lines().find_map(|line| line.strip_prefix(name));
     value.unwrap().parse().unwrap()
 }

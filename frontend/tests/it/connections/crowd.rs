@@ -62,7 +62,7 @@ async fn a_thousand_connections_of_one_client_keep_no_one_else_out() {
     timeout(Duration::from_secs(10), refs)
         .await
         .expect("git gets in");
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     let refused = "connections_cut_total{reason=\"connections_of_address\"} 901";
     assert!(metrics.contains(refused), "{metrics}");
 }

@@ -61,7 +61,7 @@ async fn an_answer_that_nobody_takes_is_given_up_and_the_others_go_on() {
     assert_eq!((kind, stream), (RST_STREAM, 1));
     assert!(passed >= STALL_WINDOW, "{passed:?}");
     assert_eq!(frames.whole(5, "/healthz").await, "ok\n");
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     assert!(metrics.contains("devflow_frontend_connections_cut_total{reason=\"stalled\"} 1"));
 }
 
@@ -102,7 +102,7 @@ async fn who_takes_back_each_request_once_it_is_worked_on_is_cut() {
         sent = request;
     }
     assert!(sent < 2_999, "nobody minded");
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     let cut = "devflow_frontend_connections_cut_total{reason=\"flooded\"} 1";
     assert!(metrics.contains(cut), "{metrics}");
 }

@@ -87,7 +87,7 @@ async fn whoever_pushes_much_has_it_indexed_for_all() {
     );
     let counted = async {
         let derived = "maintained_total{outcome=\"derived\"} 1";
-        while !forge.get("/metrics").await.text().contains(derived) {
+        while !forge.metrics().await.contains(derived) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };

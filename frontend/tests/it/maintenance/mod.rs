@@ -200,7 +200,7 @@ async fn whoever_opens_a_repository_with_many_packs_has_it_maintained() {
     let few = tokio::time::timeout(PATIENCE, few).await;
     few.expect("it is maintained by itself");
     assert_eq!(clone(&forge, "alice", "second").await, before);
-    let metrics = forge.get("/metrics").await.text();
+    let metrics = forge.metrics().await;
     assert!(
         metrics.contains("maintained_total{outcome=\"replaced\"}"),
         "{metrics}"

@@ -166,9 +166,7 @@ async fn of_two_frontends_that_maintain_at_once_one_does_it() {
     ask(&other, "full").await;
     let busy = async {
         while !other
-            .get("/metrics")
-            .await
-            .text()
+            .metrics().await
             .contains("outcome=\"busy\"")
         {
             tokio::task::yield_now().await;

@@ -6,7 +6,6 @@ use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
 use crate::git::{commit, git, sample};
-use crate::http::Request;
 use crate::site;
 use crate::ssh::client::{KeyFile, stderr, url};
 use crate::ssh::clone_and_push::noise;
@@ -136,7 +135,7 @@ async fn a_thousand_connections_are_bounded_and_others_still_get_in() {
         }
     }
     assert_eq!(streams.len(), 20);
-    let metrics = forge.send(Request::get("/metrics")).await.text();
+    let metrics = forge.metrics().await;
     assert!(
         metrics.contains("devflow_frontend_ssh_connections 20"),
         "{metrics}"
@@ -229,7 +228,7 @@ async fn a_client_that_takes_nothing_is_given_up() {
         "{} bytes were sent to who took nothing",
         sent.len()
     );
-    let metrics = forge.send(Request::get("/metrics")).await.text();
+    let metrics = forge.metrics().await;
     assert!(
         metrics.contains("devflow_frontend_ssh_sessions 0"),
         "{metrics}"

@@ -96,10 +96,7 @@ impl Site {
 }
 
 async fn metric(address: std::net::SocketAddr, name: &str) -> u64 {
-    let text = platform_testkit::Request::get("/metrics")
-        .send(address)
-        .await
-        .text();
+    let text = platform_testkit::metrics::scrape(address).await;
     let name = format!("devflow_code_search_{name} ");
     let value = text.lines().find_map(|line| line.strip_prefix(&name));
     value.expect(&text).parse().unwrap()

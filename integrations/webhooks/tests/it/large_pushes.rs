@@ -82,7 +82,7 @@ async fn a_hook_of_an_upgraded_site_gets_every_tag_in_few_jobs() {
     push_refs(&world, "refs/tags/v", 300).await;
     assert_eq!(world.take().await.len(), 300 + 1);
     assert_eq!(world.count("webhook_push_shares").await, 0);
-    let metrics = world.forge.get("/metrics").await.text();
+    let metrics = world.forge.metrics().await;
     let prefix = r#"jobs_runs_total{job="webhook.deliver",outcome="done"} "#;
     let runs = metrics.lines().find_map(|line| line.split_once(prefix));
     let runs: u64 = runs.unwrap().1.parse().unwrap();

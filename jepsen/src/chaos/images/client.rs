@@ -35,7 +35,8 @@ pub(super) enum Pull {
 impl Client {
     /// Creates a client with an access token of its own.
     pub(super) fn connect(mut frontends: Vec<Door>) -> anyhow::Result<Self> {
-        use_token(&mut frontends, "images", &["write:package", "write:user"])?;
+        let scopes = ["write:package", "write:user", "read:admin"];
+        use_token(&mut frontends, "images", &scopes)?;
         Ok(Self {
             frontends,
             moved_uploads: AtomicU64::new(0),

@@ -340,7 +340,7 @@ async fn a_pull_takes_two_queries_and_is_counted() {
 
     client.manifest("HEAD", APP, "v1").await.ok(200);
     client.manifest("GET", APP, "v2").await.ok(404);
-    let metrics = h.alice.get("/metrics").await.ok(200).text();
+    let metrics = h.forge.metrics().await;
     for line in [
         r#"devflow_oci_requests_total{endpoint="manifest",method="GET"} 3"#,
         r#"devflow_oci_errors_total{endpoint="manifest",status="404"} 1"#,
