@@ -330,7 +330,7 @@ impl Connector {
     async fn open_host(&self, host: usize, purpose: Purpose) -> sqlx::Result<(Connection, Server)> {
         loop {
             let is_pooled = self.poolers[host].load(Ordering::Relaxed);
-            let mut options = self.url.hosts[host].clone();
+            let mut options = crate::tunnel::prepare(&self.url.hosts[host]).await?;
             if is_pooled {
                 options = options.statement_cache_capacity(0);
             }

@@ -31,6 +31,7 @@ mod sql;
 mod standby;
 mod statement;
 pub mod testing;
+mod tunnel;
 mod url;
 mod watch;
 mod writer;

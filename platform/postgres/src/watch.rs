@@ -61,11 +61,13 @@ impl Subscription {
             let last = last.map_or(0, |(sequence, _)| sequence);
             return Ok(Self::Polling(connection, last));
         };
+        let prepare = async { Ok::<_, sqlx::Error>(crate::tunnel::prepare(options).await?) };
+        let options = within(connector.url.connect_timeout, prepare).await?;
         // sqlx takes a listener's connection only from a pool. A standby refuses `LISTEN`.
         let pool = PgPoolOptions::new()
             .max_connections(1)
             .acquire_timeout(connector.url.connect_timeout)
-            .connect_lazy_with(options.clone());
+            .connect_lazy_with(options);
         let mut listener = PgListener::connect_with(&pool).await?;
         listener.eager_reconnect(false);
         within(CONNECT_TIMEOUT, Box::pin(listener.listen(CHANNEL))).await?;

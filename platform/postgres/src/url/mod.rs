@@ -110,13 +110,26 @@ impl FromStr for DatabaseUrl {
             hosts.push(parameters.secure(parse_host(&url)?)?);
         }
         Ok(Self {
-            warning: parameters.warning(hosts[0].get_ssl_mode()),
+            warning: parameters.warning(),
             hosts: hosts.into(),
             connect_timeout: parameters.connect_timeout(),
             pool_mode: parameters.pool_mode(),
             requires_read_write: parameters.requires_read_write(),
         })
     }
+}
+
+/// Returns whether the host is a Unix socket.
+pub(crate) fn is_socket(options: &PgConnectOptions) -> bool {
+    options.get_socket().is_some() || options.get_host().starts_with('/')
+}
+
+/// Returns a TCP host's setting for which sqlx has no getter. It may come from a variable.
+pub(crate) fn setting(options: &PgConnectOptions, name: &str) -> Option<String> {
+    // sqlx panics if the host or the user would need escapes.
+    let url = options.clone().host("host").username("user").to_url_lossy();
+    let found = url.query_pairs().find(|(key, _)| key == name);
+    found.map(|(_, value)| value.into_owned())
 }
 
 fn parse_host(url: &str) -> Result<PgConnectOptions, UrlError> {
@@ -185,7 +198,11 @@ mod tests {
                 "VerifyFull",
                 false,
             ),
-            ("sslmode=require&sslrootcert=ca.pem", "Require", true),
+            ("sslmode=require&sslrootcert=ca.pem", "VerifyCa", false),
+            ("sslrootcert=ca.pem", "VerifyCa", false),
+            ("ssl=true&sslrootcert=ca.pem", "VerifyCa", false),
+            ("sslmode=verify-ca", "VerifyFull", false),
+            ("sslmode=disable&sslrootcert=ca.pem", "Disable", false),
             ("sslmode=verify-ca&sslrootcert=ca.pem", "VerifyCa", false),
             ("ssl=true&keepalives=1&gssencmode=disable", "Require", false),
             (

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
-use super::UrlError;
+use super::{UrlError, is_socket, setting};
 use crate::limits::CONNECT_TIMEOUT;
 
 /// Parameters that sqlx reads. It would log any other with its value.
@@ -78,6 +78,8 @@ pub(super) struct Parameters {
     lists: Vec<(&'static str, Vec<String>)>,
     choices: Vec<(&'static str, &'static str)>,
     trusts_system: bool,
+    /// Whether the URL has `sslmode=no-verify`, as for node-postgres.
+    skips_verification: bool,
     connect_timeout: Option<Duration>,
 }
 
@@ -90,6 +92,7 @@ impl Parameters {
             if (name, value) == ("sslrootcert", "system") {
                 parameters.trusts_system = true;
             } else if (name, value) == ("sslmode", "no-verify") {
+                parameters.skips_verification = true;
                 parameters.passed.push("sslmode=require".to_owned());
             } else if among(PASSED).is_some() {
                 parameters.passed.push(pair.to_owned());
@@ -141,36 +144,30 @@ impl Parameters {
     /// Raises `sslmode` to what the other parameters ask for.
     pub(super) fn secure(&self, options: PgConnectOptions) -> Result<PgConnectOptions, UrlError> {
         let mode = options.get_ssl_mode();
-        let is_socket = options.get_socket().is_some() || options.get_host().starts_with('/');
         // sqlx has no channel binding. Verifying the certificate also excludes a man in the middle.
         let verifies = self.requires_channel_binding() || self.trusts_system;
         let encrypts = self.has("ssl", "true") || self.has("sslnegotiation", "direct");
-        if (verifies || encrypts) && (is_socket || matches!(mode, PgSslMode::Disable)) {
-            return Err(UrlError::NeedsTls);
+        if is_socket(&options) || matches!(mode, PgSslMode::Disable) {
+            return match verifies || encrypts {
+                true => Err(UrlError::NeedsTls),
+                false => Ok(options),
+            };
         }
+        let names_authority = self.passed.iter().any(|it| it.starts_with("sslrootcert="));
         Ok(match mode {
             _ if verifies => options.ssl_mode(PgSslMode::VerifyFull),
-            PgSslMode::Allow | PgSslMode::Prefer if encrypts => {
-                options.ssl_mode(PgSslMode::Require)
-            }
-            _ => options,
+            PgSslMode::VerifyFull => options,
+            PgSslMode::Allow | PgSslMode::Prefer if !encrypts && !names_authority => options,
+            _ if self.skips_verification => options,
+            _ => with_authority(options),
         })
     }
 
     /// Returns a sentence if a security parameter does not do what it does in libpq.
-    pub(super) fn warning(&self, mode: PgSslMode) -> Option<&'static str> {
-        let names_authority = self.passed.iter().any(|it| it.starts_with("sslrootcert="));
-        if self.requires_channel_binding() {
-            Some(
-                "channel binding is not supported, so the server's certificate is verified in its place: replace channel_binding=require with sslmode=verify-full",
-            )
-        } else if names_authority && !matches!(mode, PgSslMode::VerifyCa | PgSslMode::VerifyFull) {
-            Some(
-                "sslrootcert has no effect and the server is not verified: set sslmode=verify-full",
-            )
-        } else {
-            None
-        }
+    pub(super) fn warning(&self) -> Option<&'static str> {
+        self.requires_channel_binding().then_some(
+            "channel binding is not supported, so the server's certificate is verified in its place: replace channel_binding=require with sslmode=verify-full",
+        )
     }
 
     /// Returns the mode that the URL states.
@@ -196,6 +193,23 @@ impl Parameters {
 
     fn has(&self, name: &str, value: &str) -> bool {
         self.choices.iter().any(|it| it.0 == name && it.1 == value)
+    }
+}
+
+/// Requires TLS, and verifies the server if an authority is named where libpq looks for one: in
+/// `sslrootcert`, `PGSSLROOTCERT` or `~/.postgresql/root.crt`.
+fn with_authority(options: PgConnectOptions) -> PgConnectOptions {
+    let default = std::env::home_dir().map(|home| home.join(".postgresql/root.crt"));
+    match (setting(&options, "sslrootcert"), default) {
+        (Some(_), _) => options.ssl_mode(PgSslMode::VerifyCa),
+        (None, Some(file)) if file.exists() => {
+            options.ssl_root_cert(file).ssl_mode(PgSslMode::VerifyCa)
+        }
+        // The system's authorities certify anybody, so only the host name identifies the server.
+        _ if matches!(options.get_ssl_mode(), PgSslMode::VerifyCa) => {
+            options.ssl_mode(PgSslMode::VerifyFull)
+        }
+        _ => options.ssl_mode(PgSslMode::Require),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Start-up errors, TLS and reconnection.
 
+use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -62,7 +63,16 @@ async fn tls_is_verified_and_all_connections_survive_a_crash_of_the_server() {
     assert_refused(&bound, "channel binding is not supported").await;
     let bound = format!("{bound}&sslrootcert={}", root.path().display());
     connect(&bound).await.unwrap();
-    let url = format!("{url}verify-full&sslrootcert={}", root.path().display());
+    let other = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let other_root = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&other_root, other.cert.pem()).unwrap();
+    for mode in ["prefer", "require", "verify-ca", "verify-full"] {
+        let with = |file: &Path| format!("{url}{mode}&sslrootcert={}", file.display());
+        assert_refused(&with(other_root.path()), "certificate").await;
+        connect(&with(root.path())).await.unwrap();
+    }
+    assert_refused(&format!("{url}require&sslrootcert=/nowhere"), "/nowhere").await;
+    let url = format!("{url}require&sslrootcert={}", root.path().display());
     let postgres = connect(&url).await.unwrap();
 
     let table = schema("CREATE TABLE items (id BIGINT NOT NULL PRIMARY KEY)");
