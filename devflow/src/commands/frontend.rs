@@ -164,8 +164,7 @@ pub(super) async fn serve(
     let git = frontend_git::GitModule::new(&state);
     let mut modules = crate::modules::base(&state, &git);
     modules.extend(features);
-    let frontend =
-        Frontend::new(state, modules, registry, sockets.metrics_access());
+    let frontend = Frontend::new(state, modules, registry, sockets.metrics_access());
     let prepare = Box::pin(async {
         sockets.migrate(&*storage, frontend.migrate()).await?;
         frontend.state().runtime.tasks.spawn("gauges", gauges);

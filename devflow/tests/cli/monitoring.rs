@@ -244,7 +244,10 @@ fn promtool_accepts_the_configuration_and_the_alerts_pass_their_tests() {
     if !has_prometheus() {
         return;
     }
-    for line in ["check config --syntax-only prometheus.yml", "test rules alerts_test.yml"] {
+    for line in [
+        "check config --syntax-only prometheus.yml",
+        "test rules alerts_test.yml",
+    ] {
         let mut promtool = Command::new("promtool");
         promtool.current_dir(path("deploy/monitoring"));
         let output = promtool.args(line.split(' ')).output().unwrap();

@@ -119,14 +119,14 @@ fn a_configured_key_is_used_and_a_bad_one_is_named_without_being_printed() {
 }
 
 #[test]
-fn a_cluster_without_a_key_keeps_its_host_keys_and_invitations_carry_a_new_one() {
+fn a_cluster_without_a_key_encrypts_its_host_keys_when_a_frontend_starts_with_one() {
     let sandbox = Sandbox::new();
     let key_file = |data: &str| sandbox.root().join(data).join("identity/secrets.key");
     let (listen, bulk) = (free_address().unwrap(), free_address().unwrap());
     sandbox.run(&format!(
         "cluster init --data @/node --listen {listen} --bulk {bulk}"
     ));
-    // An earlier release made no key, and its invitations carry none.
+    // The first release made no key.
     fs::remove_file(key_file("node")).unwrap();
     let _node = sandbox.start("storage-node --data @/node", &[], 2);
     let join = |role: &str, data: &str, options: &str| {
@@ -142,14 +142,10 @@ fn a_cluster_without_a_key_keeps_its_host_keys_and_invitations_carry_a_new_one()
     let original = host_key(&old);
     assert!(secrets(&sandbox, "status", "old").contains("no encryption key yet"));
 
-    // A frontend that brings a key does not lock the others out.
     secrets(&sandbox, "new-key", "node");
+    join("frontend", "old", " --renew");
     join("frontend", "new", "");
     let mut new = start(&sandbox, "frontend", "new");
-    assert_eq!([host_key(&new), restart(&mut old)], [original.as_str(); 2]);
-
-    join("frontend", "old", " --renew");
-    secrets(&sandbox, "rotate", "node");
     assert!(!secrets(&sandbox, "status", "old").contains("not encrypted"));
     assert_eq!(
         [restart(&mut new), restart(&mut old)],

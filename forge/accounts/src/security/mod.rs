@@ -12,7 +12,6 @@ mod sign_in;
 mod two_factor;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use async_trait::async_trait;
 use axum::Router;
@@ -34,8 +33,6 @@ const SECURITY_PATH: &str = "/user/settings/security";
 #[derive(Debug)]
 pub struct SecurityModule {
     state: Arc<AppState>,
-    /// Whether the log says that the installation has no encryption key.
-    has_warned: AtomicBool,
 }
 
 impl SecurityModule {
@@ -43,7 +40,6 @@ impl SecurityModule {
     pub fn new(state: &Arc<AppState>) -> Self {
         Self {
             state: Arc::clone(state),
-            has_warned: AtomicBool::new(false),
         }
     }
 }
@@ -122,11 +118,6 @@ impl Module for SecurityModule {
     async fn flush(&self) {
         match self.state.forge.secrets.check().await {
             Ok(()) | Err(SecretError::Db(_)) => {}
-            Err(error @ SecretError::NoKey) => {
-                if !self.has_warned.swap(true, Ordering::Relaxed) {
-                    tracing::warn!("{error}: {}", error.remedy());
-                }
-            }
             Err(error) => tracing::error!("{error}: {}", error.remedy()),
         }
     }

@@ -165,10 +165,7 @@ async fn of_two_frontends_that_maintain_at_once_one_does_it() {
     held.reached.await.unwrap();
     ask(&other, "full").await;
     let busy = async {
-        while !other
-            .metrics().await
-            .contains("outcome=\"busy\"")
-        {
+        while !other.metrics().await.contains("outcome=\"busy\"") {
             tokio::task::yield_now().await;
         }
     };

@@ -26,13 +26,13 @@ impl Secrets {
                 let generated = generate()?;
                 match self.encrypt(&purpose(kind), &generated).await {
                     Ok(encrypted) => Ok(self.insert_first(kind, encrypted).await?),
-                    Err(SecretError::NoKey) => Ok(self.insert_first(kind, generated).await?),
-                    Err(SecretError::Decrypt(error)) => Err(error),
                     Err(SecretError::Db(error)) => return Err(error.into()),
+                    Err(error) => Err(error),
                 }
             }
         };
-        let error = match stored.and_then(|stored| self.open_host_key(kind, &stored)) {
+        let open = |stored: String| self.open_host_key(kind, &stored).map_err(SecretError::from);
+        let error = match stored.and_then(open) {
             Ok(secret) => return Ok(secret),
             Err(error) => error,
         };
@@ -47,7 +47,7 @@ impl Secrets {
         }
     }
 
-    /// Decrypts a row, unless it is from before the installation had a key.
+    /// Decrypts a row. A temporary one, and one that [`initialize`](Self::initialize) has yet to encrypt, is plain text.
     pub(super) fn open_host_key(&self, kind: &str, stored: &str) -> Result<String, DecryptError> {
         match key_id_of(stored) {
             Some(_) => self.decrypt(&purpose(kind), stored),

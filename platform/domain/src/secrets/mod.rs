@@ -1,8 +1,7 @@
 //! Encryption of secrets: SSH host keys, the token-signing secret, TOTP seeds and those of modules.
 //!
 //! The keys are outside the database, which records only the id of the current one. A process
-//! encrypts with that key or not at all, so frontends cannot diverge. Without a recorded key, as
-//! after an upgrade, host keys stay in plain text and nothing else is stored. A process that lacks a
+//! encrypts with that key or not at all, so frontends cannot diverge. A process that lacks a
 //! key never changes what the key encrypted.
 
 mod host_keys;

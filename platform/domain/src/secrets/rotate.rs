@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use platform_db::{Batch, DbError, Guard, sql};
 use platform_secrets::{DecryptError, Key, key_id_of};
 
-use crate::AccountId;
 use crate::audit::Event;
 use crate::secrets::Secrets;
 use crate::secrets::host_keys::{TEMPORARY, purpose};
 use crate::secrets::service::set_current;
 use crate::two_factor::seed_purpose;
+use crate::{AccountId, Failure};
 
 /// TOTP seeds that one batch re-encrypts.
 const SEEDS_PER_BATCH: u32 = 100;
@@ -45,6 +45,30 @@ pub enum RotateError {
 }
 
 impl Secrets {
+    /// Makes this process's newest key current if the installation has none, and encrypts the host keys
+    /// with it. No other secret can have been stored without a key.
+    #[boxed::future]
+    pub async fn initialize(&self) -> Result<(), DbError> {
+        let Some(key) = self.keyring.keys().pop() else {
+            return Ok(());
+        };
+        if self.current_key_id().await?.is_some() {
+            return Ok(());
+        }
+        let mut batch = Batch::from(set_current(None, &key));
+        match self.rotate_host_keys(&key, false, &mut batch).await {
+            Ok(_) => {}
+            Err(RotateError::Db(error)) => return Err(error),
+            // Another frontend was first, with another key.
+            Err(RotateError::NoKey | RotateError::Decrypt(_)) => return Ok(()),
+        }
+        match self.db.execute(batch).await {
+            // Another frontend was first.
+            Err(error) if error.failure() == Failure::Conflict => Ok(()),
+            result => result.map(drop),
+        }
+    }
+
     /// Makes the keyring's newest key current and re-encrypts every secret with it.
     ///
     /// With `accept_loss` it proceeds without the old key: host keys that cannot be decrypted are

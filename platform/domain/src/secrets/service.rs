@@ -33,9 +33,8 @@ impl SecretError {
     pub fn remedy(&self) -> &'static str {
         match self {
             Self::NoKey => {
-                "host keys are stored in plain text and two-factor authentication is unavailable; \
-                 run `devflow admin secrets new-key`, copy the key file to every frontend, and run \
-                 `devflow admin secrets rotate`"
+                "host keys are not encrypted and no other secret can be stored; run \
+                 `devflow admin secrets new-key`, copy the key file to every frontend, and restart one"
             }
             Self::Decrypt(_) => {
                 "two-factor sign-in needs recovery codes, and a frontend that starts without the \
@@ -69,24 +68,6 @@ impl Secrets {
     pub async fn current_key_id(&self) -> Result<Option<String>, DbError> {
         let query = sql!("SELECT key_id FROM current_encryption_key WHERE id = 1");
         self.db.fetch_optional(query).await
-    }
-
-    /// Makes this process's newest key current if the installation is new. An older installation
-    /// may have frontends without the key, so it waits for [`rotate`](Self::rotate).
-    #[boxed::future]
-    pub async fn initialize(&self) -> Result<(), DbError> {
-        let Some(key) = self.keyring.keys().pop() else {
-            return Ok(());
-        };
-        if self.current_key_id().await?.is_some() {
-            return Ok(());
-        }
-        let is_new = sql!("SELECT kind FROM host_keys LIMIT 1").guarded(Guard::Rows(0));
-        match self.db.execute(vec![is_new, set_current(None, &key)]).await {
-            // The installation is not new, or another frontend was first.
-            Err(error) if error.failure() == Failure::Conflict => Ok(()),
-            result => result.map(drop),
-        }
     }
 
     /// Checks that this process holds the current key.

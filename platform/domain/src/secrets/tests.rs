@@ -47,17 +47,18 @@ async fn the_first_process_chooses_the_key_and_the_host_key_for_all() {
 }
 
 #[tokio::test]
-async fn an_upgraded_installation_stays_in_plain_text_until_the_first_rotation() {
+async fn the_first_start_with_a_key_encrypts_a_host_key_that_is_stored_in_plain_text() {
     let without = forge().await;
-    assert_eq!(host_key(&without, "released").await, "released");
+    let stored = without.secrets.insert_host_key("ssh-ed25519", "released");
+    without.db.execute(stored).await.unwrap();
     let with = holding(&without, &[OLD]);
-    with.secrets.initialize().await.unwrap();
+    without.secrets.initialize().await.unwrap();
     assert_eq!(with.secrets.check().await, Err(SecretError::NoKey));
     assert_eq!(host_key(&with, "x").await, "released");
     assert_eq!(counts(&with).await, [(None, 1)]);
     assert_eq!(without.secrets.rotate(false).await, Err(RotateError::NoKey));
 
-    with.secrets.rotate(false).await.unwrap();
+    with.secrets.initialize().await.unwrap();
     assert_eq!(host_key(&with, "x").await, "released");
     let stored = with
         .db
