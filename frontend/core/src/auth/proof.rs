@@ -13,10 +13,8 @@ pub enum Proof {
     None,
     Password {
         account: i64,
-        /// The account's last change, in milliseconds since the Unix epoch. Absent in tokens of
-        /// earlier releases.
-        #[serde(default)]
-        updated: Option<u64>,
+        /// The account's last change, in milliseconds since the Unix epoch.
+        updated: u64,
     },
     Token {
         account: i64,
@@ -52,7 +50,7 @@ impl Proof {
         match means {
             Means::Password => Self::Password {
                 account,
-                updated: viewer.user().map(|user| user.updated.millis()),
+                updated: viewer.user().map_or(0, |user| user.updated.millis()),
             },
             Means::Token(id) => Self::Token { account, id: id.0 },
             Means::Session(id) => Self::Session { account, id: id.0 },
@@ -86,7 +84,7 @@ impl Proof {
             Self::None => return Ok(Viewer::Anonymous),
             Self::Key(id) => return state.forge.viewer_of_key(KeyId(id), point).await,
             Self::Password { account, updated } => {
-                known = updated.map_or(known, Timestamp);
+                known = Timestamp(updated);
                 (account, Means::Password)
             }
             Self::Token { account, id } => (account, Means::Token(TokenId(id))),

@@ -18,9 +18,6 @@ use crate::permissions::table::INSTALLATION;
 use crate::{AccountId, RepositoryKey, Slice};
 
 const IDS_PER_STATEMENT: usize = 500;
-/// Release 1.0 deletes the service accounts of users, and leaves their installations.
-const DELETE_ORPHAN: &str = "DELETE FROM app_installations WHERE app_id = $1 AND owner_id = $2 \
-     AND EXISTS (SELECT 1 FROM users u WHERE u.id = app_installations.id AND u.is_deleted = 1)";
 const INSERT_ACCOUNT: &str = "INSERT INTO users (id, name, name_key, email, email_key, full_name, password, is_admin, \
      is_active, is_restricted, max_repositories, may_create_organizations, visibility, service_of, created, updated) \
      SELECT $1, $2, $2, $3, $4, '', '', 0, 0, 1, 0, 0, o.visibility, o.id, $5, $5 \
@@ -251,7 +248,6 @@ impl Apps<'_> {
                 );
                 let row = "INSERT INTO app_installations (id, app_id, owner_id, permissions, all_repositories, is_removed, \
                      created, updated) VALUES ($1, $2, $3, '', 0, 1, $4, $4)";
-                change.batch.push(sql!(DELETE_ORPHAN, app.id, owner.id));
                 change.guard(sql!(row, id, app.id, owner.id, now), CHANGED);
                 (id, login, now)
             }

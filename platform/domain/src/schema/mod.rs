@@ -55,6 +55,11 @@ const STEPS: &[(&str, &str)] = &[
     ("token limits", include_str!("token_limits.sql")),
     ("team floor", include_str!("team_floor.sql")),
     ("languages", include_str!("languages.sql")),
+    (
+        "installations without an account",
+        "DELETE FROM app_installations \
+         WHERE EXISTS (SELECT 1 FROM users u WHERE u.id = app_installations.id AND u.is_deleted = 1)",
+    ),
 ];
 
 /// All migrations, in order.

@@ -119,18 +119,17 @@ mod tests {
         }
     }
 
-    /// Release 1.0.0 grants nothing for `oauth:` followed by a name that it does not know.
     #[test]
-    fn narrow_scopes_are_stored_so_that_an_earlier_release_grants_nothing() {
+    fn permissions_and_repositories_are_read_in_every_stored_form() {
         for (scopes, text) in [
             (parse("write:repository"), "write:repository"),
             (
                 parse("read:user Pull_Requests:WRITE"),
-                "oauth:personal,read:user,pull-requests:write",
+                "read:user,pull-requests:write",
             ),
             (
                 limited("write:repository", &[9, 7, 9]).unwrap(),
-                "oauth:personal,write:repository,repositories:7 9",
+                "write:repository,repositories:7 9",
             ),
             (
                 Scopes::delegated(Some(parse("statuses:write"))),
@@ -140,6 +139,10 @@ mod tests {
             assert_eq!(scopes.to_text(), text);
             assert_eq!(Scopes::from_text(text), Some(scopes));
         }
+        assert_eq!(
+            Scopes::from_text("oauth:personal,contents:read,repositories:7"),
+            limited("contents:read", &[7]).ok()
+        );
     }
 
     #[test]

@@ -9,10 +9,8 @@ use crate::RepositoryKey;
 /// The most chosen repositories of one token.
 pub const MAX_REPOSITORIES: usize = 100;
 
-/// The start of a personal or service token's stored scopes, if they have permissions or chosen
-/// repositories. Release 1.0.0 reads them as an application's token that allows nothing, so it can
-/// still list and revoke the token.
-const NARROW_PREFIX: &str = "oauth:personal,";
+/// A prefix without meaning, which release 1.1.0 stored before the scopes of a personal or service token.
+const PERSONAL_PREFIX: &str = "oauth:personal,";
 
 /// The text before the ids of the chosen repositories, which end the stored scopes.
 const REPOSITORIES: &str = ",repositories:";
@@ -367,15 +365,14 @@ impl Scopes {
         let prefix = match self.job {
             Some(job) => return job.to_text(),
             None if self.is_delegated => DELEGATED_PREFIX,
-            None if self.permissions.is_empty() && self.repositories.is_none() => "",
-            None => NARROW_PREFIX,
+            None => "",
         };
         format!("{prefix}{}", self.summary())
     }
 
     pub(crate) fn from_text(text: &str) -> Option<Self> {
         if let Some(scopes) = text
-            .strip_prefix(NARROW_PREFIX)
+            .strip_prefix(PERSONAL_PREFIX)
             .and_then(Self::from_summary)
         {
             return Some(scopes);
