@@ -13,6 +13,10 @@ pub(crate) const SCHEMA: Schema = Schema {
             "requests in GitHub's form",
             "ALTER TABLE oauth_authorizations ADD COLUMN is_github BIGINT NOT NULL DEFAULT 0",
         ),
+        // Release 1.0.0 stored GitHub's scope names as whole categories. Its device flow, which `read:misc` with a
+        // scope of `user` identifies, gets the least that those names mean. Elsewhere `write:repository` may stand for
+        // `repo`, unless the client asked for everything.
+        ("narrow GitHub's scopes", include_str!("narrow_scopes.sql")),
     ],
 };
 

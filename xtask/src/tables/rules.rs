@@ -62,7 +62,9 @@ pub(super) const RULES: Rules = Rules {
     ],
     // An import needs bulk inserts and updates with old dates and no events.
     inserts: &[("integrations/import", &["issue_attachments"])],
-    writes: &[(
+    writes: &[
+        // A migration narrows the scopes of applications' tokens.
+        ("forge/oauth", &["tokens"]), (
         "integrations/import",
         &[
             "issue_assignees",

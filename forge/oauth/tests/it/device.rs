@@ -282,3 +282,41 @@ async fn each_of_githubs_scopes_allows_only_what_it_names() {
         }
     }
 }
+
+#[tokio::test]
+async fn wide_stored_scopes_are_narrowed_for_tokens_and_their_refreshes() {
+    use frontend_core::Module as _;
+
+    let world = World::start().await;
+    // These are the scopes that release 1.0.0 stored for GitHub's `repo read:org`, `repo:status` and `repo`.
+    let gh = "read:user read:misc write:repository write:issue write:notification read:organization";
+    let gh = world.device_token(gh).await;
+    let statuses = world.device_token("read:user read:misc write:repository").await;
+    let web = world.tokens("write:repository").await;
+    let everything = world.tokens("all").await;
+
+    let module = frontend_oauth::OauthModule::new(world.forge.frontend().state());
+    let (_, migration) = module.schema().unwrap().migrations[3];
+    for statement in migration.split(';') {
+        world.forge.forge.db.execute(sql!(statement)).await.unwrap();
+    }
+
+    let refreshed = world.refresh(&web, &[]).await.json();
+    let body = json!({"name": "project", "private": true});
+    assert_eq!(world.call(&gh, "POST /user/repos", body).await.status, 201);
+    assert_eq!(world.status(&statuses).await, 200);
+    for (tokens, method, status) in [
+        (&statuses, "PATCH", 403),
+        (&gh, "PATCH", 200),
+        (&gh, "DELETE", 403),
+        (&web, "PATCH", 200),
+        (&web, "DELETE", 403),
+        (&refreshed, "PATCH", 200),
+        (&refreshed, "DELETE", 403),
+        (&everything, "DELETE", 204),
+    ] {
+        let line = format!("{method} /repos/alice/project");
+        let response = world.call(tokens, &line, json!({})).await;
+        assert_eq!(response.status, status, "{line} with {}", tokens["scope"]);
+    }
+}
