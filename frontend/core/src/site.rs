@@ -17,7 +17,7 @@ pub struct SiteSettings {
     pub mailer: Option<Mailer>,
     /// The address with which links in mail begin.
     pub link_url: Option<String>,
-    /// The sign-up policy.
+    /// The sign-up policy. It is not enabled while it needs mail that is not set up.
     pub sign_up: SignUpConfig,
     /// The policy for password sign-in.
     pub passwords: PasswordPolicy,
@@ -65,10 +65,18 @@ impl SignInMethods {
 
 impl SiteSettings {
     pub(crate) fn of(config: &CheckedConfig) -> Self {
+        // An error would stop the server, or discard the stored settings beside these.
+        let mut sign_up = config.sign_up.clone();
+        if sign_up.enabled && sign_up.needs_confirmation() && config.mailer.is_none() {
+            tracing::warn!(
+                "sign-up is closed until mail is set up, because frontend.sign_up.allowed_domains admits only confirmed addresses"
+            );
+            sign_up.enabled = false;
+        }
         Self {
             mailer: config.mailer.clone(),
             link_url: config.link_url.clone(),
-            sign_up: config.sign_up.clone(),
+            sign_up,
             passwords: config.sign_in.passwords,
             requires_sign_in: config.sign_in.required,
             announcement: config.announcement.trim().to_owned(),

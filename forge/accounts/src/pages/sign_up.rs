@@ -115,7 +115,7 @@ async fn sign_up(
     }
     limits.sign_up(state, peer).map_err(general_error)?;
     let send_mail = mail::is_available(state);
-    if config.confirm_email {
+    if config.needs_confirmation() {
         limits.mail_to(state, email).map_err(general_error)?;
         let new = NewInvitation {
             email,
@@ -140,7 +140,7 @@ async fn sign_up(
 fn page(visitor: &Visitor, values: &SignUpForm, errors: &Errors) -> Response {
     let email = email_field(&values.email).autocomplete("email").autofocus();
     let form = Form::post(visitor, SIGN_UP).errors(errors);
-    let form = match visitor.state().site().sign_up.confirm_email {
+    let form = match visitor.state().site().sign_up.needs_confirmation() {
         true => form
             .field(email.hint("You will get a link to choose your name and password."))
             .submit("Send link"),
@@ -250,8 +250,10 @@ async fn find(visitor: &Visitor, code: &str) -> Result<Invitation, PageError> {
 /// Anyone can create an organisation, so its owners' invitations must not bypass the sign-up rules.
 fn admits_new_user(visitor: &Visitor, invitation: &Invitation) -> bool {
     let config = visitor.state().site();
-    config.passwords == PasswordPolicy::On
-        && (invitation.is_by_administrator || config.sign_up.admits(&invitation.email))
+    // A link that its inviter copied proves nothing about the address.
+    let may_sign_up = config.sign_up.admits(&invitation.email)
+        && (invitation.is_mailed || !config.sign_up.needs_confirmation());
+    config.passwords == PasswordPolicy::On && (invitation.is_by_administrator || may_sign_up)
 }
 
 fn destination(invitation: &Invitation) -> String {

@@ -35,16 +35,11 @@ async fn invite(browser: &Browser, page: &str, email: &str) -> String {
 
 #[tokio::test]
 async fn an_unconfirmed_sign_up_does_not_hold_its_address() {
-    let forge = site::start_with(|config| {
-        config.sign_up.enabled = true;
-        config.sign_up.allowed_domains = vec!["Example.org".to_owned()];
-    })
-    .await;
+    let forge = site::start_with(|config| config.sign_up.enabled = true).await;
     forge.account("boss", true).await;
     let browser = Browser::new(&forge);
     assert!(browser.page("/login").await.contains(SIGN_UP));
     for (name, email, refusal) in [
-        ("mallory", "m@example.org.example.com", "only addresses at"),
         ("mallory", "boss@example.org", "already used"),
         ("BOSS", "m@example.org", "already exists"),
         ("b0ss", "m@example.org", "looks too much like"),
@@ -87,6 +82,62 @@ async fn an_unconfirmed_sign_up_does_not_hold_its_address() {
         statuses.push(sign_up(&other, "alice", "a@example.org").await.status);
     }
     assert_eq!(statuses[24..], [422, 429]);
+}
+
+#[tokio::test]
+async fn allowed_domains_admit_nobody_without_mail() {
+    let forge = site::start_with(|config| {
+        config.sign_up.enabled = true;
+        config.sign_up.allowed_domains = vec!["example.org".to_owned()];
+    })
+    .await;
+    let browser = Browser::new(&forge);
+    assert!(!browser.page("/login").await.contains(SIGN_UP));
+    let refusal = sign_up(&browser, "eve", "eve@example.org").await;
+    assert_page(&refusal, 403, "turned off");
+
+    organization(&forge, &forge.user("alice").await, "acme").await;
+    let owner = Browser::sign_in(&forge, "alice").await;
+    let code = invite(&owner, OF_TEAM, "eve@example.org").await;
+    assert_eq!(accept(&forge, &code, "eve").await.status, 403);
+}
+
+#[tokio::test]
+async fn allowed_domains_admit_only_those_who_receive_the_mail() {
+    let Some(mut sink) = Sink::start("none").await else {
+        return;
+    };
+    let (forge, _clock) = sink
+        .forge(|config| {
+            config.sign_up.enabled = true;
+            config.sign_up.allowed_domains = vec!["Example.org".to_owned()];
+        })
+        .await;
+    let owner = forge.user("owner").await;
+    let browser = Browser::new(&forge);
+    for (email, status, text) in [
+        ("alice@example.org.example.com", 422, "only addresses at"),
+        ("alice@example.org", 200, "Check your mail"),
+    ] {
+        assert_page(&sign_up(&browser, "alice", email).await, status, text);
+    }
+    assert_eq!(texts(&forge, "SELECT name FROM users").await, ["owner"]);
+    let mail = sink.receive(&forge, "alice@example.org").await;
+    assert_eq!(accept(&forge, mail.code(), "alice").await.status, 303);
+
+    // An owner copied this link before mail was set up.
+    organization(&forge, &owner, "acme").await;
+    let organizations = &forge.forge.organizations;
+    let acme = organizations.namespace_even_hidden(&domain::Viewer::Anonymous, "acme");
+    let acme = acme.await.unwrap().unwrap().owner;
+    let copied = forge.forge.accounts.invite(domain::accounts::NewInvitation {
+        email: "eve@example.org",
+        inviter: Some(&owner),
+        organization: Some(&acme),
+        send_mail: false,
+    });
+    let code = copied.await.unwrap().unwrap();
+    assert_eq!(accept(&forge, code.reveal(), "eve").await.status, 403);
 }
 
 #[tokio::test]
