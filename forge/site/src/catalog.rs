@@ -100,7 +100,7 @@ const MAIL: &[Setting] = &[
 const SIGN_UP: &[Setting] = &[
     setting("frontend.sign_up.enabled", Flag, "Let visitors create accounts", ""),
     setting("frontend.sign_up.confirm_email", Flag, "Confirm their email addresses", "This needs mail."),
-    setting("frontend.sign_up.allowed_domains", List, "Allowed email domains", "One per line. Without any, all are allowed."),
+    setting("frontend.sign_up.allowed_domains", List, "Allowed email domains", "One per line. Without any, all are allowed. With any, addresses are always confirmed, so sign-up is closed until mail is set up."),
     setting("frontend.sign_in.passwords", Choice(PASSWORDS), "Who may sign in with a password", ""),
 ];
 
@@ -152,7 +152,7 @@ const LDAP: &[Setting] = &[
     setting("group_base", Text, "Base of groups", ""),
     setting("group_filter", Text, "Filter of groups", ""),
     setting("nested_groups", Choice(OPTIONAL), "Follow nested groups", ""),
-    setting("disable_missing", Choice(OPTIONAL), "Disable accounts that leave the directory", ""),
+    setting("disable_missing", Choice(OPTIONAL), "Disable accounts that leave the directory", "On by default. An account is enabled again when its user returns."),
 ];
 
 #[rustfmt::skip]

@@ -133,7 +133,7 @@ impl Candidate {
         provider: &Provider,
     ) -> Result<Option<Denial>, DbError> {
         let (config, identity) = (&provider.config, &self.identity);
-        if let Err(denial) = identity.check_admission(config, self.linked.is_some()) {
+        if let Err(denial) = identity.check_admission(config) {
             return Ok(Some(denial));
         }
         let user = self.linked.as_ref().or(self.matching.as_ref());

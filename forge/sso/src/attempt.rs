@@ -22,7 +22,6 @@ pub(crate) struct Attempt {
     /// The signed-in account that the identity is to be linked to.
     pub(crate) link_to: Option<i64>,
     /// The administrator who only wants to see what the provider sends.
-    #[serde(default)]
     pub(crate) tested_by: Option<i64>,
 }
 
@@ -58,8 +57,7 @@ impl Attempt {
             provider: provider.to_owned(),
             challenge,
             target: target.to_owned(),
-            // A frontend of an earlier release knows no tests, and refuses a link to no account.
-            link_to: if is_test { Some(0) } else { user },
+            link_to: user.filter(|_| !is_test),
             tested_by: user.filter(|_| is_test),
         }
     }

@@ -152,7 +152,7 @@ pub struct ProviderConfig {
     pub group_filter: Option<String>,
     /// Whether a member of an Active Directory group is in the groups that contain it. Default: false.
     pub nested_groups: Option<bool>,
-    /// Whether an account is disabled once the directory stops admitting its user.
+    /// Whether an account is disabled once the directory stops admitting its user. Default: true.
     pub disable_missing: Option<bool>,
 }
 

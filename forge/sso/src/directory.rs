@@ -1,23 +1,18 @@
-//! Signing in with a directory's password, and keeping accounts in step with the directory.
+//! Signing in with a directory's password.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use domain::accounts::{AccountEdit, EditAccountError};
 use domain::{AccountId, User};
 use frontend_core::AppState;
 use frontend_core::auth::{AuthError, PasswordDirectory};
-use platform_db::{Batch, ReadPoint, sql};
-use platform_jobs::{Job, JobError, Progress};
 use quick_cache::sync::Cache;
-use serde::{Deserialize, Serialize};
 
 use crate::error::SsoError;
-use crate::identity::{Denial, Identity};
-use crate::limits::{BIND_LIFE, BINDS, SYNC_BATCH};
+use crate::limits::{BIND_LIFE, BINDS};
 use crate::provider::Provider;
-use crate::{SsoModule, accounts, grants, reports};
+use crate::{accounts, directory_sync, reports};
 
 /// The LDAP providers, tried in the order of their names.
 pub(crate) struct Directories {
@@ -48,6 +43,9 @@ impl Directories {
             };
             match ldap.authenticate(&state.runtime, name, password).await {
                 Ok(Some(identity)) => {
+                    directory_sync::restore_at_sign_in(state, provider, &identity)
+                        .await
+                        .map_err(AuthError::Db)?;
                     return Ok(accounts::resolve(state, provider, &identity).await?);
                 }
                 Ok(None) => {}
@@ -91,96 +89,4 @@ impl From<SsoError> for AuthError {
             other => Self::Refused(other.to_string()),
         }
     }
-}
-
-/// The job that compares a batch of accounts with their directories, and enqueues the next.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct SyncDirectories {
-    /// The last account of the previous batch.
-    after: i64,
-}
-
-impl Job for SyncDirectories {
-    const NAME: &'static str = "sso.sync_directories";
-}
-
-pub(crate) async fn sync(module: SsoModule, job: SyncDirectories) -> Result<Progress, JobError> {
-    if module.state.sign_in_methods.get().directory.is_none() {
-        return Ok(Progress::Done);
-    }
-    let (state, db) = (&*module.state, &module.state.forge.db);
-    let query = "SELECT DISTINCT account_id FROM sso_identities WHERE account_id > $1 \
-         ORDER BY account_id LIMIT $2";
-    let batch: Vec<AccountId> = db.fetch_all(sql!(query, job.after, SYNC_BATCH)).await?;
-    for provider in module.providers.get().iter() {
-        let Some(ldap) = provider.directory() else {
-            continue;
-        };
-        let query = sql!(
-            "SELECT account_id, subject FROM sso_identities \
-             WHERE account_id > $1 AND account_id <= $2 AND provider = $3",
-            job.after,
-            batch.last().map_or(0, |last| last.0),
-            provider.name,
-        );
-        for link in db.fetch_all::<Link>(query).await? {
-            match ldap.find_by_subject(&state.runtime, &link.subject).await {
-                Ok(identity) => update(state, provider, link.account_id, identity).await?,
-                // The next run tries again.
-                Err(error) => {
-                    tracing::warn!(provider = provider.name, %error, "cannot read the directory");
-                    // A fault of one entry must not hold up the others.
-                    if ldap.check(&state.runtime).await.is_err() {
-                        break;
-                    }
-                }
-            }
-        }
-    }
-    if let Some(last) = batch.get(SYNC_BATCH as usize - 1) {
-        let mut next = Batch::new();
-        SyncDirectories { after: last.0 }.enqueue(db, &mut next)?;
-        db.execute(next).await?;
-    }
-    Ok(Progress::Done)
-}
-
-#[derive(Deserialize)]
-struct Link {
-    account_id: AccountId,
-    subject: String,
-}
-
-async fn update(
-    state: &AppState,
-    provider: &Provider,
-    account: AccountId,
-    identity: Option<Identity>,
-) -> Result<(), JobError> {
-    let accounts = &state.forge.accounts;
-    let Some(user) = accounts.by_id(account, ReadPoint::Linearizable).await? else {
-        return Ok(());
-    };
-    let is_excluded = |identity: &Identity| {
-        let admission = identity.check_admission(&provider.config, true);
-        matches!(admission, Err(Denial::Excluded(_)))
-    };
-    if let Some(identity) = identity.filter(|identity| !is_excluded(identity)) {
-        return Ok(grants::apply(state, provider, &identity, &user).await?);
-    }
-    grants::revoke_all(state, &provider.name, &user).await?;
-    let user = accounts.by_id(account, ReadPoint::Linearizable).await?;
-    let Some(user) = user.filter(|_| provider.config.disable_missing == Some(true)) else {
-        return Ok(());
-    };
-    let edit = AccountEdit {
-        is_active: Some(false),
-        ..AccountEdit::default()
-    };
-    match accounts.edit(&user, edit).await {
-        Ok(_) => {}
-        Err(EditAccountError::Db(error)) => return Err(error.into()),
-        Err(error) => tracing::warn!(user = user.name, %error, "cannot disable an account"),
-    }
-    Ok(())
 }

@@ -135,9 +135,8 @@ impl Identity {
     }
 
     /// Returns the domain that the provider or the operator vouches for.
-    fn verified_domain(&self, config: &ProviderConfig, is_linked: bool) -> Option<&str> {
-        // Earlier releases trusted the addresses of guests, and those who got in then stay.
-        let is_trusted = config.trust_email && (is_linked || !self.is_guest);
+    fn verified_domain(&self, config: &ProviderConfig) -> Option<&str> {
+        let is_trusted = config.trust_email && !self.is_guest;
         let is_verified = match self.email.is_empty() {
             true => self.is_principal_verified,
             false => self.is_email_verified,
@@ -149,12 +148,8 @@ impl Identity {
     }
 
     /// Checks the provider's `allowed_domains` and `required_groups`.
-    pub(crate) fn check_admission(
-        &self,
-        config: &ProviderConfig,
-        is_linked: bool,
-    ) -> Result<(), Denial> {
-        let domain = self.verified_domain(config, is_linked);
+    pub(crate) fn check_admission(&self, config: &ProviderConfig) -> Result<(), Denial> {
+        let domain = self.verified_domain(config);
         let is_own = |allowed: &String| {
             domain.is_some_and(|it| it.eq_ignore_ascii_case(allowed.trim_start_matches('@')))
         };

@@ -7,6 +7,7 @@ mod accounts;
 mod attempt;
 mod config;
 mod directory;
+mod directory_sync;
 mod error;
 mod grants;
 mod identity;
@@ -144,7 +145,7 @@ impl Module for SsoModule {
         registry.schedule(
             Schedule::every(SYNC_INTERVAL),
             self.clone(),
-            directory::sync,
+            directory_sync::sync,
         );
     }
 

@@ -35,6 +35,12 @@ pub(crate) const SYNC_INTERVAL: Duration = Duration::from_secs(3600);
 /// The accounts that one job compares.
 pub(crate) const SYNC_BATCH: u32 = 50;
 
+/// The active accounts that are looked up to see whether a directory's settings still find its users.
+pub(crate) const SYNC_SAMPLE: u32 = 40;
+
+/// From this many missing accounts of that sample on, a majority counts as a wrong setting.
+pub(crate) const SYNC_MASS_DEPARTURE: u32 = 10;
+
 /// The deepest nesting of elements in a SAML response.
 pub(crate) const XML_DEPTH: usize = 64;
 

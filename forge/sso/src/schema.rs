@@ -9,6 +9,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("sso", TABLES),
         ("reports", REPORTS),
         ("link requests", LINK_REQUESTS),
+        ("leavers", LEAVERS),
     ],
 };
 
@@ -95,6 +96,10 @@ CREATE TABLE sso_link_requests (
 );
 CREATE INDEX sso_link_requests_expires ON sso_link_requests (expires)
 ";
+
+/// `disabled_at` is the account's `updated` from when its user was found to have left the directory. While the two are
+/// equal, the user's return enables the account.
+const LEAVERS: &str = "ALTER TABLE sso_identities ADD COLUMN disabled_at BIGINT";
 
 /// Identities never prevent the deletion of an account.
 pub(crate) const OWNED: OwnedData = OwnedData {

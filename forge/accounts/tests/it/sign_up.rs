@@ -130,12 +130,15 @@ async fn allowed_domains_admit_only_those_who_receive_the_mail() {
     let organizations = &forge.forge.organizations;
     let acme = organizations.namespace_even_hidden(&domain::Viewer::Anonymous, "acme");
     let acme = acme.await.unwrap().unwrap().owner;
-    let copied = forge.forge.accounts.invite(domain::accounts::NewInvitation {
-        email: "eve@example.org",
-        inviter: Some(&owner),
-        organization: Some(&acme),
-        send_mail: false,
-    });
+    let copied = forge
+        .forge
+        .accounts
+        .invite(domain::accounts::NewInvitation {
+            email: "eve@example.org",
+            inviter: Some(&owner),
+            organization: Some(&acme),
+            send_mail: false,
+        });
     let code = copied.await.unwrap().unwrap();
     assert_eq!(accept(&forge, code.reveal(), "eve").await.status, 403);
 }

@@ -289,9 +289,12 @@ async fn wide_stored_scopes_are_narrowed_for_tokens_and_their_refreshes() {
 
     let world = World::start().await;
     // These are the scopes that release 1.0.0 stored for GitHub's `repo read:org`, `repo:status` and `repo`.
-    let gh = "read:user read:misc write:repository write:issue write:notification read:organization";
+    let gh =
+        "read:user read:misc write:repository write:issue write:notification read:organization";
     let gh = world.device_token(gh).await;
-    let statuses = world.device_token("read:user read:misc write:repository").await;
+    let statuses = world
+        .device_token("read:user read:misc write:repository")
+        .await;
     let web = world.tokens("write:repository").await;
     let everything = world.tokens("all").await;
 

@@ -157,6 +157,8 @@ pub(super) async fn finish(
     let is_test = administrator.is_some_and(|user| attempt.tested_by == Some(user.id.0));
     let outcome = match (identity, attempt.link_to) {
         (identity, _) if is_test => Ok(Box::pin(finish_test(visitor, provider, identity)).await?),
+        // The administrator who began the test has signed out, or lost that role.
+        _ if attempt.tested_by.is_some() => Err(not_started()),
         (Ok(identity), None) => match Box::pin(accounts::resolve(state, provider, &identity)).await
         {
             Ok(user) => Ok(complete_sign_in(visitor, headers, user, target).await?),
@@ -188,7 +190,7 @@ async fn link(
     let identity = &provider
         .with_provisioned_groups(identity, Some(user.id))
         .await?;
-    identity.check_admission(&provider.config, false)?;
+    identity.check_admission(&provider.config)?;
     accounts::link(visitor.state(), provider, identity, user).await?;
     grants::apply(visitor.state(), provider, identity, user).await?;
     let message = format!("You can now sign in with {}.", provider.label);

@@ -246,8 +246,7 @@ async fn accounts_follow_the_directory_every_hour_but_not_while_it_is_down() {
     let Some(mut slapd) = Slapd::start().await else {
         return;
     };
-    let world =
-        World::start(slapd.settings(json!({ "disable_missing": true, "trust_email": true }))).await;
+    let world = World::start(slapd.settings(json!({ "trust_email": true }))).await;
     world.forge.user("bob").await;
     for name in ["alice", "bob"] {
         assert_eq!(
@@ -274,4 +273,98 @@ async fn accounts_follow_the_directory_every_hour_but_not_while_it_is_down() {
     assert!(!world.account("alice").await.unwrap().is_active);
     slapd.process.kill().await.unwrap();
     an_hour_later().await;
+}
+
+/// Starts a forge at which alice and bob have signed in. Only users with a title match its filter.
+async fn start_with_titles(slapd: &mut Slapd, changes: Value) -> World {
+    let settings = json!({ "user_filter": "(&(uid={login})(title=staff))", "teams": {} });
+    let world = World::start(slapd.settings(merged(settings, &changes))).await;
+    for name in ["alice", "bob"] {
+        set_title(slapd, name, "staff").await;
+        let password = format!("{name}-secret");
+        sign_in(&world, name, &password).await.unwrap();
+    }
+    world
+}
+
+async fn set_title(slapd: &mut Slapd, name: &str, title: &str) {
+    let dn = format!("uid={name},dc=example");
+    let change = vec![Mod::Replace("title", HashSet::from([title]))];
+    let result = slapd.manager.modify(&dn, change).await;
+    result.unwrap().success().unwrap();
+}
+
+/// Runs the hourly job, and returns whether alice and bob are active.
+async fn active_after_sync(world: &World) -> [bool; 2] {
+    world.clock.advance(Duration::from_secs(3600));
+    world.forge.run_jobs().await;
+    let (alice, bob) = (world.account("alice").await, world.account("bob").await);
+    [alice.unwrap().is_active, bob.unwrap().is_active]
+}
+
+#[tokio::test]
+async fn a_leaver_is_locked_out_until_they_return() {
+    let Some(mut slapd) = Slapd::start().await else {
+        return;
+    };
+    let world = start_with_titles(&mut slapd, json!({})).await;
+    let (forge, alice) = (&world.forge.forge, world.account("alice").await.unwrap());
+    let new = domain::tokens::NewToken {
+        name: "laptop",
+        scopes: domain::Scopes::all(),
+        expires: None,
+    };
+    let (_, token) = forge.tokens.create(alice.id, new).await.unwrap();
+    let session = forge.tokens.open_session(&alice).await.unwrap();
+
+    set_title(&mut slapd, "alice", "former").await;
+    assert_eq!(active_after_sync(&world).await, [false, true]);
+    assert!(forge.tokens.authenticate(&token).await.is_err());
+    set_title(&mut slapd, "alice", "staff").await;
+    assert_eq!(active_after_sync(&world).await, [true, true]);
+    assert!(forge.tokens.authenticate(&token).await.is_ok());
+    assert!(forge.tokens.resume_session(&session).await.is_err());
+
+    set_title(&mut slapd, "alice", "former").await;
+    assert_eq!(active_after_sync(&world).await, [false, true]);
+    set_title(&mut slapd, "alice", "staff").await;
+    sign_in(&world, "alice", "alice-secret").await.unwrap();
+
+    // The directory does not undo an administrator's decision.
+    let alice = world.account("alice").await.unwrap();
+    let edit = domain::accounts::AccountEdit {
+        is_active: Some(false),
+        ..Default::default()
+    };
+    forge.accounts.edit(&alice, edit).await.unwrap();
+    assert_eq!(active_after_sync(&world).await, [false, true]);
+    assert_refused(sign_in(&world, "alice", "alice-secret").await, "disabled");
+}
+
+#[tokio::test]
+async fn a_filter_that_matches_nobody_locks_nobody_out() {
+    let Some(mut slapd) = Slapd::start().await else {
+        return;
+    };
+    let world = start_with_titles(&mut slapd, json!({})).await;
+    for name in ["alice", "bob"] {
+        set_title(&mut slapd, name, "employee").await;
+    }
+    assert_eq!(active_after_sync(&world).await, [true, true]);
+    assert!(world.reports().await.contains("2 of 2 checked accounts"));
+
+    set_title(&mut slapd, "bob", "staff").await;
+    assert_eq!(active_after_sync(&world).await, [false, true]);
+    set_title(&mut slapd, "bob", "employee").await;
+    assert_eq!(active_after_sync(&world).await, [false, true]);
+}
+
+#[tokio::test]
+async fn an_administrator_can_keep_the_accounts_of_leavers() {
+    let Some(mut slapd) = Slapd::start().await else {
+        return;
+    };
+    let world = start_with_titles(&mut slapd, json!({ "disable_missing": false })).await;
+    set_title(&mut slapd, "alice", "former").await;
+    assert_eq!(active_after_sync(&world).await, [true, true]);
 }

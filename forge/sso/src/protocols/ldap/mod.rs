@@ -19,6 +19,16 @@ use crate::limits::{IDENTIFIER_BYTES, PROVIDER_TIMEOUT};
 use crate::protocols::ldap::search::failed;
 use crate::protocols::ldap::session::Session;
 
+/// What a directory has for a linked user.
+#[derive(Debug)]
+pub(crate) enum Entry {
+    Found(Box<Identity>),
+    /// The entry is disabled or has expired.
+    Disabled,
+    /// The user filter matches no entry with the user's id.
+    Missing,
+}
+
 #[derive(Debug)]
 pub(crate) struct Ldap {
     config: ProviderConfig,
@@ -113,20 +123,28 @@ impl Ldap {
         .await
     }
 
-    /// Returns a user's identity if the user filter still matches their entry, and it is enabled.
+    /// Looks up a linked user.
     pub(crate) async fn find_by_subject(
         &self,
         runtime: &Runtime,
         subject: &str,
-    ) -> Result<Option<Identity>, SsoError> {
+    ) -> Result<Entry, SsoError> {
         self.with_session(runtime, |mut session| async move {
-            match session.find_by_subject(subject).await? {
-                Some(entry) if !session.is_disabled(&entry, runtime.clock.now()) => {
-                    session.identity(&entry).await.map(Some)
-                }
-                _ => Ok(None),
-            }
+            Ok(match session.find_by_subject(subject).await? {
+                None => Entry::Missing,
+                Some(entry) if session.is_disabled(&entry, runtime.clock.now()) => Entry::Disabled,
+                Some(entry) => Entry::Found(Box::new(session.identity(&entry).await?)),
+            })
         })
+        .await
+    }
+
+    /// Returns whether the user filter matches any entry that has an id.
+    pub(crate) async fn has_users(&self, runtime: &Runtime) -> Result<bool, SsoError> {
+        self.with_session(
+            runtime,
+            |mut session| async move { session.has_users().await },
+        )
         .await
     }
 

@@ -49,6 +49,16 @@ impl Search {
         })
     }
 
+    pub(super) async fn matches_any(&self, ldap: &mut Ldap) -> Result<bool, SsoError> {
+        let options = SearchOptions::new().sizelimit(1);
+        let response = self.send(ldap.with_search_options(options)).await?;
+        if response.1.rc == SIZE_LIMIT_EXCEEDED {
+            return Ok(true);
+        }
+        let (entries, _) = response.success().map_err(failed(&self.base))?;
+        Ok(!entries.is_empty())
+    }
+
     /// Returns the entries, or nothing if the base is on another server. Referrals are never
     /// followed, since that would send the search account's password to wherever they lead.
     pub(super) async fn run_unless_referred(

@@ -111,6 +111,13 @@ impl<'a> Session<'a> {
         self.find(&Lookup { filter, domain }).await
     }
 
+    pub(super) async fn has_users(&mut self) -> Result<bool, SsoError> {
+        let (id, users) = (self.attributes(Field::Subject)[0], self.user_filter("*"));
+        let filter = format!("(&({id}=*){users})");
+        let search = Search::below(self.user_base(), &filter, &[NO_ATTRIBUTES], 1);
+        search.matches_any(&mut self.ldap).await
+    }
+
     /// Returns the one user that a lookup matches.
     async fn find(&mut self, lookup: &Lookup<'_>) -> Result<Option<SearchEntry>, SsoError> {
         use Field::{Email, FullName, Groups, Login, Subject};

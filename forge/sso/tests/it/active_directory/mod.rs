@@ -153,7 +153,7 @@ async fn every_form_of_a_login_signs_in_with_nested_and_primary_groups() {
 }
 
 #[tokio::test]
-async fn the_settings_of_earlier_releases_keep_their_filter() {
+async fn a_user_filter_restricts_every_form_of_login() {
     let filter = "(&(objectClass=user)(sAMAccountName={login})(!(userAccountControl:1.2.840.113556.1.4.803:=2))(mail=*))";
     let changes = json!({
         "id_attribute": "objectGUID", "login_attribute": "sAMAccountName", "user_filter": filter, "nested_groups": false,

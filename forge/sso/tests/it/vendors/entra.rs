@@ -131,6 +131,17 @@ async fn a_members_address_links_and_a_guests_does_not() {
 }
 
 #[tokio::test]
+async fn a_linked_guest_does_not_pass_allowed_domains() {
+    let settings = json!({ "trust_email": true });
+    let (entra, world) = Fake::start(Entra::Unconfigured, PAGE, settings).await;
+    entra.sign_in(&world, member("kim", &[])).await.unwrap();
+    assert_refused(
+        entra.sign_in(&world, outsider("kim")).await,
+        "only verified addresses",
+    );
+}
+
+#[tokio::test]
 async fn a_member_without_a_mailbox_gets_an_account_but_never_someone_elses() {
     for version in [Entra::Current, Entra::First] {
         let (entra, world) = Fake::start(version, PAGE, json!({})).await;
