@@ -68,10 +68,6 @@ pub struct EnvironmentRules {
     /// Whether the repository's administrators may review in place of the reviewers.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub admins_may_review: bool,
-    /// Whether GitHub's `can_admins_bypass` may turn that on. Release 1.0 ignored the field, and Terraform sends it
-    /// by default, so only an environment that this API has created since then obeys it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub obeys_admin_bypass: bool,
 }
 
 impl EnvironmentRules {

@@ -1,7 +1,4 @@
 //! The API that a repository's jobs get.
-//!
-//! Each run stores its repository's setting if there is none. A repository that has had runs and has
-//! no setting therefore had them under an earlier release, and keeps what that release gave it.
 
 use ci_workflow::Value;
 use domain::RepositoryKey;
@@ -15,6 +12,13 @@ CREATE TABLE ci_job_apis (
     api TEXT NOT NULL
 )";
 
+/// Release 1.1.0 stored `gitea` by itself for repositories with older runs. Only a choice has an audit event.
+pub(crate) const RESET_UNCHOSEN: &str = "
+UPDATE ci_job_apis SET api = 'github' WHERE api = 'gitea' AND NOT EXISTS (
+    SELECT 1 FROM audit_events e WHERE e.repository_id = ci_job_apis.repository_id
+        AND e.action = 'ci.policy.edit' AND e.details LIKE '%job_api%'
+)";
+
 const INSERT: &str =
     "INSERT INTO ci_job_apis (repository_id, api) VALUES ($1, $2) ON CONFLICT (repository_id)";
 
@@ -22,7 +26,7 @@ text_enum! {
     /// The API behind `GITHUB_API_URL`, which also decides the shape of `github.event`.
     #[derive(Default)]
     pub enum JobApi {
-        /// `/api/v1`. Runs that earlier releases stored have it.
+        /// `/api/v1`. A stored run that names no API has it.
         #[default]
         Gitea = "gitea",
         /// `/api/v3` and `/api/graphql`.
@@ -36,6 +40,7 @@ impl JobApi {
         sql!(format!("{INSERT} DO UPDATE SET api = $2"), repository, self)
     }
 
+    /// Returns the statement that each run adds, since a 1.1.0 frontend reads runs without a setting as `gitea`.
     pub(crate) fn save_if_unset(self, repository: RepositoryKey) -> Statement {
         sql!(format!("{INSERT} DO NOTHING"), repository, self)
     }
@@ -69,9 +74,8 @@ impl Engine {
     /// Returns the API of a repository's next run.
     #[boxed::future]
     pub async fn job_api(&self, repository: RepositoryKey) -> Result<JobApi, DbError> {
-        let query = "SELECT coalesce((SELECT api FROM ci_job_apis WHERE repository_id = $1), \
-            CASE WHEN EXISTS (SELECT 1 FROM ci_workflows WHERE repository_id = $1 AND last_number > 0) \
-            THEN 'gitea' ELSE 'github' END) AS api";
-        self.db.fetch_one(sql!(query, repository)).await
+        let query = sql!("SELECT api FROM ci_job_apis WHERE repository_id = $1", repository);
+        let chosen: Option<JobApi> = self.db.fetch_optional(query).await?;
+        Ok(chosen.unwrap_or(JobApi::Github))
     }
 }

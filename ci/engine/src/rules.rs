@@ -1,7 +1,4 @@
 //! The rules that the site, owners and repositories set for actions, labels and ID tokens.
-//!
-//! They are stored apart from [`Policy`](crate::Policy), which earlier releases rewrite without the
-//! fields that they do not know.
 
 use ci_protocol::action_policy::ActionPolicy;
 pub use ci_protocol::action_policy::{ActionRules, validate_pattern};

@@ -17,5 +17,11 @@ pub(crate) const SCHEMA: Schema = Schema {
             "ALTER TABLE ci_runs ADD COLUMN occurrence_hash BIGINT; \
              CREATE INDEX ci_runs_occurrence ON ci_runs (occurrence_hash)",
         ),
+        // A run without the hash has it as its id. Only an unfinished run's event may still be delivered.
+        (
+            "the events of unfinished runs",
+            "UPDATE ci_runs SET occurrence_hash = id WHERE occurrence_hash IS NULL AND completed IS NULL",
+        ),
+        ("only chosen APIs of jobs", crate::job_api::RESET_UNCHOSEN),
     ],
 };

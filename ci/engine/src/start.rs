@@ -178,11 +178,11 @@ impl Engine {
         }
     }
 
-    /// Finds the run of an event. Release 1.0 stored the event's hash as the run's id.
+    /// Finds the run of an event.
     async fn run_of(&self, occurrence: i64) -> Result<Option<Run>, DbError> {
         self.db
             .fetch_optional(crate::select_runs(sql!(
-                "WHERE id = $1 OR occurrence_hash = $1",
+                "WHERE occurrence_hash = $1",
                 occurrence
             )))
             .await

@@ -16,19 +16,18 @@ async fn push(world: &World, content: &str) -> Run {
 }
 
 #[tokio::test]
-async fn a_repository_with_earlier_runs_keeps_its_api_until_it_is_changed() {
+async fn jobs_get_githubs_api_unless_giteas_is_chosen() {
     let world = World::start().await;
     add(&world, "main", &[("ci", "push")]).await;
     let first = world.expect(&["ci push heads/main"]).await.remove(0);
     let (second, db) = (push(&world, "2").await, &world.engine.db);
-    // This leaves the repository as an earlier release does.
     db.execute(sql!("DELETE FROM ci_job_apis")).await.unwrap();
-    let upgraded = push(&world, "3").await;
-    db.execute(JobApi::Github.save(first.repository_id))
+    let unset = push(&world, "3").await;
+    db.execute(JobApi::Gitea.save(first.repository_id))
         .await
         .unwrap();
     let switched = push(&world, "4").await;
-    for (run, version) in [(first, 3), (second, 3), (upgraded, 1), (switched, 3)] {
+    for (run, version) in [(first, 3), (second, 3), (unset, 3), (switched, 1)] {
         let url = format!("http://forge.example/api/v{version}");
         let event = &world.definition(&run).await["github"]["event"];
         let path = format!("/api/v{version}/repos/alice/project");

@@ -156,9 +156,8 @@ async fn save(
         }));
         settings.set_reviewers(&mut rules, &reviewers).await?;
     }
-    rules.obeys_admin_bypass |= old.is_none() || rules.admins_may_review;
     if let Some(may_review) = body.can_admins_bypass {
-        rules.admins_may_review = may_review && rules.obeys_admin_bypass;
+        rules.admins_may_review = may_review;
     }
     if nulls.contains(POLICY) {
         (rules.branches, rules.tags, rules.protected_branches) = Default::default();
