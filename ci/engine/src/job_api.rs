@@ -74,7 +74,10 @@ impl Engine {
     /// Returns the API of a repository's next run.
     #[boxed::future]
     pub async fn job_api(&self, repository: RepositoryKey) -> Result<JobApi, DbError> {
-        let query = sql!("SELECT api FROM ci_job_apis WHERE repository_id = $1", repository);
+        let query = sql!(
+            "SELECT api FROM ci_job_apis WHERE repository_id = $1",
+            repository
+        );
         let chosen: Option<JobApi> = self.db.fetch_optional(query).await?;
         Ok(chosen.unwrap_or(JobApi::Github))
     }

@@ -15,11 +15,13 @@ pub(crate) struct RunnerArguments {
     /// Address of the forge, such as https://code.example.org
     #[arg(long, value_name = "URL")]
     pub(crate) url: Option<String>,
-    /// Registration token, needed on the first start; DEVFLOW_RUNNER__TOKEN keeps it out of the
-    /// process list
+    /// File with the registration token, which the first start needs; `-` reads standard input
+    #[arg(long, value_name = "FILE", conflicts_with = "token")]
+    pub(crate) token_file: Option<PathBuf>,
+    /// The registration token itself, which shows in the process list; prefer --token-file
     #[arg(long, value_name = "TOKEN")]
     pub(crate) token: Option<String>,
-    /// Labels with their executors (host, sandbox, docker://IMAGE or dind://IMAGE), such as
+    /// Labels with their executors (sandbox, docker://IMAGE, dind://IMAGE or host), such as
     /// ubuntu-latest:sandbox,linux; a label alone has the executor of the one before it
     #[arg(long, value_name = "LABELS")]
     pub(crate) labels: Option<String>,

@@ -1,6 +1,7 @@
 //! `devflow runner`.
 
-use std::io::Read;
+use std::io::{IsTerminal, Read, Write};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -11,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{block_on, stop_signal};
 use crate::cli::RunnerArguments;
-use crate::config::{Config, config_file, environment};
+use crate::config::{Config, config_file, environment, read_text_or_stdin};
 use crate::telemetry;
 
 /// How often the autoscaler reads the queue.
@@ -22,9 +23,10 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
     let mut config = Config::load(&arguments.common, None)?;
     telemetry::start(&config, "runner")?;
     let own = config.runner;
+    let token = registration_token(arguments, &own)?;
     config.runner = daemon::Config {
         url: arguments.url.clone().unwrap_or(own.url),
-        token: arguments.token.clone().or(own.token),
+        token,
         name: arguments.name.clone().or(own.name),
         labels: arguments.labels.clone().unwrap_or(own.labels),
         capacity: arguments.capacity.unwrap_or(own.capacity),
@@ -35,6 +37,12 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
         memory_bytes: arguments.memory.or(own.memory_bytes),
         ..own
     };
+    if config.runner.ephemeral {
+        // Its jobs may run as the same user, and must not read the registration token from this process.
+        #[cfg(target_os = "linux")]
+        rustix::process::set_dumpable_behavior(rustix::process::DumpableBehavior::NotDumpable)
+            .context("hide the runner's memory from its jobs")?;
+    }
     // Jobs expect the usual permissions. The runner makes its own files private.
     rustix::process::umask(Mode::WGRP | Mode::WOTH);
     block_on(async {
@@ -47,6 +55,7 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
         }
         let secrets = [
             config_file(&arguments.common),
+            arguments.token_file.clone(),
             Some(config.secrets.file(&config.data)),
             config.http.tls.key,
             Some(config.node.cold.url.trim_start_matches("file://").into()),
@@ -80,6 +89,43 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
     })
 }
 
+/// Returns the registration token. Arguments take precedence over settings, and an empty token is none.
+fn registration_token(
+    arguments: &RunnerArguments,
+    settings: &daemon::Config,
+) -> anyhow::Result<Option<String>> {
+    let sources = [
+        (&arguments.token, &arguments.token_file),
+        (&settings.token, &settings.token_file),
+    ];
+    let token = match sources
+        .into_iter()
+        .find(|it| it.0.is_some() || it.1.is_some())
+    {
+        Some((Some(token), _)) => token.clone(),
+        Some((None, Some(file))) => {
+            read_token(file).context("cannot read the registration token")?
+        }
+        _ => return Ok(None),
+    };
+    Ok(Some(token.trim().to_owned()).filter(|token| !token.is_empty()))
+}
+
+/// Reads a file or standard input. A terminal gets a prompt, and its input ends with the line.
+fn read_token(file: &Path) -> anyhow::Result<String> {
+    let input = std::io::stdin();
+    if file != Path::new("-") || !input.is_terminal() {
+        return read_text_or_stdin(file);
+    }
+    write!(
+        std::io::stderr(),
+        "Registration token (empty if this runner is registered): "
+    )?;
+    let mut line = String::new();
+    input.read_line(&mut line)?;
+    Ok(line)
+}
+
 /// Returns a token that is cancelled by SIGTERM or SIGINT, and in an attached process also by the end
 /// of standard input.
 pub(super) fn shutdown_token(is_attached: bool) -> anyhow::Result<CancellationToken> {
@@ -110,7 +156,7 @@ fn autoscaler(
             .collect(),
         token: runner
             .token
-            .context("give the registration token with --token")?,
+            .context("give the registration token with --token-file")?,
         api: flags.kubernetes_api.clone().unwrap_or_default(),
         token_file: flags.kubernetes_token_file.clone().unwrap_or_default(),
         ca_file: flags.kubernetes_ca_file.clone(),

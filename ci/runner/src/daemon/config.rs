@@ -17,6 +17,8 @@ pub struct Config {
     pub url: String,
     /// A registration token, needed until the runner is registered.
     pub token: Option<String>,
+    /// A file with that token. The program reads it into `token`.
+    pub token_file: Option<PathBuf>,
     /// The runner's name; by default the host name.
     pub name: Option<String>,
     /// `LABEL:EXECUTOR` pairs, separated by commas. A label alone has the executor of the one before it.
@@ -61,6 +63,7 @@ impl Default for Config {
         Self {
             url: String::new(),
             token: None,
+            token_file: None,
             name: None,
             labels: String::new(),
             capacity: 2,
@@ -121,7 +124,7 @@ impl Config {
             let (name, kind) = match (label.split_once(':'), labels.last()) {
                 (Some((name, kind)), _) => (name, kind.parse().map_err(|error| invalid(&error))?),
                 (None, Some((_, kind))) => (label, kind.clone()),
-                (None, None) => return Err(invalid(&"add :host, :sandbox or :docker://IMAGE")),
+                (None, None) => return Err(invalid(&"add :sandbox or :docker://IMAGE")),
             };
             if kind.image().is_some() && self.docker_host.is_none() {
                 return Err(invalid(
@@ -132,7 +135,7 @@ impl Config {
         }
         match labels.is_empty() {
             true => Err(Error::Config(
-                "give at least one label, as in --labels ubuntu-latest:host".to_owned(),
+                "give at least one label, as in --labels ubuntu-latest:sandbox".to_owned(),
             )),
             false => Ok(labels),
         }

@@ -167,7 +167,9 @@ impl Runner {
             }
         }
         let missing = || {
-            Error::Config("the runner is not registered with this server: give --token".to_owned())
+            Error::Config(
+                "the runner is not registered with this server: give --token-file".to_owned(),
+            )
         };
         let request = RegisterRequest {
             name: self.name.clone(),

@@ -183,7 +183,7 @@ async fn show_command(page: PageContext) -> PageResult {
         .await?;
     let url = quote(page.base.as_str());
     let command = format!(
-        "devflow runner --url {url} --token {token} \\\n  --data runner-data --labels ubuntu-latest:host"
+        "devflow runner --url {url} --token-file - \\\n  --data runner-data --labels ubuntu-latest:sandbox"
     );
     let consequence =
         "The tokens of all administrators stop working. Registered runners keep working.";
@@ -191,11 +191,11 @@ async fn show_command(page: PageContext) -> PageResult {
         .hidden("group", number)
         .message(consequence);
     let content = html! {
-        (Heading::section(&title).description("Run this on the machine that will execute the jobs."))
+        (Heading::section(&title).description("Run this on the machine that will execute the jobs, and paste the token when it asks."))
         (code_block(&command))
         p {
-            "With " code { "host" } ", jobs can do all that the runner's user can. To isolate them, write "
-            code { "ubuntu-latest:sandbox" } " or " code { "ubuntu-latest:docker://IMAGE" } "."
+            "The sandbox needs bubblewrap, and hides the runner's files and other jobs. For containers, write "
+            code { "ubuntu-latest:docker://IMAGE" } " and add " code { "--docker-host" } "."
         }
         (Heading::section("Registration token")
             .description("It registers any number of runners, also Gitea's. They get their jobs' code and secrets."))

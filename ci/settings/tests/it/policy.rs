@@ -115,13 +115,19 @@ async fn the_migration_keeps_giteas_api_only_where_it_was_chosen() {
     let w = World::start().await;
     let (db, path) = (&w.engine.db, "/repos/alice/app/actions/job-api");
     let migrations = frontend_core::Module::schema(&w.engine).unwrap().migrations;
-    let (_, reset) = migrations.iter().find(|it| it.0 == "only chosen APIs of jobs").unwrap();
+    let (_, reset) = migrations
+        .iter()
+        .find(|it| it.0 == "only chosen APIs of jobs")
+        .unwrap();
 
-    db.execute(ci_engine::JobApi::Gitea.save(w.repository.key)).await.unwrap();
+    db.execute(ci_engine::JobApi::Gitea.save(w.repository.key))
+        .await
+        .unwrap();
     db.execute(platform_db::sql!(*reset)).await.unwrap();
     assert_eq!(w.get(path).await["api"], "github");
 
-    w.call(&format!(r#"PUT {path} {{"api":"gitea"}} -> 200"#)).await;
+    w.call(&format!(r#"PUT {path} {{"api":"gitea"}} -> 200"#))
+        .await;
     db.execute(platform_db::sql!(*reset)).await.unwrap();
     assert_eq!(w.get(path).await["api"], "gitea");
 }

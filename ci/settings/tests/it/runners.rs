@@ -85,8 +85,12 @@ async fn each_scope_manages_its_own_runners() {
 
     let page = w.save(&format!("{PAGES}/runners/new"), "", "").await;
     let token = w.token(own, "").await;
-    let command = format!("devflow runner --url http://forge.example --token {token}");
-    assert_has(&page, &command);
+    assert_has(
+        &page,
+        "devflow runner --url http://forge.example --token-file - ",
+    );
+    assert_has(&page, &format!("--labels ubuntu-latest:sandbox|{token}"));
+    assert!(!page.contains("--token ") && !page.contains(":host"));
     let page = format!("{PAGES}/runners/{}", ids[3]);
     assert_has(&w.save(&page, "", "disabled=true").await, ">disabled<");
     w.save(&page, "/delete", "").await;

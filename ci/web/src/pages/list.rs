@@ -278,7 +278,7 @@ async fn introduction(visitor: &Visitor, context: &Context) -> Result<Markup, Pa
         .await?;
     let branch = encode_path(record.head.as_branch().unwrap_or_default());
     let runner = format!(
-        "devflow runner --url {} --token REGISTRATION_TOKEN \\\n  --data ./runner --labels ubuntu-latest:host",
+        "devflow runner --url {} --token-file - \\\n  --data ./runner --labels ubuntu-latest:sandbox",
         visitor.base().as_str()
     );
     let text = "Workflows build, test and publish this repository. Those written for GitHub Actions run as they are.";
@@ -303,7 +303,7 @@ async fn introduction(visitor: &Visitor, context: &Context) -> Result<Markup, Pa
                     }
                 }
                 div.inside {
-                    p { "Unless this server has a runner with the label " code { "ubuntu-latest" } ", start one on the machine that will run the jobs." }
+                    p { "Unless this server has a runner with the label " code { "ubuntu-latest" } ", start one on the machine that will run the jobs. It asks for a registration token." }
                     (code_block(&runner))
                 }
             }

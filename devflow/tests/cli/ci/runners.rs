@@ -133,16 +133,23 @@ fn a_job_outlasts_the_server_and_can_be_cancelled() {
     let token = forge.call("POST", "actions/runners/registration-token", None);
     let line = format!("runner --url {} --data @/runner --labels", forge.url);
     for (rest, cause) in [
-        ("linux", "add :host"),
-        ("linux:host", "give --token"),
+        ("linux", "add :sandbox"),
+        ("linux:host", "give --token-file"),
+        (
+            "linux:host --token-file @/missing",
+            "cannot read the registration token",
+        ),
         ("linux:host --token wrong", "refused"),
     ] {
         let error = forge.sandbox.fail(&format!("{line} {rest}"), &[]);
         assert!(error.contains(cause), "{error}");
     }
     let line = format!("{line} linux:host");
-    let variables = [("DEVFLOW_RUNNER__TOKEN", token["token"].as_str().unwrap())];
-    let mut runner = forge.sandbox.start(&line, &variables, 0);
+    let text = format!("{}\n", token["token"].as_str().unwrap());
+    std::fs::write(forge.sandbox.root().join("token"), text).unwrap();
+    let mut runner = forge
+        .sandbox
+        .start(&format!("{line} --token-file @/token"), &[], 0);
     let root = forge.sandbox.root().to_owned();
     let workflow = |script: &str| {
         format!(

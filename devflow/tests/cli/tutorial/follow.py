@@ -5,7 +5,8 @@
 TUTORIAL_USER is `admin` by default, and DEVFLOW_BINARY the `devflow` in PATH.
 
 The page is the script. Its `sh` blocks run in one shell, and a `text` block is the expected end of
-the output before it. In its numbered lists, each bold name is an action:
+the output before it. A block's input is the token that the browser showed last, as if it were pasted.
+In the numbered lists, each bold name is an action:
 
     `VALUE` as **NAME**    fills a field; so do "your user name as" and "your password as"
     shows **TEXT**         reloads the page until it has the text
@@ -49,7 +50,8 @@ class Reader:
         self.url = os.environ["TUTORIAL_URL"].rstrip("/")
         self.own = {"user name": os.environ.get("TUTORIAL_USER", "admin"), "password": os.environ["TUTORIAL_PASSWORD"]}
         self.browser = Browser(self.url)
-        self.replacements = {EXAMPLE_URL: self.url}
+        self.clipboard = home / "clipboard"
+        self.clipboard.touch()
         self.output = ""
         self.shell = subprocess.Popen(
             ["bash", "-e"],
@@ -83,10 +85,9 @@ class Reader:
         }
 
     def run(self, block: str) -> None:
-        for placeholder, value in self.replacements.items():
-            block = block.replace(placeholder, value)
+        block = block.replace(EXAMPLE_URL, self.url)
         assert self.shell.stdin and self.shell.stdout
-        self.shell.stdin.write(f'{{\n{block}}} < /dev/null\necho "{END_OF_BLOCK}"\n')
+        self.shell.stdin.write(f'{{\n{block}}} < "$HOME/clipboard"\necho "{END_OF_BLOCK}"\n')
         self.shell.stdin.flush()
         self.output = ""
         for line in self.shell.stdout:
@@ -111,7 +112,7 @@ class Reader:
             else:
                 self.browser.choose(action["name"], is_tab=action["verb"] == "tab")
             for token in TOKEN.finditer(self.browser.html):
-                self.replacements[f"{token[1]}_YOUR_TOKEN"] = token[0]
+                self.clipboard.write_text(f"{token[0]}\n")
                 (self.home / token[1]).write_text(token[0])
 
     def wait_for(self, text: str) -> None:
