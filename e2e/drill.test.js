@@ -80,7 +80,7 @@ test('the drill', async (t) => {
     for (const site of [remote, overSsh]) await fails(`git clone ${site.remote('acme/app')} refused`, /confined to the region eu/);
     assert.equal((await remote.send('PUT', '/api/packages/acme/generic/tool/1/a.bin', marked())).status, 421);
     const refusal = await until('a pause between the scheduled backups', async () => {
-      const backup = start('admin backup stolen --data remote');
+      const backup = start('admin backup stolen --data remote --encryption-key omit');
       await backup.ended;
       return !backup.output.includes('another backup') && backup.output;
     });

@@ -46,7 +46,7 @@ test('a single server grows into a cluster, which then replaces its lost authori
   assert.match(await site.call('GET', '~/repos/admin/kept/raw/README.md'), /kept/);
   await readsItsSecret(site);
 
-  await run('admin backup backups --data f1');
+  await run('admin backup backups --data f1 --encryption-key include');
   await run(`cluster init --data new ${await addresses()}`);
   await start('new');
   for (const name of ['new2', 'new3']) await invite(name, 'new', await addresses());
@@ -96,14 +96,13 @@ test('bench verify fails when a server returns with an older disk', async (t) =>
   const port = await freePort();
   const [server, site] = [await daemon(`serve --data data ${listen(port)}`), at(port)];
   const verification = await verify([site.url], ' --rate 8');
-  await run('admin backup backups --data data');
+  await run('admin backup backups --data data --encryption-key include');
   const [{ name }] = await site.call('GET', '~/user/repos');
   const comments = async () => (await site.call('GET', `~/repos/admin/${name}/issues/1`)).comments;
   const backedUp = await comments();
   await run('admin restore backups --data older');
   await until('more writes', async () => (await comments()) > backedUp + 5);
   await server.stop('SIGKILL');
-  fs.cpSync(file('data/secrets.key'), file('older/secrets.key'));
   await daemon(`serve --data older ${listen(port)}`);
   assert.equal(await verification.stop('SIGINT'), 1);
   const report = JSON.parse(verification.stdout);

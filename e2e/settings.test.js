@@ -39,7 +39,7 @@ async function startServices(t) {
 
 test('a site is set up in the browser', NEEDS_BROWSER, async (t) => {
   const { seen, smtpPort, origin } = await startServices(t);
-  const variables = { DEVFLOW_OUTBOUND__ALLOW: '127.0.0.0/8', DEVFLOW_FRONTEND__QUOTAS__LFS_BYTES: '2GiB', DEVFLOW_BACKUP__DESTINATION: machines(t).file('backups') };
+  const variables = { DEVFLOW_OUTBOUND__ALLOW: '127.0.0.0/8', DEVFLOW_FRONTEND__QUOTAS__LFS_BYTES: '2GiB', DEVFLOW_BACKUP__DESTINATION: machines(t).file('backups'), DEVFLOW_BACKUP__ENCRYPTION_KEY: 'include' };
   const { url, password, api } = await serve(t, variables);
   const { people: [admin, visitor] } = await launch(t, url, 2);
   const { page } = admin;

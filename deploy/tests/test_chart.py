@@ -178,7 +178,7 @@ class Installation(unittest.TestCase):
         self.wait_until_healthy()
         self.forge().push("kept", "file", "content")
         frontend = self.pods("frontend")[0]["metadata"]["name"]
-        self.execute(frontend, "admin backup /tmp/backups")
+        self.execute(frontend, "admin backup /tmp/backups --encryption-key omit")
         run("cp", "--archive", self.temporary_directory(frontend) / "backups", self.root)
         run("helm", "uninstall", "devflow")
         wait_for("the Pods' end", lambda: not self.pods("storage") and not self.pods("frontend"))

@@ -185,6 +185,21 @@ impl SiteCheck for AdvisoryCheck {
     }
 }
 
+/// The warning of the administration's overview about scheduled backups.
+#[derive(Debug)]
+struct BackupCheck(BackupsModule);
+
+#[async_trait::async_trait]
+impl SiteCheck for BackupCheck {
+    fn link(&self) -> (&'static str, &'static str) {
+        ("Show backups", "/-/admin/backups")
+    }
+
+    async fn warning(&self) -> Result<Option<String>, domain::DbError> {
+        self.0.warning().await
+    }
+}
+
 /// Returns the service that runs `devflow render-document` for diagrams, AsciiDoc and PDF.
 fn documents(state: &AppState) -> Documents {
     Documents::new(state, ChildProcess::own("render-document"))
@@ -401,6 +416,7 @@ fn admin(
     };
     let admin = AdminModule::new(state)
         .with_warnings(&config.warnings)
+        .with_check(Arc::new(BackupCheck(backups.clone())))
         .with_check(Arc::new(AdvisoryCheck(advisories)))
         .with_checklist(Arc::new(site.clone()))
         .with_cluster(cluster);

@@ -32,7 +32,14 @@ pub fn run() -> anyhow::Result<()> {
     source.run(&["push", "--quiet", &url, "main", "--tags"])?;
     let (store, data) = (place.path().join("backups"), place.path().join("frontend1"));
     let (store, data) = (text(&store)?, text(&data)?);
-    let take = ["admin", "backup", store, "--data", data];
+    let take = [
+        "admin",
+        "backup",
+        store,
+        "--data",
+        data,
+        "--encryption-key=include",
+    ];
 
     kill_in_the_middle(&take)?;
     let listed = devflow_does(None, &["admin", "backup", "list", store])?;

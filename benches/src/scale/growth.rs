@@ -206,7 +206,17 @@ pub(super) fn snapshot(site: &mut Site) -> (String, Result<Cost>) {
 fn back_up(site: &Site) -> Result<()> {
     let data = format!("--data={}", site.directory.join("frontend1").display());
     let destination = site.directory.join("backup").display().to_string();
-    run(None, &["admin", "backup", &data, &destination]).map(drop)
+    run(
+        None,
+        &[
+            "admin",
+            "backup",
+            &data,
+            &destination,
+            "--encryption-key=include",
+        ],
+    )
+    .map(drop)
 }
 
 fn pad_log(site: &Site) -> Result<()> {

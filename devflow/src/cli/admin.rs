@@ -2,6 +2,7 @@ use std::path::PathBuf;
 
 use backup::{BackupId, Location};
 use clap::{Args, Subcommand};
+use integrations_backups::KeyChoice;
 
 use super::{Common, ForgeArguments, MigrateDatabaseArguments, SecretsCommand, UserCommand};
 use crate::config::parse_rate;
@@ -94,6 +95,18 @@ pub(crate) struct TakeArguments {
     pub(crate) common: ForgeArguments,
     #[command(flatten)]
     pub(crate) store: DestinationArguments,
+    /// Whether the backup contains the key of the site's secrets; without a passphrase, this is
+    /// required, and `include` stores the key in plain text
+    #[arg(long, value_name = "include|omit", value_parser = key_choice)]
+    pub(crate) encryption_key: Option<KeyChoice>,
+}
+
+fn key_choice(text: &str) -> Result<KeyChoice, &'static str> {
+    match text {
+        "include" => Ok(KeyChoice::Include),
+        "omit" => Ok(KeyChoice::Omit),
+        _ => Err("write include or omit"),
+    }
 }
 
 /// A destination of backups.
@@ -143,6 +156,9 @@ pub(crate) struct RestoreArguments {
     /// Also restore the replication policies; their regions must exist in this cluster
     #[arg(long)]
     pub(crate) policies: bool,
+    /// Restore even if the key of the backup's secrets is neither in the backup nor here
+    #[arg(long, conflicts_with = "repository")]
+    pub(crate) without_key: bool,
     /// Restore only this repository, into a site that may be running.
     #[arg(long, value_name = "OWNER/NAME", conflicts_with = "policies")]
     pub(crate) repository: Option<String>,

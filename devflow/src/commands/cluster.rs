@@ -165,7 +165,7 @@ fn init(arguments: &InitArguments) -> anyhow::Result<()> {
         keys.display()
     );
     println!(
-        "keep a copy of {}: it encrypts secrets, and backups need it",
+        "keep {} safe: it encrypts the site's secrets",
         key_file.display()
     );
     Ok(())

@@ -86,7 +86,7 @@ async fn a_forge_moves_to_postgres_and_back_and_restores_into_either_database() 
     assert_refused(&sandbox, on_sqlite, "keeps its metadata in postgres://");
     assert_refused(
         &sandbox,
-        "admin backup @/backups --data @/data",
+        "admin backup @/backups --data @/data --encryption-key include",
         "--database",
     );
     assert_refused(&sandbox, "admin user list --data @/data", "--database");
@@ -103,7 +103,7 @@ async fn a_forge_moves_to_postgres_and_back_and_restores_into_either_database() 
 
     let mut server = start_and_verify(&sandbox, &on_postgres, &["one"]).await;
     push(&sandbox, &server, "two").await;
-    sandbox.run("admin backup @/backups --data @/data");
+    sandbox.run("admin backup @/backups --data @/data --encryption-key include");
     server.stop().unwrap();
     assert!(
         !std::fs::read_to_string(server.log())

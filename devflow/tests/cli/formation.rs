@@ -150,7 +150,7 @@ async fn a_backup_is_restored_into_a_new_cluster_from_its_configuration() {
     let mut nodes = [1, 2, 3].map(|number| cluster.start(number));
     wait_for_status(sandbox, "n1", HEALTHY);
     create_repository(&cluster.start_frontend("f1")).await;
-    sandbox.run("admin backup @/backups --data @/f1");
+    sandbox.run("admin backup @/backups --data @/f1 --encryption-key omit");
     for (node, name) in nodes.iter_mut().zip(["n1", "n2", "n3"]) {
         node.kill().unwrap();
         fs::remove_dir_all(sandbox.root().join(name)).unwrap();

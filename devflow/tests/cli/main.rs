@@ -4,6 +4,7 @@
 
 mod administration;
 mod backpressure;
+mod backups;
 mod ci;
 mod cluster;
 mod collect;

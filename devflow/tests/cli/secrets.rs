@@ -1,6 +1,7 @@
 //! The encryption key through first start, backup, rotation, loss, invitations and an upgrade.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use jepsen::harness::{Process, free_address};
@@ -42,7 +43,7 @@ fn secrets(sandbox: &Sandbox, command: &str, data: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_restored_backup_serves_without_its_key_and_is_whole_with_it() {
+async fn a_backup_and_a_restore_without_the_key_need_an_explicit_choice() {
     let sandbox = Sandbox::new();
     let key_file = |data: &str| sandbox.root().join(data).join("secrets.key");
     let mut server = start(&sandbox, "serve", "data");
@@ -52,7 +53,10 @@ async fn a_restored_backup_serves_without_its_key_and_is_whole_with_it() {
         status.contains("current") && !status.contains("not encrypted"),
         "{status}"
     );
-    let output = sandbox.run("admin backup @/backups --data @/data");
+    let error = sandbox.fail("admin backup @/backups --data @/data", &[]);
+    assert!(error.contains("--passphrase-file"), "{error}");
+    assert!(!sandbox.root().join("backups").exists());
+    let output = sandbox.run("admin backup @/backups --data @/data --encryption-key omit");
     assert!(output.contains("does not contain the encryption key"));
 
     secrets(&sandbox, "new-key", "data");
@@ -62,7 +66,10 @@ async fn a_restored_backup_serves_without_its_key_and_is_whole_with_it() {
     let reset = sandbox.run("admin user reset-two-factor admin --data @/data");
     assert!(reset.contains("has no two-factor"));
 
-    let output = sandbox.run("admin restore @/backups --data @/restored");
+    let error = sandbox.fail("admin restore @/backups --data @/restored", &[]);
+    assert!(error.contains("lacks the encryption key"), "{error}");
+    assert!(!sandbox.root().join("restored").exists());
+    let output = sandbox.run("admin restore @/backups --data @/restored --without-key");
     assert!(output.contains("need the encryption key"), "{output}");
     let mut restored = start(&sandbox, "serve", "restored");
     assert_eq!(
@@ -157,4 +164,23 @@ fn a_cluster_without_a_key_encrypts_its_host_keys_when_a_frontend_starts_with_on
         &format!(" --listen {listen} --bulk {bulk}"),
     );
     assert!(!key_file("other").exists());
+}
+
+#[test]
+fn a_backup_with_the_key_restores_a_cluster_whose_frontends_have_another() {
+    let sandbox = Sandbox::new();
+    let original = host_key(&start(&sandbox, "serve", "data"));
+    sandbox.run("admin backup @/backups --data @/data --encryption-key include");
+    let backups = fs::metadata(sandbox.root().join("backups")).unwrap();
+    assert_eq!(backups.permissions().mode() & 0o777, 0o700);
+
+    let (listen, bulk) = (free_address().unwrap(), free_address().unwrap());
+    sandbox.run(&format!(
+        "cluster init --data @/node --listen {listen} --bulk {bulk}"
+    ));
+    let _node = sandbox.start("storage-node --data @/node", &[], 2);
+    sandbox.run("cluster invite frontend --data @/node --out @/invitation");
+    sandbox.run("cluster join --data @/frontend --invitation @/invitation");
+    sandbox.run("admin restore @/backups --data @/node");
+    assert_eq!(host_key(&start(&sandbox, "frontend", "frontend")), original);
 }

@@ -7,6 +7,8 @@ use platform_jobs::Schedule;
 use platform_outbound::Password;
 use serde::Deserialize;
 
+use crate::KeyChoice;
+
 /// The `[backup]` settings.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -21,6 +23,8 @@ pub struct Config {
     pub passphrase: Option<Password>,
     /// A file with the passphrase.
     pub passphrase_file: Option<PathBuf>,
+    /// Whether the backups contain the site's encryption key.
+    pub encryption_key: Option<KeyChoice>,
     /// How many of the newest backups stay. Without any of the four rules, all stay.
     pub keep: u32,
     /// For how many days the last backup of each stays.
@@ -44,6 +48,7 @@ impl Default for Config {
             schedule: "0 2 * * *".parse().expect("the expression is valid"),
             passphrase: None,
             passphrase_file: None,
+            encryption_key: None,
             keep: 0,
             keep_daily: 0,
             keep_weekly: 0,
@@ -57,10 +62,7 @@ impl Default for Config {
 impl Config {
     pub(crate) fn location(&self) -> Result<Option<Location>, String> {
         match self.destination.trim() {
-            "" if self.retention().is_nothing()
-                && self.passphrase.is_none()
-                && self.schedule == Self::default().schedule =>
-            {
+            "" if self.retention().is_nothing() && self.schedule == Self::default().schedule => {
                 Ok(None)
             }
             "" => Err("set backup.destination, or remove the other backup settings".to_owned()),
@@ -69,6 +71,16 @@ impl Config {
                 .map(Some)
                 .map_err(|error| format!("backup.destination: {error}")),
         }
+    }
+
+    /// Returns whether backups are scheduled with neither a passphrase nor a choice about the key.
+    pub fn lacks_key_choice(&self) -> bool {
+        !self.destination.trim().is_empty() && self.key_choice().is_none()
+    }
+
+    pub(crate) fn key_choice(&self) -> Option<KeyChoice> {
+        let is_encrypted = self.passphrase.is_some() || self.passphrase_file.is_some();
+        KeyChoice::resolve(self.encryption_key, is_encrypted)
     }
 
     pub(crate) fn retention(&self) -> Keep {

@@ -4,16 +4,23 @@ use platform_db::{Db, DbError, Schema, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
-/// The runs that are kept, besides the last successful and the last verified one.
+/// The runs that are kept, besides each destination's last successful and last verified one.
 const KEPT_RUNS: u32 = 50;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "backups",
-    migrations: &[(
-        "runs",
-        "CREATE TABLE backup_runs (started BIGINT NOT NULL PRIMARY KEY, finished BIGINT, backup TEXT, \
+    migrations: &[
+        (
+            "runs",
+            "CREATE TABLE backup_runs (started BIGINT NOT NULL PRIMARY KEY, finished BIGINT, backup TEXT, \
          written_bytes BIGINT NOT NULL, is_verified BIGINT NOT NULL, is_removed BIGINT NOT NULL, pruning TEXT, error TEXT)",
-    )],
+        ),
+        (
+            "destinations",
+            "ALTER TABLE backup_runs ADD COLUMN destination TEXT; \
+         CREATE TABLE backup_alerts (destination TEXT NOT NULL PRIMARY KEY, level BIGINT NOT NULL)",
+        ),
+    ],
 };
 
 #[derive(Clone, Debug, Deserialize)]
@@ -28,13 +35,38 @@ pub(crate) struct Run {
     /// The id of its prune, whose marker may have been left at the destination.
     pub(crate) pruning: Option<String>,
     pub(crate) error: Option<String>,
+    /// It is `None` until [`assign`] has seen a run that was stored without one.
+    pub(crate) destination: Option<String>,
 }
 
-/// Returns the runs, the newest first.
-pub(crate) async fn runs(db: &Db) -> Result<Vec<Run>, DbError> {
-    let select = "SELECT started, finished, backup, written_bytes, is_verified, is_removed, pruning, error \
+/// Returns the runs of all destinations, the newest first.
+pub(crate) async fn all_runs(db: &Db) -> Result<Vec<Run>, DbError> {
+    let select = "SELECT started, finished, backup, written_bytes, is_verified, is_removed, pruning, error, destination \
          FROM backup_runs ORDER BY started DESC";
     db.fetch_all(sql!(select)).await
+}
+
+/// Returns the runs of one destination, the newest first.
+pub(crate) async fn runs(db: &Db, destination: &str) -> Result<Vec<Run>, DbError> {
+    let mut runs = all_runs(db).await?;
+    runs.retain(|it| it.destination.as_deref() == Some(destination));
+    Ok(runs)
+}
+
+/// Gives a destination to the runs that were stored without one, from the first whose backup is among those `present`
+/// there. The earlier ones get the empty destination, which matches none.
+pub(crate) async fn assign(db: &Db, destination: &str, present: &[String]) -> Result<(), DbError> {
+    let mut runs = all_runs(db).await?;
+    runs.retain(|it| it.destination.is_none());
+    if runs.is_empty() {
+        return Ok(());
+    }
+    let is_present = |run: &&Run| run.backup.as_ref().is_some_and(|id| present.contains(id));
+    let first = runs.iter().rfind(is_present).map(|it| it.started);
+    let update = "UPDATE backup_runs SET destination = CASE WHEN started >= $2 THEN $1 ELSE '' END \
+         WHERE destination IS NULL AND finished IS NOT NULL";
+    let first = first.unwrap_or(db.now());
+    db.execute(sql!(update, destination, first)).await.map(drop)
 }
 
 /// Returns when the newest usable backup began.
@@ -53,7 +85,7 @@ pub(crate) fn mark_removed(backup: &str) -> Statement {
 
 impl Run {
     /// Records a new run. The job runs on one worker at a time, so any unfinished run was interrupted.
-    pub(crate) async fn begin(db: &Db) -> Result<Self, DbError> {
+    pub(crate) async fn begin(db: &Db, destination: &str) -> Result<Self, DbError> {
         let run = Self {
             started: db.now(),
             finished: None,
@@ -63,12 +95,13 @@ impl Run {
             is_removed: false,
             pruning: None,
             error: None,
+            destination: Some(destination.to_owned()),
         };
         let trim = "DELETE FROM backup_runs WHERE started NOT IN (SELECT started FROM backup_runs ORDER BY started DESC LIMIT $1) \
-             AND started NOT IN (SELECT max(started) FROM backup_runs WHERE backup IS NOT NULL GROUP BY is_verified)";
+             AND started NOT IN (SELECT max(started) FROM backup_runs WHERE backup IS NOT NULL GROUP BY destination, is_verified)";
         db.execute(vec![
             sql!("UPDATE backup_runs SET finished = $1, error = 'the run was interrupted' WHERE finished IS NULL", run.started),
-            sql!("INSERT INTO backup_runs (started, written_bytes, is_verified, is_removed) VALUES ($1, 0, 0, 0)", run.started),
+            sql!("INSERT INTO backup_runs (started, written_bytes, is_verified, is_removed, destination) VALUES ($1, 0, 0, 0, $2)", run.started, destination),
             sql!(trim, KEPT_RUNS),
         ]).await?;
         Ok(run)

@@ -1,14 +1,17 @@
-//! Backups as part of the running site: their schedule, history and metrics, and the restore of one repository.
+//! Backups as part of the running site: their schedule, history, alerts and keys, and the restore of one repository.
 //!
 //! `storage-node/backup` has the format, and takes, verifies, prunes and restores whole backups.
 
+mod alert;
 mod config;
 mod history;
+mod keys;
 mod module;
 mod restore;
 mod routes;
 mod run;
 
 pub use config::Config;
+pub use keys::{KeyChoice, KeyError, required_key, store_keys};
 pub use module::BackupsModule;
 pub use restore::{RestoreError, RestoreRequest, Restored, restore_repository};

@@ -1,3 +1,4 @@
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,8 +13,10 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use runtime::Timestamp;
 
+use crate::alert::{self, Level};
 use crate::history::{self, Run};
-use crate::{Config, routes};
+use crate::run::Task;
+use crate::{Config, KeyError, routes};
 
 const METRICS_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -26,7 +29,10 @@ pub(crate) struct Backups {
     pub(crate) state: Arc<AppState>,
     pub(crate) config: Config,
     pub(crate) location: Option<Location>,
-    pub(crate) environment: Vec<(String, Password)>,
+    /// The name under which the runs at that location are recorded.
+    pub(crate) destination: String,
+    /// The options of the object store, of which later ones override earlier ones.
+    pub(crate) options: Vec<(String, Password)>,
     started: Timestamp,
     age: Gauge,
     overdue: Gauge,
@@ -34,6 +40,49 @@ pub(crate) struct Backups {
 }
 
 impl Backups {
+    /// Returns the runs of the present destination. A frontend without one gets those of the destination last used.
+    pub(crate) async fn runs(&self) -> Result<Vec<Run>, DbError> {
+        let db = &self.state.forge.db;
+        if self.location.is_some() {
+            return history::runs(db, &self.destination).await;
+        }
+        let mut runs = history::all_runs(db).await?;
+        let last = runs.first().and_then(|it| it.destination.clone());
+        runs.retain(|it| it.destination == last);
+        Ok(runs)
+    }
+
+    pub(crate) fn warning(&self, runs: &[Run]) -> Option<String> {
+        self.location.as_ref()?;
+        match self.status(runs) {
+            Some(status) if status.level != Level::Working => Some(status.text),
+            _ if self.config.lacks_key_choice() => Some(format!(
+                "Scheduled backups have a configuration error: {}.",
+                KeyError::Undecided
+            )),
+            _ => None,
+        }
+    }
+
+    /// Keeps the metrics up to date, and reports backups that become overdue.
+    async fn watch(&self) {
+        let (db, mut runs) = (self.state.forge.db.at(ReadPoint::Stale), Vec::new());
+        loop {
+            // While the database cannot be read, the last known backup keeps ageing.
+            runs = history::runs(&db, &self.destination).await.unwrap_or(runs);
+            let newest = history::last_success(&runs).unwrap_or(Timestamp(0));
+            self.age.set(db.now().since(newest).as_secs().cast_signed());
+            self.overdue.set(self.is_overdue(&runs).into());
+            let last = runs.iter().find(|it| it.finished.is_some());
+            self.failed
+                .set(last.is_some_and(|it| it.error.is_some()).into());
+            if let Err(error) = self.alert_if_changed(&db, &runs).await {
+                tracing::debug!(%error, "cannot report the state of the backups");
+            }
+            db.runtime().clock.sleep(METRICS_INTERVAL).await;
+        }
+    }
+
     /// Returns when the time without a backup began.
     fn unprotected_since(&self, runs: &[Run]) -> Timestamp {
         history::last_success(runs)
@@ -58,14 +107,17 @@ impl BackupsModule {
         config: Config,
         environment: Vec<(String, String)>,
     ) -> Result<Self, String> {
+        let location = config.location()?;
+        let environment = environment.into_iter();
+        let mut options = Vec::from_iter(environment.map(|(name, value)| (name, Password(value))));
+        options.extend(config.options.clone());
+        let destination = location.as_ref().map(|it| destination_name(it, &options));
         Ok(Self(Arc::new(Backups {
             state: Arc::clone(state),
-            location: config.location()?,
+            destination: destination.unwrap_or_default(),
+            location,
             config,
-            environment: environment
-                .into_iter()
-                .map(|(name, value)| (name, Password(value)))
-                .collect(),
+            options,
             started: state.forge.db.now(),
             age: Gauge::default(),
             overdue: Gauge::default(),
@@ -76,10 +128,38 @@ impl BackupsModule {
     /// Returns whether this frontend schedules backups, and a recent one exists.
     #[boxed::future]
     pub async fn is_current(&self) -> Result<bool, DbError> {
-        let runs = history::runs(&self.0.state.forge.db).await?;
+        let runs = self.0.runs().await?;
         Ok(self.0.location.is_some()
             && history::last_success(&runs).is_some()
             && !self.0.is_overdue(&runs))
+    }
+
+    /// Returns a sentence about what is wrong with the backups that this frontend schedules.
+    #[boxed::future]
+    pub async fn warning(&self) -> Result<Option<String>, DbError> {
+        Ok(self.0.warning(&self.0.runs().await?))
+    }
+}
+
+/// Returns a name that differs between destinations. Buckets of one name can be on several servers.
+fn destination_name(location: &Location, options: &[(String, Password)]) -> String {
+    let is_endpoint = |name: &str| {
+        let name = name.to_ascii_lowercase();
+        name.ends_with("endpoint")
+            || name.ends_with("endpoint_url")
+            || name.ends_with("account_name")
+    };
+    match (location, options.iter().rfind(|it| is_endpoint(&it.0))) {
+        (Location::Directory(path), _) => {
+            let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
+            PathBuf::from_iter(path.components()).display().to_string()
+        }
+        // An address may begin with credentials.
+        (_, Some((_, server))) => {
+            let server = server.0.rsplit('@').next().unwrap_or_default();
+            format!("{location} at {server}")
+        }
+        (_, None) => location.to_string(),
     }
 }
 
@@ -106,6 +186,7 @@ impl Module for BackupsModule {
     }
 
     fn register_jobs(&self, registry: &mut platform_jobs::Registry) {
+        registry.register(Arc::clone(&self.0.state), alert::send);
         if self.0.location.is_some() {
             registry.schedule(self.0.config.schedule.clone(), self.0.clone(), Backups::run);
         }
@@ -116,7 +197,7 @@ impl Module for BackupsModule {
         if self.0.location.is_some() {
             registry.register(
                 "devflow_backup_age_seconds",
-                "Time since the newest scheduled backup began, or since 1970 if there is none",
+                "Time since the newest scheduled backup at this destination began, or since 1970 if there is none",
                 self.0.age.clone(),
             );
             registry.register(
@@ -133,25 +214,17 @@ impl Module for BackupsModule {
     }
 
     async fn run_background(&self) {
-        let (backups, mut runs) = (&self.0, Vec::new());
-        let db = backups.state.forge.db.at(ReadPoint::Stale);
-        while backups.location.is_some() {
-            // While the database cannot be read, the last known backup keeps ageing.
-            runs = history::runs(&db).await.unwrap_or(runs);
-            backups.age.set(
-                db.now()
-                    .since(history::last_success(&runs).unwrap_or(Timestamp(0)))
-                    .as_secs()
-                    .cast_signed(),
-            );
-            backups.overdue.set(backups.is_overdue(&runs).into());
-            backups.failed.set(
-                runs.iter()
-                    .find(|it| it.finished.is_some())
-                    .is_some_and(|it| it.error.is_some())
-                    .into(),
-            );
-            db.runtime().clock.sleep(METRICS_INTERVAL).await;
+        if self.0.location.is_none() {
+            return;
         }
+        if self.0.config.lacks_key_choice() {
+            tracing::warn!("{}", KeyError::Undecided);
+        }
+        let assign = async {
+            if let Err(error) = Arc::clone(&self.0).run_on_thread(Task::AssignRuns).await {
+                tracing::warn!(%error, "cannot match the recorded backups with the destination");
+            }
+        };
+        tokio::join!(assign, self.0.watch());
     }
 }

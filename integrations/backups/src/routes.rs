@@ -21,6 +21,7 @@ use platform_jobs::{Job, Queue};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::KeyChoice;
 use crate::history::{self, Run};
 use crate::module::Backups;
 use crate::run::TakeBackup;
@@ -51,7 +52,7 @@ pub(crate) fn pages() -> Router<Arc<AppState>> {
     Router::new().route(PATH, get(show).merge(post(start)))
 }
 
-/// Lists the latest runs of the backup schedule.
+/// Lists the latest runs of the backup schedule at the present destination.
 ///
 /// Gitea has no such route.
 #[utoipa::path(
@@ -71,13 +72,7 @@ async fn list(
         removed: run.is_removed,
         error: run.error,
     };
-    Ok(Json(
-        history::runs(&backups.state.forge.db)
-            .await?
-            .into_iter()
-            .map(model)
-            .collect(),
-    ))
+    Ok(Json(backups.runs().await?.into_iter().map(model).collect()))
 }
 
 async fn show(
@@ -85,12 +80,12 @@ async fn show(
     visitor: Visitor,
     backups: Extension<Arc<Backups>>,
 ) -> Result<Response, PageError> {
-    let (title, runs) = ("Backups", history::runs(&backups.state.forge.db).await?);
+    let (title, runs) = ("Backups", backups.runs().await?);
     let (config, keep) = (&backups.config, backups.config.retention());
     let content = html! {
         @if let Some(location) = &backups.location {
             (Heading::page(title).action(Form::post(&visitor, PATH).inline(Button::submit("Back up now"))))
-            @if backups.is_overdue(&runs) { (Alert::error("Two scheduled times have passed without a backup.")) }
+            @if let Some(warning) = backups.warning(&runs) { (Alert::error(warning.as_str())) }
             div.card { div.inside { dl.properties {
                 dt { "Newest backup" }
                 dd { @match history::last_success(&runs) { Some(time) => (relative_time(&visitor, time)), None => "None yet" } }
@@ -101,7 +96,13 @@ async fn show(
                     dd { (keep.last) " newest, " (keep.daily) " daily, " (keep.weekly) " weekly and " (keep.monthly) " monthly" }
                 }
                 dt { "Encryption" }
-                dd { @if config.passphrase.is_some() { "On" } @else { "Off. Keep a copy of the site's encryption key elsewhere." } }
+                dd { @if config.passphrase.is_some() { "On" } @else { "Off" } }
+                dt { "Site's encryption key" }
+                dd { @match config.key_choice() {
+                    Some(KeyChoice::Include) => "Included",
+                    Some(KeyChoice::Omit) => "Omitted. Keep a copy of it elsewhere.",
+                    None => "Missing",
+                } }
             } } }
         } @else {
             (Heading::page(title))
@@ -122,7 +123,7 @@ fn row(visitor: &Visitor, run: &Run) -> Markup {
         (None, _) => (Tone::Info, "Running"),
         (_, None) => (Tone::Danger, "Failed"),
         _ if run.is_removed => (Tone::Neutral, "Removed"),
-        _ if run.error.is_some() => (Tone::Warning, "Not pruned"),
+        _ if run.error.is_some() => (Tone::Warning, "Incomplete"),
         _ if run.is_verified => (Tone::Success, "Verified"),
         _ => (Tone::Neutral, "Not verified"),
     };

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::{self, Run};
 use crate::module::Backups;
+use crate::{KeyChoice, KeyError, store_keys};
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct TakeBackup;
@@ -20,14 +21,31 @@ impl Job for TakeBackup {
     const LANE: Lane = Lane::Own(1);
 }
 
+/// The work that uses the destination.
+#[derive(Clone, Copy)]
+pub(crate) enum Task {
+    Backup,
+    AssignRuns,
+}
+
 impl Backups {
-    /// Runs on a thread of its own, because a backup hashes and encrypts whole packs. Cancelling the job stops it.
     pub(crate) async fn run(self: Arc<Self>, _: TakeBackup) -> Result<Progress, JobError> {
+        self.run_on_thread(Task::Backup).await
+    }
+
+    /// Runs on a thread of its own, because a backup hashes and encrypts whole packs. Dropping the future stops it.
+    pub(crate) async fn run_on_thread(self: Arc<Self>, task: Task) -> Result<Progress, JobError> {
         let (_running, cancelled) = tokio::sync::oneshot::channel::<()>();
         let work = move || {
+            let task = Box::pin(async {
+                match task {
+                    Task::Backup => self.run_recorded().await,
+                    Task::AssignRuns => self.assign_runs().await.map(|()| Progress::Done),
+                }
+            });
             tokio::runtime::Handle::current().block_on(async {
                 tokio::select! {
-                    result = Box::pin(self.run_recorded()) => result,
+                    result = task => result,
                     _ = cancelled => Err("the run was interrupted".into()),
                 }
             })
@@ -37,13 +55,16 @@ impl Backups {
 
     async fn run_recorded(&self) -> Result<Progress, JobError> {
         let db = &self.state.forge.db;
-        let mut run = Run::begin(db).await?;
+        let mut run = Run::begin(db, &self.destination).await?;
         let result = Box::pin(self.take_and_prune(&mut run)).await;
         (run.finished, run.error) = (
             Some(db.now()),
             result.as_ref().err().map(|error| error_chain(&**error)),
         );
         run.save(db).await?;
+        if let Err(error) = self.alert().await {
+            tracing::warn!(%error, "cannot report the state of the backups, retrying later");
+        }
         // Only a missing backup is worth a retry before the next tick.
         result
             .or_else(|error| {
@@ -58,7 +79,14 @@ impl Backups {
 
     async fn take_and_prune(&self, run: &mut Run) -> Result<(), JobError> {
         let (state, db, config) = (&self.state, &self.state.forge.db, &self.config);
-        let (destination, earlier) = (self.open().await?, history::runs(db).await?);
+        let destination = self.open().await?;
+        let present = backup_ids(&destination).await?;
+        history::assign(db, &self.destination, &present).await?;
+        let earlier = history::runs(db, &self.destination).await?;
+        // The keys come first, so that no backup exists without them. One that lacks them is still better than none.
+        if let Err(error) = self.store_keys(&destination).await {
+            tracing::warn!(%error, "the backup may lack the encryption key");
+        }
         if let Some(id) = earlier.iter().find_map(|it| it.pruning.as_ref()) {
             destination.abandon_prune(id.parse()?).await?;
         }
@@ -72,14 +100,22 @@ impl Backups {
         )
         .await?;
         run.written_bytes = taken.written;
-        if !earlier
-            .iter()
-            .any(|it| it.is_verified && run.started.since(it.started) < config.verify_interval)
+        if present.is_empty()
+            || !earlier
+                .iter()
+                .any(|it| it.is_verified && run.started.since(it.started) < config.verify_interval)
         {
             backup::verify(&destination, rate, Some(taken.id), &Silent).await?;
             run.is_verified = true;
         }
         run.backup = Some(taken.id.to_string());
+        self.prune(&destination, run).await?;
+        // The key may have been rotated during the backup.
+        self.store_keys(&destination).await
+    }
+
+    async fn prune(&self, destination: &Destination, run: &mut Run) -> Result<(), JobError> {
+        let (state, db, config) = (&self.state, &self.state.forge.db, &self.config);
         if config.retention().is_nothing() {
             return Ok(());
         }
@@ -90,7 +126,7 @@ impl Backups {
             keep: config.retention(),
             ..Pruning::default()
         };
-        for removed in backup::prune_as(id, &destination, &pruning, &Silent)
+        for removed in backup::prune_as(id, destination, &pruning, &Silent)
             .await?
             .removed
         {
@@ -100,31 +136,44 @@ impl Backups {
         Ok(())
     }
 
-    /// Opens the destination, and stores the encryption keys in an encrypted one.
+    async fn store_keys(&self, destination: &Destination) -> Result<(), JobError> {
+        if self.config.key_choice().ok_or(KeyError::Undecided)? == KeyChoice::Omit {
+            return Ok(());
+        }
+        let keyring = &self.state.config.keyring;
+        let current = self.state.forge.secrets.current_key_id().await?;
+        if let Some(id) = &current {
+            // This reads the key files again if the key was rotated since the start.
+            drop(keyring.find(id));
+        }
+        Ok(store_keys(destination, &keyring.keys(), current).await?)
+    }
+
+    /// Finds out which of the runs that were stored without a destination belong to the present one.
+    async fn assign_runs(&self) -> Result<(), JobError> {
+        let db = &self.state.forge.db;
+        let runs = history::all_runs(db).await?;
+        if runs.iter().any(|it| it.destination.is_none()) {
+            let destination = self.open().await?;
+            history::assign(db, &self.destination, &backup_ids(&destination).await?).await?;
+        }
+        Ok(())
+    }
+
     async fn open(&self) -> Result<Destination, JobError> {
         let location = self
             .location
             .as_ref()
             .ok_or("backup.destination is not set")?;
-        let mut options = self.environment.clone();
-        options.extend(self.config.options.clone());
-        let options = Vec::from_iter(options.into_iter().map(|(name, value)| (name, value.0)));
+        let options = self.options.iter().cloned();
+        let options = Vec::from_iter(options.map(|(name, value)| (name, value.0)));
         let passphrase = self.config.passphrase.as_ref().map(|it| it.0.trim());
-        let destination = Destination::open(location, &options, true)?
-            .unlock(passphrase, true)
-            .await?;
-        if destination.is_encrypted() {
-            let keyring = &self.state.config.keyring;
-            // This reads the key files again if the key was rotated since the start.
-            if let Some(current) = self.state.forge.secrets.current_key_id().await?
-                && let Err(error) = keyring.find(&current)
-            {
-                tracing::warn!(%error, "the backup will lack the current encryption key");
-            }
-            for key in keyring.keys() {
-                destination.put_secret(&key.id(), &key.reveal()).await?;
-            }
-        }
-        Ok(destination)
+        let destination = Destination::open(location, &options, true)?;
+        Ok(destination.unlock(passphrase, true).await?)
     }
+}
+
+async fn backup_ids(destination: &Destination) -> Result<Vec<String>, JobError> {
+    let backups = backup::list(destination).await?;
+    Ok(Vec::from_iter(backups.iter().map(|it| it.0.to_string())))
 }

@@ -79,13 +79,13 @@ fn three_nodes_are_restored_into_five_with_all_their_copies() {
         "default=3",
     ];
     cluster.operator().cluster(&policy).unwrap();
-    admin(&["backup"], &cluster);
+    admin(&["backup", "--encryption-key=omit"], &cluster);
     let rows_before = rows(&mut cluster, 2);
     assert!(rows_before.len() > 1, "{rows_before:?}");
     drop(cluster);
 
     let mut cluster = Cluster::start(new.path(), 5, 0).unwrap();
-    admin(&["restore", "--policies"], &cluster);
+    admin(&["restore", "--policies", "--without-key"], &cluster);
     let policies = cluster.operator().cluster(&["policy", "show"]).unwrap();
     assert!(policies.contains("everywhere"), "{policies}");
     cluster.wait_until_verified(PATIENCE).unwrap();

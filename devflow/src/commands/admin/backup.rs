@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use backup::{Destination, Location, Progress, Rate};
-use domain::{Forge, PasswordCost};
+use integrations_backups::{KeyChoice, store_keys};
 use platform_secrets::Key;
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
@@ -13,29 +13,28 @@ use storage_node_api::Storage;
 use storage_node_client::tier::Client;
 use storage_node_server::directory::DataDirectory;
 
+use super::secrets::current_key;
 use super::socket;
-use super::store::{Printed, bytes, options, read_passphrase, totals};
+use super::store::{Printed, bytes, configured_passphrase, options, read_passphrase, totals};
 use crate::cli::TakeArguments;
 use crate::commands::alone::Alone;
 use crate::commands::cluster::links;
 use crate::commands::database;
 use crate::config::Config;
 
-/// The reminder after an unencrypted backup.
-const KEY_NOTE: &str = "an unencrypted backup does not contain the encryption key, which SSH host keys, two-factor codes and webhook secrets need after a restore: keep a copy of the file that `devflow admin secrets status` names, or take encrypted backups with --passphrase-file";
+/// The refusal of a backup that could not restore the site's secrets.
+const CHOOSE: &str = "a restore needs the encryption key of SSH host keys, CI secrets and other secrets; choose one:
+  --passphrase-file FILE     encrypt the backup, which then contains the key; an unencrypted destination cannot take it
+  --encryption-key include   store the key in plain text in the backup
+  --encryption-key omit      keep a copy of the file that `devflow admin secrets status` names yourself";
 
 /// A request for a backup, in the form that the admin socket carries.
 #[derive(Serialize, Deserialize)]
-#[serde(untagged)]
-pub(super) enum Request {
-    /// The target is nested so that an older server refuses the request, and writes no plain text.
-    Encrypted {
-        target: Target,
-        passphrase: String,
-        /// The forge's encryption keys.
-        keys: Vec<String>,
-    },
-    Plain(Target),
+pub(super) struct Request {
+    target: Target,
+    passphrase: Option<String>,
+    /// The forge's encryption keys, unless the backup omits them.
+    keys: Option<Vec<String>>,
 }
 
 /// The place to which a backup is written.
@@ -75,9 +74,6 @@ pub(super) async fn take(arguments: &TakeArguments) -> anyhow::Result<()> {
         alone.node.shutdown().await;
         println!("{}", summary?);
     }
-    if matches!(request, Request::Plain(_)) {
-        println!("{KEY_NOTE}");
-    }
     Ok(())
 }
 
@@ -92,14 +88,19 @@ impl Request {
             options: options(store),
             rate: store.rate,
         };
-        let Some(passphrase) = read_passphrase(store)? else {
-            return Ok(Self::Plain(target));
+        // The settings apply only if the command line says nothing about the key.
+        let (passphrase, chosen) = match (read_passphrase(store)?, arguments.encryption_key) {
+            (None, None) => (configured_passphrase(config)?, config.backup.encryption_key),
+            given => given,
         };
-        let keys = config.secrets.open(&config.data)?.keys();
-        Ok(Self::Encrypted {
+        let keys = match KeyChoice::resolve(chosen, passphrase.is_some()).context(CHOOSE)? {
+            KeyChoice::Include => Some(config.secrets.open(&config.data)?.keys()),
+            KeyChoice::Omit => None,
+        };
+        Ok(Self {
             target,
             passphrase,
-            keys: keys.iter().map(Key::reveal).collect(),
+            keys: keys.map(|keys| keys.iter().map(Key::reveal).collect()),
         })
     }
 
@@ -110,38 +111,45 @@ impl Request {
         runtime: Runtime,
         progress: &dyn Progress,
     ) -> anyhow::Result<String> {
-        let (target, passphrase, keys) = match self {
-            Self::Plain(target) => (target, None, Vec::new()),
-            Self::Encrypted {
-                target,
-                passphrase,
-                keys,
-            } => (
-                target,
-                Some(&**passphrase),
-                Key::parse_list(&keys.join(","))?,
-            ),
-        };
+        let (target, passphrase) = (&self.target, self.passphrase.as_deref());
         let destination = Destination::open(&target.destination.parse()?, &target.options, true)
             .with_context(|| format!("open the destination {}", target.destination))?;
         let destination = destination.unlock(passphrase, true).await?;
         // The keys come first, so that no backup exists without them.
-        for key in &keys {
-            destination.put_secret(&key.id(), &key.reveal()).await?;
-        }
-        let forge = Forge::new(storage.clone(), runtime.clone(), PasswordCost::default());
+        self.store_keys(&destination, &*storage).await?;
         let rate = Arc::new(Rate::new(target.rate, runtime.clone()));
-        let taken = backup::take(storage, runtime, destination.clone(), rate, progress).await?;
-        let mut text = format!(
-            "backup {} is there: {}; {} were new to the destination",
+        let taken = backup::take(
+            storage.clone(),
+            runtime,
+            destination.clone(),
+            rate,
+            progress,
+        )
+        .await?;
+        // The key may have been rotated during the backup.
+        self.store_keys(&destination, &*storage).await?;
+        let key = match (destination.is_encrypted(), self.keys.is_some()) {
+            (true, true) => "it is encrypted, and contains the encryption key",
+            (false, true) => "it is not encrypted, and contains the encryption key in plain text",
+            (_, false) => "it does not contain the encryption key, which a restore needs",
+        };
+        Ok(format!(
+            "backup {} is there: {}; {} were new to the destination\n{key}",
             taken.id,
             totals(&taken.totals),
             bytes(taken.written)
-        );
-        if destination.is_encrypted() {
-            text += "\n";
-            text += &super::secrets::describe_backed_up_key(&forge, &destination).await?;
+        ))
+    }
+
+    async fn store_keys(
+        &self,
+        destination: &Destination,
+        storage: &dyn Storage,
+    ) -> anyhow::Result<()> {
+        if let Some(keys) = &self.keys {
+            let keys = Key::parse_list(&keys.join(","))?;
+            store_keys(destination, &keys, current_key(storage).await?).await?;
         }
-        Ok(text)
+        Ok(())
     }
 }

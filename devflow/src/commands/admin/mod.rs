@@ -9,6 +9,7 @@ mod prune;
 mod recover;
 mod recovery;
 pub(super) mod restore;
+mod restore_keys;
 mod restore_placement;
 mod restore_repository;
 pub(super) mod secrets;

@@ -15,8 +15,9 @@ use storage_node_api::{Generation, RepositoryId, RequestId, Storage};
 use storage_node_client::tier::{Client, Links};
 use storage_node_server::directory::DataDirectory;
 
+use super::restore_keys::RestoreKeys;
 use super::restore_placement;
-use super::store::{Printed, open, rate, totals};
+use super::store::{Printed, open_with, rate, totals};
 use crate::cli::RestoreArguments;
 use crate::commands::alone::Alone;
 use crate::commands::cluster::links;
@@ -46,7 +47,7 @@ pub(crate) async fn require_finished(
 pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> {
     crate::output::ignore_errors();
     let config = Config::load_forge(&arguments.common, None)?;
-    let source = open(&arguments.store).await?;
+    let source = open_with(&arguments.store, &config).await?;
     let runtime = Runtime::real();
     let identity = config.data.join("identity");
     if config.cluster.is_set() && !identity.exists() {
@@ -54,6 +55,8 @@ pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> 
         let _lock = DataDirectory::open(&config.data)?;
         Box::pin(formation::prepare_frontend(&config, &runtime)).await?;
     }
+    let limit = rate(&arguments.store, &runtime);
+    let keys = RestoreKeys::find(arguments, &config, &source, limit).await?;
     if identity.exists() {
         let client_config = config.storage.clone().validate()?;
         let links = links(&config.data, &runtime)?;
@@ -63,18 +66,16 @@ pub(super) async fn restore(arguments: &RestoreArguments) -> anyhow::Result<()> 
             client_config,
         ));
         let storage = database::open(&config, storage, &runtime).await?;
-        return bring_back(arguments, &config, &source, storage, links, runtime).await;
+        return bring_back(arguments, &config, &source, keys, storage, links, runtime).await;
     }
     let directory = DataDirectory::open(&config.data)?;
     if !config.data.join("state").exists() {
-        // A wrong source must not leave the directory marked.
-        backup::generation(&source, arguments.backup).await?;
         std::fs::write(config.data.join(MARKER), "").context("mark the restore as unfinished")?;
     }
     let mut registry = Registry::default();
     let alone = Alone::start(&config, &directory, runtime.clone(), &mut registry).await?;
     let (storage, links) = (alone.storage.clone(), Arc::clone(&alone.links));
-    let done = bring_back(arguments, &config, &source, storage, links, runtime).await;
+    let done = bring_back(arguments, &config, &source, keys, storage, links, runtime).await;
     alone.node.shutdown().await;
     done
 }
@@ -83,6 +84,7 @@ async fn bring_back(
     arguments: &RestoreArguments,
     config: &Config,
     source: &Destination,
+    keys: RestoreKeys,
     storage: Arc<dyn Storage>,
     links: Arc<dyn Links>,
     runtime: Runtime,
@@ -111,7 +113,7 @@ async fn bring_back(
     restore_placement::apply(&*links, &placement, arguments.policies, &runtime).await?;
     let forge = Forge::new(storage.clone(), runtime.clone(), PasswordCost::default());
     forge.migrate().await?;
-    super::secrets::restore_keys(&forge, source, config).await?;
+    keys.save(config)?;
     let marker = config.data.join(MARKER);
     if marker.exists() {
         // Once the storage is unmarked, the restore cannot be repeated to remove this file.
@@ -134,7 +136,7 @@ async fn bring_back(
     if reconciled.finished + reconciled.undone + reconciled.failed > 0 {
         println!("unfinished repositories: {reconciled:?}");
     }
-    Ok(())
+    keys.share(&forge, config).await
 }
 
 /// Raises the collector's clock above the backup's.

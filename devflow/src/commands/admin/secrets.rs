@@ -3,18 +3,20 @@
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-use anyhow::{bail, ensure};
-use backup::Destination;
+use anyhow::{Context, bail, ensure};
 use domain::Forge;
 use domain::secrets::{RotateError, SecretError};
 use platform_secrets::{Key, Keyring, append_keys};
 use runtime::Runtime;
 use serde::{Deserialize, Serialize};
+use storage_node_api::metadata::{QueryError, Statement};
+use storage_node_api::migrations::APPLIED;
+use storage_node_api::{Metadata, ReadPoint};
 
 use super::user;
 use crate::cli::SecretsCommand;
 use crate::commands::identity::has_join_secret;
-use crate::config::{Config, default_key_file};
+use crate::config::Config;
 
 /// An operation with the caller's keys, in the form that the admin socket carries.
 #[derive(Serialize, Deserialize)]
@@ -93,71 +95,34 @@ pub(crate) async fn encrypt_standalone(forge: &Forge, config: &Config) -> anyhow
         let file = config.secrets.file(&config.data);
         let key = generate_key(&file)?;
         let file = file.display();
-        tracing::info!(key, %file, "created the encryption key; backups need a copy of this file");
+        tracing::info!(key, %file, "created the encryption key");
     }
     let forge = forge.clone().with_keyring(open()?);
     forge.secrets.rotate(false).await?;
     Ok(())
 }
 
-async fn read_backed_up_keys(destination: &Destination) -> anyhow::Result<Vec<Key>> {
-    Ok(Key::parse_list(&destination.secrets().await?.join(","))?)
+/// Returns whether a frontend has applied the migration that creates the table of the key's id.
+async fn has_key_table(database: &dyn Metadata) -> Result<bool, QueryError> {
+    let applied = Statement::new(APPLIED, []);
+    let count = database
+        .query(ReadPoint::Linearizable, applied)
+        .await?
+        .rows
+        .len();
+    let mut applied = domain::migrations().into_iter().take(count);
+    Ok(applied.any(|it| it.sql.contains("current_encryption_key")))
 }
 
-/// Returns a line that says whether an encrypted destination has the forge's current key.
-pub(super) async fn describe_backed_up_key(
-    forge: &Forge,
-    destination: &Destination,
-) -> anyhow::Result<String> {
-    let keys = read_backed_up_keys(destination).await?;
-    Ok(match forge.secrets.current_key_id().await {
-        Ok(Some(id)) if keys.iter().any(|key| key.id() == id) => {
-            format!("it is encrypted, and contains the encryption key {id}")
-        }
-        Ok(Some(id)) => format!(
-            "WARNING: it is encrypted, but lacks the encryption key {id}, which this data directory does not have: take a backup with the directory and settings of a frontend"
-        ),
-        Ok(None) => "it is encrypted; the forge has no encryption key".to_owned(),
-        Err(error) => format!("WARNING: it is encrypted, but may lack the encryption key: {error}"),
-    })
-}
-
-/// Adds the keys of an encrypted backup to a restored data directory. If the current key is not
-/// among them, says that it is needed.
-pub(super) async fn restore_keys(
-    forge: &Forge,
-    source: &Destination,
-    config: &Config,
-) -> anyhow::Result<()> {
-    let (data, current) = (&config.data, forge.secrets.current_key_id().await?);
-    let keyring = config.secrets.open(data).ok();
-    let had_key = (keyring.zip(current.as_ref())).is_some_and(|(keys, id)| keys.find(id).is_ok());
-    let is_current = |key: &Key| Some(key.id()) == current;
-    let mut keys = read_backed_up_keys(source).await?;
-    // The last key of a file counts as the newest.
-    keys.sort_by_key(is_current);
-    let file = default_key_file(data);
-    append_keys(&file, &keys)?;
-    if had_key {
-        println!("this directory and its settings already have the encryption key");
-    } else if keys.last().is_some_and(is_current) {
-        println!("the encryption key is restored to {}", file.display());
-        if has_join_secret(data)? {
-            println!("give every frontend a copy of this file, and set secrets.key_file to it");
-        } else if data.join("identity").exists() {
-            println!(
-                "copy this file to every frontend, and to each directory that issues invitations"
-            );
-        }
-    } else if let Some(id) = &current {
-        println!(
-            "its secrets need the encryption key {id}: copy the original secrets.key into the data directory (in a cluster, into identity/ of every frontend), or set secrets.key_file"
-        );
-        println!(
-            "without it, SSH presents temporary host keys, two-factor sign-in needs recovery codes and webhooks need their secrets again; everything else works"
-        );
-    }
-    Ok(())
+/// Returns the id of the current key, also from a database that has yet to be migrated.
+pub(crate) async fn current_key(database: &dyn Metadata) -> anyhow::Result<Option<String>> {
+    let select = Statement::new("SELECT key_id FROM current_encryption_key", []);
+    let rows = match database.query(ReadPoint::Linearizable, select).await {
+        Err(QueryError::BadStatement { .. }) if !has_key_table(database).await? => return Ok(None),
+        result => result.context("read the current key's id")?.rows,
+    };
+    let id = rows.first().and_then(|row| row.first()?.as_text());
+    Ok(id.map(str::to_owned))
 }
 
 impl Request {

@@ -69,7 +69,7 @@ pub(crate) struct Tier {
     pub(crate) domains: std::collections::BTreeMap<String, u64>,
 }
 
-/// The requests, which differ in their fields. A backup request has had no tag since the first release.
+/// The requests, which differ in their fields.
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum Request {

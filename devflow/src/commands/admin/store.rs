@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use anyhow::Context;
-use backup::{Destination, Progress, Rate, Totals};
+use backup::{Destination, Progress, Rate, Totals, UnlockError};
 use runtime::{Runtime, Timestamp};
 
 use crate::cli::{DestinationArguments, StoreArguments};
-use crate::config::read_text_or_stdin;
+use crate::config::{Config, read_text_or_stdin};
 
 /// The options of a store that the environment has.
 pub(in crate::commands) fn environment() -> Vec<(String, String)> {
@@ -28,6 +28,28 @@ pub(super) async fn open(arguments: &DestinationArguments) -> anyhow::Result<Des
     let opened = opened.with_context(|| format!("open the destination {}", arguments.text()))?;
     let passphrase = read_passphrase(arguments)?;
     Ok(opened.unlock(passphrase.as_deref(), false).await?)
+}
+
+/// Like [`open`], but an encrypted destination may also have the passphrase of the `[backup]` settings.
+pub(super) async fn open_with(
+    arguments: &DestinationArguments,
+    config: &Config,
+) -> anyhow::Result<Destination> {
+    let error = match open(arguments).await {
+        Ok(destination) => return Ok(destination),
+        Err(error) => error,
+    };
+    let Some(UnlockError::PassphraseNeeded) = error.downcast_ref::<UnlockError>() else {
+        return Err(error);
+    };
+    let passphrase = configured_passphrase(config)?;
+    let opened = Destination::open(&arguments.location()?, &options(arguments), false)?;
+    Ok(opened.unlock(passphrase.as_deref(), false).await?)
+}
+
+pub(super) fn configured_passphrase(config: &Config) -> anyhow::Result<Option<String>> {
+    let passphrase = config.read_backup()?.passphrase;
+    Ok(passphrase.map(|it| it.0.trim().to_owned()))
 }
 
 /// Reads the passphrase, without the white space around it.

@@ -3,17 +3,17 @@
 use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 
-use anyhow::{Context, bail};
+use anyhow::bail;
 use platform_postgres::{ForgeStorage, Postgres};
 use platform_secrets::Keyring;
-use storage_node_api::metadata::{QueryError, Statement};
-use storage_node_api::migrations::APPLIED;
+use storage_node_api::metadata::Statement;
 use storage_node_api::{Metadata, ReadPoint};
 use storage_node_client::tier::{Client, Links};
 use storage_node_metadata::{MemoryMetadata, Reader};
 
 use super::report::{Check, Report};
 use super::{Role, Subject, advisories, breaks};
+use crate::commands::admin::secrets::current_key;
 
 const KEY_FIX: &str = "restore the key file from your copy or from another frontend; if the key is lost, run `devflow admin secrets new-key` and `devflow admin secrets rotate --accept-loss`";
 
@@ -161,28 +161,6 @@ async fn check_key(subject: &Subject, database: Option<&dyn Metadata>, report: &
         Ok(id) => compare_key(&keyring, id, report),
         Err(error) => report.skip(Check::Key, error),
     }
-}
-
-/// Returns whether a frontend has applied the migration that creates the table of the key's id.
-async fn has_key_table(database: &dyn Metadata) -> Result<bool, QueryError> {
-    let applied = Statement::new(APPLIED, []);
-    let count = database
-        .query(ReadPoint::Linearizable, applied)
-        .await?
-        .rows
-        .len();
-    let mut applied = domain::migrations().into_iter().take(count);
-    Ok(applied.any(|it| it.sql.contains("current_encryption_key")))
-}
-
-async fn current_key(database: &dyn Metadata) -> anyhow::Result<Option<String>> {
-    let select = Statement::new("SELECT key_id FROM current_encryption_key", []);
-    let rows = match database.query(ReadPoint::Linearizable, select).await {
-        Err(QueryError::BadStatement { .. }) if !has_key_table(database).await? => return Ok(None),
-        result => result.context("read the current key's id")?.rows,
-    };
-    let id = rows.first().and_then(|row| row.first()?.as_text());
-    Ok(id.map(str::to_owned))
 }
 
 fn compare_key(keyring: &Keyring, current: Option<String>, report: &mut Report) {

@@ -123,7 +123,7 @@ async fn no_interface_lifts_a_restriction_from_above() {
 #[tokio::test]
 async fn a_scheduled_backup_brings_one_repository_back_without_its_grants() {
     let site =
-        Site::start("[backup]\ndestination = 'ROOT/backups'\nkeep = 2\nschedule = '@every 1000h'")
+        Site::start("[backup]\ndestination = 'ROOT/backups'\nkeep = 2\nencryption_key = 'omit'\nschedule = '@every 1000h'")
             .await;
     site.run("before_backup").await;
     for count in 1..=3 {

@@ -1,12 +1,11 @@
 //! Encrypted destinations.
 //!
-//! Their objects are below `encrypted/`, so a release without encryption sees an empty destination
-//! and cannot prune it. Beside the usual ones, they are:
+//! Their objects are below `encrypted/`. Beside the usual ones, they are:
 //!
 //! | object | holds |
 //! |---|---|
 //! | `key`, `key.copy` | sealed, not encrypted: the wrapped key |
-//! | `secrets/<name>` | one of the forge's own encryption keys |
+//! | `secrets/<name>` | one of the forge's own encryption keys; an unencrypted destination may have these too |
 
 use std::sync::Arc;
 
@@ -40,7 +39,7 @@ pub enum UnlockError {
     WrongPassphrase,
     /// The destination has backups in plain text.
     #[error(
-        "the backups here are not encrypted: leave out --passphrase-file, or use a new destination for encrypted ones"
+        "the backups here are not encrypted: leave out the passphrase, or use a new destination for encrypted ones"
     )]
     NotEncrypted,
     /// The destination has nothing to read.
@@ -82,7 +81,12 @@ impl Destination {
 
     /// Returns whether an unencrypted backup was written here, even one that was interrupted.
     async fn has_plain_objects(&self) -> Result<bool, ObjectError> {
-        Ok(!self.list("backups").await?.is_empty() || !self.list("packs").await?.is_empty())
+        for directory in ["backups", "packs", SECRETS] {
+            if !self.list(directory).await?.is_empty() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Reads either copy of the key. Returns `None` only if nothing was encrypted here.
@@ -139,11 +143,8 @@ impl Destination {
         self.cipher.is_some()
     }
 
-    /// Stores a short secret that a restore needs. An unencrypted destination never stores one.
+    /// Stores a short secret that a restore needs. An unencrypted destination stores it in plain text.
     pub async fn put_secret(&self, name: &str, secret: &str) -> Result<(), ObjectError> {
-        if !self.is_encrypted() {
-            return Ok(());
-        }
         let bytes = Bytes::copy_from_slice(secret.as_bytes());
         self.put(&format!("{SECRETS}/{name}"), bytes).await
     }
@@ -151,9 +152,6 @@ impl Destination {
     /// Returns all stored secrets.
     pub async fn secrets(&self) -> Result<Vec<String>, ObjectError> {
         let mut secrets = Vec::new();
-        if !self.is_encrypted() {
-            return Ok(secrets);
-        }
         for (name, _) in self.list(SECRETS).await? {
             let name = format!("{SECRETS}/{name}");
             let bytes = self.get(&name, MAX_SMALL_BYTES).await?;

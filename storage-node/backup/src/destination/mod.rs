@@ -7,7 +7,9 @@ mod cipher;
 mod encryption;
 
 use std::fmt;
+use std::fs::DirBuilder;
 use std::ops::Range;
+use std::os::unix::fs::DirBuilderExt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -91,12 +93,17 @@ impl Destination {
         }
     }
 
-    /// The destination at a location; see [`Location::open`].
+    /// The destination at a location; see [`Location::open`]. Only its owner can read a directory that this makes.
     pub fn open(
         location: &Location,
         options: &[(String, String)],
         make: bool,
     ) -> Result<Self, LocationError> {
+        if let (Location::Directory(path), true) = (location, make) {
+            // A backup holds every private repository, and may hold the encryption key.
+            let created = DirBuilder::new().recursive(true).mode(0o700).create(path);
+            created.map_err(|error| LocationError::Directory(path.clone(), error))?;
+        }
         let Opened { store, prefix } = location.open(options, make, Patience::Long)?;
         let mut destination = Self::new(store, prefix);
         if let Location::Bucket {

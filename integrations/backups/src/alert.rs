@@ -1,0 +1,153 @@
+//! Tells the administrators when backups stop working, and when they work again.
+//!
+//! `backup_alerts` holds the level that was last reported for each destination. It changes in the batch that enqueues
+//! the mails, so each change is reported once, whichever frontend sees it.
+
+use std::sync::Arc;
+
+use domain::AccountId;
+use frontend_core::AppState;
+use platform_db::{Batch, Db, DbError, Failure, Guard, ReadPoint, sql};
+use platform_jobs::{Job, JobError, Progress};
+use platform_outbound::Mail;
+use serde::{Deserialize, Serialize};
+
+use crate::history::{self, Run};
+use crate::module::Backups;
+use crate::routes::PATH;
+
+/// The most administrators who are mailed.
+const MAX_RECIPIENTS: u32 = 200;
+
+/// The state of the backups. The numbers are stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Level {
+    Working = 0,
+    /// The newest backup lacks the key, or older ones were not pruned.
+    Incomplete = 1,
+    /// The last run made no backup, or backups are overdue.
+    Failing = 2,
+}
+
+/// A level, and the sentence that explains it.
+#[derive(Debug)]
+pub(crate) struct Status {
+    pub(crate) level: Level,
+    pub(crate) text: String,
+}
+
+impl Backups {
+    /// Returns the state of the present destination, or `None` before its first run has ended or is overdue.
+    pub(crate) fn status(&self, runs: &[Run]) -> Option<Status> {
+        let last = runs.iter().find(|it| it.finished.is_some());
+        let (level, text) = match last.map(|it| (&it.backup, &it.error)) {
+            Some((None, Some(error))) => {
+                (Level::Failing, format!("The last backup failed: {error}."))
+            }
+            _ if self.is_overdue(runs) => (
+                Level::Failing,
+                "Backups are overdue: two scheduled times have passed without one.".to_owned(),
+            ),
+            Some((_, Some(error))) => (
+                Level::Incomplete,
+                format!("The last backup ended with an error: {error}."),
+            ),
+            Some(_) => (Level::Working, "The last backup succeeded.".to_owned()),
+            None => return None,
+        };
+        Some(Status { level, text })
+    }
+
+    /// Returns the level that the administrators were last told, if any.
+    async fn reported_level(&self, db: &Db) -> Result<Option<i64>, DbError> {
+        let select = "SELECT level FROM backup_alerts WHERE destination = $1";
+        db.fetch_optional(sql!(select, self.destination)).await
+    }
+
+    /// Calls [`alert`](Self::alert) only if reads that may be stale show a change.
+    pub(crate) async fn alert_if_changed(&self, db: &Db, runs: &[Run]) -> Result<(), DbError> {
+        match self.status(runs) {
+            Some(it) if self.reported_level(db).await?.unwrap_or(0) != it.level as i64 => {
+                self.alert().await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Mails the administrators if the level differs from the one that they were last told.
+    pub(crate) async fn alert(&self) -> Result<(), DbError> {
+        let db = &self.state.forge.db;
+        let reported = self.reported_level(db).await?;
+        let Some(status) = self.status(&history::runs(db, &self.destination).await?) else {
+            return Ok(());
+        };
+        let level = status.level as i64;
+        if reported.unwrap_or(0) == level {
+            return Ok(());
+        }
+        let insert = "INSERT INTO backup_alerts (destination, level) VALUES ($1, $2)";
+        let update = "UPDATE backup_alerts SET level = $2 WHERE destination = $1 AND level = $3";
+        let mut batch = Batch::from(match reported {
+            None => sql!(insert, self.destination, level),
+            Some(old) => sql!(update, self.destination, level, old).guarded(Guard::Rows(1)),
+        });
+        let subject = match status.level {
+            Level::Working => "Backups work again",
+            Level::Incomplete => "Backups need attention",
+            Level::Failing => "Backups are failing",
+        };
+        let select =
+            "SELECT id FROM users WHERE is_admin = 1 AND is_active = 1 ORDER BY id LIMIT $1";
+        let administrators: Vec<AccountId> = db.fetch_all(sql!(select, MAX_RECIPIENTS)).await?;
+        for account in administrators {
+            let mail = AlertMail {
+                account,
+                subject: subject.to_owned(),
+                text: format!("{}\n\nDestination: {}", status.text, self.destination),
+            };
+            mail.enqueue(db, &mut batch)?;
+        }
+        match db.execute(batch).await {
+            // Another frontend was first.
+            Err(error) if error.failure() == Failure::Conflict => Ok(()),
+            result => result.map(drop),
+        }
+    }
+}
+
+/// The job that mails one administrator.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct AlertMail {
+    account: AccountId,
+    subject: String,
+    text: String,
+}
+
+impl Job for AlertMail {
+    const NAME: &'static str = "backup.mail";
+    const IS_OUTBOUND: bool = true;
+}
+
+pub(crate) async fn send(state: Arc<AppState>, job: AlertMail) -> Result<Progress, JobError> {
+    let accounts = &state.forge.accounts;
+    let user = accounts.by_id(job.account, ReadPoint::Linearizable).await?;
+    let user = user.filter(|it| it.is_admin && it.is_active && it.is_email_verified);
+    let (mailer, url) = (state.site().mailer.clone(), state.site().link_url.clone());
+    let Some((user, mailer)) = user.zip(mailer) else {
+        return Ok(Progress::Done);
+    };
+    let (text, url) = (job.text, url.unwrap_or_default());
+    let mail = Mail {
+        to: user.email.clone(),
+        subject: job.subject,
+        body: format!("Hello,\n\n{text}\nRuns: {url}{PATH}\n\n-- \nDevFlow Code, {url}\n"),
+        ..Mail::default()
+    };
+    match mailer.send(&state.runtime, &mail).await {
+        Err(error) if error.is_undeliverable() => {
+            tracing::warn!(%error, "dropping a mail that cannot be delivered");
+        }
+        sent => sent?,
+    }
+    Ok(Progress::Done)
+}
