@@ -81,12 +81,12 @@ pub enum MergeOption {
     MergeBlank,
     /// GitHub's `has_downloads`, which is stored but has no effect, as there.
     Downloads,
-    /// The branches of a stack are rewritten when the pull request below them is merged. On in new repositories.
+    /// The branches of a stack are rewritten when the pull request below them is merged. On by default.
     Restack,
 }
 
 impl MergeOption {
-    /// Returns its bit in the column `merge_options`, which is set if it differs from its default.
+    /// Returns its bit in the column `merge_options`, which is set if it differs from its value at 0.
     pub(super) const fn bit(self) -> i64 {
         1 << match self {
             Self::RebaseUpdate => 0,
@@ -109,7 +109,7 @@ impl MergeOption {
         }
     }
 
-    const fn is_on_by_default(self) -> bool {
+    const fn is_on_at_zero(self) -> bool {
         matches!(
             self,
             Self::Method(_)
@@ -132,7 +132,7 @@ pub struct MergeSettings {
 impl Default for MergeSettings {
     fn default() -> Self {
         Self {
-            changed: 0,
+            changed: MergeOption::Restack.bit(),
             preferred: MergeMethod::Merge,
         }
     }
@@ -141,7 +141,7 @@ impl Default for MergeSettings {
 impl MergeSettings {
     /// Returns whether an option is on.
     pub fn has(self, option: MergeOption) -> bool {
-        (self.changed & option.bit() != 0) != option.is_on_by_default()
+        (self.changed & option.bit() != 0) != option.is_on_at_zero()
     }
 
     /// Returns whether a method may be used.

@@ -94,7 +94,7 @@ impl Repository {
             release_count: 0,
             open_issue_count: 0,
             open_pull_count: 0,
-            merge_settings: MergeSettings::default().with(&[(super::MergeOption::Restack, true)]),
+            merge_settings: MergeSettings::default(),
             pushed: None,
             original_url: String::new(),
             forbids_forks: false,

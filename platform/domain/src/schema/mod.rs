@@ -60,6 +60,8 @@ const STEPS: &[(&str, &str)] = &[
         "DELETE FROM app_installations \
          WHERE EXISTS (SELECT 1 FROM users u WHERE u.id = app_installations.id AND u.is_deleted = 1)",
     ),
+    // The audit log does not say which setting an edit changed, so an edited repository keeps its value.
+    ("rebase stacks", include_str!("restack.sql")),
 ];
 
 /// All migrations, in order.
