@@ -61,7 +61,7 @@ test('the drill', async (t) => {
     for (const line of ['add .', 'commit -m change', `push ${site.remote(repository)} main`]) await run(`git -C work ${line}`);
   }
 
-  await t.test('an upgraded cluster refuses once it is told to, and remote caches drop what they had', async () => {
+  await t.test('a cluster without enforcement refuses once it is turned on, and remote caches drop what they had', async () => {
     await cluster('residency enforce --off');
     await cluster('policy set eu-only --survive node --region eu=3');
     await cluster('policy assign 7 eu-only');

@@ -163,19 +163,17 @@ impl Raft {
         self.outboxes.is_removed()
     }
 
-    /// From now on groups may sleep: every node of the cluster runs a release that knows how.
+    /// Lets groups sleep.
     pub fn allow_hibernation(&self) {
         self.watch.allow();
     }
 
-    /// From now on a linearizable read may ask a quorum of its group where their logs end, instead of
-    /// the leader: every node of the cluster runs a release that knows how to answer.
+    /// Lets a linearizable read ask a quorum of its group where their logs end, instead of the leader.
     pub fn allow_quorum_reads(&self) {
         self.outboxes.allow_ends();
     }
 
-    /// From now on nodes are witnesses of each other's disks: every node of the cluster runs a release
-    /// that knows how. A node that has been one needs not be told again after a start.
+    /// Makes nodes witnesses of each other's disks. A node that has been one stays so after a restart.
     pub fn allow_stamps(&self) {
         self.witness.allow();
     }

@@ -123,7 +123,7 @@ impl Witness {
         self.known().heard.retain(|node, _| !is_removed(*node));
     }
 
-    /// All nodes run a release that can read stamps.
+    /// Enables stamps.
     pub(crate) fn allow(&self) {
         self.known().may_stamp = true;
     }

@@ -105,6 +105,7 @@ impl Alone<Client> {
         registry: &mut Registry,
     ) -> anyhow::Result<Self> {
         let node_config = config.node.clone().validate()?;
+        let node_config = node_config.with_location(super::location::of_node(config, None));
         let (mut storage, default) = (config.storage.clone(), tier::Config::default());
         if (storage.patience, storage.deadline) == (default.patience, default.deadline) {
             (storage.patience, storage.deadline) = TIMEOUTS;

@@ -136,7 +136,7 @@ fn init(arguments: &InitArguments) -> anyhow::Result<()> {
     if arguments.from_serve {
         return super::grow::from_serve(&config, &place);
     }
-    let (regions, data) = (access::node_regions(&config), config.data);
+    let (regions, data) = (super::location::node_regions(&config), config.data);
     let runtime = Runtime::real();
     let now = runtime.clock.now();
     let authority = Authority::create(ClusterId::random(&*runtime.random), now)?;

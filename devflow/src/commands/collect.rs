@@ -11,7 +11,7 @@ use backup::Progress;
 use runtime::Runtime;
 use serde::{Deserialize, Serialize};
 use storage_node_api::collect::{Amount, CollectOrder, CollectReport, Cycle, Phase};
-use storage_node_api::map::{CLUSTER_GROUP, COLLECTION_VERSION, ClusterMap};
+use storage_node_api::map::{CLUSTER_GROUP, ClusterMap};
 use storage_node_api::order::{Answer, Command, Query, Refusal, Reply, Request};
 use storage_node_api::{Generation, NodeId, ReadPoint, RequestId};
 use storage_node_client::tier::Links;
@@ -69,11 +69,6 @@ pub(super) async fn execute(
     out: Output<'_>,
 ) -> anyhow::Result<()> {
     let map = newest_map(links).await?;
-    ensure!(
-        map.machine_version >= COLLECTION_VERSION,
-        "garbage collection needs machine version {COLLECTION_VERSION}, but the cluster is at {}: upgrade all nodes first",
-        map.machine_version
-    );
     match order {
         Order::Status => status(links, &map, out).await,
         Order::DryRun => dry_run(links, &map, runtime, out).await,

@@ -8,6 +8,7 @@ use runtime::Runtime;
 use storage_node_api::Storage;
 
 use super::startup::Startup;
+use super::upgrade;
 use crate::config::Config;
 
 /// Connects to the configured PostgreSQL database, if there is one.
@@ -29,6 +30,7 @@ pub(super) async fn open(
     runtime: &Runtime,
 ) -> anyhow::Result<Arc<ForgeStorage>> {
     let postgres = connect(config, runtime).await?;
+    Box::pin(upgrade::wait(config, &*tier, runtime)).await?;
     let open = ForgeStorage::open(tier, postgres, runtime.clone());
     Ok(Arc::new(Box::pin(open).await?))
 }
@@ -44,7 +46,9 @@ pub(super) async fn open_for_frontend(
     if let Some((postgres, readers)) = postgres.as_mut().zip(startup.readers.clone()) {
         postgres.forward_writes(readers);
     }
-    let storage = ForgeStorage::open(startup.wrap(tier), postgres, startup.runtime.clone()).await?;
+    let tier = startup.wrap(tier);
+    Box::pin(upgrade::wait(config, &*tier, &startup.runtime)).await?;
+    let storage = ForgeStorage::open(tier, postgres, startup.runtime.clone()).await?;
     storage.share().await;
     if let Some((url, readers)) = standby.zip(startup.readers.clone()) {
         startup.readers =

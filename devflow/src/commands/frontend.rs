@@ -53,13 +53,8 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
             return Ok(());
         };
     }
-    let certified = super::identity::load(&config.data)?
-        .0
-        .peer()
-        .regions
-        .first()
-        .cloned();
-    config.storage.region = config.storage.region.take().or(certified);
+    let (identity, _) = super::identity::load(&config.data)?;
+    config.storage.region = super::location::of_frontend(&config, &identity)?;
     config.frontend.relay_client = Some(config.operator_http_client()?);
     let client_config = config.storage.clone().validate()?;
     let mut registry = Registry::default();

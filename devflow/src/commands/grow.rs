@@ -6,10 +6,10 @@ use runtime::{RealFiles, Runtime};
 use storage_node_client::identity::{Authority, Role};
 use storage_node_server::directory::NodeRecord;
 
-use super::access::node_regions;
 use super::alone::open_existing;
 use super::cluster::party_name;
 use super::identity::{self, Place};
+use super::location::node_regions;
 use crate::config::{Config, default_key_file};
 
 /// The file that makes the directory a member is written last, so an interrupted run can be repeated.

@@ -22,6 +22,7 @@ mod health;
 mod holds;
 mod identity;
 pub(crate) mod import;
+mod location;
 pub(crate) mod manuals;
 mod node;
 mod policy;
@@ -42,6 +43,7 @@ mod startup;
 mod status;
 pub(crate) mod storage_node;
 mod threads;
+mod upgrade;
 mod verdict;
 mod verify;
 

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, bail, ensure};
 use runtime::Runtime;
-use storage_node_api::map::{ClusterMap, DomainOrder, MEMBERS_VERSION, MembersChange, Standing};
+use storage_node_api::map::{ClusterMap, DomainOrder, MembersChange, Standing};
 use storage_node_api::node::NodeFailure;
 use storage_node_api::order::{Command, Refusal, Reply, Request};
 use storage_node_api::{DedupDomain, GroupId, MapEpoch, NodeId, RequestId};
@@ -81,7 +81,6 @@ async fn make(
     let runtime = Runtime::real();
     let links = connect(&arguments.common, &runtime)?;
     let map = newest_map(&*links).await?;
-    check_version(&map, change.machine_version())?;
     if let Some(by) = by {
         let standing = map.standing(by);
         ensure!(
@@ -111,7 +110,7 @@ async fn make(
         && !own.regions.contains(region)
     {
         eprintln!(
-            "warning: the certificate of node {node} names another region: renew it, or the node cannot fetch content that is confined to {region}"
+            "warning: the certificate of node {node} names another region, so it gets no content that is confined to {region}, and will not start again: set node.region, or renew its invitation with --region {region}, and restart it"
         );
     }
     let command = |seen| Command::ChangeMembers {
@@ -165,22 +164,11 @@ pub(super) async fn order_change(
     Ok(())
 }
 
-/// Whether every node knows what a machine version brought.
-pub(super) fn check_version(map: &ClusterMap, needed: u32) -> anyhow::Result<()> {
-    ensure!(
-        map.machine_version >= needed,
-        "the cluster is at machine version {}, but this needs {needed}: upgrade all nodes first",
-        map.machine_version
-    );
-    Ok(())
-}
-
 /// Hands the leadership of a group on.
 pub(super) async fn transfer(arguments: &TransferArguments) -> anyhow::Result<()> {
     let runtime = Runtime::real();
     let links = connect(&arguments.common, &runtime)?;
     let map = newest_map(&*links).await?;
-    check_version(&map, MEMBERS_VERSION)?;
     let (group, to) = (GroupId(arguments.group), NodeId(arguments.node));
     ensure!(map.node(to).is_some(), "node {to} is not in the cluster");
     let began = runtime.clock.monotonic();

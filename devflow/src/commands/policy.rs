@@ -7,8 +7,8 @@ use anyhow::{Context, ensure};
 use runtime::Runtime;
 use serde_json::{Value, json};
 use storage_node_api::map::{
-    Assigned, CLUSTER_GROUP, ClusterMap, Copies, FailureDomain, NamedPolicy, POLICIES_VERSION,
-    Policies, Policy, RegionShare,
+    Assigned, CLUSTER_GROUP, ClusterMap, Copies, FailureDomain, NamedPolicy, Policies, Policy,
+    RegionShare,
 };
 use storage_node_api::node::NodeFailure;
 use storage_node_api::order::{Command, Reply, Request};
@@ -17,7 +17,7 @@ use storage_node_client::tier::Links;
 
 use super::block_on;
 use super::cluster::links;
-use super::node::{check_version, order_change};
+use super::node::order_change;
 use super::status::newest_map;
 use crate::cli::{ChangeMap, Common, PolicyCommand, ShowPolicyArguments, Survive};
 use crate::config::Config;
@@ -121,7 +121,6 @@ async fn change(
     let runtime = Runtime::real();
     let links = connect(&arguments.common, &runtime)?;
     let map = newest_map(&*links).await?;
-    check_version(&map, POLICIES_VERSION)?;
     let seen = arguments.epoch.map_or(map.epoch, MapEpoch);
     let mut policies = map.policies.clone();
     change(&mut policies)?;

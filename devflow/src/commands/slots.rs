@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use runtime::Runtime;
-use storage_node_api::map::{ClusterMap, Phase, SLOTS_VERSION, SlotRange, SlotsChange};
+use storage_node_api::map::{ClusterMap, Phase, SlotRange, SlotsChange};
 use storage_node_api::order::Command;
 use storage_node_api::{GroupId, Slot};
 
@@ -39,7 +39,6 @@ async fn make(arguments: &ChangeMap, change: SlotsChange) -> anyhow::Result<()> 
     let runtime = Runtime::real();
     let links = connect(&arguments.common, &runtime)?;
     let map = newest_map(&*links).await?;
-    node::check_version(&map, SLOTS_VERSION)?;
     let command = |seen| Command::ChangeSlots {
         seen,
         change: change.clone(),

@@ -2,13 +2,14 @@
 
 use std::io::ErrorKind;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use anyhow::Context;
 use frontend::{Frontend, Listeners, MetricsAccess, ServerCertificate};
 use frontend_git::GitModule;
 use runtime::Runtime;
-use storage_node_api::Storage;
-use storage_node_api::map::MACHINE_VERSION;
+use storage_node_api::metadata::Statement;
+use storage_node_api::{ReadPoint, Storage};
 use tokio::net::TcpListener;
 
 use super::probes;
@@ -16,6 +17,9 @@ use crate::config::{Address, Config};
 
 /// The SSH port, on the loopback interface, unless one is configured.
 const DEFAULT_SSH_PORT: u16 = 2222;
+
+/// The time for which connections wait for the migrations, if another frontend may be serving.
+const MIGRATION_WAIT: Duration = Duration::from_secs(1);
 
 /// A socket that is not served yet.
 enum Socket {
@@ -85,8 +89,12 @@ impl Sockets {
         migrations: impl Future<Output = T>,
     ) -> T {
         let close = async {
-            let map = storage.map().await;
-            if map.is_ok_and(|it| it.nodes.len() > 1 && it.machine_version < MACHINE_VERSION) {
+            Runtime::real().clock.sleep(MIGRATION_WAIT).await;
+            let users = Statement::new("SELECT 1 FROM users LIMIT 1", []);
+            if storage.map().await.is_ok_and(|it| it.nodes.len() > 1)
+                && (storage.query(ReadPoint::Stale, users).await)
+                    .is_ok_and(|it| !it.rows.is_empty())
+            {
                 self.http.close();
                 self.ssh.iter_mut().for_each(Socket::close);
             }

@@ -55,7 +55,7 @@ impl Transient for MigrateError {
         match self {
             Self::Failed { source, .. } => source.is_transient(),
             Self::Read(source) => source.is_transient(),
-            Self::Changed { .. } | Self::UpgradePending => false,
+            Self::Changed { .. } => false,
         }
     }
 }

@@ -17,6 +17,7 @@ use storage_node_api::rebuild::{RebuildOrder, RebuildReport};
 use storage_node_api::scrub::{Faults, ScrubOrder, ScrubReport};
 use storage_node_api::{GroupId, NodeId, Timestamp};
 use storage_node_client::tier::Links;
+use storage_node_server::start::{Contradiction, Location};
 
 use super::cluster::links;
 use super::collect;
@@ -118,18 +119,20 @@ pub(super) struct NodeReport<'a> {
     health: Option<HealthReport>,
     rebuild: Option<RebuildReport>,
     lags: BTreeMap<GroupId, Duration>,
+    contradiction: Option<Contradiction>,
 }
 
 impl<'a> NodeReport<'a> {
     pub(super) async fn fetch(links: &dyn Links, node: &'a Node) -> Self {
         let link = links.node(node);
-        let (status, scrub, collected, health, rebuild, lags) = futures_util::join!(
+        let (status, scrub, collected, health, rebuild, lags, contradiction) = futures_util::join!(
             link.status(),
             link.scrub(ScrubOrder::Look),
             link.collect(CollectOrder::Look),
             link.health(),
             link.rebuild(RebuildOrder::Look),
             link.lags(),
+            check_region(links, node),
         );
         Self {
             node,
@@ -140,6 +143,7 @@ impl<'a> NodeReport<'a> {
             health: health.ok(),
             rebuild: rebuild.ok(),
             lags: lags.into_iter().flatten().collect(),
+            contradiction,
         }
     }
 
@@ -185,6 +189,7 @@ impl<'a> NodeReport<'a> {
         present
             .map(|(_, fault)| format!("node {} {fault}", self.node.id))
             .chain(lag.map(|lag| format!("node {} lags by {} s", self.node.id, lag.as_secs())))
+            .chain(self.contradiction.as_ref().map(|it| it.problem.clone()))
             .collect()
     }
 
@@ -193,6 +198,8 @@ impl<'a> NodeReport<'a> {
             report.map_or(Value::Null, json)
         }
         let mut json = to_json(self);
+        json["region"] = json!(self.node.region);
+        json["zone"] = json!(self.node.zone);
         json["health"] = or_null(self.health.as_ref(), health::to_json);
         json["rebuild"] = or_null(self.rebuild.as_ref(), rebuild::to_json);
         json["members"] = members.json(self.node.id);
@@ -209,6 +216,11 @@ impl<'a> NodeReport<'a> {
             ),
             Some(status) => print(self, status, members.is_whole(self.node.id)),
         }
+        let Node { region, zone, .. } = self.node;
+        println!("  location   region {region}, zone {zone}");
+        if let Some(contradiction) = &self.contradiction {
+            println!("  location   {contradiction}");
+        }
         println!("  members    {}", members.line(self.node.id));
         if let Some(report) = &self.health {
             println!("  health     {}", health::line(report));
@@ -223,6 +235,16 @@ impl<'a> NodeReport<'a> {
             println!("  collect    {}", collect::line(report));
         }
     }
+}
+
+/// Compares a running node's certificate with its region in the map.
+pub(super) async fn check_region(links: &dyn Links, node: &Node) -> Option<Contradiction> {
+    let certificates = links.node(node).certificates().await.ok()?;
+    let location = Location {
+        certified: certificates.into_iter().next()?.regions,
+        ..Location::default()
+    };
+    location.check(node).err()
 }
 
 /// The newest map that any seed knows.

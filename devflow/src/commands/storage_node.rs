@@ -14,7 +14,7 @@ use super::cluster::warn_if_unresolved;
 use super::gauges::{watch_directory, watch_node};
 use super::runner::shutdown_token;
 use super::sockets::bind_optional;
-use super::{block_on, formation, identity, probes, rebuild};
+use super::{block_on, formation, identity, location, probes, rebuild};
 use crate::cli::NodeArguments;
 use crate::config::Config;
 use crate::telemetry;
@@ -65,6 +65,7 @@ async fn serve(config: Config, arguments: &NodeArguments) -> anyhow::Result<()> 
         .or(config.metrics.address.as_ref());
     let metrics = bind_optional(metrics, "metrics").await?;
     identity::check_certificate(&part.identity, runtime.clock.now())?;
+    let node_config = node_config.with_location(location::of_node(&config, Some(&part.identity)));
     let mut registry = Registry::default();
     let stores = stores(&config, &directory)?;
     let member = member::run(&part, stores, &node_config, runtime.clone(), &mut registry);

@@ -1,6 +1,5 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use platform_blobs::Blobs;
 use platform_db::{Db, Schema};
@@ -23,12 +22,6 @@ use crate::{
     Accounts, Commits, Keys, Leases, Lfs, Organizations, PasswordCost, PushCertificates,
     Repositories, Tokens, migrations, social,
 };
-
-/// The machine version of 1.1.0, whose commands this code sends without a check.
-const OLDEST_MACHINE_VERSION: u32 = 17;
-
-/// The pause between checks of the machine version.
-const UPGRADE_POLL: Duration = Duration::from_secs(1);
 
 /// The tables of the platform that the use cases write, in the order in which they are migrated.
 const PLATFORM_SCHEMAS: [Schema; 3] = [
@@ -166,19 +159,8 @@ impl Forge {
 
     /// Brings the tables of this crate and of the platform up to date. Safe to call from many processes at once and at
     /// every start.
-    ///
-    /// On the data of a release before 1.1.0, it first waits until the storage nodes have raised the machine version.
     #[boxed::future]
     pub async fn migrate(&self) -> Result<(), MigrateError> {
-        while let Ok(map) = self.storage.map().await
-            && map.machine_version < OLDEST_MACHINE_VERSION
-        {
-            tracing::info!(
-                machine_version = map.machine_version,
-                "waiting for the storage nodes to upgrade, which needs all of them to run this release"
-            );
-            self.db.runtime().clock.sleep(UPGRADE_POLL).await;
-        }
         self.storage.migrate(&migrations()).await?;
         for schema in &PLATFORM_SCHEMAS {
             self.db.migrate(schema).await?;

@@ -27,8 +27,7 @@
 //!   in part until the next heartbeat, or the next ballot, which the leader answers by waking.
 //!
 //! Members whose nodes are lost are slept without, if the others are a quorum. Nothing sleeps, and no beat is
-//! sent, before [`Raft::allow_hibernation`](crate::Raft::allow_hibernation): a release that does not
-//! know the messages may be running.
+//! sent, before [`Raft::allow_hibernation`](crate::Raft::allow_hibernation).
 //!
 //! Not here: what is done to a replica, which is [`Group`](crate::Group)'s part.
 //!

@@ -118,7 +118,7 @@ impl Outboxes {
         self.removed.load(Ordering::Relaxed)
     }
 
-    /// All peers run a release that knows [`Message::End`].
+    /// Enables [`Message::End`].
     pub(crate) fn allow_ends(&self) {
         self.ends.store(true, Ordering::Relaxed);
     }

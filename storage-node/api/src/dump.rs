@@ -47,22 +47,20 @@ pub struct TableRows {
 /// What is asked of a node about dumps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DumpOrder {
-    /// A new dump, at least as new as everything acknowledged before. Refused once a
-    /// module has migrations: its tables could not be restored without them.
+    /// Sent only by releases before 1.1.0, and refused.
     Open,
     /// The next page of a dump.
     Next(u64),
     /// The dump is not needed any more.
     Close(u64),
-    /// Like `Open`, with the migrations of modules. Since
-    /// [`MODULES_VERSION`](crate::map::MODULES_VERSION).
+    /// A new dump, at least as new as everything acknowledged before.
     OpenWithModules,
 }
 
 /// What a node answers about dumps.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DumpPart {
-    /// To [`DumpOrder::Open`].
+    /// Never sent; it keeps the numbers of the later variants.
     Opened {
         /// The dump's number, which no other dump of this start had.
         dump: u64,

@@ -91,8 +91,7 @@ pub const CHUNK_BATCH: usize = 1024;
 /// The most statements in one metadata batch.
 pub const MAX_STATEMENTS: usize = 256;
 
-/// The most bytes of one encoded metadata batch. Before
-/// [`MODULES_VERSION`](crate::map::MODULES_VERSION) the limit is [`MAX_COMMAND_BYTES`].
+/// The most bytes of one encoded metadata batch.
 pub const MAX_BATCH_BYTES: usize = 1 << 20;
 
 /// The most topics that one metadata batch names.

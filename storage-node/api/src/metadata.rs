@@ -41,7 +41,6 @@ pub trait Metadata: Debug + Send + Sync {
     }
 
     /// Like [`migrate`](Self::migrate), for the separately numbered migrations of one module.
-    /// Fails with [`MigrateError::UpgradePending`] until every storage node supports modules.
     async fn migrate_module(
         &self,
         module: &str,
@@ -97,7 +96,7 @@ pub enum Guard {
     /// At least this many.
     AtLeast(u64),
     /// Rows with this [digest](Rows::digest), or any rows for `None`. The statement's result is one row with
-    /// the digest. Before machine version 16, the statement is skipped and has no rows.
+    /// the digest.
     Digest(Option<i64>),
 }
 
@@ -220,9 +219,6 @@ pub enum ExecuteError {
     /// The disk is nearly full: only reads are served.
     #[error("commit metadata: the storage is full; free disk space or add nodes")]
     Full,
-    /// The batch is a module's migration, and some storage node may not support those yet.
-    #[error("commit metadata: module migrations need every storage node to be upgraded first")]
-    UpgradePending,
 }
 
 impl ExecuteError {
@@ -284,10 +280,6 @@ pub enum MigrateError {
         /// Which.
         number: u32,
     },
-    /// The cluster's machine version is too low for module migrations. It rises by itself once
-    /// every storage node is upgraded; retry until then.
-    #[error("module migrations need every storage node to be upgraded first")]
-    UpgradePending,
     /// A step failed.
     #[error("migration {number}")]
     Failed {

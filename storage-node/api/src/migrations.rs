@@ -97,7 +97,6 @@ async fn apply<M: Metadata + ?Sized>(
     };
     let source = match metadata.execute(batch).await {
         Ok(_) => return Ok(()),
-        Err(ExecuteError::UpgradePending) => return Err(MigrateError::UpgradePending),
         Err(source) => source,
     };
     // Another program may have been faster.
@@ -118,12 +117,7 @@ async fn applied<M: Metadata + ?Sized>(
         None => Statement::new(APPLIED, []),
         Some(module) => Statement::new(APPLIED_IN_MODULE, [module.into()]),
     };
-    let rows = match metadata.query(ReadPoint::Linearizable, statement).await {
-        Err(QueryError::BadStatement { .. }) if module.is_some() => {
-            return Err(MigrateError::UpgradePending);
-        }
-        rows => rows?,
-    };
+    let rows = metadata.query(ReadPoint::Linearizable, statement).await?;
     let mut applied = BTreeMap::new();
     for row in rows.rows {
         let [Value::Integer(number), Value::Blob(hash)] = row.as_slice() else {

@@ -51,7 +51,7 @@ pub trait Node: Debug + Send + Sync {
     ) -> Result<Vec<Option<Bytes>>, NodeError>;
 
     /// Copies from other nodes those of the chunks that are placed on this one and missing, as far as it can.
-    /// Concurrent requests in a region share one transfer. From machine version 16 on.
+    /// Concurrent requests in a region share one transfer.
     async fn pull(&self, _domain: DedupDomain, _chunks: &[ChunkRef]) -> Result<(), NodeError> {
         Ok(())
     }
@@ -61,7 +61,7 @@ pub trait Node: Debug + Send + Sync {
         true
     }
 
-    /// Returns the node's own certificate, followed by those that it has met. From machine version 17 on.
+    /// Returns the node's own certificate, followed by those that it has met.
     async fn certificates(&self) -> Result<Vec<SeenCertificate>, NodeError> {
         Ok(Vec::new())
     }
@@ -88,7 +88,7 @@ pub trait Node: Debug + Send + Sync {
         statement: Statement,
     ) -> Result<Rows, NodeFailure<QueryError>>;
 
-    /// Confirms how fresh this node's replica of a group is. From machine version 16 on.
+    /// Confirms how fresh this node's replica of a group is.
     async fn confirm(
         &self,
         group: GroupId,
@@ -97,7 +97,7 @@ pub trait Node: Debug + Send + Sync {
         Err(NodeFailure::Failed(ReadError::Unavailable { group }))
     }
 
-    /// Like [`read`](Self::read), with the position of the state. From machine version 16 on.
+    /// Like [`read`](Self::read), with the position of the state.
     async fn read_indexed(
         &self,
         group: GroupId,
@@ -107,7 +107,7 @@ pub trait Node: Debug + Send + Sync {
         Err(NodeFailure::Failed(ReadError::Unavailable { group }))
     }
 
-    /// Like [`query`](Self::query), with the position of the state. From machine version 16 on.
+    /// Like [`query`](Self::query), with the position of the state.
     async fn query_indexed(
         &self,
         _point: ReadPoint,
@@ -116,7 +116,7 @@ pub trait Node: Debug + Send + Sync {
         Err(NodeFailure::Failed(QueryError::Unavailable))
     }
 
-    /// Like [`query_indexed`](Self::query_indexed), for a client that keeps results. From machine version 16 on.
+    /// Like [`query_indexed`](Self::query_indexed), for a client that keeps results.
     async fn query_cacheable(
         &self,
         point: ReadPoint,
@@ -129,7 +129,7 @@ pub trait Node: Debug + Send + Sync {
             .map(|rows| (rows, None)))
     }
 
-    /// Returns for how long each replica has failed to catch up with a quorum. An earlier release fails.
+    /// Returns for how long each replica has failed to catch up with a quorum.
     async fn lags(&self) -> Result<Vec<(GroupId, Duration)>, NodeError> {
         Ok(Vec::new())
     }
@@ -172,14 +172,12 @@ pub trait Node: Debug + Send + Sync {
         Ok(CollectReport::default())
     }
 
-    /// Opens, reads or closes a dump of this node's replica of the facts. A
-    /// release from before this question has none.
+    /// Opens, reads or closes a dump of this node's replica of the facts.
     async fn dump(&self, _order: DumpOrder) -> Result<DumpPart, NodeFailure<QueryError>> {
         Err(NodeFailure::Failed(QueryError::Unavailable))
     }
 
-    /// The newest machine version that the node's release understands. A
-    /// release from before this question does not answer it.
+    /// The newest machine version that the node's release understands.
     async fn machine_version(&self) -> Result<u32, NodeError> {
         Ok(MACHINE_VERSION)
     }
@@ -190,24 +188,22 @@ pub trait Node: Debug + Send + Sync {
         Ok(MembersReport::default())
     }
 
-    /// How fast the node is, for its peers and for `cluster status`. A release from before this
-    /// question does not answer it.
+    /// How fast the node is, for its peers and for `cluster status`.
     async fn health(&self) -> Result<HealthReport, NodeError> {
         Ok(HealthReport::default())
     }
 
-    /// Returns the node's wall-clock time, or `None` if its release does not report it.
+    /// Returns the node's wall-clock time, or `None` if it has no clock.
     async fn time(&self) -> Result<Option<Timestamp>, NodeError> {
         Ok(None)
     }
 
-    /// Orders that a replica of the node is rebuilt, or only asks which are. A release from before
-    /// this question does not answer it.
+    /// Orders that a replica of the node is rebuilt, or only asks which are.
     async fn rebuild(
         &self,
         _order: RebuildOrder,
     ) -> Result<RebuildReport, NodeFailure<RebuildError>> {
-        Err(NodeFailure::Failed(RebuildError::TooOld))
+        Err(NodeFailure::Failed(RebuildError::Unsupported))
     }
 
     /// Opens, reads or closes a copy of this node's replica of a group.
@@ -215,7 +211,7 @@ pub trait Node: Debug + Send + Sync {
         &self,
         _order: ReplicaOrder,
     ) -> Result<ReplicaPart, NodeFailure<ReplicaError>> {
-        Err(NodeFailure::Failed(ReplicaError::TooOld))
+        Err(NodeFailure::Failed(ReplicaError::Unsupported))
     }
 
     /// Hands the leadership of a group that this node leads to another node.

@@ -78,9 +78,9 @@ pub enum RebuildError {
         /// All voters.
         voters: u32,
     },
-    /// A release from before this order.
-    #[error("this node does not rebuild replicas: upgrade it")]
-    TooOld,
+    /// The node keeps no replicas.
+    #[error("this node does not rebuild replicas")]
+    Unsupported,
 }
 
 /// What a node asks another for to copy its replica's state.
@@ -122,9 +122,9 @@ pub enum ReplicaError {
     /// Its own replica cannot be read.
     #[error("its replica cannot be read")]
     Failing,
-    /// A release from before this question.
-    #[error("its release cannot send replicas: upgrade it")]
-    TooOld,
+    /// The node keeps no replicas.
+    #[error("it cannot send replicas")]
+    Unsupported,
 }
 
 impl fmt::Display for Stage {

@@ -67,7 +67,7 @@ impl Residency {
         domains
     }
 
-    /// Returns whether a domain belongs in other regions, even if that is not enforced yet. Optional work skips it.
+    /// Returns whether a domain belongs in other regions, even if that is not enforced. Optional work skips it.
     pub fn is_foreign(&self, domain: DedupDomain) -> bool {
         let is_outside =
             |allowed: Vec<&str>| !self.regions.iter().any(|it| allowed.contains(&it.as_str()));
@@ -178,7 +178,7 @@ mod tests {
             domain: CONFINED,
             policy: "home".into(),
         });
-        map.members.residency.enforcement = enforcement;
+        map.members.residency.set_enforcement(enforcement);
         Residency {
             map: Some(Arc::new(map)),
             regions: own.split_whitespace().map(String::from).collect(),

@@ -3,7 +3,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use storage_node_api::RequestId;
 use storage_node_api::limits::MAX_STATEMENTS;
-use storage_node_api::map::{MACHINE_VERSION, MODULES_VERSION, SCOPED_READS_VERSION};
+use storage_node_api::map::MACHINE_VERSION;
 use storage_node_api::metadata::{Batch, ExecuteError, Migration, ModuleMigration, Statement};
 
 use crate::rules::Rules;
@@ -75,19 +75,12 @@ impl Command {
     }
 
     /// Encodes a batch for a cluster at `machine_version`. Refuses what is invalid or over that
-    /// version's limits, and drops the topics if the version has none.
+    /// version's limits.
     pub fn encode_at(batch: Batch, machine_version: u32) -> Result<Bytes, ExecuteError> {
         batch.validate()?;
-        let rules = Rules::of(machine_version).ok_or(ExecuteError::UpgradePending)?;
-        // The client has seen the version rise before this node, and tries again.
-        if machine_version < SCOPED_READS_VERSION
-            && batch.statements.iter().any(Statement::is_digested)
-        {
-            return Err(ExecuteError::NoLeader);
-        }
-        let has_modules = machine_version >= MODULES_VERSION;
+        // A node of a later version has to take this batch.
+        let rules = Rules::of(machine_version).ok_or(ExecuteError::NoLeader)?;
         let command = match (batch.migration, batch.module) {
-            (Some(_), Some(_)) if !has_modules => return Err(ExecuteError::UpgradePending),
             (Some(migration), Some(module)) => {
                 Self::MigrateModule(ModuleMigration { module, migration })
             }
@@ -98,14 +91,8 @@ impl Command {
                 statements: batch.statements,
             },
         };
-        let bytes = if has_modules {
-            postcard::to_extend(
-                &(machine_version, batch.topics, command),
-                vec![Self::VERSION],
-            )
-        } else {
-            postcard::to_extend(&command, vec![Self::VERSION_1])
-        };
+        let entry = (machine_version, batch.topics, command);
+        let bytes = postcard::to_extend(&entry, vec![Self::VERSION]);
         let bytes = bytes.expect("a command has no type that postcard cannot write");
         if bytes.len() > rules.entry_bytes {
             return Err(ExecuteError::TooLarge);
@@ -169,10 +156,11 @@ mod tests {
         let mut golden = vec![1, 0];
         golden.extend([9; 16]);
         golden.extend(b"\x01\x01S\x04\x00\x01\x03\x02\x01t\x03\x01\x07\x01\x01\x03");
-        assert_eq!(Command::encode_at(batch(), 13).unwrap(), golden);
         let with_topic = batch().with_topics(["q"]);
-        assert_eq!(Command::encode_at(with_topic.clone(), 13).unwrap(), golden);
-        assert_eq!(Entry::decode(&golden).unwrap().rules, &Rules::V13);
+        let Batch { id, statements, .. } = batch();
+        let first = Entry::decode(&golden).unwrap();
+        assert_eq!(first.rules, &Rules::V13);
+        assert_eq!(first.command, Command::Execute { id, statements });
         golden.splice(..1, *b"\x02\x0e\x01\x01q");
         assert_eq!(Command::encode_at(with_topic, 14).unwrap(), golden);
         let entry = Entry::decode(&golden).unwrap();
@@ -185,16 +173,12 @@ mod tests {
             name: "n".to_owned(),
             sql: "M".to_owned(),
         };
-        let bytes = Command::encode_at(migration.clone().into_batch(), 13).unwrap();
-        assert_eq!(bytes.as_ref(), b"\x01\x01\x02\x01n\x01M");
+        let first = Entry::decode(b"\x01\x01\x02\x01n\x01M").unwrap();
+        assert_eq!(first.command, Command::Migrate(migration.clone()));
         let module = "m".to_owned();
         let batch = ModuleMigration { module, migration }.into_batch();
-        let bytes = Command::encode_at(batch.clone(), 14).unwrap();
+        let bytes = Command::encode_at(batch, 14).unwrap();
         assert_eq!(bytes.as_ref(), b"\x02\x0e\x00\x02\x01m\x02\x01n\x01M");
-        assert_eq!(
-            Command::encode_at(batch, 13),
-            Err(ExecuteError::UpgradePending)
-        );
     }
 
     #[test]

@@ -12,9 +12,7 @@
 use std::sync::Arc;
 
 use runtime::Runtime;
-use storage_node_api::map::{
-    CLUSTER_GROUP, ClusterMap, MEMBERS_VERSION, METADATA_GROUP, MembersChange, Node,
-};
+use storage_node_api::map::{CLUSTER_GROUP, ClusterMap, METADATA_GROUP, MembersChange, Node};
 use storage_node_api::order::{Command, Request};
 use storage_node_api::{ClusterId, GroupId, MapEpoch, NodeId, RequestId};
 use storage_node_machine::encode_request;
@@ -54,11 +52,6 @@ pub enum RecoverError {
     /// It has no map that shows it.
     #[error("recover: this node has no cluster map that lists it; try another survivor")]
     NoMap,
-    /// A release from before recoveries.
-    #[error(
-        "recover: the cluster is at machine version {0}, but a recovery needs {MEMBERS_VERSION}"
-    )]
-    TooEarly(u32),
     /// There is nothing to recover from.
     #[error("recover: node {0} is the only node of its cluster: start it")]
     Alone(NodeId),
@@ -114,9 +107,6 @@ struct Candidate {
 fn candidate(stores: &Stores) -> Result<Candidate, RecoverError> {
     let (id, map) = survivor(stores)?;
     let own = map.node(id).ok_or(RecoverError::NoMap)?.clone();
-    if map.machine_version < MEMBERS_VERSION {
-        return Err(RecoverError::TooEarly(map.machine_version));
-    }
     if map.nodes.len() == 1 {
         return Err(RecoverError::Alone(id));
     }

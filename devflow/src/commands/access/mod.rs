@@ -11,13 +11,12 @@ use std::time::Duration;
 use anyhow::bail;
 use futures_util::future::join_all;
 use runtime::Runtime;
-use storage_node_api::map::{ACCESS_VERSION, ClusterMap, Members, MembersChange};
+use storage_node_api::map::{ClusterMap, Members, MembersChange};
 use storage_node_api::members::SeenCertificate;
 use storage_node_api::order::{Command, Refusal, Reply, Request};
 use storage_node_api::{NodeId, RequestId};
 use storage_node_client::tier::Links;
 
-use super::node::check_version;
 use super::policy::propose;
 use super::status::newest_map;
 use crate::cli::Common;
@@ -28,16 +27,6 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Frontends fetch the map every 3 seconds.
 const PROPAGATION: Duration = Duration::from_millis(3500);
-
-/// Returns the region for a node's certificate, unless it has only the default one.
-pub(super) fn node_regions(config: &Config) -> Vec<String> {
-    Vec::from_iter(
-        config
-            .given
-            .get("node.region")
-            .map(|_| config.node.region.clone()),
-    )
-}
 
 /// Commits a change that is computed from the newest map, again if that map changes meanwhile.
 pub(super) async fn change_members(
@@ -88,7 +77,6 @@ impl Cluster {
         let (config, runtime) = (Config::load(common, None)?, Runtime::real());
         let links = super::cluster::links(&config.data, &runtime)?;
         let map = newest_map(&*links).await?;
-        check_version(&map, ACCESS_VERSION)?;
         Ok(Self {
             config,
             runtime,

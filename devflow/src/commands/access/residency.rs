@@ -61,7 +61,7 @@ async fn change(
 
 fn show(cluster: &Cluster) {
     let (rules, policies) = (&cluster.map.members.residency, &cluster.map.policies);
-    let refused = match rules.enforcement {
+    let refused = match rules.enforcement() {
         Enforcement::Off => "nobody: run `devflow cluster residency enforce`",
         Enforcement::NamedRegions => {
             "certificates of other regions, but not to those without a region"
@@ -193,6 +193,7 @@ async fn route(cluster: &Cluster, region: &str, url: Option<&str>) -> anyhow::Re
             .with_context(|| format!("{text:?}: use the form https://eu.git.example.org"))
     };
     let url = url.map(origin).transpose()?;
+    ensure!(!region.is_empty(), "name a region");
     ensure!(
         url.is_none() || cluster.map.nodes.iter().any(|it| it.region == region),
         "no node is in the region {region:?}"
@@ -238,5 +239,5 @@ async fn enforce(cluster: &Cluster, level: Enforcement) -> anyhow::Result<()> {
         level != Enforcement::Strict || unnamed.is_empty(),
         "these certificates name no region: {unnamed}; {REMEDY}, or use --allow-unnamed"
     );
-    change(cluster, &|rules| rules.enforcement = level).await
+    change(cluster, &|rules| rules.set_enforcement(level)).await
 }

@@ -9,7 +9,7 @@ use domain::{Forge, PasswordCost, migrations};
 use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::backup::Restore;
-use storage_node_api::map::{BACKUP_VERSION, Policies};
+use storage_node_api::map::Policies;
 use storage_node_api::order::{Command, Reply, Request};
 use storage_node_api::{Generation, RepositoryId, RequestId, Storage};
 use storage_node_client::tier::{Client, Links};
@@ -146,11 +146,6 @@ async fn start_above(
     runtime: &Runtime,
 ) -> anyhow::Result<()> {
     let map = newest_map(links).await?;
-    ensure!(
-        map.machine_version >= BACKUP_VERSION,
-        "a restore needs machine version {BACKUP_VERSION}, but the cluster is at {}: start all nodes, and upgrade those that run an older release",
-        map.machine_version
-    );
     let least = Generation(generation.0 + 1);
     if map.generation >= least {
         return Ok(());

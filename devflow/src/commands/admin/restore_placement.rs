@@ -42,7 +42,7 @@ pub(super) async fn apply(
         })
         .await?;
     }
-    if !rules.routes.is_empty() || rules.enforcement == Enforcement::Strict {
+    if rules.has_routes() || rules.enforcement() == Enforcement::Strict {
         println!(
             "routes and certificates belong to the old cluster: run `devflow cluster residency route` and `enforce` again"
         );

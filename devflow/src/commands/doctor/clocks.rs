@@ -43,7 +43,9 @@ pub(super) async fn check_node(
     let before = now();
     let time = match subject.in_time(node.time()).await {
         Ok(Some(time)) => time.millis().cast_signed(),
-        Ok(None) => return report.skip(Check::Clock, format!("node {id} runs an older release")),
+        Ok(None) => {
+            return report.skip(Check::Clock, format!("node {id} does not report its time"));
+        }
         Err(error) => return report.skip(Check::Clock, format!("node {id}: {error:#}")),
     };
     let skew = time - time.clamp(before, now().max(before));

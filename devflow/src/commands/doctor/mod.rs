@@ -7,6 +7,7 @@ mod clocks;
 mod configuration;
 mod database;
 mod disk;
+mod location;
 mod peers;
 mod report;
 

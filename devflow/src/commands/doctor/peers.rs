@@ -9,11 +9,11 @@ use runtime::RealFiles;
 use storage_node_api::NodeId;
 use storage_node_api::map::{self, ClusterMap};
 use storage_node_client::identity::{Identity, Protocol};
-use storage_node_client::tier::Links;
+use storage_node_client::tier::{Links, check_versions};
 use storage_node_server::directory::NodeRecord;
 
 use super::report::{Check, Report};
-use super::{Role, Subject, clocks};
+use super::{Role, Subject, clocks, location};
 use crate::commands::{cluster, identity};
 
 const FIX: &str = "start that node, and check its host name, firewall and certificate";
@@ -31,11 +31,25 @@ pub(super) async fn check(
             return None;
         }
     };
-    let Some(map) = newest_map(subject, &*links).await else {
+    let (map, own) = (newest_map(subject, &*links).await, own_node(subject));
+    location::check(
+        subject,
+        identity,
+        own,
+        map.as_ref().map(|it| (it, &*links)),
+        report,
+    )
+    .await;
+    let Some(map) = map else {
         check_known_addresses(subject, identity, report).await;
         return None;
     };
-    let stopped = stopped_node(subject);
+    let stopped = own.filter(|_| !subject.is_running);
+    if let Err(older) = check_versions(&map.nodes, stopped, &*links, &*subject.runtime.clock).await
+    {
+        report.fail(Check::Peers, older, "follow the steps in docs/upgrading.md");
+        return None;
+    }
     let probes = map
         .nodes
         .iter()
@@ -71,11 +85,11 @@ async fn newest_map(subject: &Subject, links: &dyn Links) -> Option<ClusterMap> 
     maps.into_iter().flatten().max_by_key(|map| map.epoch)
 }
 
-/// Returns the id of the directory's own node, unless it is running.
-fn stopped_node(subject: &Subject) -> Option<NodeId> {
+/// Returns the id of the directory's own node.
+fn own_node(subject: &Subject) -> Option<NodeId> {
     let files = RealFiles::open(&subject.config.data).ok()?;
     let record = NodeRecord::load(&files).ok()??;
-    record.node.filter(|_| !subject.is_running)
+    record.node
 }
 
 async fn probe(

@@ -17,6 +17,7 @@ pub(super) enum Check {
     Https,
     Identity,
     Peers,
+    Location,
     Database,
     Key,
     Advisories,

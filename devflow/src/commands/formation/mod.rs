@@ -56,7 +56,7 @@ pub(super) async fn prepare_node(config: &Config, runtime: &Runtime) -> anyhow::
     let mut joiner = Joiner::new(config, runtime)?;
     let entry = config.cluster.own_address(&joiner.nodes)?;
     let listen = config.cluster.listen_address(&entry)?;
-    joiner.regions = super::access::node_regions(config);
+    joiner.regions = super::location::node_regions(config);
     joiner.node = Some(OwnNode { entry, listen });
     let creates = joiner.prepare().await?;
     let mut part = identity::node_part(&config.data)?;
@@ -69,7 +69,15 @@ pub(super) async fn prepare_node(config: &Config, runtime: &Runtime) -> anyhow::
 
 /// Gives a frontend's locked data directory its identity, waiting for a node if needed.
 pub(super) async fn prepare_frontend(config: &Config, runtime: &Runtime) -> anyhow::Result<()> {
-    Joiner::new(config, runtime)?.prepare().await.map(drop)
+    let mut joiner = Joiner::new(config, runtime)?;
+    // The frontend issues its own certificate, so only the previous one binds it to a region.
+    if let Ok((previous, place)) = identity::load(&config.data)
+        && place.formation.is_some()
+        && place.listen.is_none()
+    {
+        joiner.regions = Vec::from_iter(super::location::of_frontend(config, &previous)?);
+    }
+    joiner.prepare().await.map(drop)
 }
 
 /// Returns the authority of a cluster that formed from the configured secret.

@@ -50,9 +50,6 @@ impl PackCache {
         cached: &CachedArtefacts,
         point: ReadPoint,
     ) -> CachedArtefacts {
-        if !self.supports_artefacts().await {
-            return cached.clone();
-        }
         let queried_at = Some(self.runtime.clock.monotonic());
         let query = Query::Artefacts(entry.id);
         let listed = match self.storage.read(entry.id.slot(), point, query).await {

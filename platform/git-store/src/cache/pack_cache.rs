@@ -9,7 +9,6 @@ use git_id::{HashKind, ObjectId};
 use git_pack::Objects;
 use git_serve::Answers;
 use runtime::{Runtime, run_blocking};
-use storage_node_api::map::{ARTEFACTS_VERSION, REPLACEMENT_VERSION};
 use storage_node_api::order::{Answer, Query};
 use storage_node_api::{ReadPoint, RepositoryId, Storage};
 
@@ -216,21 +215,6 @@ impl PackCache {
             (Answer::Refs(None), _) => Err(CacheError::NotFound(entry.id)),
             _ => Err(CacheError::UnexpectedResponse),
         }
-    }
-
-    /// Returns whether every node supports the `ReplacePacks` and `CheckedPush` commands.
-    pub(crate) async fn supports_replacements(&self) -> bool {
-        self.supports(REPLACEMENT_VERSION).await
-    }
-
-    /// Returns whether every node supports derived files.
-    pub(crate) async fn supports_artefacts(&self) -> bool {
-        self.supports(ARTEFACTS_VERSION).await
-    }
-
-    async fn supports(&self, machine_version: u32) -> bool {
-        let map = self.storage.map().await;
-        map.is_ok_and(|map| map.machine_version >= machine_version)
     }
 
     /// Returns the size of a repository's cached files, if it has any.

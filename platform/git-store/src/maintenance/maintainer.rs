@@ -39,8 +39,6 @@ pub(super) enum MaintenanceStatus {
     Busy,
     /// The cache has no room for a second copy.
     TooLarge,
-    /// A node does not support pack replacement yet.
-    TooEarly,
 }
 
 /// Cancels work on another thread when dropped.
@@ -57,9 +55,6 @@ impl Maintainer {
         &self,
         request: MaintenanceRequest,
     ) -> Result<MaintenanceStatus, MaintenanceError> {
-        if !self.cache.supports_replacements().await {
-            return Ok(MaintenanceStatus::TooEarly);
-        }
         let lease = format!("maintenance/{}", request.id);
         if !self.leases.take(&lease, MAINTENANCE_LEASE).await? {
             return match request.extent {
@@ -143,12 +138,10 @@ impl Maintainer {
         if matches!(status, MaintenanceStatus::Replaced { .. }) {
             self.replace(&entry, open.version, &outcome).await?;
         }
-        if self.cache.supports_artefacts().await {
-            let due = self.next_full_run(request.extent, &outcome, &open.artefacts, now);
-            if let Err(error) = self.publish_derived(&entry, &outcome, due).await {
-                let error = error_chain(&error);
-                tracing::warn!(repo.id = %request.id, %error, "cannot publish derived files");
-            }
+        let due = self.next_full_run(request.extent, &outcome, &open.artefacts, now);
+        if let Err(error) = self.publish_derived(&entry, &outcome, due).await {
+            let error = error_chain(&error);
+            tracing::warn!(repo.id = %request.id, %error, "cannot publish derived files");
         }
         Ok(status)
     }

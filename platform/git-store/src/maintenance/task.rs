@@ -42,6 +42,5 @@ fn outcome_label(status: MaintenanceStatus) -> &'static str {
         MaintenanceStatus::Nothing => "nothing",
         MaintenanceStatus::Busy => "busy",
         MaintenanceStatus::TooLarge => "too_large",
-        MaintenanceStatus::TooEarly => "too_early",
     }
 }

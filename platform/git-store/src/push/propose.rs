@@ -49,16 +49,8 @@ impl PushContext {
         let commits = &self.pusher.commits;
         let committed = async {
             stage(commits, slot, staged).await?;
-            if self.cache.supports_replacements().await {
-                let push = push.clone();
-                let checked = Command::CheckedPush { push, checked };
-                match commits.commit_as(request, slot, checked).await {
-                    // The leader has not learned yet that all nodes support this command.
-                    Err(domain::CommitError::Propose(ProposeError::TooEarly { .. })) => {}
-                    committed => return committed,
-                }
-            }
-            commits.commit_as(request, slot, Command::Push(push)).await
+            let command = Command::CheckedPush { push, checked };
+            commits.commit_as(request, slot, command).await
         };
         let committed = match committed.await {
             Ok(committed) => committed,

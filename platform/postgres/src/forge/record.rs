@@ -172,9 +172,7 @@ pub(super) async fn execute(
         let Err(error) = database.execute(batch.clone()).await else {
             return Ok(());
         };
-        // The machine version rises shortly after the first start of a new release.
-        let may_pass = error.retry() != Retry::Never || error == ExecuteError::UpgradePending;
-        if !may_pass || runtime.clock.monotonic() >= deadline {
+        if error.retry() == Retry::Never || runtime.clock.monotonic() >= deadline {
             return Err(error);
         }
         runtime.clock.sleep(RECONNECT_DELAY).await;

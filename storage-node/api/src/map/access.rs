@@ -30,8 +30,8 @@ pub struct TrustedAuthority {
 /// The rules for confined content.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResidencyRules {
-    /// Whom the nodes refuse.
-    pub enforcement: Enforcement,
+    /// The stored form of [`Self::enforcement`].
+    enforcement: Enforcement,
     /// The domain of each owner's new content, by the owner's name in lower case.
     pub owners: BTreeMap<String, DedupDomain>,
     /// The URL at which other regions reach a region's frontends.
@@ -41,13 +41,46 @@ pub struct ResidencyRules {
 /// To whom the nodes refuse confined content.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Enforcement {
-    /// To nobody. An upgraded cluster starts here.
+    /// To nobody. Stored rules that were never set also have this value: see [`ResidencyRules::enforcement`].
     #[default]
     Off,
-    /// To processes that name another region. A new cluster starts here.
+    /// To processes that name another region. Every cluster starts here.
     NamedRegions,
     /// Also to processes that name no region.
     Strict,
+}
+
+/// The key in `routes` that records that an administrator chose [`Enforcement::Off`]. No region has this name, and the
+/// format has no other room that 1.1.0 would preserve.
+const OFF_MARKER: &str = "";
+
+impl ResidencyRules {
+    /// Returns whom the nodes refuse. Enforcement is off only if it was explicitly set so.
+    pub fn enforcement(&self) -> Enforcement {
+        match self.enforcement {
+            Enforcement::Off if !self.routes.contains_key(OFF_MARKER) => Enforcement::NamedRegions,
+            level => level,
+        }
+    }
+
+    /// Returns whether the rules store no choice, so that 1.1.0 does not enforce them and this release does.
+    pub fn is_enforced_by_default(&self) -> bool {
+        self.enforcement != self.enforcement()
+    }
+
+    /// Sets whom the nodes refuse.
+    pub fn set_enforcement(&mut self, level: Enforcement) {
+        self.enforcement = level;
+        self.routes.remove(OFF_MARKER);
+        if level == Enforcement::Off {
+            self.routes.insert(OFF_MARKER.to_owned(), String::new());
+        }
+    }
+
+    /// Returns whether any region has a route.
+    pub fn has_routes(&self) -> bool {
+        self.routes.keys().any(|region| region != OFF_MARKER)
+    }
 }
 
 impl Policies {
@@ -78,10 +111,32 @@ impl ClusterMap {
         let Some(allowed) = self.policies.confinement(domain) else {
             return true;
         };
-        match self.members.residency.enforcement {
+        match self.members.residency.enforcement() {
             Enforcement::Off => true,
             Enforcement::NamedRegions if regions.is_empty() => true,
             _ => regions.iter().any(|it| allowed.contains(&it.as_str())),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Enforcement, ResidencyRules};
+
+    #[test]
+    fn the_rules_of_an_upgraded_cluster_are_enforced_until_an_administrator_turns_that_off() {
+        let mut rules: ResidencyRules = postcard::from_bytes(&[0, 0, 0]).unwrap();
+        assert_eq!(rules.enforcement(), Enforcement::NamedRegions);
+        assert!(rules.is_enforced_by_default());
+        for level in [
+            Enforcement::Off,
+            Enforcement::Strict,
+            Enforcement::NamedRegions,
+        ] {
+            rules.set_enforcement(level);
+            rules = postcard::from_bytes(&postcard::to_allocvec(&rules).unwrap()).unwrap();
+            assert_eq!(rules.enforcement(), level);
+            assert!(!rules.has_routes() && !rules.is_enforced_by_default());
         }
     }
 }

@@ -111,11 +111,10 @@ impl Policy {
 }
 
 impl ClusterMap {
-    /// Returns whether the nodes are in several regions and can [pull](crate::node::Node::pull).
+    /// Returns whether the nodes are in several regions, between which they [pull](crate::node::Node::pull).
     pub fn pulls_across_regions(&self) -> bool {
         let mut pairs = self.nodes.windows(2);
-        self.machine_version >= super::SCOPED_READS_VERSION
-            && pairs.any(|pair| pair[0].region != pair[1].region)
+        pairs.any(|pair| pair[0].region != pair[1].region)
     }
 
     /// What a success needs for content of this domain.

@@ -11,6 +11,7 @@
 mod access;
 mod check;
 mod durability;
+mod formats;
 mod layout;
 mod members;
 mod moves;
@@ -25,87 +26,19 @@ use crate::{ClusterId, Generation, GroupId, Incarnation, MapEpoch, NodeId, Slot}
 pub use access::{Enforcement, ResidencyRules, TrustList, TrustedAuthority};
 pub use check::PolicyError;
 pub use durability::{Durability, FailureUnit};
+pub use formats::*;
 pub use members::{Members, MembersChange, MembersError, Standing};
 pub use moves::{MOVE_SLOTS, Made, Moves, Moving, Phase, SlotsChange, SlotsError};
 pub use orders::DomainOrder;
 pub use policy::{Assigned, Copies, FailureDomain, NamedPolicy, Policies, Policy, RegionShare};
 pub use seats::{Replicas, Seats, Step};
 
-/// The version of the replicated machine that this code knows. An entry kind is
-/// proposed only when the map's version says that every replica knows it.
+/// The version of the replicated state machine that this release implements.
 pub const MACHINE_VERSION: u32 = 17;
 
-/// The machine version from which a map has policies by region and nodes that
-/// are drained. A map of an earlier version is written as it was then.
-pub const POLICIES_VERSION: u32 = 2;
-
-/// The machine version from which the collector's clock advances, and removed
-/// manifests stay listed until their group's next barrier.
-pub const COLLECTION_VERSION: u32 = 3;
-
-/// The machine version from which a map has [`Members`]: nodes leave, are recovered, and are known
-/// to be gone. From it on, receipts of nodes that are drained do not count.
-pub const MEMBERS_VERSION: u32 = 3;
-
-/// The machine version from which groups can be held by backups and restored to.
-pub const BACKUP_VERSION: u32 = 3;
-
-/// The machine version from which groups are made and slots move between them. From it on, what is
-/// refused because another group owns the slot is not remembered.
-pub const SLOTS_VERSION: u32 = 4;
-
-/// The machine version from which groups of which nothing is asked sleep. Their state is written as
-/// before.
-pub const HIBERNATION_VERSION: u32 = 5;
-
-/// The machine version from which packs are replaced by others, and pushes name the version that
-/// their objects were checked at.
-pub const REPLACEMENT_VERSION: u32 = 6;
-
-/// The machine version from which nodes tell each other where their logs end, so that a linearizable
-/// read need not ask the leader. Their state is written as before.
-pub const QUORUM_READS_VERSION: u32 = 7;
-
-/// The machine version from which files that are derived from packs are listed beside them.
-pub const ARTEFACTS_VERSION: u32 = 7;
-
-/// The machine version from which a group keeps how far it has forgotten the manifests that were removed
-/// before its last barrier.
-pub const FORGOTTEN_VERSION: u32 = 8;
-
-/// The machine version from which a group remembers its answers many under one key.
-pub const ANSWERS_VERSION: u32 = 9;
-
-/// The machine version from which no release is left that wants its raft log in RocksDB: the next
-/// start of each node moves it to a journal. What is replicated is as before.
-pub const JOURNAL_VERSION: u32 = 10;
-
-/// The machine version from which every node knows reads that may be somewhat old.
-pub const RECENT_READS_VERSION: u32 = 10;
-
-/// The machine version from which a group remembers of a push of many refs only which of them moved.
-pub const SHORT_ANSWERS_VERSION: u32 = 11;
-
-/// The machine version from which nodes are witnesses of how far each other's logs have come. What is
-/// replicated is as before.
-pub const WITNESS_VERSION: u32 = 12;
-
-/// The machine version from which a domain can have groups of its own: [`DomainOrder`].
-pub const DOMAIN_ORDERS_VERSION: u32 = 13;
-
-/// The machine version from which SQL entries name the rules that judge them, batches are larger and
-/// carry topics, and modules have their own migrations.
-pub const MODULES_VERSION: u32 = 14;
-
-/// The machine version from which nodes compress the chunks that they store. What is replicated is as before.
-pub const COMPRESSION_VERSION: u32 = 15;
-
-/// The machine version from which reads report their index, commands that move refs are stamped, guards can
-/// compare digests, and nodes pull chunks on request.
-pub const SCOPED_READS_VERSION: u32 = 16;
-
-/// The machine version from which a map has a [`TrustList`] and [`ResidencyRules`].
-pub const ACCESS_VERSION: u32 = 17;
+/// The machine version of 1.1.0, the oldest release that may run beside this one. A cluster below it serves nothing
+/// until its nodes have raised it.
+pub const OLDEST_PEER_VERSION: u32 = 17;
 
 /// The group that holds the cluster map.
 pub const CLUSTER_GROUP: GroupId = GroupId(1);

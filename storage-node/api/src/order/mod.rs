@@ -16,11 +16,7 @@ use crate::backup::Restore;
 use crate::blob::StoredBlob;
 use crate::content::Run;
 use crate::freshness::Stamp;
-use crate::map::{
-    ARTEFACTS_VERSION, BACKUP_VERSION, COLLECTION_VERSION, ClusterMap, MembersChange, Node,
-    POLICIES_VERSION, Policies, REPLACEMENT_VERSION, SCOPED_READS_VERSION, SLOTS_VERSION,
-    SlotsChange,
-};
+use crate::map::{ClusterMap, MembersChange, Node, Policies, SlotsChange};
 use crate::refs::RefCommand;
 use crate::repository::{Push, Pushed, Replacement};
 use crate::slots::Import;
@@ -152,7 +148,7 @@ pub enum Command {
     },
     /// The collector's clock has advanced; older sessions are refused.
     Barrier(Generation),
-    /// Cluster group, from machine version 2 on: these policies are in force,
+    /// Cluster group: these policies are in force,
     /// all of them in place of those before. Refused if the map is no longer
     /// the one that they were made for, or if they cannot be kept.
     SetPolicies {
@@ -179,7 +175,7 @@ pub enum Command {
         /// Of which generation.
         generation: Generation,
     },
-    /// Cluster group, from machine version 3 on: nodes come, move and go.
+    /// Cluster group: nodes come, move and go.
     /// Refused if the map is no longer the one that the change was made for.
     ChangeMembers {
         /// The map that whoever made it has seen.
@@ -187,7 +183,7 @@ pub enum Command {
         /// The change.
         change: MembersChange,
     },
-    /// Data groups, from machine version 3 on: until this time no blob loses an
+    /// Data groups: until this time no blob loses an
     /// owner. By the same holder again it lasts longer; see
     /// [`backup`](crate::backup).
     Hold {
@@ -199,9 +195,9 @@ pub enum Command {
     },
     /// Ends a hold. Of one that is not there: no effect.
     Release(OwnerId),
-    /// From machine version 3 on: a part of what a restore brings back.
+    /// A part of what a restore brings back.
     Restore(Restore),
-    /// Cluster group, from machine version 4 on: slots are divided in another way, or a move of some
+    /// Cluster group: slots are divided in another way, or a move of some
     /// is a step further.
     ChangeSlots {
         /// The map that an operator who asks for it has seen; it is refused if that has changed.
@@ -210,12 +206,12 @@ pub enum Command {
         /// The change.
         change: SlotsChange,
     },
-    /// Data groups, from machine version 4 on: a page of the slots that the group receives.
+    /// Data groups: a page of the slots that the group receives.
     Import(Box<Import>),
-    /// Data groups, from machine version 4 on: forgets some of what was left of slots that went to
+    /// Data groups: forgets some of what was left of slots that went to
     /// another group.
     ForgetSlots,
-    /// From machine version 6 on: a push whose objects were found connected at a version.
+    /// A push whose objects were found connected at a version.
     CheckedPush {
         /// The push.
         push: Push,
@@ -224,11 +220,11 @@ pub enum Command {
         /// ever dropped.
         checked: u64,
     },
-    /// From machine version 6 on: maintenance puts packs in the place of others.
+    /// Maintenance puts packs in the place of others.
     ReplacePacks(Replacement),
-    /// From machine version 7 on: lists what maintenance derived from packs.
+    /// Lists what maintenance derived from packs.
     PutArtefacts(NewArtefacts),
-    /// From machine version 16 on: a command that also raises the stamp of its slot.
+    /// A command that also raises the stamp of its slot.
     Stamped {
         /// The stamp.
         stamp: Stamp,
@@ -253,22 +249,6 @@ impl Command {
         Self::Stamped {
             stamp,
             command: Box::new(self),
-        }
-    }
-
-    /// The machine version from which on every replica knows this kind of
-    /// entry. It is not proposed before.
-    pub fn machine_version(&self) -> u32 {
-        match self {
-            Self::SetPolicies { .. } => POLICIES_VERSION,
-            Self::Advance { .. } | Self::BarrierPassed { .. } => COLLECTION_VERSION,
-            Self::ChangeMembers { change, .. } => change.machine_version(),
-            Self::Hold { .. } | Self::Release(_) | Self::Restore(_) => BACKUP_VERSION,
-            Self::ChangeSlots { .. } | Self::Import(_) | Self::ForgetSlots => SLOTS_VERSION,
-            Self::CheckedPush { .. } | Self::ReplacePacks(_) => REPLACEMENT_VERSION,
-            Self::PutArtefacts(_) => ARTEFACTS_VERSION,
-            Self::Stamped { .. } => SCOPED_READS_VERSION,
-            _ => 1,
         }
     }
 }
@@ -363,16 +343,6 @@ pub enum ProposeError {
     /// The disk is nearly full: only reads are served.
     #[error("commit: the storage is full; free disk space or add nodes")]
     Full,
-    /// Some node may run a release that does not know this kind of entry.
-    #[error(
-        "commit: this needs machine version {needed}, but the cluster is at {actual}; upgrade all nodes first"
-    )]
-    TooEarly {
-        /// What it takes.
-        needed: u32,
-        /// What every replica is known to understand.
-        actual: u32,
-    },
 }
 
 impl ProposeError {
@@ -387,7 +357,7 @@ impl ProposeError {
     /// How to go on.
     pub fn retry(&self) -> Retry {
         match self {
-            Self::TooLarge { .. } | Self::Full | Self::TooEarly { .. } => Retry::Never,
+            Self::TooLarge { .. } | Self::Full => Retry::Never,
             _ => Retry::After(Duration::from_millis(100)),
         }
     }

@@ -99,7 +99,7 @@ pub enum Query {
     },
     /// Which slots the group answers for and has yet to forget, and what it has received.
     Borders,
-    /// What is derived from a repository's packs. Not asked before machine version 7.
+    /// What is derived from a repository's packs.
     Artefacts(RepositoryId),
 }
 

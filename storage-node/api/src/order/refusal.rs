@@ -104,7 +104,7 @@ pub enum Refusal {
     },
     /// Some node does not know this kind of entry yet.
     #[error(
-        "this needs machine version {needed}, but the cluster is at {actual}; upgrade all nodes first"
+        "this needs machine version {needed}, but the cluster is at {actual}; start all nodes with this release, and they raise it"
     )]
     TooEarly {
         /// What it takes.

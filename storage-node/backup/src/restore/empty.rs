@@ -5,7 +5,6 @@ use runtime::Runtime;
 use storage_node_api::backup::SlotSpan;
 use storage_node_api::blob::{Chunks, StoredBlob};
 use storage_node_api::content::Certificate;
-use storage_node_api::map::BACKUP_VERSION;
 use storage_node_api::order::Command;
 use storage_node_api::{BlobOwner, DedupDomain, OwnerId, Storage};
 
@@ -25,7 +24,7 @@ pub async fn has_unfinished_restore(
     runtime: Runtime,
 ) -> Result<bool, GroupError> {
     let tier = Tier { storage, runtime };
-    Ok(tier.map().await?.machine_version >= BACKUP_VERSION && has_mark(&tier, UNFINISHED).await?)
+    has_mark(&tier, UNFINISHED).await
 }
 
 async fn has_mark(tier: &Tier, owner: OwnerId) -> Result<bool, GroupError> {

@@ -13,7 +13,6 @@ use chunking::BlobId;
 use runtime::Runtime;
 use storage_node_api::backup::{OwnedBlob, SlotSpan};
 use storage_node_api::content::{BeginError, PutError};
-use storage_node_api::map::{BACKUP_VERSION, MODULES_VERSION};
 use storage_node_api::metadata::{ExecuteError, MigrateError, Migration, QueryError};
 use storage_node_api::{DedupDomain, OwnerId, RepositoryId, Slot, Storage};
 
@@ -49,16 +48,6 @@ pub enum RestoreError {
         "the cluster is not empty, it has {0}: restore into a new cluster to which no frontend has connected yet"
     )]
     NotEmpty(String),
-    /// Some node does not know what a restore asks yet.
-    #[error(
-        "a restore needs machine version {BACKUP_VERSION}, but the cluster is at {0}; upgrade all nodes first"
-    )]
-    TooEarly(u32),
-    /// The backup may hold module migrations or large rows, which the cluster does not take yet.
-    #[error(
-        "this backup needs machine version {MODULES_VERSION}, but the cluster is at {0}; upgrade all nodes first"
-    )]
-    UpgradePending(u32),
     /// A module's migration could not be applied.
     #[error("apply migration {number} of module {module}")]
     ModuleMigration {
@@ -182,13 +171,7 @@ pub async fn restore_content<'a>(
 ) -> Result<UnfinishedRestore<'a>, RestoreError> {
     let tier = Tier { storage, runtime };
     let map = tier.map().await?;
-    if map.machine_version < BACKUP_VERSION {
-        return Err(RestoreError::TooEarly(map.machine_version));
-    }
     let manifest = find(source, id).await?;
-    if manifest.machine_version >= MODULES_VERSION && map.machine_version < MODULES_VERSION {
-        return Err(RestoreError::UpgradePending(map.machine_version));
-    }
     let (id, totals) = (manifest.id, manifest.totals.clone());
     let migrations = facts::schema(&manifest, migrations)?;
     let ranges = map.groups.iter();

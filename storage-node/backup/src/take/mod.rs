@@ -13,7 +13,7 @@ use bytes::Bytes;
 use chunking::{BlobId, ChunkId};
 use runtime::Runtime;
 use storage_node_api::content::GetError;
-use storage_node_api::map::{BACKUP_VERSION, ClusterMap};
+use storage_node_api::map::ClusterMap;
 use storage_node_api::metadata::QueryError;
 use storage_node_api::{Storage, Timestamp};
 
@@ -50,11 +50,6 @@ pub enum TakeError {
     /// The facts could not be read.
     #[error(transparent)]
     Facts(#[from] QueryError),
-    /// Some node does not know what a backup asks yet.
-    #[error(
-        "a backup needs machine version {BACKUP_VERSION}, but the cluster is at {0}; upgrade all nodes first"
-    )]
-    TooEarly(u32),
     /// Another backup is being taken.
     #[error("another backup is being taken: try again when it is done")]
     Held {
@@ -109,9 +104,6 @@ pub async fn take(
 ) -> Result<Taken, TakeError> {
     let tier = Tier { storage, runtime };
     let map = tier.map().await?;
-    if map.machine_version < BACKUP_VERSION {
-        return Err(TakeError::TooEarly(map.machine_version));
-    }
     let id = BackupId::new(tier.runtime.clock.now(), &*tier.runtime.random);
     let cluster = Some(map.cluster);
     destination.mark(Work::Taking, Mark { id, cluster }).await?;

@@ -189,15 +189,7 @@ impl Pool {
         let Some(parent) = span.in_scope(TraceParent::current) else {
             return self.send(ask, payload).await;
         };
-        let traced = async {
-            match self.send(&(ask, parent), payload.clone()).await {
-                // An older release refuses the trace parent.
-                Ok((Answer::Fetch(Err(NodeError::Malformed { .. })), _)) => {
-                    self.send(ask, payload).await
-                }
-                response => response,
-            }
-        };
+        let traced = async { self.send(&(ask, parent), payload).await };
         let response = Box::pin(traced).instrument(span.clone()).await;
         response.inspect_err(|error| trace_context::record_failure(&span, error))
     }

@@ -85,7 +85,7 @@ impl Route {
 }
 
 /// QUIC where it gets through, TCP where it does not: some networks let no UDP
-/// pass, and nodes of older releases do not listen for it. Both are at the same
+/// pass. Both are at the same
 /// host and port number.
 pub struct Falling {
     quic: Arc<dyn Transport>,

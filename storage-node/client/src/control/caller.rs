@@ -43,13 +43,7 @@ impl Caller {
             return self.send(call, None).await;
         }
         let span = trace_context::client_span(call.name(), self.node.0);
-        let traced = async {
-            match self.send(call, TraceParent::current()).await {
-                // An older release refuses the trace parent.
-                Err(NodeError::Malformed { .. }) => self.send(call, None).await,
-                outcome => outcome,
-            }
-        };
+        let traced = async { self.send(call, TraceParent::current()).await };
         let outcome = Box::pin(traced).instrument(span.clone()).await;
         outcome.inspect_err(|error| trace_context::record_failure(&span, error))
     }

@@ -1,10 +1,10 @@
 use std::convert::Infallible;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use rpc::{Answering, Conversations};
-use storage_node_api::metadata::Batch;
+use storage_node_api::metadata::{Batch, QueryError};
 use storage_node_api::node::Node;
 use tonic::body::Body;
 use tonic::codegen::{BoxFuture, Service, StdError, http};
@@ -12,9 +12,12 @@ use tonic::server::NamedService;
 use tonic::{Extensions, Status};
 use tracing::Instrument;
 
-use super::wire::{self, Call, Outcome, WireError};
+use super::wire::{self, Call, Failure, Outcome, WireError};
 use super::{MAX_OUTCOME_BYTES, METHOD, SERVICE};
 use crate::identity::Peer;
+
+/// The response to each query of a frontend that is too old, which is how the refusal reaches that frontend's log.
+const OLDER_FRONTEND: &str = "a frontend of a release before 1.1.0 cannot use these storage nodes: stop all frontends, then start them with the nodes' release";
 
 /// The gRPC service that passes calls on to a node.
 ///
@@ -24,6 +27,8 @@ use crate::identity::Peer;
 pub struct NodeService {
     node: Arc<dyn Node>,
     conversations: Conversations,
+    /// Logs the first refusal of an older frontend.
+    refusal: Arc<Once>,
 }
 
 /// Serves a node: add it to a tonic server, which closes the conversations before it ends.
@@ -31,6 +36,7 @@ pub fn service(node: Arc<dyn Node>, conversations: Conversations) -> NodeService
     NodeService {
         node,
         conversations,
+        refusal: Arc::new(Once::new()),
     }
 }
 
@@ -51,9 +57,11 @@ impl NodeService {
                 let answer = node.read(group, point, query).await;
                 Outcome::Read(answer.map_err(Into::into))
             }
-            Call::Query { point, statement } => {
-                let rows = node.query(point, statement).await;
-                Outcome::Query(rows.map_err(Into::into))
+            Call::Query { .. } => {
+                self.refusal
+                    .call_once(|| tracing::error!("{OLDER_FRONTEND}"));
+                let message = OLDER_FRONTEND.to_owned();
+                Outcome::Query(Err(Failure::Failed(QueryError::BadStatement { message })))
             }
             Call::Execute(batch) => {
                 let executed = node.execute(batch).await;

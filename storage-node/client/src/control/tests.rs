@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use rpc::Conversations;
 use runtime::Runtime;
+use storage_node_api::metadata::Statement;
 use storage_node_api::node::{Node, NodeError, NodeFailure};
 use storage_node_api::order::{ProposeError, Query, ReadError};
 use storage_node_api::{ClusterId, GroupId, NodeId, ReadPoint};
@@ -14,7 +15,7 @@ use tonic::codegen::{Service, http};
 use tonic::server::NamedService;
 use tonic::transport::Server;
 
-use super::{Beside, Caller, Incoming, channel, service};
+use super::{Beside, Call, Caller, Incoming, channel, service};
 use crate::identity::{Authority, Identity, Protocol, Role};
 use crate::remote::RemoteNode;
 use crate::remote::fake::{FakeNode, map, request};
@@ -79,14 +80,17 @@ impl Cluster {
     }
 
     fn dial(&self, address: &str) -> RemoteNode {
+        RemoteNode::new(NODE, Some(self.caller(address)), None)
+    }
+
+    fn caller(&self, address: &str) -> Caller {
         let clock = Arc::clone(&self.runtime.clock);
         let connector = self
             .issue(Role::Frontend)
             .connector(Protocol::Control, clock)
             .unwrap();
         let channel = channel(connector, address, &self.runtime).unwrap();
-        let caller = Caller::new(NODE, channel, self.runtime.clone());
-        RemoteNode::new(NODE, Some(caller), None)
+        Caller::new(NODE, channel, self.runtime.clone())
     }
 }
 
@@ -98,6 +102,21 @@ async fn every_call_reaches_the_node_and_its_outcome_returns() {
     let remote = cluster.dial(&address);
     crate::remote::fake::answers_alike(&*fake, &remote).await;
     assert_eq!(remote.map().await.unwrap(), map());
+}
+
+#[tokio::test]
+async fn a_frontend_from_before_1_1_is_refused_with_the_upgrade_step() {
+    let cluster = Cluster::new(1);
+    let fake = Arc::new(FakeNode::new(NODE));
+    let (address, _serving) = cluster.serve(Arc::clone(&fake) as Arc<dyn Node>).await;
+    let query = Call::Query {
+        point: ReadPoint::Linearizable,
+        statement: Statement::new("SELECT 1", []),
+    };
+    let outcome = cluster.caller(&address).call(&query).await.unwrap();
+    let text = format!("{outcome:?}");
+    assert!(text.contains("stop all frontends"), "{text}");
+    assert_eq!(fake.calls(), 0);
 }
 
 #[tokio::test]

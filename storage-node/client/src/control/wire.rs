@@ -44,18 +44,18 @@ pub(crate) enum Call {
         point: ReadPoint,
         query: Query,
     },
+    /// Sent only by frontends of releases before 1.1.0, and refused.
     Query {
         point: ReadPoint,
         statement: Statement,
     },
-    /// A batch without module and topics, which every release understands.
+    /// A batch without module and topics, as 1.1.0 sends it.
     ExecutePlain {
         id: RequestId,
         statements: Vec<Statement>,
         migration: Option<Migration>,
     },
     Map,
-    /// The only status call up to machine version 13, whose scrub compares the hashes.
     StatusWithSqlHash,
     Scrub(ScrubOrder),
     MachineVersion,
@@ -69,8 +69,7 @@ pub(crate) enum Call {
     Health,
     Rebuild(RebuildOrder),
     Replica(ReplicaOrder),
-    /// Releases of machine versions 10 and 11 send this kind when they start, and go on without an
-    /// answer.
+    /// Keeps the numbers of the later variants.
     Retired(Never),
     Execute(Batch),
     Status,
@@ -107,18 +106,6 @@ pub(crate) enum Call {
 pub(crate) enum Never {}
 
 impl Call {
-    /// The call for a batch, in the oldest form that can carry it.
-    pub(crate) fn execute(batch: Batch) -> Self {
-        if batch.module.is_some() || !batch.topics.is_empty() {
-            return Self::Execute(batch);
-        }
-        Self::ExecutePlain {
-            id: batch.id,
-            statements: batch.statements,
-            migration: batch.migration,
-        }
-    }
-
     /// Returns the operation's name in traces.
     pub(crate) fn name(&self) -> &'static str {
         match self {
@@ -260,7 +247,7 @@ mod tests {
     };
 
     #[test]
-    fn a_trace_parent_follows_the_call_and_an_older_release_refuses_it() {
+    fn a_trace_parent_follows_the_call() {
         let parent = TraceParent::parse(&format!("00-{}-{}-01", "11".repeat(16), "22".repeat(8)));
         let plain = encode_call(&call(), None).unwrap();
         assert_eq!(plain, encode(&call()).unwrap());
@@ -268,7 +255,6 @@ mod tests {
         let traced = encode_call(&call(), parent).unwrap();
         assert_eq!(traced, [&plain[..], &[0x11; 16], &[0x22; 8], &[1]].concat());
         assert_eq!(decode_call(&traced), Ok((call(), parent)));
-        assert_eq!(decode::<Call>(&traced), Err(WireError::Malformed));
     }
 
     fn call() -> Call {
@@ -316,11 +302,16 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_keeps_its_released_bytes_unless_it_has_a_module_or_topics() {
-        let bytes = |batch| encode(&Call::execute(batch)).unwrap();
+    fn batches_keep_their_released_bytes() {
+        let bytes = |batch| encode(&Call::Execute(batch)).unwrap();
         let expected = |kind: u8, rest: &[u8]| [&[1, kind][..], &[9; 16], rest].concat();
         let plain = Batch::new(RequestId([9; 16]), vec![Statement::new("S", [])]);
-        assert_eq!(bytes(plain.clone()), expected(3, b"\x01\x01S\0\0\0"));
+        let short = Call::ExecutePlain {
+            id: plain.id,
+            statements: plain.statements.clone(),
+            migration: None,
+        };
+        assert_eq!(decode(&expected(3, b"\x01\x01S\0\0\0")), Ok(short));
         assert_eq!(
             bytes(plain.with_topics(["q"])),
             expected(16, b"\x01\x01S\0\0\0\0\x01\x01q")
@@ -331,7 +322,6 @@ mod tests {
             name: "n".to_owned(),
             sql: "M".to_owned(),
         });
-        assert_eq!(bytes(step.clone()), expected(3, b"\0\x01\x02\x01n\x01M"));
         step.module = Some("m".to_owned());
         assert_eq!(
             bytes(step),
@@ -381,10 +371,8 @@ mod tests {
             encode(&Call::Dump(DumpOrder::OpenWithModules)).unwrap()[..],
             [1, 11, 3]
         );
-        for (error, byte) in [(ExecuteError::Full, 6), (ExecuteError::UpgradePending, 7)] {
-            let outcome = Outcome::Execute(Err(Failure::Failed(error)));
-            assert_eq!(encode(&outcome).unwrap()[..], [1, 3, 1, 2, byte]);
-        }
+        let outcome = Outcome::Execute(Err(Failure::Failed(ExecuteError::Full)));
+        assert_eq!(encode(&outcome).unwrap()[..], [1, 3, 1, 2, 6]);
     }
 
     #[test]

@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef};
 use storage_node_api::content::{Receipt, Session};
+use storage_node_api::freshness::Indexed;
 use storage_node_api::map::{self, ClusterMap, Policies};
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, QueryError, Rows, Statement, Value,
@@ -137,6 +138,15 @@ impl FakeNode {
     }
 }
 
+fn indexed<T>(value: T) -> Indexed<T> {
+    Indexed {
+        value,
+        first: 0,
+        last: 0,
+        stamp: 0,
+    }
+}
+
 #[async_trait]
 impl Node for FakeNode {
     async fn presence(&self, session: &Session, chunks: &[ChunkId]) -> Result<Presence, NodeError> {
@@ -218,6 +228,14 @@ impl Node for FakeNode {
             rows: vec![statement.params],
             changed: 0,
         })
+    }
+
+    async fn query_indexed(
+        &self,
+        point: ReadPoint,
+        statement: Statement,
+    ) -> Result<Indexed<Rows>, NodeFailure<QueryError>> {
+        self.query(point, statement).await.map(indexed)
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, NodeFailure<ExecuteError>> {

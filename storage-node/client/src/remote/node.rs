@@ -158,11 +158,7 @@ impl Node for RemoteNode {
         point: ReadPoint,
         statement: Statement,
     ) -> Result<Rows, NodeFailure<QueryError>> {
-        match self.call(Call::Query { point, statement }).await {
-            Ok(Outcome::Query(rows)) => rows.map_err(Into::into),
-            Ok(_) => Err(NodeFailure::Node(self.silent())),
-            Err(error) => Err(NodeFailure::Node(error)),
-        }
+        Ok(self.query_indexed(point, statement).await?.value)
     }
 
     async fn confirm(
@@ -250,7 +246,7 @@ impl Node for RemoteNode {
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, NodeFailure<ExecuteError>> {
-        match self.call(Call::execute(batch)).await {
+        match self.call(Call::Execute(batch)).await {
             Ok(Outcome::Execute(executed)) => executed.map_err(Into::into),
             Ok(_) => Err(NodeFailure::Node(self.silent())),
             Err(error) => Err(NodeFailure::Node(error)),
@@ -265,11 +261,7 @@ impl Node for RemoteNode {
     }
 
     async fn status(&self) -> Result<NodeStatus, NodeError> {
-        match self.call_for_status(Call::Status).await {
-            // An older release knows only the other call.
-            Err(NodeError::Malformed { .. }) => self.status_with_sql_hash().await,
-            status => status,
-        }
+        self.call_for_status(Call::Status).await
     }
 
     async fn status_with_sql_hash(&self) -> Result<NodeStatus, NodeError> {
@@ -341,12 +333,9 @@ impl Node for RemoteNode {
     }
 
     async fn time(&self) -> Result<Option<Timestamp>, NodeError> {
-        match self.call(Call::Time).await {
-            Ok(Outcome::Time(time)) => time,
-            Ok(_) => Err(self.silent()),
-            // An older release refuses the call.
-            Err(NodeError::Malformed { .. }) => Ok(None),
-            Err(error) => Err(error),
+        match self.call(Call::Time).await? {
+            Outcome::Time(time) => time,
+            _ => Err(self.silent()),
         }
     }
 

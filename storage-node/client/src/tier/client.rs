@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use runtime::Runtime;
-use storage_node_api::map::{self, ClusterMap, METADATA_GROUP, SCOPED_READS_VERSION};
+use storage_node_api::map::{self, ClusterMap, METADATA_GROUP};
 use storage_node_api::node::Node;
 use storage_node_api::{GroupId, NodeId};
 
@@ -66,10 +66,9 @@ impl Client {
         }
     }
 
-    /// Returns the map if every node reports indexes and accepts stamps.
-    pub(super) async fn indexed_map(&self) -> Option<Arc<ClusterMap>> {
-        let map = self.maps.current(&self.deadline()).await;
-        map.filter(|map| map.machine_version >= SCOPED_READS_VERSION)
+    /// Returns the map, and waits until the deadline if there is none yet.
+    pub(super) async fn wait_for_map(&self) -> Option<Arc<ClusterMap>> {
+        self.maps.wait(&self.deadline(), &mut self.backoff()).await
     }
 
     pub(super) fn offline_groups(&self) -> MutexGuard<'_, BTreeSet<GroupId>> {

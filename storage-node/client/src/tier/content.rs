@@ -41,7 +41,7 @@ impl Content for Client {
         let regions = match self.links.regions() {
             // Without a certificate, the process runs beside its nodes and holds what they hold.
             None => map.nodes.iter().map(|it| it.region.clone()).collect(),
-            Some([]) if map.members.residency.enforcement != Enforcement::Strict => {
+            Some([]) if map.members.residency.enforcement() != Enforcement::Strict => {
                 self.config.region.iter().cloned().collect()
             }
             Some(regions) => regions.into(),

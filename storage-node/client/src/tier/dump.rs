@@ -21,27 +21,22 @@ struct NodeDump {
 
 impl Client {
     pub(super) async fn open_dump(&self) -> Result<Box<dyn Dump>, QueryError> {
-        // The machine version may have risen since the map was cached.
-        self.maps.doubt();
-        let order = match self.has_modules().await.ok_or(QueryError::Unavailable)? {
-            true => DumpOrder::OpenWithModules,
-            false => DumpOrder::Open,
-        };
         let open = |node: Arc<dyn Node>, _| async move {
-            let part = node.dump(order).await?;
+            let part = node.dump(DumpOrder::OpenWithModules).await?;
             Ok((node, part))
         };
         // It is much to bring, and the leader has enough to do.
         let opened = self.read_nearest(ReadPoint::Stale, |_| METADATA_GROUP, open);
         let (node, part) = opened.await?;
         let (dump, migrations, modules) = match part {
-            DumpPart::Opened { dump, migrations } => (dump, migrations, Vec::new()),
             DumpPart::OpenedWithModules {
                 dump,
                 migrations,
                 modules,
             } => (dump, migrations, modules),
-            DumpPart::Rows(_) | DumpPart::End => return Err(QueryError::Unavailable),
+            DumpPart::Opened { .. } | DumpPart::Rows(_) | DumpPart::End => {
+                return Err(QueryError::Unavailable);
+            }
         };
         Ok(Box::new(NodeDump {
             node,

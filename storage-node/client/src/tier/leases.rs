@@ -80,7 +80,7 @@ impl Client {
     }
 }
 
-/// Ignores the answer: the next renewal follows soon, and a node of an earlier release knows no leases.
+/// Ignores the answer: the next renewal follows soon.
 async fn renew(node: Arc<dyn Node>, session: Session, deadline: Deadline) {
     let renewal = node.presence(&session, &[]);
     deadline.within(RENEWAL_TIMEOUT, renewal).await;

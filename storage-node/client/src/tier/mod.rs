@@ -39,9 +39,11 @@ mod search;
 #[cfg(test)]
 mod tests;
 mod underway;
+mod versions;
 mod watch;
 
 pub use client::Client;
 pub use config::{Checked, Config, ConfigError};
 pub use links::{InPlace, Links, NoPeers};
 pub use scoped::ScopedReads;
+pub use versions::{OlderRelease, check_versions};

@@ -25,7 +25,7 @@ impl Order for Client {
         }
         let mut stamp = Stamp::default();
         if request.command.stamped_slot().is_some()
-            && let Some(map) = self.indexed_map().await
+            && let Some(map) = self.maps.current(&self.deadline()).await
         {
             // The request or job has checked its permission through this client, so this index is new enough.
             stamp.index = self.positions.get(&map, Position::Metadata);
@@ -81,7 +81,7 @@ impl Order for Client {
     }
 
     async fn map(&self) -> Result<ClusterMap, ReadError> {
-        let map = self.maps.wait(&self.deadline(), &mut self.backoff()).await;
+        let map = self.wait_for_map().await;
         let map = map.ok_or(ReadError::Unavailable {
             group: CLUSTER_GROUP,
         })?;
@@ -97,15 +97,9 @@ impl Client {
         point: ReadPoint,
         query: &Query,
     ) -> Result<Answer, ReadError> {
-        let Some(map) = self.indexed_map().await else {
-            let point = self.understood(point).await;
-            let ask = |node: Arc<dyn Node>, group| async move {
-                node.read(group, point, query.clone()).await
-            };
-            return self
-                .read_nearest(point, |map| map.group_of(slot), ask)
-                .await;
-        };
+        let map = self.wait_for_map().await.ok_or(ReadError::Unavailable {
+            group: CLUSTER_GROUP,
+        })?;
         let group = map.group_of(slot);
         match scope::current() {
             Some(scope) => scope.reader.read(slot, point, query.clone()).await,

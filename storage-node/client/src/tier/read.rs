@@ -5,7 +5,7 @@ use std::future::Future;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use storage_node_api::map::{CLUSTER_GROUP, ClusterMap, RECENT_READS_VERSION};
+use storage_node_api::map::{CLUSTER_GROUP, ClusterMap};
 use storage_node_api::node::{Node, NodeFailure};
 use storage_node_api::{GroupId, NodeId, ReadPoint};
 
@@ -119,18 +119,6 @@ impl Client {
             if !backoff.pause(&deadline).await {
                 return Err(broken.unwrap_or_else(|| E::unavailable(group)));
             }
-        }
-    }
-
-    /// The same, or something newer that every node of the cluster understands.
-    pub(super) async fn understood(&self, point: ReadPoint) -> ReadPoint {
-        let ReadPoint::Recent(_) = point else {
-            return point;
-        };
-        let map = self.maps.current(&self.deadline()).await;
-        match map.is_some_and(|map| map.machine_version >= RECENT_READS_VERSION) {
-            true => point,
-            false => ReadPoint::Linearizable,
         }
     }
 

@@ -5,7 +5,6 @@
 use std::time::Duration;
 
 use storage_node_api::limits::{MAX_TOPIC_BYTES, MAX_WATCH_WAIT};
-use storage_node_api::map::MODULES_VERSION;
 use storage_node_api::metadata::WatchCursor;
 
 use super::client::Client;
@@ -39,7 +38,7 @@ impl Client {
     /// Makes one long poll on the nearest node that serves it.
     async fn poll_nearest(&self, topic: &str, after: WatchCursor) -> Option<WatchCursor> {
         let map = self.maps.current(&self.deadline()).await?;
-        if map.machine_version < MODULES_VERSION || topic.len() > MAX_TOPIC_BYTES {
+        if topic.len() > MAX_TOPIC_BYTES {
             return None;
         }
         let patience = MAX_WATCH_WAIT + self.config.patience;

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use storage_node_api::artefacts::{Artefacts, NewArtefact, NewArtefacts};
 use storage_node_api::limits::MAX_ARTEFACTS;
-use storage_node_api::map::{ARTEFACTS_VERSION, FIRST_DATA_GROUP};
+use storage_node_api::map::{FIRST_DATA_GROUP, SLOTS_VERSION};
 use storage_node_api::order::{Answer, Command, Query, Refusal, Reply, Request};
 use storage_node_api::repository::Replacement;
 use storage_node_api::{OwnerId, RequestId, Timestamp};
@@ -18,7 +18,7 @@ const GOLDEN: &str = include_str!("../../golden/artefacts.txt");
 fn group() -> Group {
     let mut group = Group::empty(FIRST_DATA_GROUP);
     let mut map = map(3);
-    map.machine_version = ARTEFACTS_VERSION;
+    map.machine_version = SLOTS_VERSION;
     group.done(Command::AdoptMap(map));
     group.create(repository(1));
     for number in [1, 2] {
@@ -185,7 +185,6 @@ fn what_cannot_be_listed_changes_nothing() {
 #[test]
 fn entries_are_as_they_were_written() {
     let command = Command::PutArtefacts(made(300, &[50, 51]));
-    assert_eq!(command.machine_version(), ARTEFACTS_VERSION);
     let request = Request {
         id: RequestId([1; 16]),
         time: Timestamp(1_700_000_000_000),

@@ -7,7 +7,7 @@ use proptest::collection::vec;
 use proptest::prelude::{Strategy, any, prop_oneof, proptest};
 use storage_node_api::backup::Hold;
 use storage_node_api::limits::MAX_COMMAND_BYTES;
-use storage_node_api::map::{FIRST_DATA_GROUP, REPLACEMENT_VERSION};
+use storage_node_api::map::{FIRST_DATA_GROUP, SLOTS_VERSION};
 use storage_node_api::order::{Command, Query, Refusal, Reply, Request};
 use storage_node_api::repository::{NewPack, Push, Replacement};
 use storage_node_api::{Generation, OwnerId, RequestId, Timestamp};
@@ -20,7 +20,7 @@ const GOLDEN: &str = include_str!("../../golden/replacements.txt");
 fn group() -> Group {
     let mut group = Group::empty(FIRST_DATA_GROUP);
     let mut map = map(3);
-    map.machine_version = REPLACEMENT_VERSION;
+    map.machine_version = SLOTS_VERSION;
     group.done(Command::AdoptMap(map));
     group.create(repository(1));
     group
@@ -414,7 +414,6 @@ fn replacements_are_as_they_were_written() {
     .into_iter()
     .enumerate()
     {
-        assert_eq!(command.machine_version(), REPLACEMENT_VERSION);
         let request = Request {
             id: RequestId([u8::try_from(number).unwrap(); 16]),
             time: Timestamp(1_700_000_000_000),

@@ -2,9 +2,7 @@
 
 use runtime::Runtime;
 use storage_node_api::RequestId;
-use storage_node_api::metadata::{
-    Batch, ExecuteError, Metadata, MigrateError, Migration, Statement, WatchCursor,
-};
+use storage_node_api::metadata::{Batch, ExecuteError, Metadata, Migration, Statement};
 
 use crate::MemoryMetadata;
 use crate::sql::schema;
@@ -37,15 +35,8 @@ fn batch(id: u8, statement: Statement) -> Batch {
 }
 
 #[tokio::test]
-async fn version_13_has_no_modules_large_batches_or_topics() {
+async fn the_rules_of_version_13_refuse_large_batches() {
     let (old, new) = versions().await;
-    let steps = [step(1, "CREATE TABLE e (id BIGINT NOT NULL PRIMARY KEY)")];
-    assert_eq!(
-        old.migrate_module("m", &steps).await,
-        Err(MigrateError::UpgradePending)
-    );
-    new.migrate_module("m", &steps).await.unwrap();
-
     let large = batch(
         1,
         Statement::new("UPDATE a SET body = $1", ["x".repeat(1 << 16).into()]),
@@ -55,14 +46,6 @@ async fn version_13_has_no_modules_large_batches_or_topics() {
         Err(ExecuteError::TooLarge)
     );
     new.execute(large).await.unwrap();
-
-    let named = batch(2, Statement::new("SELECT 1", [])).with_topics(["t"]);
-    old.execute(named).await.unwrap();
-    let start = WatchCursor::default();
-    assert_eq!(
-        old.watch("t", start, std::time::Duration::ZERO).await,
-        start
-    );
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
 use std::io::{self, ErrorKind};
 
 use runtime::Files;
-use storage_node_api::map::{MACHINE_VERSION, SLOTS_VERSION};
+use storage_node_api::map::MACHINE_VERSION;
 
 use super::refused::write;
 
@@ -12,14 +12,11 @@ const ASIDE: &str = "format.new";
 pub(super) const NEW: u32 = 1;
 /// The latest format that this release can use.
 pub(super) const KNOWN: u32 = MACHINE_VERSION;
-/// The first machine version that is written as a format. Directories of earlier
-/// ones have [`NEW`].
-const FIRST: u32 = SLOTS_VERSION;
 /// More than the number has digits.
 const MAX_BYTES: usize = 32;
 
 /// The format of a data directory; nothing if it has none.
-pub(crate) fn format(files: &dyn Files) -> io::Result<Option<u32>> {
+fn format(files: &dyn Files) -> io::Result<Option<u32>> {
     let file = match files.open(FORMAT_FILE) {
         Ok(file) => file,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
@@ -33,11 +30,10 @@ pub(crate) fn format(files: &dyn Files) -> io::Result<Option<u32>> {
 }
 
 /// Has releases that do not know this machine version refuse the directory from now
-/// on. Called once the cluster has risen to it; a crash before that only delays it to
-/// the next start. A directory that has no format is not of a process, and left alone.
+/// on. A directory that has no format is not of a process, and left alone.
 pub fn raise_format(files: &dyn Files, machine_version: u32) -> io::Result<()> {
     let is_lower = format(files)?.is_some_and(|format| format < machine_version);
-    if machine_version < FIRST || !is_lower {
+    if !is_lower {
         return Ok(());
     }
     let text = format!("{machine_version}\n");
@@ -63,7 +59,7 @@ mod tests {
         raise_format(&files, 4).unwrap();
         assert!(files.open(FORMAT_FILE).is_err(), "none is made");
         write(&files, (ASIDE, FORMAT_FILE), b"1\n").unwrap();
-        for (version, expected) in [(2, "1\n"), (3, "1\n"), (4, "4\n"), (3, "4\n"), (5, "5\n")] {
+        for (version, expected) in [(13, "13\n"), (17, "17\n"), (15, "17\n")] {
             raise_format(&files, version).unwrap();
             files = files.crash(Survives::Nothing);
             assert_eq!(format(&files), expected);

@@ -6,7 +6,7 @@
 //! node        who this node is
 //! confirmed   when each replica was last known to be up to date
 //! distrusted  which of its replicas were found wrong and are not rebuilt yet
-//! raft/       the log of all groups (a journal; RocksDB before the cluster's machine version is 10)
+//! raft/       the log of all groups (a journal)
 //! state/      the replicated state and the chunk index (RocksDB)
 //! metadata/   the facts (SQLite)
 //! volumes/    the chunks
@@ -35,7 +35,6 @@ use rustix::fs::{FlockOperation, flock};
 
 pub(crate) use confirmed::SavedConfirmations;
 pub use distrusted::{Distrusted, DistrustedError};
-pub(crate) use format::format;
 pub use format::raise_format;
 pub use record::{NodeRecord, RecordError};
 pub use refused::{RefusedForever, had_log, has_log};

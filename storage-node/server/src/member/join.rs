@@ -2,15 +2,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runtime::Runtime;
-use storage_node_api::map::{CLUSTER_GROUP, ClusterMap};
+use storage_node_api::map::{CLUSTER_GROUP, ClusterMap, OLDEST_PEER_VERSION};
 use storage_node_api::node::NodeFailure;
 use storage_node_api::order::{Command, Join, Reply, Request};
 use storage_node_api::{ClusterId, Incarnation, NodeId, RequestId};
-use storage_node_client::tier::Links;
+use storage_node_client::tier::{Links, OlderRelease, check_versions};
 
 use crate::directory::{NodeRecord, RecordError};
 use crate::replica::local_map;
-use crate::start::{Addresses, Checked, Stores};
+use crate::start::{Addresses, Checked, Contradiction, Stores};
 
 /// How long a cluster is asked to take a node.
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -37,6 +37,12 @@ pub enum JoinError {
         "join the cluster: no node responded within {DEADLINE:?}; check that the cluster is running and that the invitation has its address"
     )]
     NobodyAnswered,
+    /// A node of the cluster runs a release that is too old.
+    #[error(transparent)]
+    Older(#[from] OlderRelease),
+    /// The settings and the certificate name different regions.
+    #[error(transparent)]
+    Location(#[from] Contradiction),
     /// The cluster refused.
     #[error("join the cluster: {0}")]
     Refused(storage_node_api::order::Refusal),
@@ -77,6 +83,7 @@ pub(super) async fn join(
         // It has been a member: what it knows suffices, even if nobody else is up.
         return Ok(map);
     }
+    config.location.check_certificate()?;
     let request = Request {
         id: record.join,
         time: runtime.clock.now(),
@@ -95,7 +102,7 @@ pub(super) async fn join(
             if let Some(map) = map_with(links, id).await {
                 return Ok(map);
             }
-        } else if let Some(id) = ask(links, &request).await? {
+        } else if let Some(id) = ask(links, &request, runtime).await? {
             record.node = Some(id);
             record.save(files)?;
             if let Some(map) = map_with(links, id).await {
@@ -109,9 +116,16 @@ pub(super) async fn join(
 }
 
 /// Proposes to whoever leads; nothing if nobody could be asked this time.
-async fn ask(links: &Arc<dyn Links>, request: &Request) -> Result<Option<NodeId>, JoinError> {
+async fn ask(
+    links: &Arc<dyn Links>,
+    request: &Request,
+    runtime: &Runtime,
+) -> Result<Option<NodeId>, JoinError> {
     for seed in links.seeds() {
         let Ok(map) = seed.map().await else { continue };
+        if map.machine_version < OLDEST_PEER_VERSION {
+            check_versions(&map.nodes, None, &**links, &*runtime.clock).await?;
+        }
         for node in &map.nodes {
             match links
                 .node(node)

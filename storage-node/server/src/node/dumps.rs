@@ -33,16 +33,10 @@ impl Dumps {
     ) -> Result<DumpPart, DumpFailure> {
         match order {
             DumpOrder::Open => {
-                let dump = facts.dump()?;
-                if !dump.module_migrations()?.is_empty() {
-                    let message =
-                        "this release cannot back up the tables of modules: use a newer one"
-                            .to_owned();
-                    return Err(QueryError::BadStatement { message }.into());
-                }
-                let migrations = dump.migrations()?;
-                let dump = self.keep(dump, now);
-                Ok(DumpPart::Opened { dump, migrations })
+                let message =
+                    "a release before 1.1.0 cannot back up this cluster: use the nodes' release"
+                        .to_owned();
+                Err(QueryError::BadStatement { message }.into())
             }
             DumpOrder::OpenWithModules => {
                 let dump = facts.dump()?;

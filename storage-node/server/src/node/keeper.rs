@@ -10,10 +10,7 @@ use std::sync::{Arc, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use raft::{Group, Peer};
-use storage_node_api::map::{
-    CLUSTER_GROUP, ClusterMap, HIBERNATION_VERSION, METADATA_GROUP, QUORUM_READS_VERSION,
-    WITNESS_VERSION,
-};
+use storage_node_api::map::{CLUSTER_GROUP, ClusterMap, METADATA_GROUP, MembersChange};
 use storage_node_api::node::Node;
 use storage_node_api::order::{Answer, Command, Committed, Query, Refusal, Reply, Request};
 use storage_node_api::{Generation, GroupId, MapEpoch, NodeId, RequestId};
@@ -46,6 +43,9 @@ pub enum FoundError {
     /// The first map could not be committed.
     #[error("create the cluster: its first map was not committed")]
     Commit,
+    /// The settings of a single server could not be committed.
+    #[error("store node.region, node.zone and node.capacity: the change was not committed")]
+    Relocate,
 }
 
 /// What a look at a group has come to.
@@ -87,6 +87,23 @@ impl StorageNode {
                 .await?;
         }
         Ok(())
+    }
+
+    /// Commits the location of a single server, whose cluster group has yet to elect it.
+    pub(crate) async fn relocate(&self, change: &MembersChange) -> Result<(), FoundError> {
+        let clock = &self.parts.runtime.clock;
+        let began = clock.monotonic();
+        while clock.monotonic() - began < FOUND_DEADLINE {
+            let command = Command::ChangeMembers {
+                seen: self.current_map().ok_or(FoundError::Relocate)?.epoch,
+                change: change.clone(),
+            };
+            if self.commit(CLUSTER_GROUP, command).await == Some(Reply::Done) {
+                return Ok(());
+            }
+            clock.sleep(ELECTION_POLL).await;
+        }
+        Err(FoundError::Relocate)
     }
 
     /// Commits to a group that has yet to elect its only voter.
@@ -151,19 +168,10 @@ impl StorageNode {
         let Some(map) = self.current_map() else {
             return false;
         };
-        if map.machine_version >= HIBERNATION_VERSION {
-            self.parts.raft.allow_hibernation();
-        }
-        if map.machine_version >= QUORUM_READS_VERSION {
-            self.parts.raft.allow_quorum_reads();
-        }
-        if map.machine_version >= WITNESS_VERSION {
-            self.parts.raft.allow_stamps();
-        }
         self.parts.members.set_map(&map);
         self.note_lack(|lack| lack.see(&map));
         self.fence(&map);
-        self.keep_format(&map);
+        self.keep_version(&map).await;
         self.check_own(&map).await;
         if self.has_ended() {
             return false;
@@ -192,7 +200,6 @@ impl StorageNode {
         }
         stepped |= self.keep_replicas(&led, &map).await;
         if led.iter().any(|(id, _)| *id == CLUSTER_GROUP) {
-            self.keep_version(&map).await;
             self.drive_moves(&map).await;
             self.drive_cycles(&map).await;
             self.keep_members(&map).await;

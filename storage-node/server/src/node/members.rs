@@ -13,7 +13,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use storage_node_api::map::{
-    CLUSTER_GROUP, ClusterMap, MEMBERS_VERSION, METADATA_GROUP, MembersChange, Standing, Step,
+    CLUSTER_GROUP, ClusterMap, METADATA_GROUP, MembersChange, Standing, Step,
 };
 use storage_node_api::members::{GroupMembers, MembersReport, TransferError};
 use storage_node_api::node::NodeFailure;
@@ -107,9 +107,6 @@ impl StorageNode {
     /// Called where the cluster group is led: moves a node that leaves to its next standing. One
     /// change at a time, each for the map that it was judged by.
     pub(super) async fn keep_members(&self, map: &ClusterMap) {
-        if map.machine_version < MEMBERS_VERSION {
-            return;
-        }
         for node in &map.nodes {
             let change = match map.standing(node.id) {
                 Standing::Draining if self.is_drained(node.id, map).await => {

@@ -71,6 +71,8 @@ pub(crate) struct Parts {
     pub(crate) id: NodeId,
     pub(crate) incarnation: Incarnation,
     pub(crate) addresses: Addresses,
+    /// The regions that its certificate names.
+    pub(crate) certified_regions: Vec<String>,
     pub(crate) runtime: Runtime,
     /// Where chunks from other nodes are hashed.
     pub(crate) background: Runtime,
@@ -199,6 +201,8 @@ impl StorageNode {
             // It was told to end before its end.
             let _aborted = task.join().await;
         }
+        // The next start compares its settings with the stored map. After a failure here, the log still has it.
+        let _lost = self.parts.machines.states.write();
         self.parts.raft.shutdown().await;
     }
 

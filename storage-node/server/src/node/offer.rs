@@ -14,7 +14,7 @@ use storage_node_api::dump::{DumpOrder, DumpPart};
 use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::limits::{CHUNK_BATCH, MAX_WATCH_WAIT, PUT_BATCH_BYTES};
-use storage_node_api::map::{ClusterMap, METADATA_GROUP};
+use storage_node_api::map::{ClusterMap, METADATA_GROUP, OLDEST_PEER_VERSION};
 use storage_node_api::members::SeenCertificate;
 use storage_node_api::members::{MembersReport, TransferError};
 use storage_node_api::metadata::{
@@ -103,19 +103,8 @@ impl Node for StorageNode {
             .group(group)
             .ok_or(NodeFailure::NotLeader { leader: None })?;
         // What does not lead is told who does: its own disk and map say nothing of the leader's.
-        if self.leads(&replica) {
-            if adds(&request.command) && self.parts.space.is_full() {
-                return Err(failed(ProposeError::Full));
-            }
-            let needed = request.command.machine_version();
-            if let Some(map) = self.current_map()
-                && needed > map.machine_version
-                // A client stamps only after it has seen the version rise, which this node may not have yet.
-                && !matches!(request.command, Command::Stamped { .. })
-            {
-                let actual = map.machine_version;
-                return Err(failed(ProposeError::TooEarly { needed, actual }));
-            }
+        if self.leads(&replica) && adds(&request.command) && self.parts.space.is_full() {
+            return Err(failed(ProposeError::Full));
         }
         let stamped = self.ensure_stamp(request.command).await;
         request.command = stamped.ok_or(NodeFailure::NotLeader { leader: None })?;
@@ -222,7 +211,12 @@ impl Node for StorageNode {
             return Err(NodeFailure::Failed(ExecuteError::Full));
         }
         let version = self.current_map().map_or(0, |map| map.machine_version);
-        let command = FactsCommand::encode_at(batch, version).map_err(|error| {
+        let encoded = match version {
+            // The nodes are about to raise the version, or this one has yet to learn of it.
+            ..OLDEST_PEER_VERSION => Err(ExecuteError::NoLeader),
+            _ => FactsCommand::encode_at(batch, version),
+        };
+        let command = encoded.map_err(|error| {
             // The limits depend on the version, and a follower's map may be behind the leader's.
             match self.leads(&replica) {
                 true => NodeFailure::Failed(error),
@@ -376,7 +370,7 @@ impl StorageNode {
         }
         if let Some(map) = self.current_map()
             && let Some(own) = map.node(self.id())
-            && !map.permits(session.domain, std::slice::from_ref(&own.region))
+            && !self.may_store(&map, own, session.domain)
         {
             return Err(NodeError::Confined { node: self.id() });
         }
@@ -389,6 +383,18 @@ impl StorageNode {
             .await
             .map_err(|error| self.store_error(&error))?;
         Ok(self.receipt(session))
+    }
+
+    /// Returns whether both the map and the node's certificate place it where a domain may be.
+    fn may_store(
+        &self,
+        map: &ClusterMap,
+        own: &storage_node_api::map::Node,
+        domain: DedupDomain,
+    ) -> bool {
+        let certified = &self.parts.certified_regions;
+        map.permits(domain, std::slice::from_ref(&own.region))
+            && (certified.is_empty() || map.permits(domain, certified))
     }
 
     /// A session of another time is told so before it sends anything.

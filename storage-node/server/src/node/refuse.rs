@@ -65,7 +65,7 @@ impl StorageNode {
             .await;
     }
 
-    async fn end(&self, reason: String) {
+    pub(super) async fn end(&self, reason: String) {
         self.parts.raft.shutdown().await;
         self.ended.send_replace(Some(reason));
     }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use raft::limits::CAUGHT_UP_ENTRIES;
 use raft::{Group, Peer};
-use storage_node_api::map::{ClusterMap, MEMBERS_VERSION, Replicas, Step};
+use storage_node_api::map::{ClusterMap, Replicas, Step};
 use storage_node_api::{GroupId, NodeId};
 
 use super::StorageNode;
@@ -48,11 +48,6 @@ impl StorageNode {
     }
 
     async fn try_step(&self, step: Step, id: GroupId, group: &Group, map: &ClusterMap) -> bool {
-        let shrinks = matches!(step, Step::Demote(_) | Step::Remove(_) | Step::Lead(_));
-        if shrinks && map.machine_version < MEMBERS_VERSION {
-            // A release that may still be running does not know the messages.
-            return false;
-        }
         match take(step, group, map).await {
             Ok(()) => {
                 tracing::info!(group.id = id.0, ?step, "changed the replicas");

@@ -6,7 +6,7 @@
 //! closed, the cluster group's begins the next move.
 
 use storage_node_api::GroupId;
-use storage_node_api::map::{CLUSTER_GROUP, ClusterMap, Moving, Phase, SLOTS_VERSION, SlotsChange};
+use storage_node_api::map::{CLUSTER_GROUP, ClusterMap, Moving, Phase, SlotsChange};
 use storage_node_api::node::Node;
 use storage_node_api::order::{Answer, Command, Query, Reply};
 use storage_node_api::slots::{Borders, Import, SlotPage};
@@ -58,9 +58,6 @@ impl StorageNode {
 
     /// Called where a data group is led: takes the steps of a move that are up to it.
     pub(super) async fn keep_slots(&self, id: GroupId, map: &ClusterMap) -> Kept {
-        if map.machine_version < SLOTS_VERSION {
-            return Kept::InLine;
-        }
         let Some((adopted, borders)) = self.borders(id) else {
             return Kept::NotYet;
         };

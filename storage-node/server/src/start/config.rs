@@ -2,6 +2,7 @@ use std::num::{NonZeroU8, NonZeroU64};
 
 use serde::{Deserialize, Serialize};
 
+use super::Location;
 use crate::volumes::{self, cold};
 
 /// What an operator may choose of a node.
@@ -52,6 +53,7 @@ pub struct Config {
 #[derive(Clone, Debug)]
 pub struct Checked {
     config: Config,
+    pub(crate) location: Location,
     pub(crate) raft: raft::Checked,
     pub(super) volumes: volumes::Checked,
     pub(super) cold: cold::Checked,
@@ -100,6 +102,18 @@ impl Default for Config {
     }
 }
 
+impl Checked {
+    /// Sets what the node's start compares with the cluster map. Without `node.region`, a new node enters the
+    /// region of its certificate.
+    #[must_use]
+    pub fn with_location(mut self, location: Location) -> Self {
+        if let Some(region) = location.region.as_ref().or(location.certified.first()) {
+            self.config.region.clone_from(region);
+        }
+        Self { location, ..self }
+    }
+}
+
 impl std::ops::Deref for Checked {
     type Target = Config;
 
@@ -127,6 +141,7 @@ impl Config {
             raft: self.raft.clone().validate()?,
             cold: self.cold.clone().validate()?,
             volumes: volumes.validate()?,
+            location: Location::default(),
             config: self,
         })
     }

@@ -2,7 +2,9 @@ use std::io;
 
 use storage_node_api::map::MACHINE_VERSION;
 use storage_node_api::{ClusterId, NodeId};
+use storage_node_client::tier::OlderRelease;
 
+use super::Contradiction;
 use crate::directory::{DistrustedError, RecordError};
 use crate::node::FoundError;
 use crate::volumes;
@@ -42,6 +44,12 @@ pub enum StartError {
         /// The cluster's.
         found: u32,
     },
+    /// Another node runs a release that is too old.
+    #[error(transparent)]
+    Older(#[from] OlderRelease),
+    /// Its settings, its certificate and the map place it differently.
+    #[error(transparent)]
+    Location(#[from] Contradiction),
     /// What the directory remembers of earlier starts could not be read or written.
     #[error("access the data directory")]
     Files(#[from] io::Error),

@@ -4,7 +4,7 @@ mod addressed;
 mod alone;
 mod config;
 mod error;
-mod log;
+mod location;
 mod metrics;
 mod open;
 mod standing;
@@ -18,10 +18,10 @@ use raft::{Peers, Raft};
 use runtime::{Files, Runtime};
 use storage_node_api::limits::{MAX_DUMPS, MAX_REPLICA_COPIES};
 use storage_node_api::map::{ClusterMap, MACHINE_VERSION, METADATA_GROUP, Members, Node, Policies};
-use storage_node_api::map::{Enforcement, ResidencyRules};
+use storage_node_api::map::{Enforcement, MembersChange, OLDEST_PEER_VERSION, ResidencyRules};
 use storage_node_api::scrub::ReplicaFault;
 use storage_node_api::{ClusterId, Generation, GroupId, Incarnation, MapEpoch, NodeId, RequestId};
-use storage_node_client::tier::Links;
+use storage_node_client::tier::{Links, check_versions};
 use storage_node_metadata::Reader;
 use tokio::sync::watch;
 
@@ -29,12 +29,12 @@ use addressed::Addressed;
 pub use alone::Alone;
 pub use config::{Checked, Config, ConfigError};
 pub use error::StartError;
-pub use log::LogError;
+pub use location::{Contradiction, Location};
 use metrics::Metrics;
 pub(crate) use open::facts;
 pub use stores::{MetadataPlace, Stores, StoresError};
 
-use crate::directory::{Distrusted, NodeRecord, SetAside, had_log, has_log};
+use crate::directory::{Distrusted, NodeRecord, SetAside, had_log, has_log, raise_format};
 use crate::node::collect::Collecting;
 use crate::node::rebuild::{Copies, Rebuilds, others_have, states_of};
 use crate::node::scrub::Scrubbing;
@@ -230,6 +230,8 @@ struct Admitted {
     map: ClusterMap,
     /// Whether it has yet to make that map the cluster's.
     founds: bool,
+    /// The change of its location that a single server has yet to commit.
+    relocation: Option<MembersChange>,
 }
 
 /// Finds out who the node is and whether it may take part, and counts the start.
@@ -246,21 +248,38 @@ async fn admit(
     let known = known_map(stores, &membership)?;
     check_version(known.as_ref(), &membership)?;
     let links = &network.links;
-    standing::check(stores, &record, id, known.as_ref(), links, runtime).await?;
+    let told = standing::check(stores, &record, id, known.as_ref(), links, runtime).await?;
     let founds = known.is_none() && matches!(membership, Membership::Founder { .. });
     if founds && had_log(&*stores.files)? {
         return Err(StartError::StateLost(id));
     }
-    record.count_start(&*stores.files)?;
-    let map = known.unwrap_or_else(|| match &membership {
+    let mut map = known.unwrap_or_else(|| match &membership {
         Membership::Joined { map } => (**map).clone(),
         Membership::Founder { .. } => first_map(&record, id, addresses, config),
     });
+    let newest = told
+        .as_ref()
+        .filter(|it| it.epoch > map.epoch)
+        .unwrap_or(&map);
+    if newest.machine_version < OLDEST_PEER_VERSION {
+        check_versions(&newest.nodes, Some(id), &**links, &*runtime.clock).await?;
+    }
+    let relocation = match newest.node(id) {
+        Some(own) => config.location.admit(newest, own)?,
+        None => None,
+    };
+    // Up to here, the release that wrote the directory can still use it.
+    raise_format(&*stores.files, OLDEST_PEER_VERSION)?;
+    record.count_start(&*stores.files)?;
+    if founds {
+        map = first_map(&record, id, addresses, config);
+    }
     Ok(Admitted {
         record,
         id,
         map,
         founds,
+        relocation,
     })
 }
 
@@ -274,12 +293,8 @@ async fn start_on(
     registry: &mut Registry,
 ) -> Result<Arc<StorageNode>, StartError> {
     let admitted = admit(&stores, membership, &network, &addresses, config, &runtime);
-    let Admitted {
-        record,
-        id,
-        map,
-        founds,
-    } = admitted.await?;
+    let admitted = admitted.await?;
+    let (record, id, map, founds) = (admitted.record, admitted.id, admitted.map, admitted.founds);
     let metrics = Metrics::register(registry);
     let health = metrics.health(config);
     let chunks = open_chunks(&stores, &record, id, config, &runtime, &metrics).await?;
@@ -307,6 +322,7 @@ async fn start_on(
         id,
         incarnation: record.incarnation,
         addresses,
+        certified_regions: config.location.certified.clone(),
         space: Space::new(Arc::clone(&stores.files), clock, config.reserve_bytes),
         runtime,
         background: network.background,
@@ -334,6 +350,9 @@ async fn start_on(
         // Not before: who is interrupted until here has promised nothing to anybody, and founds again.
         remember_log(&*files)?;
     }
+    if let Some(change) = &admitted.relocation {
+        node.relocate(change).await?;
+    }
     node.run();
     Ok(node)
 }
@@ -356,7 +375,11 @@ async fn start_raft(
 ) -> Result<Arc<Raft>, StartError> {
     let (node, log) = (raft::NodeId(id.0), Arc::clone(&stores.log));
     let config = config.raft.clone();
-    Ok(Raft::start(config, node, log, peers, runtime.clone(), metrics).await?)
+    let raft = Raft::start(config, node, log, peers, runtime.clone(), metrics).await?;
+    raft.allow_hibernation();
+    raft.allow_quorum_reads();
+    raft.allow_stamps();
+    Ok(raft)
 }
 
 /// Reads or makes the node's record.
@@ -402,6 +425,8 @@ fn first_map(
     addresses: &Addresses,
     config: &Checked,
 ) -> ClusterMap {
+    let mut residency = ResidencyRules::default();
+    residency.set_enforcement(Enforcement::NamedRegions);
     ClusterMap {
         cluster: record.cluster,
         epoch: MapEpoch(1),
@@ -421,10 +446,7 @@ fn first_map(
         groups: ClusterMap::divide_slots(config.groups),
         members: Box::new(Members {
             next_node: id.0 + 1,
-            residency: ResidencyRules {
-                enforcement: Enforcement::NamedRegions,
-                ..ResidencyRules::default()
-            },
+            residency,
             ..Members::default()
         }),
         moves: Box::default(),

@@ -7,7 +7,7 @@ use futures_util::future::{Either, join_all, select};
 use raft::{Peer, Raft};
 use runtime::{Files, Runtime};
 use storage_node_api::NodeId;
-use storage_node_api::map::{ClusterMap, Standing, WITNESS_VERSION};
+use storage_node_api::map::{ClusterMap, Standing};
 use storage_node_client::tier::Links;
 
 use super::{StartError, Stores};
@@ -18,7 +18,7 @@ use crate::directory::{NodeRecord, RefusedForever, had_log};
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Refuses a node that was removed, that has gone back in time, or whose log is gone. The refusal
-/// is kept, so that a later start is refused even where nobody can be asked.
+/// is kept, so that a later start is refused even where nobody can be asked. Returns the newest map of another node.
 pub(super) async fn check(
     stores: &Stores,
     record: &NodeRecord,
@@ -26,7 +26,7 @@ pub(super) async fn check(
     known: Option<&ClusterMap>,
     links: &Arc<dyn Links>,
     runtime: &Runtime,
-) -> Result<(), StartError> {
+) -> Result<Option<ClusterMap>, StartError> {
     let files = &*stores.files;
     if let Some(RefusedForever(reason)) = RefusedForever::load(files)? {
         return Err(StartError::Refused { node: id, reason });
@@ -45,12 +45,12 @@ pub(super) async fn check(
     } else if had_log && !has_log {
         RefusedForever::lost_log(id)
     } else {
-        return Ok(());
+        return Ok(told);
     };
     refuse(files, id, refusal)
 }
 
-fn refuse(files: &dyn Files, node: NodeId, refusal: RefusedForever) -> Result<(), StartError> {
+fn refuse<T>(files: &dyn Files, node: NodeId, refusal: RefusedForever) -> Result<T, StartError> {
     refusal.save(files)?;
     let reason = refusal.0;
     Err(StartError::Refused { node, reason })
@@ -63,16 +63,12 @@ pub(super) async fn ask_witnesses(
     raft: &Raft,
     map: &ClusterMap,
 ) -> Result<(), StartError> {
-    if map.machine_version < WITNESS_VERSION {
-        return Ok(());
-    }
     let id = NodeId(raft.node().0);
     let peers = map.nodes.iter().filter(|node| node.id != id).map(|node| {
         let address = node.control.clone();
         (raft::NodeId(node.id.0), Peer { address })
     });
     let peers = peers.collect();
-    raft.allow_stamps();
     raft.greet(&peers).await;
     let Some(proof) = raft.rolled_back() else {
         return Ok(());

@@ -1,12 +1,11 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use kv::{Family, KeyValue, Recovery, RocksDb, Tuning};
+use kv::{Family, Journal, KeyValue, Recovery, RocksDb, Tuning};
 use objects::Objects;
-use runtime::{Files, RealFiles};
+use runtime::{Files, RealFiles, Runtime};
 use storage_node_metadata::MemoryDirectory;
 
-use super::log::{self, LogError};
 use crate::directory::{DataDirectory, DirectoryError, SetAside};
 use crate::replica::{REPLICAS, STATE};
 use crate::volumes;
@@ -47,7 +46,7 @@ pub enum StoresError {
     #[error(
         "open the raft log: if it is damaged, its votes cannot be recovered, so replace this node: `devflow cluster node remove ID --dead` on another, and join with an empty directory"
     )]
-    Log(#[from] LogError),
+    Log(#[source] kv::OpenError),
     /// The store of states did not open.
     #[error(
         "open the state store: if it is damaged and there are other nodes, start with `devflow storage-node --rebuild`, which moves it aside and rebuilds it from them; otherwise restore from a backup"
@@ -73,7 +72,9 @@ impl Stores {
                 "moved the store aside; its replicas will be rebuilt from the other nodes"
             );
         }
-        let log = log::open(directory.path(), &files)?;
+        let log_files = Arc::new(RealFiles::open(directory.path().join("raft"))?);
+        let log = Journal::open(log_files, &raft::FAMILIES, Runtime::real().random)
+            .map_err(StoresError::Log)?;
         // The state is behind its log at worst, and says how far: going back is safe.
         let tuning = Tuning {
             write_buffer_bytes: 32 << 20,
@@ -85,7 +86,7 @@ impl Stores {
             .map_err(StoresError::State)?;
         Ok(Self {
             files: Arc::new(files),
-            log,
+            log: Arc::new(log),
             state: Arc::new(state),
             volumes: Arc::new(RealFiles::open(directory.below("volumes")?)?),
             metadata: MetadataPlace::Directory(directory.below("metadata")?),

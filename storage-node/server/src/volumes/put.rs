@@ -1,7 +1,6 @@
 //! Storing chunks: they are verified and compressed before they queue for the writer.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use chunking::{Chunk, ChunkId, MAX_CHUNK_BYTES};
 use runtime::{Tasks, run_blocking};
@@ -17,12 +16,6 @@ use super::store::{ChunkStore, Inner};
 pub(super) const PERMIT_BYTES: usize = 4096;
 
 impl ChunkStore {
-    /// Compresses new chunks from now on. Releases before machine version 15 cannot read them.
-    pub fn allow_compression(&self) {
-        let level = self.inner.config.compression_level;
-        self.inner.level.store(level, Ordering::Relaxed);
-    }
-
     /// Makes chunks durable in a domain, touched at least at `generation`. Each
     /// is compared with its id first; those that are there are not written
     /// again. When it returns, all of them survive a crash. If it fails, some
@@ -70,7 +63,7 @@ impl ChunkStore {
     }
 
     pub(super) fn encoder(&self) -> Encoder {
-        Encoder::new(self.inner.level.load(Ordering::Relaxed))
+        Encoder::new(self.inner.config.compression_level)
     }
 
     /// Returns the encoder for moving compressed chunks. They stay compressed at level 0, or compaction could fill

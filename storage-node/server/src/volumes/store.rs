@@ -1,6 +1,5 @@
 use std::fmt;
 use std::io;
-use std::sync::atomic::AtomicU8;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
@@ -51,8 +50,6 @@ pub(super) struct Inner {
     pub(super) config: Checked,
     pub(super) metrics: Metrics,
     cold: Option<Arc<Cold>>,
-    /// The zstd level of new chunks. It is 0 until compression is allowed.
-    pub(super) level: AtomicU8,
 }
 
 /// A store's account of itself.
@@ -160,7 +157,6 @@ impl ChunkStore {
                 config,
                 metrics,
                 cold,
-                level: AtomicU8::new(0),
             }),
         })
     }

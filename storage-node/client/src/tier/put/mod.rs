@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use chunking::{Chunk, ChunkId};
 use storage_node_api::content::{Held, PutError, Receipt, Session};
-use storage_node_api::map::{ClusterMap, Copies, SCOPED_READS_VERSION};
+use storage_node_api::map::{ClusterMap, Copies};
 use storage_node_api::node::NodeError;
 
 use batch::{distinct, split};
@@ -108,9 +108,7 @@ impl Client {
         // A small batch goes to every node, so that a silent one delays nothing.
         let bytes: usize = batch.iter().map(|chunk| chunk.bytes.len()).sum();
         let region = self.region(map).filter(|own| {
-            bytes > UNASKED_BYTES
-                && map.machine_version >= SCOPED_READS_VERSION
-                && map.nodes.iter().any(|node| node.region != *own)
+            bytes > UNASKED_BYTES && map.nodes.iter().any(|node| node.region != *own)
         });
         // Nodes that are all in one region pull only when they are asked to, so no copy is deferred.
         if region.is_some()

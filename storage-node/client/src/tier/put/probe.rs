@@ -48,7 +48,7 @@ impl Probe {
         pending().await
     }
 
-    /// Any response counts, even an error from an earlier release.
+    /// Any response counts, even an error.
     async fn responds(&self) -> bool {
         let deadline = Deadline::after(&self.clock, self.timeout);
         let request = self.node.presence(&self.session, &[]);

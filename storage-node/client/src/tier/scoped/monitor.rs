@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::{join, join_all};
 use storage_node_api::freshness::{Bound, MAX_LAG};
-use storage_node_api::map::{METADATA_GROUP, SCOPED_READS_VERSION};
+use storage_node_api::map::METADATA_GROUP;
 
 use super::{OFFLINE_AFTER, ScopedReads};
 use crate::tier::latency::Distance;
@@ -28,11 +28,8 @@ impl ScopedReads {
         if self.offline_bound.is_zero() {
             return;
         }
-        let Some(map) = client.maps.current(&deadline).await else {
+        if client.maps.current(&deadline).await.is_none() {
             return self.set_offline(METADATA_GROUP, true);
-        };
-        if map.machine_version < SCOPED_READS_VERSION {
-            return self.set_offline(METADATA_GROUP, false);
         }
         let mut groups = client.offline_groups().clone();
         groups.insert(METADATA_GROUP);

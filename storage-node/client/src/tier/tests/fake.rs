@@ -8,6 +8,7 @@ use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef};
 use runtime::Clock;
 use storage_node_api::content::{Receipt, Session};
+use storage_node_api::freshness::Indexed;
 use storage_node_api::map::{ClusterMap, METADATA_GROUP};
 use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
 use storage_node_api::node::{Node, NodeError, NodeFailure, NodeStatus, Presence};
@@ -57,8 +58,6 @@ pub(super) struct Agreed {
     pub(super) applied: BTreeMap<RequestId, u64>,
     /// How often any request was applied anew.
     pub(super) index: u64,
-    /// The last batch that a node received.
-    pub(super) last_batch: Option<Batch>,
 }
 
 /// A node in memory that follows a script.
@@ -222,6 +221,15 @@ impl Fake {
     }
 }
 
+fn indexed<T>(value: T) -> Indexed<T> {
+    Indexed {
+        value,
+        first: 0,
+        last: 0,
+        stamp: 0,
+    }
+}
+
 #[async_trait]
 impl Node for Fake {
     async fn presence(&self, session: &Session, chunks: &[ChunkId]) -> Result<Presence, NodeError> {
@@ -305,12 +313,28 @@ impl Node for Fake {
         }
     }
 
+    async fn read_indexed(
+        &self,
+        group: GroupId,
+        point: ReadPoint,
+        query: Query,
+    ) -> Result<Indexed<Answer>, NodeFailure<ReadError>> {
+        self.read(group, point, query).await.map(indexed)
+    }
+
+    async fn query_indexed(
+        &self,
+        point: ReadPoint,
+        statement: Statement,
+    ) -> Result<Indexed<Rows>, NodeFailure<QueryError>> {
+        self.query(point, statement).await.map(indexed)
+    }
+
     async fn execute(&self, batch: Batch) -> Result<Executed, NodeFailure<ExecuteError>> {
         let what = self.begin(Call::Execute).await.map_err(NodeFailure::Node)?;
         if let Do::Execute(error) = what {
             return Err(NodeFailure::Failed(error));
         }
-        self.agreed.lock().unwrap().last_batch = Some(batch.clone());
         let index = self.lead(batch.id, what)?;
         Ok(Executed {
             token: Token {

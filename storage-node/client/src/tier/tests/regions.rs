@@ -6,7 +6,7 @@ use bytes::Bytes;
 use chunking::{Chunk, ChunkId};
 use storage_node_api::Content;
 use storage_node_api::limits::PUT_BATCH_BYTES;
-use storage_node_api::map::{Copies, FailureDomain, MACHINE_VERSION, RegionShare};
+use storage_node_api::map::{Copies, FailureDomain, RegionShare};
 
 use super::fake::{Call, Do, Fake};
 use super::world::{DOMAIN, HEDGE, PATIENCE, World, chunk, reference};
@@ -18,7 +18,6 @@ const NODES_PER_REGION: usize = 3;
 fn three_regions(own: &str, copies: u8, survive: FailureDomain) -> World {
     let world = World::in_region((REGIONS.len() * NODES_PER_REGION) as u64, own);
     world.remap(|map| {
-        map.machine_version = MACHINE_VERSION;
         for (index, node) in map.nodes.iter_mut().enumerate() {
             node.region = REGIONS[index / NODES_PER_REGION].to_owned();
             node.zone = format!("zone-{index}");

@@ -62,7 +62,7 @@ pub(super) fn map_of(nodes: u64) -> ClusterMap {
         cluster: ClusterId([1; 16]),
         epoch: MapEpoch(5),
         generation: Generation(2),
-        machine_version: 1,
+        machine_version: map::MACHINE_VERSION,
         policies: Policies::default(),
         nodes: (1..=nodes).map(|id| described(NodeId(id))).collect(),
         groups: ClusterMap::divide_slots(4),

@@ -1,6 +1,6 @@
 //! The barriers of the groups that this node leads.
 
-use storage_node_api::map::{CLUSTER_GROUP, COLLECTION_VERSION, ClusterMap};
+use storage_node_api::map::{CLUSTER_GROUP, ClusterMap};
 use storage_node_api::order::{Answer, Command, Query};
 use storage_node_api::{Generation, GroupId, NodeId};
 use storage_node_machine::query;
@@ -12,7 +12,7 @@ impl StorageNode {
     /// Called where a data group is led: brings its barrier up to the map's
     /// generation and tells the cluster group, which the next generation waits for.
     pub(in crate::node) async fn keep_barrier(&self, id: GroupId, map: &ClusterMap) -> Kept {
-        if map.machine_version < COLLECTION_VERSION || self.has_told(id, map) {
+        if self.has_told(id, map) {
             return Kept::InLine;
         }
         let Some((generation, _)) = self.barrier_of(id) else {
@@ -48,12 +48,9 @@ impl StorageNode {
     /// nothing before it has adopted a map under which it keeps what it removes.
     pub(super) fn barrier_of(&self, id: GroupId) -> Option<(Generation, bool)> {
         let view = self.view(id).ok()?;
-        let Ok(Answer::Map(Some(adopted))) = query(&view, &Query::Map) else {
+        let Ok(Answer::Map(Some(_))) = query(&view, &Query::Map) else {
             return None;
         };
-        if adopted.machine_version < COLLECTION_VERSION {
-            return None;
-        }
         match query(&view, &Query::Cycle) {
             Ok(Answer::Cycle {
                 generation,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::{Either, join_all, select};
 use storage_node_api::Timestamp;
 use storage_node_api::collect::{CollectOrder, Phase};
-use storage_node_api::map::{CLUSTER_GROUP, COLLECTION_VERSION, ClusterMap};
+use storage_node_api::map::{CLUSTER_GROUP, ClusterMap};
 use storage_node_api::order::{Answer, Command, Query, Reply};
 use storage_node_machine::query;
 
@@ -21,9 +21,6 @@ impl StorageNode {
         let Some(interval) = self.parts.collecting.interval() else {
             return;
         };
-        if map.machine_version < COLLECTION_VERSION {
-            return;
-        }
         let known = self
             .view(CLUSTER_GROUP)
             .and_then(|view| query(&view, &Query::Cycle));

@@ -40,7 +40,7 @@ use std::time::Duration;
 
 use storage_node_api::Generation;
 use storage_node_api::collect::{CollectOrder, CollectReport, Phase};
-use storage_node_api::map::{CLUSTER_GROUP, COLLECTION_VERSION, ClusterMap};
+use storage_node_api::map::{CLUSTER_GROUP, ClusterMap};
 use storage_node_api::node::Node;
 use storage_node_api::order::{Answer, Query};
 use storage_node_api::{NodeId, ReadPoint};
@@ -118,9 +118,6 @@ impl StorageNode {
         let Some(map) = self.current_map() else {
             return Looked::NotYet;
         };
-        if map.machine_version < COLLECTION_VERSION {
-            return Looked::Done;
-        }
         let collecting = Arc::clone(&self.parts.collecting);
         let Some(started_in) = self.started_in(&map).await else {
             return Looked::NotYet;

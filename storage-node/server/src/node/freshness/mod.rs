@@ -11,7 +11,7 @@ use raft::Group;
 use runtime::{Clock, Files, Timestamp};
 use storage_node_api::GroupId;
 use storage_node_api::freshness::{Bound, Confirmation, MAX_LAG, Stamp};
-use storage_node_api::map::{METADATA_GROUP, SCOPED_READS_VERSION};
+use storage_node_api::map::METADATA_GROUP;
 use storage_node_api::order::Command;
 
 use super::StorageNode;
@@ -193,17 +193,14 @@ impl StorageNode {
         self.confirm_now(group, &replica).await
     }
 
-    /// Stamps the command of a client that is of an earlier release, or has missed a recovery.
+    /// Stamps the command of a client that had no map yet, or has missed a recovery.
     pub(super) async fn ensure_stamp(&self, command: Command) -> Option<Command> {
         let recoveries = self.recoveries();
         let command = match command {
             Command::Stamped { stamp, command } if stamp.recoveries < recoveries => *command,
             command => command,
         };
-        let has_stamps = self
-            .current_map()
-            .is_some_and(|map| map.machine_version >= SCOPED_READS_VERSION);
-        if !has_stamps || command.stamped_slot().is_none() {
+        if command.stamped_slot().is_none() {
             return Some(command);
         }
         let index = self

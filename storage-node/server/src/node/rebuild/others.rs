@@ -38,7 +38,6 @@ pub(crate) async fn others_have(
             _ => Vec::new(),
         };
         let has = |group: &GroupStatus| {
-            // For the SQL group, an older release reports `applied` as of its last hash.
             let reached = group.committed.max(group.applied);
             group.voters.contains(&peer.id) && reached + 1 >= begins(group.group)
         };

@@ -31,7 +31,7 @@ async fn put(store: &ChunkStore, chunk: &Chunk) -> u64 {
 }
 
 #[test]
-fn chunks_are_compressed_once_that_is_allowed_and_if_it_saves_an_eighth() {
+fn chunks_are_compressed_if_that_saves_an_eighth() {
     run(async {
         let world = World::new();
         let store = world.open().await;
@@ -41,8 +41,7 @@ fn chunks_are_compressed_once_that_is_allowed_and_if_it_saves_an_eighth() {
                 .zip(random)
                 .map(|(n, it)| partly_random(n, it, 64_000)),
         );
-        assert_eq!(put(&store, &chunks[0]).await, 64_000);
-        store.allow_compression();
+        assert!(put(&store, &chunks[0]).await < 8200);
         assert!(put(&store, &chunks[1]).await < 8200);
         assert!(put(&store, &chunks[2]).await < 54_500);
         assert_eq!(put(&store, &chunks[3]).await, 64_000);
@@ -51,7 +50,7 @@ fn chunks_are_compressed_once_that_is_allowed_and_if_it_saves_an_eighth() {
         let stats = store.stats().unwrap();
         assert_eq!(store.metrics().saved_bytes.get(), 5 * 64_000 - stats.bytes);
 
-        // Reading needs no permission, and the index follows from the volumes.
+        // The index follows from the volumes.
         let crashed = world.crash(Survives::Nothing);
         for world in [crashed.clone(), crashed.without_index()] {
             let store = world.open().await;
@@ -75,7 +74,6 @@ fn level_0_turns_compression_off_and_20_is_refused() {
         let world = World::new();
         let opened = world.open_on(Arc::new(world.files.clone()), level(0));
         let store = opened.await.unwrap();
-        store.allow_compression();
         assert_eq!(put(&store, &partly_random(0, 10, 9000)).await, 9000);
     });
 }
@@ -86,7 +84,6 @@ fn a_damaged_compressed_chunk_is_reported_with_its_own_length_and_can_be_replace
         for by_scrub in [false, true] {
             let (world, chunks) = (World::new(), [partly_random(0, 5000, 64_000)]);
             let store = world.open().await;
-            store.allow_compression();
             put(&store, &chunks[0]).await;
             world.flip(FIRST_VOLUME, BLOCK + HEADER_BYTES as u64 + 100);
             if by_scrub {
@@ -105,7 +102,6 @@ fn a_damaged_compressed_chunk_is_reported_with_its_own_length_and_can_be_replace
 fn a_chunk_is_not_served_under_its_compressed_length() {
     run(async {
         let (store, chunk) = (World::new().open().await, partly_random(0, 10, 9000));
-        store.allow_compression();
         let wrong = ChunkRef {
             length: put(&store, &chunk).await.try_into().unwrap(),
             ..reference(&chunk)
@@ -118,10 +114,16 @@ fn a_chunk_is_not_served_under_its_compressed_length() {
 fn compaction_compresses_older_chunks_and_keeps_newer_ones_compressed() {
     run(async {
         let world = World::new();
-        let store = world.open().await;
+        let off = Config {
+            compression_level: 0,
+            ..config()
+        };
+        let opened = world.open_on(Arc::new(world.files.clone()), off);
+        let store = opened.await.unwrap();
         let live = [0, 1].map(|number| partly_random(number, 1000, 500_000));
         put(&store, &live[0]).await;
-        store.allow_compression();
+        let world = world.crash(Survives::Nothing);
+        let store = world.open().await;
         put(&store, &live[1]).await;
         let dead = Vec::from_iter((2..9).map(|number| chunk(number, 900_000)));
         store.put(NOW, DOMAIN, dead.clone()).await.unwrap();
@@ -140,7 +142,6 @@ fn compaction_keeps_chunks_compressed_after_compression_is_turned_off() {
     run(async {
         let world = World::new();
         let store = world.open().await;
-        store.allow_compression();
         let live = [partly_random(0, 1000, 500_000)];
         put(&store, &live[0]).await;
         let dead = Vec::from_iter((1..10).map(|number| chunk(number, 900_000)));
