@@ -55,7 +55,7 @@ pub(crate) struct Settings {
     /// The paths of published libraries, or `None` to detect them. Only the analysis needs them.
     #[serde(skip_serializing)]
     pub(crate) libraries: Option<Globs>,
-    // The model's settings are not stored either, since an older frontend would refuse the row.
+    // The model's settings are not stored either, since its jobs read the file.
     #[serde(skip_serializing, deserialize_with = "or_default")]
     pub(crate) instructions: String,
     #[serde(skip_serializing, deserialize_with = "language")]
@@ -158,7 +158,7 @@ pub(crate) struct Skip {
     #[serde(deserialize_with = "lower_case")]
     labels: Vec<String>,
     #[serde(deserialize_with = "lower_case")]
-    titles: Vec<String>,
+    pub(crate) titles: Vec<String>,
 }
 
 fn lower_case<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<String>, D::Error> {
@@ -381,6 +381,11 @@ impl Settings {
             || self.types.iter().any(|it| it.0 == category.review_type())
             || self.blocking && level == Level::Error;
         (is_chosen && (self.enabled || category.is_security())).then_some(level)
+    }
+
+    /// Returns whether a finding of a category that is a warning by itself fails the review's status.
+    pub(crate) fn blocks_on_warning(&self, category: Category) -> bool {
+        self.blocking && self.level(category, Severity::Medium) == Some(Level::Error)
     }
 
     /// Returns whether fixes of a category are offered as suggestions.

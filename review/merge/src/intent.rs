@@ -24,7 +24,7 @@ use crate::after::{AfterMerge, JobRights};
 use crate::commit::{Recipe, contains, tip};
 use crate::error::Result;
 use crate::limits::RECOVERY_DELAY;
-use crate::overrides::{Override, RecoverOverride};
+use crate::overrides::Override;
 use crate::pending::{Pending, from_json, to_json};
 use crate::{MergeError, Merger};
 
@@ -152,9 +152,6 @@ impl Merger {
         );
         batch.push(insert.guarded(Guard::Rows(1)));
         intent.enqueue_after(self.db(), &mut batch, RECOVERY_DELAY)?;
-        if intent.overridden.is_some() {
-            RecoverOverride(intent.clone()).enqueue_after(self.db(), &mut batch, RECOVERY_DELAY)?;
-        }
         self.db().execute(batch).await.map_err(busy_if_guarded)?;
         self.swap(writer, pull, intent, pack).await
     }

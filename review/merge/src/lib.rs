@@ -161,7 +161,6 @@ impl Module for Merger {
 
     fn register_jobs(&self, registry: &mut Registry) {
         registry.register(self.clone(), intent::recover);
-        registry.register(self.clone(), overrides::recover);
         registry.register(self.clone(), after::run);
         registry.register(self.clone(), auto::run);
         registry.register(self.clone(), queue::run);

@@ -338,17 +338,12 @@ impl Merger {
             ..Intent::new(self.db().new_id(), pull, user.id, [base, commit])
         };
         if !found.unmet_rules.is_empty() {
-            let via = if request.force == OverridePolicy::Requested {
-                "request"
-            } else {
-                "implicit"
-            };
             self.note_override(
                 &mut intent,
                 (viewer, repository, pull),
                 &found.items,
                 &found.unmet_rules,
-                via,
+                "request",
             );
         }
         let writer = self.writer(viewer, repository, PushOrigin::Merge).await?;

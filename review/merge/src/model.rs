@@ -146,7 +146,7 @@ pub enum OverridePolicy {
     Never,
     /// The user asked for it.
     Requested,
-    /// The client cannot ask, as in GraphQL. It overrides them unless an allowed method could merge now.
+    /// The user asked for it unless an allowed method could merge now, as with `gh pr merge`.
     IfBlocked,
 }
 

@@ -8,7 +8,6 @@ use domain::{Repository, Viewer};
 use git_id::ObjectId;
 use git_store::View;
 use platform_db::{Batch, Guard, sql};
-use platform_jobs::{Job, JobError, Progress};
 use review_protection::EffectiveRules;
 use review_pulls::Pull;
 use serde::{Deserialize, Serialize};
@@ -16,7 +15,7 @@ use tracker_core::Change;
 
 use crate::commit::contains;
 use crate::error::Result;
-use crate::intent::{self, Intent};
+use crate::intent::Intent;
 use crate::pending::from_json;
 use crate::requirements::queue_item;
 use crate::{Merger, Requirement};
@@ -26,14 +25,6 @@ use crate::{Merger, Requirement};
 pub(crate) struct Override {
     event: PreparedEvent,
     unmet: Vec<String>,
-}
-
-/// Records an override whose merge was finished by a frontend of release 1.0.0, which records none.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct RecoverOverride(pub(crate) Intent);
-
-impl Job for RecoverOverride {
-    const NAME: &'static str = "merge.recover_override";
 }
 
 impl Merger {
@@ -168,26 +159,4 @@ impl Merger {
         }
         Ok(())
     }
-}
-
-pub(crate) async fn recover(
-    merger: Merger,
-    RecoverOverride(intent): RecoverOverride,
-) -> Result<Progress, JobError> {
-    Box::pin(intent::recover(merger.clone(), intent.clone())).await?;
-    if let Some(repository) = merger.repository(intent.repository).await?
-        && let Some(pull) = merger.pulls().find(&repository, intent.number).await?
-        && pull
-            .merge
-            .as_ref()
-            .is_some_and(|merge| merge.commit == intent.commit)
-    {
-        let mut batch = Batch::new();
-        merger.record_override(&mut batch, &pull, &intent)?;
-        match merger.db().execute(batch).await {
-            Err(error) if error.failed_guard().is_some() => {}
-            result => drop(result?),
-        }
-    }
-    Ok(Progress::Done)
 }

@@ -30,10 +30,10 @@ pub fn cross_links(pulls: &Pulls) -> CrossLinks {
 #[derive(Debug)]
 struct Source(Pulls);
 
-/// Logs a failure. It is expected while a cluster upgrade delays the tables.
+/// Logs a failure, because the page is useful without its links.
 fn optional<T>(result: Result<T, impl Display>) -> Option<T> {
     result
-        .inspect_err(|error| tracing::debug!(%error, "showing a page without its cross links"))
+        .inspect_err(|error| tracing::warn!(%error, "showing a page without its cross links"))
         .ok()
 }
 

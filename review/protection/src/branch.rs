@@ -8,14 +8,15 @@ use crate::edit::{Editor, set_pattern};
 use crate::limits::LIST_ITEMS;
 use crate::pattern::Pattern;
 use crate::people::ListChange;
+use crate::rule::Rules;
 use crate::scope::Scope;
 use crate::store::RuleStore;
-use crate::{Allowlist, BranchRule, BranchSettings, ProtectionError};
+use crate::{Allowlist, BranchRule, BranchSettings, EffectiveRules, ProtectionError};
 
 /// The repository's own rule for a branch. Saving never changes a pattern that other branches share:
-/// the branch then gets a rule of its own name, which takes precedence.
+/// the branch then gets a rule of its own name, which applies in addition.
 pub struct BranchEditor {
-    /// The settings to save. They start as those that apply to the branch.
+    /// The settings to save. They start as those of the branch's own rule, or else of a pattern that matches it.
     pub settings: BranchSettings,
     branch: String,
     repository: Repository,
@@ -33,9 +34,10 @@ impl BranchEditor {
     ) -> Result<Self, DbError> {
         let store = RuleStore::new(&state.forge);
         let rules = store.own(repo).await?;
-        let applied = rules.branches.iter().find(|rule| rule.covers(branch, None));
+        let matching = matching(&rules, branch);
         Ok(Self {
-            settings: applied
+            settings: matching
+                .principal()
                 .map(|rule| rule.settings.clone())
                 .unwrap_or_default(),
             branch: branch.to_owned(),
@@ -75,7 +77,7 @@ impl BranchEditor {
         })
     }
 
-    /// Stores the rule of [`Self::of_rule`]. A rule for one branch goes before the patterns.
+    /// Stores the rule of [`Self::of_rule`].
     #[boxed::future]
     pub async fn save_rule(
         mut self,
@@ -88,20 +90,7 @@ impl BranchEditor {
         let mut rule = old.cloned().unwrap_or_else(|| self.editor.blank(rules));
         set_pattern(&mut rule, pattern)?;
         rule.settings = self.settings;
-        let rule = self.editor.save(old, rule).await?;
-        self.editor.rules = self.editor.store.own(&self.repository).await?;
-        if matches!(rule.compiled, Pattern::Name(_))
-            && self
-                .editor
-                .rules
-                .branches
-                .iter()
-                .find(|it| it.covers(&rule.pattern, None))
-                .is_some_and(|it| it.id != rule.id)
-        {
-            self.editor.reorder(&[rule.id]).await?;
-        }
-        Ok(rule)
+        self.editor.save(old, rule).await
     }
 
     /// Deletes the rule of [`Self::of_rule`].
@@ -121,7 +110,12 @@ impl BranchEditor {
 
     /// Returns whether a rule of the repository applies to the branch.
     pub fn is_protected(&self) -> bool {
-        self.matching().next().is_some()
+        self.combined().is_some()
+    }
+
+    /// Describes the repository's stored rules for the branch as one.
+    pub fn combined(&self) -> Option<BranchSettings> {
+        matching(&self.editor.rules, &self.branch).combined()
     }
 
     /// Returns the names of the accounts as which some apps act for the repository's owner.
@@ -216,12 +210,8 @@ impl BranchEditor {
             ));
         }
         rule.settings = self.settings.clone();
-        let id = self.editor.save(old, rule).await?.id;
+        self.editor.save(old, rule).await?;
         self.editor.rules = self.editor.store.own(&self.repository).await?;
-        let is_shadowed = self.matching().next().is_some_and(|first| first.id != id);
-        if is_shadowed {
-            self.editor.reorder(&[id]).await?;
-        }
         Ok(())
     }
 
@@ -235,16 +225,13 @@ impl BranchEditor {
         self.editor.delete(rule).await
     }
 
-    fn matching(&self) -> impl Iterator<Item = &BranchRule> {
-        self.editor
-            .rules
-            .branches
-            .iter()
-            .filter(|rule| rule.covers(&self.branch, None))
-    }
-
     fn named(&self) -> Option<&BranchRule> {
-        self.matching()
-            .find(|rule| matches!(rule.compiled, Pattern::Name(_)))
+        let mut rules = self.editor.rules.branches.iter();
+        rules.find(|rule| rule.is_for_one_branch() && rule.covers(&self.branch, None))
     }
+}
+
+fn matching(rules: &Rules, branch: &str) -> EffectiveRules {
+    let all = rules.branches.iter();
+    EffectiveRules(all.filter(|it| it.covers(branch, None)).cloned().collect())
 }

@@ -51,7 +51,7 @@ impl BranchSettings {
         patterns.any(|text| self.check_matcher(text)(context, job_name))
     }
 
-    fn check_patterns(&self) -> Vec<&str> {
+    pub(crate) fn check_patterns(&self) -> Vec<&str> {
         match self.status_check_contexts.as_slice() {
             _ if !self.enable_status_check => Vec::new(),
             [] => vec!["*"],

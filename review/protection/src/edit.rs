@@ -147,7 +147,10 @@ impl Editor {
         mut options: BranchProtectionOption,
     ) -> Result<BranchRule, ProtectionError> {
         self.check_writable()?;
-        let mut rule = (old.cloned()).unwrap_or_else(|| self.blank(&self.rules.branches));
+        let mut rule = old.cloned().unwrap_or_else(|| Rule {
+            settings: options.defaults(),
+            ..self.blank(&self.rules.branches)
+        });
         let former = options.branch_name.take().filter(|_| old.is_none());
         let pattern = options.rule_name.take().filter(|it| !it.is_empty());
         set_pattern(&mut rule, pattern.or(former))?;

@@ -4,9 +4,9 @@ use std::ops::Deref;
 
 use domain::statuses::Status;
 
-use crate::{BranchRule, RequiredCheck};
+use crate::{BranchRule, BranchSettings, RequiredCheck};
 
-/// Every matching rule of the organisation, followed by the repository's first matching rule. Each
+/// Every matching rule of the organisation, followed by every matching rule of the repository. Each
 /// must be satisfied on its own, so none can weaken another.
 #[derive(Clone, Debug, Default)]
 pub struct EffectiveRules(pub(crate) Vec<BranchRule>);
@@ -19,7 +19,29 @@ impl Deref for EffectiveRules {
     }
 }
 
+impl From<BranchRule> for EffectiveRules {
+    fn from(rule: BranchRule) -> Self {
+        Self(vec![rule])
+    }
+}
+
 impl EffectiveRules {
+    /// Returns the rule that stands for all where an API has room for one name: the repository's rule for exactly this
+    /// branch, or else its first pattern, or else the last inherited rule.
+    pub fn principal(&self) -> Option<&BranchRule> {
+        let own = self
+            .iter()
+            .filter(|rule| !rule.is_of_organization() && rule.ruleset.is_none());
+        own.min_by_key(|rule| !rule.is_for_one_branch())
+            .or(self.last())
+    }
+
+    /// Describes all rules as one, for an API's response; `None` without any. Decisions ask each rule instead.
+    pub fn combined(&self) -> Option<BranchSettings> {
+        let all = self.iter().map(|rule| rule.settings.clone());
+        all.reduce(BranchSettings::combine)
+    }
+
     /// Returns the rule whose settings the merge queue uses, if any requires one.
     pub fn queue(&self) -> Option<&BranchRule> {
         self.iter().find(|rule| rule.enable_merge_queue)

@@ -12,6 +12,7 @@
 mod api;
 mod branch;
 mod checks;
+mod combine;
 mod edit;
 mod effective;
 mod error;
@@ -103,9 +104,7 @@ impl Protection {
         branches: &[&str],
     ) -> Result<Vec<EffectiveRules>, DbError> {
         let rules = self.store.rules(repository).await?;
-        let of =
-            |branch: &&str| EffectiveRules(rules.for_branch(branch).into_iter().cloned().collect());
-        Ok(branches.iter().map(of).collect())
+        Ok(branches.iter().map(|it| rules.effective(it)).collect())
     }
 
     /// Returns the number of approvals that each of some branches requires. It reads the rules once.
@@ -133,10 +132,7 @@ impl Protection {
         repository: &Repository,
         branch: &str,
     ) -> Result<EffectiveRules, DbError> {
-        let rules = self.store.rules(repository).await?;
-        Ok(EffectiveRules(
-            rules.for_branch(branch).into_iter().cloned().collect(),
-        ))
+        Ok(self.store.rules(repository).await?.effective(branch))
     }
 }
 

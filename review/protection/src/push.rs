@@ -117,11 +117,12 @@ impl Review<'_> {
                     None => {}
                 }
             }
-            let rules = self.rules.inherited.tags.iter().chain(&self.rules.own.tags);
-            for rule in rules.filter(|rule| rule.compiled.matches(tag)) {
+            let rules = self.rules.for_tag(tag);
+            for rule in &rules {
                 exemptions.add(rule.label(), unmet, "allowlist");
             }
-            return Ok(self.rules.refusing_tag(tag, &self.person).map(|rule| {
+            let refusing = rules.iter().find(|rule| !rule.includes(&self.person));
+            return Ok(refusing.map(|rule| {
                 let keeper = match rule.is_of_organization() {
                     true => "an owner of the organisation",
                     false => "an administrator of the repository",

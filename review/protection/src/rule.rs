@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 
 use crate::pattern::Pattern;
 use crate::selection::Selection;
-use crate::{Allowlist, BranchSettings, Person};
+use crate::{Allowlist, BranchSettings, EffectiveRules, Person};
 
 /// In a rule of an organisation, the pattern for each repository's default branch. No branch can
 /// have this name.
@@ -138,6 +138,11 @@ impl BranchRule {
         }
     }
 
+    /// Returns whether its pattern is the name of one branch.
+    pub(crate) fn is_for_one_branch(&self) -> bool {
+        self.ruleset.is_none() && matches!(self.compiled, Pattern::Name(_))
+    }
+
     pub(crate) fn is_for_default_branch(&self) -> bool {
         match &self.ruleset {
             Some(set) => set.names_default_branch(),
@@ -224,7 +229,7 @@ pub(crate) struct Rules {
 #[derive(Debug, Default)]
 pub(crate) struct RepositoryRules {
     pub(crate) own: Rules,
-    /// Those of its organisation that select it. Its branch rules include all active rulesets, since each of them applies.
+    /// Those of its organisation that select it. Its branch rules include all active rulesets.
     pub(crate) inherited: Rules,
     /// Loaded only if a rule needs it.
     pub(crate) default_branch: Option<String>,
@@ -237,34 +242,21 @@ impl RepositoryRules {
             .all(|it| it.branches.is_empty() && it.tags.is_empty())
     }
 
-    /// Returns every inherited rule that matches, and then the first own one.
+    /// Returns every rule that matches a branch, the inherited ones first.
     pub(crate) fn for_branch(&self, branch: &str) -> Vec<&BranchRule> {
-        let covers = |rule: &&BranchRule| rule.covers(branch, self.default_branch.as_deref());
-        let own = self.own.branches.iter().find(covers);
-        self.inherited
-            .branches
-            .iter()
-            .filter(covers)
-            .chain(own)
+        let all = self.inherited.branches.iter().chain(&self.own.branches);
+        all.filter(|rule| rule.covers(branch, self.default_branch.as_deref()))
             .collect()
     }
 
-    /// Returns a rule that keeps a person from changing a tag. Every inherited rule that matches must
-    /// list the person, and one of the own ones.
-    pub(crate) fn refusing_tag(&self, tag: &str, person: &Person) -> Option<&TagRule> {
-        let covers = |rule: &&TagRule| rule.compiled.matches(tag);
-        let inherited = self
-            .inherited
-            .tags
-            .iter()
-            .filter(covers)
-            .find(|rule| !rule.includes(person));
-        let is_listed = self
-            .own
-            .tags
-            .iter()
-            .filter(covers)
-            .any(|rule| rule.includes(person));
-        inherited.or(self.own.tags.iter().find(covers).filter(|_| !is_listed))
+    /// Like [`Self::for_branch`], as a value of its own.
+    pub(crate) fn effective(&self, branch: &str) -> EffectiveRules {
+        EffectiveRules(self.for_branch(branch).into_iter().cloned().collect())
+    }
+
+    /// Returns every tag rule that matches a tag, the inherited ones first.
+    pub(crate) fn for_tag(&self, tag: &str) -> Vec<&TagRule> {
+        let all = self.inherited.tags.iter().chain(&self.own.tags);
+        all.filter(|rule| rule.compiled.matches(tag)).collect()
     }
 }

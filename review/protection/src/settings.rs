@@ -46,7 +46,7 @@ macro_rules! settings {
             pub(crate) rule_name: Option<String>,
             /// The former name of `rule_name`. Only creation reads it.
             pub(crate) branch_name: Option<String>,
-            /// Of a repository's rules that match a branch, the one with the lowest priority applies.
+            /// Every matching rule applies. Of several merge queues, the lowest priority provides the settings.
             pub(crate) priority: Option<u32>,
             /// Only for an organisation: patterns for the names of its repositories; by default `*`.
             #[serde(skip_serializing_if = "Option::is_none")]
@@ -136,8 +136,8 @@ settings! {
         block_on_outdated_branch: bool = false,
         /// Whether approvals are dismissed when a push alters the diff.
         dismiss_stale_approvals: bool = false,
-        /// Whether approvals of earlier changes do not count.
-        ignore_stale_approvals: bool = false,
+        /// Whether approvals of earlier changes do not count. On in a new rule, unless it sets `dismiss_stale_approvals`.
+        ignore_stale_approvals: bool = true,
         /// Whether the last pusher cannot approve, and someone else must approve the latest changes.
         require_last_push_approval: bool = false,
         /// Whether an owner of each changed file must approve.
@@ -155,7 +155,7 @@ settings! {
         /// Patterns of files that every writer may push changes to, separated by semicolons.
         unprotected_file_patterns: String = String::new(),
         /// Whether administrators must meet the requirements for merging too.
-        block_admin_merge_override: bool = false,
+        block_admin_merge_override: bool = true,
         /// Whether the listed users and teams may merge despite unmet requirements.
         enable_bypass_allowlist: bool = false,
         /// Whether the people on the bypass list may also push without a pull request.
@@ -189,7 +189,23 @@ settings! {
     }
 }
 
+impl BranchProtectionOption {
+    /// Returns the settings from which a new rule with these fields starts.
+    pub(crate) fn defaults(&self) -> BranchSettings {
+        BranchSettings {
+            ignore_stale_approvals: self.dismiss_stale_approvals.is_none(),
+            ..BranchSettings::default()
+        }
+    }
+}
+
 impl BranchSettings {
+    /// Returns whether a push of other changes costs a pull request its approvals, which is one setting on GitHub.
+    pub fn drops_stale_approvals(&self) -> bool {
+        let needs_approval = self.required_approvals > 0 || self.require_code_owner_approval;
+        self.dismiss_stale_approvals || self.ignore_stale_approvals && needs_approval
+    }
+
     /// Returns whether a person may push.
     pub fn may_push(&self, person: &Person) -> bool {
         let has_keys = self.push_whitelist_deploy_keys;

@@ -37,16 +37,14 @@ impl ProtectionSource for Source {
             _ => Person::default(),
         };
         let describe = |branch: &&str| {
-            let rules = rules.for_branch(branch);
-            let with_statuses = rules.iter().filter(|it| it.enable_status_check);
-            let contexts = with_statuses.map(|it| it.status_check_contexts.clone());
+            let rules = rules.effective(branch);
+            let combined = rules.combined()?;
             Some(BranchProtection {
-                rule: rules.last()?.pattern.clone(),
-                required_approvals: rules.iter().map(|it| it.required_approvals).max()?,
-                required_statuses: contexts.reduce(|mut all, next| {
-                    all.retain(|context| !next.contains(context));
-                    [all, next].concat()
-                }),
+                rule: rules.principal()?.pattern.clone(),
+                required_approvals: combined.required_approvals,
+                required_statuses: combined
+                    .enable_status_check
+                    .then_some(combined.status_check_contexts),
                 may_push: rules.iter().all(|it| it.may_push(&person)),
                 may_merge: rules.iter().all(|it| it.may_merge(&person)),
                 may_delete: rules.iter().all(|it| it.may_delete(&person)),

@@ -107,12 +107,7 @@ impl Row {
     }
 }
 
-/// The setting that turns a bypass list on, and its stored name while required checks bind the list. Release 1.0 would
-/// exempt the list from them, so it must read the list as turned off.
-const BYPASS_NAMES: (&str, &str) = ("enable_bypass_allowlist", "enable_checked_bypass");
-
-/// Precedes a ruleset's name in the column `pattern`. No pattern has a control character, so release 1.0 refuses the
-/// holder's pushes instead of ignoring the ruleset.
+/// Precedes a ruleset's name in the column `pattern`, so that it differs from every pattern.
 const RULESET_MARK: &str = "\t";
 
 fn stored_pattern<S: Settings>(rule: &Rule<S>) -> String {
@@ -120,17 +115,11 @@ fn stored_pattern<S: Settings>(rule: &Rule<S>) -> String {
     [set.map_or("", |_| RULESET_MARK), &rule.pattern].concat()
 }
 
-fn encode(mut settings: serde_json::Value) -> String {
-    if settings["bypass_allowlist_needs_checks"] == true && settings[BYPASS_NAMES.0] == true {
-        (settings[BYPASS_NAMES.0], settings[BYPASS_NAMES.1]) = (false.into(), true.into());
-    }
-    settings.to_string()
-}
-
+/// Reads stored settings. Release 1.1.0 stores `enable_bypass_allowlist` under another name while checks bind the list.
 fn decode(stored: &str) -> serde_json::Result<serde_json::Value> {
     let mut settings: serde_json::Value = serde_json::from_str(stored)?;
-    if settings[BYPASS_NAMES.1] == true {
-        settings[BYPASS_NAMES.0] = true.into();
+    if settings["enable_checked_bypass"] == true {
+        settings["enable_bypass_allowlist"] = true.into();
     }
     Ok(settings)
 }
@@ -256,7 +245,7 @@ impl RuleStore {
             S::KIND,
             stored_pattern(rule),
             rule.priority,
-            encode(json!(rule.settings)),
+            json!(rule.settings).to_string(),
             self.db.now()
         )
     }
@@ -264,7 +253,7 @@ impl RuleStore {
     /// Returns the statement that adds a new rule, or replaces the revision that was loaded.
     pub(crate) fn save<S: Settings>(&self, scope: &Scope, rule: &Rule<S>) -> Statement {
         let (settings, selection) = (
-            encode(json!(rule.settings)),
+            json!(rule.settings).to_string(),
             json!(rule.selection).to_string(),
         );
         let update = match (scope, rule.revision) {
@@ -351,18 +340,18 @@ impl PurgeStep for Purge {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_bypass_list_that_needs_checks_is_off_for_an_older_frontend() {
-        for needs_checks in [false, true] {
-            let stored = super::encode(
-                serde_json::json!({ "enable_bypass_allowlist": true, "bypass_allowlist_needs_checks": needs_checks }),
-            );
+    fn a_bypass_list_is_read_under_both_of_its_stored_names() {
+        for (stored, is_on) in [
+            (r#"{"enable_bypass_allowlist":false}"#, false),
+            (r#"{"enable_bypass_allowlist":true}"#, true),
+            (
+                r#"{"enable_bypass_allowlist":false,"enable_checked_bypass":true}"#,
+                true,
+            ),
+        ] {
             assert_eq!(
-                stored.contains(r#""enable_bypass_allowlist":false"#),
-                needs_checks
-            );
-            assert_eq!(
-                super::decode(&stored).unwrap()["enable_bypass_allowlist"],
-                true
+                super::decode(stored).unwrap()["enable_bypass_allowlist"],
+                is_on
             );
         }
     }

@@ -45,16 +45,7 @@ impl Job for CopyLfs {
     }
 }
 
-/// The job that earlier releases enqueue. Their workers copy only the head's objects, so
-/// [`CopyLfs`] has another name.
-#[derive(Serialize, Deserialize)]
-struct LegacyCopyLfs(CopyLfs);
-
-impl Job for LegacyCopyLfs {
-    const NAME: &'static str = "pull.copy_lfs";
-}
-
-/// Enqueues [`CopyLfs`] once for each pull request that an earlier release opened.
+/// Migrates stored data: enqueues [`CopyLfs`] once for each pull request whose `is_lfs_checked` is 0.
 #[derive(Default, Serialize, Deserialize)]
 struct RepairLfs;
 
@@ -64,9 +55,6 @@ impl Job for RepairLfs {
 
 pub(crate) fn register(pulls: &Pulls, registry: &mut Registry) {
     registry.register(pulls.clone(), copy);
-    registry.register(pulls.clone(), |pulls, job: LegacyCopyLfs| {
-        copy(pulls, job.0)
-    });
     registry.schedule(Schedule::every(LFS_REPAIR_INTERVAL), pulls.clone(), repair);
 }
 

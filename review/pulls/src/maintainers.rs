@@ -23,8 +23,7 @@ impl BranchDelegation for MaintainerBranches {
         repository: &Repository,
     ) -> Result<Vec<String>, DbError> {
         let forge = &self.0;
-        // A job's token is confined to its repository. While a cluster upgrade delays the blob tables,
-        // this module has none either.
+        // A job's token is confined to its repository.
         if viewer
             .user()
             .is_none_or(|user| user.job.is_some() || !repository.is_chosen_by(user))

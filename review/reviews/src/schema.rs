@@ -18,7 +18,7 @@ pub const SCHEMA: Schema = Schema {
     ],
 };
 
-/// Such a thread is stored on line 1, where older frontends show it.
+/// Such a thread is stored on line 1, because the columns of lines cannot be null.
 const FILE_THREADS: &str =
     "ALTER TABLE review_threads ADD COLUMN is_on_file BIGINT NOT NULL DEFAULT 0";
 

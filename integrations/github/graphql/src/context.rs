@@ -31,6 +31,8 @@ pub(crate) struct Context {
     pub(crate) budget: Budget,
     pub(crate) cache: Cache,
     pub(crate) views: Views,
+    /// Whether the request is the mutation that `gh pr merge` sends.
+    pub(crate) is_gh_merge: bool,
 }
 
 impl Deref for Context {

@@ -23,6 +23,11 @@ use crate::links::Cache;
 use crate::mutations::Mutation;
 use crate::objects::Query;
 
+/// The start of the `User-Agent` of `gh`.
+const GH_AGENT: &[u8] = b"GitHub CLI ";
+/// The operation of `gh pr merge`. A script's `gh api graphql` has the same `User-Agent`.
+const GH_MERGE: &str = "PullRequestMerge";
+
 /// Returns the route of the GraphQL API.
 pub fn routes(merger: &Merger, checks: &Checks) -> Routes {
     Routes::new()
@@ -40,9 +45,14 @@ async fn respond(
     request: axum::extract::Request,
 ) -> Result {
     github.user()?;
+    let agent = request.headers().get(header::USER_AGENT);
+    let is_gh = agent.is_some_and(|it| it.as_bytes().starts_with(GH_AGENT));
     let body = request.into_body();
     let request = decode(&read_body(body, &github.state.runtime, REQUEST_BYTES).await?)?;
+    let plan = Plan::new(request);
+    let operation = plan.as_ref().ok().and_then(|it| it.name.as_deref());
     let cx = Context {
+        is_gh_merge: is_gh && operation == Some(GH_MERGE),
         merger: github_models::issues::services(&github, &merger),
         budget: Budget::new(&github.state.forge.db),
         cache: Cache::default(),
@@ -52,7 +62,6 @@ async fn respond(
         committer,
         rest,
     };
-    let plan = Plan::new(request);
     let errors = plan
         .as_ref()
         .map_or_else(std::slice::from_ref, |it| &it.undefined);

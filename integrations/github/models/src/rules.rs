@@ -38,7 +38,7 @@ pub fn rules(branch: Option<&BranchSettings>) -> Vec<Value> {
     );
     if !it.enable_push || it.required_approvals > 0 {
         rules.push(json!({ "type": "pull_request", "parameters": {
-            "dismiss_stale_reviews_on_push": it.dismiss_stale_approvals, "require_code_owner_review": it.require_code_owner_approval,
+            "dismiss_stale_reviews_on_push": it.drops_stale_approvals(), "require_code_owner_review": it.require_code_owner_approval,
             "require_last_push_approval": it.require_last_push_approval, "required_approving_review_count": it.required_approvals,
             "required_review_thread_resolution": it.require_resolved_threads,
         } }));
@@ -110,7 +110,7 @@ pub fn protection_rule(rule: &RuleSummary, repository: RepositoryKey, pushers: &
         "id": rule.id, "repository_id": repository, "name": rule.pattern, "admin_enforced": it.block_admin_merge_override,
         "created_at": Time::from(rule.created), "updated_at": Time::from(rule.updated),
         "authorized_actor_names": pushers, "authorized_actors_only": it.enable_push_whitelist, "authorized_dismissal_actors_only": false,
-        "dismiss_stale_reviews_on_push": it.dismiss_stale_approvals, "ignore_approvals_from_contributors": false,
+        "dismiss_stale_reviews_on_push": it.drops_stale_approvals(), "ignore_approvals_from_contributors": false,
         "require_code_owner_review": it.require_code_owner_approval, "required_approving_review_count": it.required_approvals,
         "required_status_checks": it.status_check_contexts, "strict_required_status_checks_policy": it.block_on_outdated_branch,
     });

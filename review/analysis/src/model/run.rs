@@ -66,6 +66,13 @@ impl Analyzer {
         // The row lacks the settings that only the model needs.
         let (mut settings, error) = read_settings(&target.view, &pull).await?;
         (settings.types, settings.blocking) = (row.settings.types.clone(), row.settings.blocking);
+        // The author chooses the title, so it cannot skip a review that could block the merge.
+        if types(&settings)
+            .iter()
+            .any(|it| settings.blocks_on_warning(*it))
+        {
+            settings.skip.titles.clear();
+        }
         let skip_reason = self
             .skip_reason(&pull, &settings.skip)
             .await?

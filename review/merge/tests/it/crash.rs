@@ -246,25 +246,12 @@ async fn recovery_respects_what_happened_after_the_crash() {
 #[tokio::test]
 async fn an_override_is_recorded_once_whoever_finishes_its_merge() {
     let (world, gate) = start().await;
-    world.protect(json!({"required_approvals": 1})).await;
+    let rule = json!({"required_approvals": 1, "block_admin_merge_override": false});
+    world.protect(rule).await;
     let db = &world.forge.forge.db;
-    for (step, is_by_old_release) in [
-        (AFTER_INTENT, false),
-        (AFTER_REF, false),
-        (AFTER_INTENT, true),
-    ] {
-        let (number, _) = world
-            .propose(&format!("branch-{}-{is_by_old_release}", step.1))
-            .await;
+    for step in [AFTER_INTENT, AFTER_REF] {
+        let (number, _) = world.propose(&format!("branch-{}", step.1)).await;
         crash(hold(&world, &gate, number, MergeMethod::Squash, step).await).await;
-        if is_by_old_release {
-            let forget =
-                "UPDATE merge_intents SET intent = replace(intent, 'overridden', 'unknown')";
-            db.execute(sql!(forget)).await.unwrap();
-            world
-                .merge("bob", number, json!({"do": "merge"}), 405)
-                .await;
-        }
         recover(&world).await;
         assert!(world.is_merged(number).await);
         let query = "SELECT count(*) FROM audit_events WHERE action = 'pull_request.override' \

@@ -86,10 +86,10 @@ impl Acme {
 #[tokio::test]
 async fn an_administrator_can_neither_weaken_nor_override_a_rule() {
     let acme = Acme::start().await;
-    let rule = json!({"rule_name": "~DEFAULT_BRANCH", "required_approvals": 1});
+    let rule = json!({"rule_name": "~DEFAULT_BRANCH", "required_approvals": 1, "block_admin_merge_override": false});
     acme.send("bob", RULES, rule.clone(), 403).await;
     acme.send("alice", RULES, rule, 201).await;
-    let own = json!({"rule_name": "main", "enable_push": true, "enable_status_check": true});
+    let own = json!({"rule_name": "main", "enable_push": true, "enable_status_check": true, "block_admin_merge_override": false});
     acme.send("bob", "POST ~/branch_protections", own, 201)
         .await;
     acme.refuses_bob(

@@ -14,6 +14,7 @@ async fn start(branches: &[&str]) -> World {
     let rule = json!({
         "enable_merge_queue": true,
         "merge_queue_timeout_minutes": 30,
+        "block_admin_merge_override": false,
         "enable_status_check": true,
         "status_check_contexts": ["ci"],
     });

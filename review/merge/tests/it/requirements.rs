@@ -29,7 +29,9 @@ impl World {
 #[tokio::test]
 async fn drafts_conflicts_and_blockers_cannot_be_overridden() {
     let world = World::start().await;
-    world.protect(json!({})).await;
+    world
+        .protect(json!({"block_admin_merge_override": false}))
+        .await;
     world.propose("a").await;
     assert_eq!(world.unmet("bob").await, "");
     assert_eq!(world.unmet("").await, "permission");
@@ -98,6 +100,17 @@ async fn only_current_approvals_of_writers_count() {
     world
         .edit_rule(json!({"ignore_stale_approvals": true}))
         .await;
+    world.refused(1, "earlier changes no longer count").await;
+}
+
+#[tokio::test]
+async fn an_approval_of_other_changes_does_not_count_by_default() {
+    let world = World::start().await;
+    world.protect(json!({"required_approvals": 1})).await;
+    world.propose("a").await;
+    world.review("alice", 1, "APPROVED").await;
+    assert_eq!(world.unmet("bob").await, "");
+    world.commit("a", &[("a", "unreviewed")]).await;
     world.refused(1, "earlier changes no longer count").await;
 }
 
@@ -188,7 +201,6 @@ async fn rules_for_commits_limit_the_methods_unless_an_administrator_overrides()
         "protected_file_patterns": "a",
         "enable_merge_whitelist": true,
         "merge_whitelist_usernames": ["alice"],
-        "block_admin_merge_override": true,
     });
     world.edit_rule(rule).await;
     assert_eq!(

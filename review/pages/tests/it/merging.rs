@@ -78,7 +78,7 @@ async fn a_cleared_message_stays_empty() {
 async fn unmet_requirements_leave_auto_merge_and_the_override() {
     let project = start().await;
     let (_, alice, bob) = with_topic(&project).await;
-    let rule = json!({ "rule_name": "main", "required_approvals": 1 });
+    let rule = json!({ "rule_name": "main", "required_approvals": 1, "block_admin_merge_override": false });
     project
         .send("alice", "POST /branch_protections", rule, 201)
         .await;

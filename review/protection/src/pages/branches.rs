@@ -124,13 +124,10 @@ pub(super) async fn list(
 ) -> Result<Response, PageError> {
     let (list, rules) = (url(&editor.scope, "branches"), &editor.rules.branches);
     let add = Button::link("Add rule", format!("{list}/new")).primary();
-    let (inherited, is_ordered) = (
-        editor.inherited().await?.branches,
-        !editor.scope.is_organization(),
-    );
-    let description = match is_ordered {
-        true => "The first rule that matches a branch applies to it.",
-        false => "Every rule that matches applies, in addition to a repository's own.",
+    let inherited = editor.inherited().await?.branches;
+    let description = match editor.scope.is_organization() {
+        true => "Every rule that matches applies, in addition to a repository's own.",
+        false => "Every rule that matches a branch applies to it.",
     };
     let sets = super::ruleset_list(&visitor, &editor, false).await?;
     let content = html! {
@@ -139,11 +136,7 @@ pub(super) async fn list(
             (EmptyState::new(icons::LuShield, "No protected branches", "Add a rule to require reviews and checks, and to prevent force-pushes and deletion."))
         } @else if !rules.is_empty() {
             div.card { ul.list {
-                @for (index, rule) in rules.iter().enumerate() {
-                    @let raise = Button::submit(format!("Move {} up", rule.pattern)).icon_only(icons::LuArrowUp).small();
-                    @let tools = html! { @if index > 0 && is_ordered { (Form::post(&visitor, format!("{list}/{}/raise", rule.id)).inline(raise)) } };
-                    (row(&visitor, &list, rule, &summary(rule), &tools))
-                }
+                @for rule in rules { (row(&visitor, &list, rule, &summary(rule))) }
             } }
         }
         (inherited_list(&editor.scope, &inherited, summary))
@@ -162,7 +155,6 @@ pub(super) async fn show(
 ) -> Result<Response, PageError> {
     let mut blank = editor.blank(&editor.rules.branches);
     blank.settings.status_check_job_names = true;
-    blank.settings.block_admin_merge_override = true;
     let rule = path.find(&editor.rules.branches)?.unwrap_or(&blank);
     let names = editor
         .store
@@ -192,21 +184,6 @@ pub(super) async fn save(
         },
     };
     form_page(&visitor, &editor, &path, &input, &errors).await
-}
-
-/// `POST /{owner}/{repo}/settings/branches/{id}/raise`: swaps a rule with the one before it.
-pub(super) async fn raise(
-    _: CurrentUser,
-    editor: Editor,
-    Path(path): Path<RulePath>,
-    _: CsrfForm,
-) -> Result<Redirect, PageError> {
-    let mut ids: Vec<_> = editor.rules.branches.iter().map(|it| it.id).collect();
-    let index = ids.iter().position(|id| Some(id.0) == path.id);
-    let index = index.ok_or_else(PageError::not_found)?;
-    ids.swap(index.saturating_sub(1), index);
-    editor.reorder(&ids).await?;
-    Ok(back(&editor, "The order was changed."))
 }
 
 /// `POST /{owner}/{repo}/settings/branches/{id}/delete`

@@ -28,10 +28,6 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     const REPOSITORY: &str = "/{owner}/{repo}/settings";
     rule_routes(REPOSITORY)
         .route(
-            &format!("{REPOSITORY}/branches/{{id}}/raise"),
-            post(branches::raise),
-        )
-        .route(
             &format!("{REPOSITORY}/pulls"),
             get(pulls::show).merge(post(pulls::save)),
         )
@@ -141,7 +137,7 @@ fn inherited_list<S>(scope: &Scope, rules: &[Rule<S>], summary: impl Fn(&S) -> S
 }
 
 /// Renders a rule as a row of the list at `list`.
-fn row<S>(visitor: &Visitor, list: &str, rule: &Rule<S>, summary: &str, tools: &Markup) -> Markup {
+fn row<S>(visitor: &Visitor, list: &str, rule: &Rule<S>, summary: &str) -> Markup {
     let (url, pattern) = (format!("{list}/{}", rule.id), &rule.pattern);
     let trigger = Button::plain("Delete").danger().small();
     let delete = Confirm::new(visitor, format!("{url}/delete"), "Delete rule")
@@ -154,7 +150,6 @@ fn row<S>(visitor: &Visitor, list: &str, rule: &Rule<S>, summary: &str, tools: &
                 @if let Some(selection) = &rule.selection { p.wrap { (selection.summary()) } }
                 p { (summary) }
             }
-            (tools)
             (Button::link("Edit", &url).small().aria_label(format!("Edit the rule {pattern}")))
             (delete)
         }

@@ -112,7 +112,7 @@ async fn page(
             } @else if !rules.is_empty() {
                 div.card { ul.list {
                     @for rule in rules {
-                        (row(visitor, &list, rule, &summary(&rule.settings), &html! {}))
+                        (row(visitor, &list, rule, &summary(&rule.settings)))
                     }
                 } }
             }

@@ -142,7 +142,7 @@ impl Ruleset {
             enable_push: true,
             enable_force_push: true,
             enable_deletion: true,
-            block_admin_merge_override: true,
+            ignore_stale_approvals: false,
             status_check_job_names: true,
             ..BranchSettings::default()
         };

@@ -8,7 +8,7 @@ use crate::review_protection::{protect, start};
 const BRANCHES: &str = "/alice/project/settings/branches";
 
 #[tokio::test]
-async fn a_branch_rule_is_created_edited_raised_and_deleted() {
+async fn a_branch_rule_is_created_edited_and_deleted() {
     let (project, _) = start().await;
     let alice = Browser::sign_in(&project.forge, "alice").await;
     let bob = Browser::sign_in(&project.forge, "bob").await;
@@ -44,11 +44,8 @@ async fn a_branch_rule_is_created_edited_raised_and_deleted() {
                 .await,
         )
         .await;
-    alice
-        .follow(&alice.submit(BRANCHES, &format!("{edit}/raise"), &[]).await)
-        .await;
     let edited = project.get("/branch_protections/main").await;
-    (rule["required_approvals"], rule["priority"]) = (json!(2), json!(1));
+    rule["required_approvals"] = json!(2);
     rule["updated_at"] = edited["updated_at"].clone();
     assert_eq!(edited, rule);
     assert!(

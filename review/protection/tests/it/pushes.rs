@@ -196,7 +196,7 @@ async fn a_merge_passes_the_push_rule_but_not_the_others() {
     let old = project.tip("alice", "main").await.unwrap();
     let plain = project.commit("topic", &[("a", "1")]).await;
     let guarded = project.commit("topic", &[("LICENSE", "1")]).await;
-    let rule = json!({ "rule_name": "main", "protected_file_patterns": "LICENSE" });
+    let rule = json!({ "rule_name": "main", "protected_file_patterns": "LICENSE", "block_admin_merge_override": false });
     protect(&project, rule).await;
     let merge = async |user: &str, old: &str, new: &str| {
         let user = project.forge.forge.accounts.by_name(user).await.unwrap();
@@ -237,7 +237,8 @@ async fn only_listed_people_change_protected_tags() {
     }
     let refusal = "the tag rule \"v*\" does not allow you";
     push(&project, "bob", "HEAD:refs/tags/v1", refusal).await;
-    push(&project, "bob", "HEAD:refs/tags/v1-rc", "").await;
+    push(&project, "bob", "HEAD:refs/tags/v1-rc", refusal).await;
+    push(&project, "alice", "HEAD:refs/tags/v1-rc", "-rc$/").await;
     push(&project, "bob", "HEAD:refs/tags/other", "").await;
     push(&project, "alice", "HEAD:refs/tags/v1", "").await;
     push(&project, "bob", ":refs/tags/v1", refusal).await;

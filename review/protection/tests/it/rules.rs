@@ -95,13 +95,20 @@ async fn bad_input_names_its_field() {
 }
 
 #[tokio::test]
-async fn the_first_matching_rule_applies() {
+async fn a_branch_shows_all_matching_rules_in_any_order() {
     let (project, _) = start().await;
-    protect(&project, json!({ "rule_name": "**" })).await;
-    let exact = protect(&project, json!({ "rule_name": "main" })).await;
-    let effective =
-        async || project.get("/branches/main").await["effective_branch_protection_name"].take();
-    assert_eq!(effective().await, "**");
+    let wide = json!({ "rule_name": "**", "enable_push": true, "required_approvals": 1, "enable_status_check": true });
+    protect(&project, wide).await;
+    let exact = json!({ "rule_name": "main", "required_approvals": 2, "enable_status_check": true, "status_check_contexts": ["ci"] });
+    let exact = protect(&project, exact).await;
+    let check = async |contexts: [&str; 2]| {
+        let branch = project.call("bob", "GET /branches/main", 200).await.json();
+        assert_eq!(branch["effective_branch_protection_name"], "main");
+        assert_eq!(branch["required_approvals"], 2);
+        assert_eq!(branch["user_can_push"], false);
+        assert_eq!(branch["status_check_contexts"], json!(contexts));
+    };
+    check(["*", "ci"]).await;
     let line = "POST /branch_protections/priority";
     project
         .send("alice", line, json!({ "ids": [7] }), 422)
@@ -109,9 +116,7 @@ async fn the_first_matching_rule_applies() {
     project
         .send("alice", line, json!({ "ids": [exact["id"]] }), 204)
         .await;
-    assert_eq!(effective().await, "main");
-    change(&project, json!({ "priority": 9 })).await;
-    assert_eq!(effective().await, "**");
+    check(["ci", "*"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

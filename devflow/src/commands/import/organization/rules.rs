@@ -53,7 +53,8 @@ async fn read_rules(client: &Client, repository: &str) -> Result<Value> {
 
 /// Returns the settings of a branch rule for a ruleset, and the kinds of its rules that have none.
 fn translate(ruleset: &Value) -> (Value, Vec<&str>) {
-    let mut settings = json!({ "enable_push": true, "enable_force_push": true, "enable_deletion": true, "block_admin_merge_override": true });
+    let mut settings =
+        json!({ "enable_push": true, "enable_force_push": true, "enable_deletion": true });
     let mut lost = Vec::new();
     for rule in items(&ruleset["rules"]) {
         let it = &rule["parameters"];
@@ -140,6 +141,12 @@ impl Migration {
                 .extend(has_app.then(|| format!("not carried over: {CHECK_SOURCE} of {name}")));
             let mut input = Value::from_iter(COPIED.split(' ').map(|it| (it, rule[it].clone())));
             input["repositoryId"] = here["id"].clone();
+            // GitHub exempts administrators by default, so its `false` is nobody's choice.
+            input["isAdminEnforced"] = json!(true);
+            self.notes.extend(
+                (rule["isAdminEnforced"] != true)
+                    .then(|| format!("not carried over: the administrators' exemption of {name}")),
+            );
             // A locked branch becomes one that nobody may change.
             input["restrictsPushes"] =
                 json!(rule["restrictsPushes"] == true || rule["lockBranch"] == true);
@@ -231,7 +238,7 @@ impl Migration {
             .collect()
     }
 
-    /// Rulesets add up, as only an organisation's rules do here. Equal ones of several repositories become one rule.
+    /// Copies rulesets as rules of the organisation. Equal ones of several repositories become one rule.
     pub(super) async fn copy_rulesets(&mut self, repositories: &[Pair]) -> Result<()> {
         let mut rules = BTreeMap::<(&str, String), (Value, Vec<Value>)>::new();
         for repository in repositories {

@@ -25,6 +25,8 @@ pub(crate) struct Request {
 
 /// A valid operation.
 pub(crate) struct Plan {
+    /// The operation's name, if it has one.
+    pub(crate) name: Option<Name>,
     pub(crate) is_mutation: bool,
     /// The number of items that its pages could hold.
     pub(crate) nodes: u64,
@@ -55,7 +57,7 @@ impl Plan {
         let wanted = request.operation.as_deref().filter(|it| !it.is_empty());
         let mut operations = (document.operations.iter())
             .filter(|(name, _)| wanted.is_none() || name.map(Name::as_str) == wanted);
-        let (Some((_, operation)), None) = (operations.next(), operations.next()) else {
+        let (Some((name, operation)), None) = (operations.next(), operations.next()) else {
             return Err(Error::invalid(
                 "operationName must name one of the query's operations.",
             ));
@@ -95,6 +97,7 @@ impl Plan {
             return Err(Error::new("MAX_NODE_LIMIT_EXCEEDED", message));
         }
         Ok(Self {
+            name: name.cloned(),
             undefined: planner.undefined,
             is_mutation,
             nodes,

@@ -6,7 +6,7 @@ use domain::permissions::authorize_as;
 use domain::tokens::{Level, TokenPermission};
 use domain::{Access, Action, Unit};
 use github_core::NodeId;
-use review_protection::{BranchRule, BranchSettings};
+use review_protection::{BranchRule, BranchSettings, EffectiveRules};
 
 use super::batch::{Repo, RepositoryObject};
 use crate::context::Context;
@@ -14,8 +14,8 @@ use crate::engine::Record;
 use crate::engine::{Field, Result, Value};
 use crate::links::Link;
 
-/// The combined effect of one or more rules, under the id and pattern of the last.
-struct RuleNode(Vec<BranchRule>);
+/// The combined effect of one or more rules, under the id and pattern of the principal one.
+struct RuleNode(EffectiveRules);
 
 fn may_read(cx: &Context, repo: &Repo) -> bool {
     let needed = (Level::Read, TokenPermission::Administration);
@@ -46,7 +46,7 @@ pub(super) async fn list(repo: &Repo, field: &Field<'_>) -> Result<Value> {
     let rules = visible_rules(field.cx, repo).await?;
     let nodes = rules
         .into_iter()
-        .map(|rule| RuleNode(vec![rule]).into_value(repo));
+        .map(|rule| RuleNode(rule.into()).into_value(repo));
     Ok(field.paging()?.all(nodes.collect()).into())
 }
 
@@ -56,7 +56,7 @@ pub(super) async fn node(cx: &Context, repo: &Repo, id: i64) -> Result<Value> {
         .into_iter()
         .find(|rule| rule.id.0 == id);
     Ok(found
-        .map(|rule| RuleNode(vec![rule]).into_value(repo))
+        .map(|rule| RuleNode(rule.into()).into_value(repo))
         .into())
 }
 
@@ -75,8 +75,8 @@ pub(super) async fn of_branches(
         .rules_of_branches(repo, branches)
         .await?;
     let nodes = rules
-        .iter()
-        .map(|it| (!it.is_empty()).then(|| RuleNode(it.to_vec()).into_value(repo)));
+        .into_iter()
+        .map(|it| (!it.is_empty()).then(|| RuleNode(it).into_value(repo)));
     Ok(nodes.map(Value::from).collect())
 }
 
@@ -93,43 +93,33 @@ pub(super) async fn update_rules(
         .protection
         .rules_of_branches(repo, branches)
         .await?;
-    let describe = |rules: &[BranchRule]| {
-        let contexts = rules
-            .iter()
-            .filter(|it| it.enable_status_check)
-            .flat_map(|it| &it.status_check_contexts);
-        let any = |test: fn(&BranchRule) -> bool| rules.iter().any(test);
-        Record::new()
-            .with("pattern", rules.last().map(|it| &it.pattern))
-            .with("allowsDeletions", !any(|it| !it.enable_deletion))
-            .with("allowsForcePushes", !any(|it| !it.enable_force_push))
+    let describe = |rules: &EffectiveRules| {
+        let it = rules.combined()?;
+        let record = Record::new()
+            .with("pattern", &rules.principal()?.pattern)
+            .with("allowsDeletions", it.enable_deletion)
+            .with("allowsForcePushes", it.enable_force_push)
             .with(
                 "requiresConversationResolution",
-                any(|it| it.require_resolved_threads),
+                it.require_resolved_threads,
             )
-            .with("requiresLinearHistory", any(|it| it.require_linear_history))
-            .with("requiresSignatures", any(|it| it.require_signed_commits))
-            .with(
-                "requiredApprovingReviewCount",
-                rules.iter().map(|it| it.required_approvals).max(),
-            )
-            .with(
-                "requiredStatusCheckContexts",
-                Value::list(BTreeSet::from_iter(contexts)),
-            )
-            .with(
-                "requiresCodeOwnerReviews",
-                rules.iter().any(|it| it.require_code_owner_approval),
-            )
+            .with("requiresLinearHistory", it.require_linear_history)
+            .with("requiresSignatures", it.require_signed_commits)
+            .with("requiredApprovingReviewCount", it.required_approvals)
+            .with("requiredStatusCheckContexts", Value::list(contexts(&it)))
+            .with("requiresCodeOwnerReviews", it.require_code_owner_approval)
             .with(
                 "viewerCanPush",
                 rules.iter().all(|it| it.may_merge(&person)),
-            )
+            );
+        Some(record)
     };
-    Ok(all
-        .iter()
-        .map(|it| (!it.is_empty()).then(|| describe(it)).into())
-        .collect())
+    Ok(all.iter().map(|it| describe(it).into()).collect())
+}
+
+fn contexts(settings: &BranchSettings) -> BTreeSet<&String> {
+    let all = settings.status_check_contexts.iter();
+    all.filter(|_| settings.enable_status_check).collect()
 }
 
 impl RepositoryObject for RuleNode {
@@ -138,54 +128,42 @@ impl RepositoryObject for RuleNode {
     }
 
     fn get(&self, repo: &Repo, field: &Field<'_>) -> Option<Value> {
-        let (rules, last) = (&self.0, self.0.last()?);
-        let any = |test: fn(&BranchSettings) -> bool| {
-            Value::from(rules.iter().any(|it| test(&it.settings)))
-        };
+        let (rule, it) = (self.0.principal()?, self.0.combined()?);
         Some(match field.name {
-            "id" => NodeId::BranchProtectionRule(repo.key, last.id.0).into(),
-            "databaseId" => last.id.0.into(),
-            "pattern" => last.pattern.as_str().into(),
-            "allowsDeletions" => rules.iter().all(|it| it.enable_deletion).into(),
-            "allowsForcePushes" => rules.iter().all(|it| it.enable_force_push).into(),
-            "dismissesStaleReviews" => any(|it| it.dismiss_stale_approvals),
-            "isAdminEnforced" => any(|it| it.block_admin_merge_override),
-            "requireLastPushApproval" => any(|it| it.require_last_push_approval),
-            "requiredApprovingReviewCount" => {
-                rules.iter().map(|it| it.required_approvals).max().into()
-            }
-            "requiredStatusCheckContexts" => {
-                let enabled = rules.iter().filter(|it| it.enable_status_check);
-                Value::list(BTreeSet::from_iter(
-                    enabled.flat_map(|it| &it.status_check_contexts),
-                ))
-            }
+            "id" => NodeId::BranchProtectionRule(repo.key, rule.id.0).into(),
+            "databaseId" => rule.id.0.into(),
+            "pattern" => rule.pattern.as_str().into(),
+            "allowsDeletions" => it.enable_deletion.into(),
+            "allowsForcePushes" => it.enable_force_push.into(),
+            "dismissesStaleReviews" => it.drops_stale_approvals().into(),
+            "isAdminEnforced" => it.block_admin_merge_override.into(),
+            "requireLastPushApproval" => it.require_last_push_approval.into(),
+            "requiredApprovingReviewCount" => it.required_approvals.into(),
+            "requiredStatusCheckContexts" => Value::list(contexts(&it)),
             "requiresApprovingReviews" => {
-                any(|it| it.required_approvals > 0 || it.block_on_rejected_reviews)
+                (it.required_approvals > 0 || it.block_on_rejected_reviews).into()
             }
-            "requiresCodeOwnerReviews" => any(|it| it.require_code_owner_approval),
-            "requiresCommitSignatures" => any(|it| it.require_signed_commits),
-            "requiresConversationResolution" => any(|it| it.require_resolved_threads),
-            "requiresLinearHistory" => any(|it| it.require_linear_history),
+            "requiresCodeOwnerReviews" => it.require_code_owner_approval.into(),
+            "requiresCommitSignatures" => it.require_signed_commits.into(),
+            "requiresConversationResolution" => it.require_resolved_threads.into(),
+            "requiresLinearHistory" => it.require_linear_history.into(),
             "requiresStatusChecks" => {
-                any(|it| it.enable_status_check || it.block_on_outdated_branch)
+                (it.enable_status_check || it.block_on_outdated_branch).into()
             }
-            "requiresStrictStatusChecks" => any(|it| it.block_on_outdated_branch),
+            "requiresStrictStatusChecks" => it.block_on_outdated_branch.into(),
             "requiredStatusChecks" => Value::list(
-                rules
-                    .iter()
-                    .filter(|it| it.enable_status_check)
-                    .flat_map(|it| &it.status_check_contexts)
-                    .map(|it| Record::new().with("context", it)),
+                contexts(&it)
+                    .into_iter()
+                    .map(|name| Record::new().with("context", name)),
             ),
-            "pushAllowances" => allowances(field, last.enable_push_whitelist, &last.pushers),
+            "pushAllowances" => allowances(field, it.enable_push_whitelist, &it.pushers),
             "bypassPullRequestAllowances" => {
-                allowances(field, last.enable_bypass_allowlist, &last.bypassers)
+                allowances(field, it.enable_bypass_allowlist, &it.bypassers)
             }
             "bypassForcePushAllowances" => {
-                allowances(field, last.enable_force_push_allowlist, &last.force_pushers)
+                allowances(field, it.enable_force_push_allowlist, &it.force_pushers)
             }
-            "restrictsPushes" => any(|it| it.enable_push_whitelist || it.enable_merge_whitelist),
+            "restrictsPushes" => (it.enable_push_whitelist || it.enable_merge_whitelist).into(),
             _ => return None,
         })
     }

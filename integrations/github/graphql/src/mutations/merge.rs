@@ -33,13 +33,16 @@ fn prepare(cx: &Context, node: &PullNode, input: Input<'_>) -> Result<MergeReque
     })
 }
 
-/// Merges at once. The input cannot ask for an override: `gh` refuses a blocked pull request itself unless it is
-/// given `--admin`, and expects the server to override the rules for those who may.
+/// Merges at once. The input has no field for an override. But `gh pr merge` sends the mutation for a blocked pull request
+/// only with `--admin`, so its request asks for one. That grants nothing: the rules decide who may override.
 #[boxed::future]
 pub(super) async fn merge(cx: &Context, input: Input<'_>) -> Result<Record> {
     let node = find(cx, input).await?;
     let request = MergeRequest {
-        force: OverridePolicy::IfBlocked,
+        force: match cx.is_gh_merge {
+            true => OverridePolicy::IfBlocked,
+            false => OverridePolicy::Never,
+        },
         refuses_queue: true,
         ..prepare(cx, &node, input)?
     };

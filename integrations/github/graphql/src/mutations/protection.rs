@@ -108,7 +108,7 @@ pub(super) async fn save(cx: &Context, input: Input<'_>) -> Result<Record> {
         "contexts": input.strings("requiredStatusCheckContexts").map_or(contexts, Json::from),
     });
     let reviews = json!({
-        "dismiss_stale_reviews": flag("dismissesStaleReviews", old.dismiss_stale_approvals),
+        "dismiss_stale_reviews": input.bool("dismissesStaleReviews").or(old.dismiss_stale_approvals.then_some(true)),
         "require_code_owner_reviews": flag("requiresCodeOwnerReviews", old.require_code_owner_approval),
         "require_last_push_approval": flag("requireLastPushApproval", old.require_last_push_approval),
         "required_approving_review_count": input.int("requiredApprovingReviewCount").or((!is_new).then_some(old.required_approvals.into())),

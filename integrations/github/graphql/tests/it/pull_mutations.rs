@@ -47,16 +47,20 @@ async fn a_pull_request_is_opened_updated_merged_and_reverted() {
 }
 
 #[tokio::test]
-async fn rules_hold_back_merges_except_for_those_who_may_override() {
+async fn rules_hold_back_merges_even_for_those_who_may_override() {
     let fixture = Fixture::new().await;
     for branch in ["a", "b", "c"] {
         fixture.project.commit(branch, &[(branch, "1\n")]).await;
         fixture.project.open("bob", branch).await;
     }
     fixture
-        .rest(r#"alice POST ^/branch_protections {"rule_name": "main", "required_approvals": 1}"#)
+        .rest(r#"alice POST ^/branch_protections {"rule_name": "main", "required_approvals": 1, "block_admin_merge_override": false}"#)
         .await;
     let mut script = Script::new(&fixture).await;
+    script.add_client(
+        "gh",
+        fixture.alice.header("User-Agent", "GitHub CLI 2.63.0"),
+    );
     let lines = "
         bob ? pullRequests { nodes { id } } => $one $two $three
         bob mergePullRequest(pullRequestId: $one) => !UNPROCESSABLE not mergeable
@@ -64,18 +68,13 @@ async fn rules_hold_back_merges_except_for_those_who_may_override() {
         bob disablePullRequestAutoMerge(pullRequestId: $one) { pullRequest { autoMergeRequest { mergeMethod } } } => null
         bob enablePullRequestAutoMerge(pullRequestId: $one) => null
         bob enablePullRequestAutoMerge(pullRequestId: $one, mergeMethod: SQUASH) { pullRequest { autoMergeRequest { mergeMethod } } } => SQUASH
-        alice mergePullRequest(pullRequestId: $two) { pullRequest { merged } } => true
+        alice mergePullRequest(pullRequestId: $two) => !UNPROCESSABLE not mergeable
+        gh mergePullRequest(pullRequestId: $two) => !UNPROCESSABLE not mergeable
         alice addPullRequestReview(pullRequestId: $one, event: APPROVE) => null";
     script.run(lines).await;
     fixture.project.forge.run_jobs().await;
     script
         .run("bob ? pullRequest(number: 1) { merged } => true")
-        .await;
-    fixture
-        .rest(r#"alice PATCH ^/branch_protections/main {"block_admin_merge_override": true}"#)
-        .await;
-    script
-        .run("alice mergePullRequest(pullRequestId: $three) => !UNPROCESSABLE not mergeable")
         .await;
     let queue = r#"alice PATCH ^/branch_protections/main {"required_approvals": 0, "enable_merge_queue": true, "merge_queue_method": "squash", "enable_status_check": true}
         alice POST ^/statuses/c {"context": "test", "state": "success"}"#;

@@ -45,7 +45,9 @@ impl Protection {
 
     pub(super) async fn apply(self, editor: &mut BranchEditor) -> Result<()> {
         let settings = &mut editor.settings;
-        settings.block_admin_merge_override = self.enforce_admins.unwrap_or_default();
+        settings.block_admin_merge_override = self
+            .enforce_admins
+            .unwrap_or(settings.block_admin_merge_override);
         settings.enable_admin_push = true;
         settings.require_linear_history = self.required_linear_history;
         settings.require_resolved_threads = self.required_conversation_resolution;
@@ -211,6 +213,7 @@ impl Reviews {
         settings.required_approvals = self
             .required_approving_review_count
             .unwrap_or(settings.required_approvals);
+        settings.ignore_stale_approvals &= self.dismiss_stale_reviews != Some(false);
         for (setting, value) in [
             (
                 &mut settings.dismiss_stale_approvals,

@@ -1,4 +1,4 @@
-//! Branch protection, as a view of the repository's own rule for a branch.
+//! Branch protection, which shows all of the repository's rules for a branch and changes the one of its name.
 
 mod input;
 mod model;

@@ -62,10 +62,15 @@ pub(crate) fn summary(rules: Option<&BranchProtection>) -> Value {
 }
 
 impl Rule {
-    /// Describes the whole rule. Each part has a route of its own name.
+    /// Returns what all of the repository's rules for the branch allow and require.
+    pub(super) fn combined(&self) -> BranchSettings {
+        self.editor.combined().unwrap_or_default()
+    }
+
+    /// Describes the branch's protection. Each part has a route of its own name.
     #[boxed::future]
     pub(super) async fn model(&self) -> Result<Value> {
-        let (settings, url) = (&self.editor.settings, &self.url);
+        let (settings, url) = (&self.combined(), &self.url);
         let mut model = json!({ "url": url });
         for (name, is_enabled) in [
             (ADMINS, settings.block_admin_merge_override),
@@ -89,7 +94,7 @@ impl Rule {
         if requires_reviews(settings) {
             model[REVIEWS] = json!({
                 "required_approving_review_count": settings.required_approvals,
-                "dismiss_stale_reviews": settings.dismiss_stale_approvals,
+                "dismiss_stale_reviews": settings.drops_stale_approvals(),
                 "require_code_owner_reviews": settings.require_code_owner_approval,
                 "require_last_push_approval": settings.require_last_push_approval,
             });
@@ -114,7 +119,7 @@ impl Rule {
     }
 
     pub(super) fn checks(&self) -> Value {
-        let (settings, url) = (&self.editor.settings, &self.url);
+        let (settings, url) = (&self.combined(), &self.url);
         let mut model = check_list(&contexts(settings));
         model["strict"] = settings.block_on_outdated_branch.into();
         model["url"] = format!("{url}/{CHECKS}").into();

@@ -154,7 +154,7 @@ async fn edit_contexts(Protected(mut rule): Protected, method: Method, request: 
     let names = combine(&method, contexts(&rule.editor.settings), named);
     set_contexts(&mut rule.editor.settings, names);
     rule.editor.save().await?;
-    Ok(ok(&contexts(&rule.editor.settings)))
+    Ok(ok(&contexts(&rule.combined())))
 }
 
 async fn edit_people(

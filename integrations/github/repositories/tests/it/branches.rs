@@ -126,3 +126,23 @@ alice POST ~/branches/main/rename {"new_name":"trunk"} => 201; /name = trunk
 "#;
     fixture.run(requests).await;
 }
+
+#[tokio::test]
+async fn protection_combines_the_matching_rules_and_has_safe_defaults() {
+    let mut fixture = Fixture::new().await;
+    fixture.set("$rule", "~/branches/main/protection".to_owned());
+    let requests = r#"
+alice PUT $rule {"required_status_checks":null,"enforce_admins":null,"required_pull_request_reviews":{},"restrictions":null}
+  => 200; /enforce_admins/enabled = true; /required_pull_request_reviews/dismiss_stale_reviews = true
+alice PUT $rule {"required_status_checks":{"contexts":["a"]},"enforce_admins":false,"restrictions":null,"allow_deletions":true,
+  "required_pull_request_reviews":{"dismiss_stale_reviews":false}}
+  => 200; /enforce_admins/enabled = false; /required_pull_request_reviews/dismiss_stale_reviews = false
+alice POST /api/v1/repos/alice/project/branch_protections
+  {"rule_name":"**","required_approvals":3,"enable_status_check":true,"status_check_contexts":["b"]} => 201
+alice GET $rule => 200; /required_status_checks/contexts = ["a","b"]; /allow_deletions/enabled = false
+alice GET $rule => 200; /enforce_admins/enabled = true; /required_pull_request_reviews/required_approving_review_count = 3
+alice POST $rule/required_status_checks/contexts ["c"] => 200; body = ["a","c","b"]
+alice GET /api/v1/repos/alice/project/branch_protections/main => 200; /required_approvals = 1
+"#;
+    fixture.run(requests).await;
+}
