@@ -1,6 +1,7 @@
 //! Accounts over HTTP: sign-in, settings, users, access tokens and SSH keys.
 
 mod api;
+mod image_metadata;
 mod jobs;
 mod limits;
 mod mail;

@@ -12,6 +12,8 @@ use frontend_ui::visitor::Visitor;
 use http::header;
 use maud::html;
 
+use crate::image_metadata;
+
 /// The two ends of each gradient, in the order of the hues of the pages' own placeholders.
 const GRADIENTS: [(&str, &str); 8] = [
     ("#b9555f", "#913a11"),
@@ -63,8 +65,8 @@ async fn serve(
         Some(_) => "private, no-cache",
     };
     let (media_type, bytes) = match uploaded {
-        Some(avatar) => (avatar.media_type, avatar.bytes),
-        None => ("image/svg+xml", generate(name).into()),
+        Some(avatar) => (avatar.media_type, image_metadata::strip(&avatar.bytes)),
+        None => ("image/svg+xml", generate(name).into_bytes()),
     };
     let headers = [
         (header::CONTENT_TYPE, media_type),

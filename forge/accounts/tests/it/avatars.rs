@@ -166,3 +166,30 @@ async fn organizations_and_repositories_have_avatars() {
     call(&forge, "alice", "DELETE /repos/alice/app", 204).await;
     assert_eq!(texts(&forge, REFERENCES).await, ["account_avatar"]);
 }
+
+#[tokio::test]
+async fn an_avatar_is_served_without_the_metadata_of_its_camera() {
+    let forge = site::start().await;
+    forge.user("alice").await;
+    let jpeg = |metadata: &[u8], trailer: &[u8]| {
+        let picture = b"\xff\xc0\0\x0b\x08\0\x01\0\x01\x01\x01\x11\0\xff\xda\0\x02\x01\xff\0\x02\xff\xd9";
+        [&b"\xff\xd8"[..], metadata, picture, trailer].concat()
+    };
+    let exif = b"\xff\xe1\0\x22Exif\0\0II\x2a\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0\x06\0\0\0home\xff\xfe\0\x06home";
+    let rotation = b"\xff\xe1\0\x22Exif\0\0MM\0\x2a\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0";
+    let png = |metadata: &[u8]| {
+        let header = b"\x89PNG\r\n\x1a\n\0\0\0\x0dIHDR\0\0\0\x01\0\0\0\x01\x08\0\0\0\0hash";
+        [&header[..], metadata, b"\0\0\0\0IENDhash"].concat()
+    };
+    for (uploaded, served) in [
+        (jpeg(exif, b"home"), jpeg(rotation, b"")),
+        (png(b"\0\0\0\x04eXIfhomehash"), png(b"")),
+        (
+            b"RIFF\x24\0\0\0WEBPVP8X\x0a\0\0\0\x18\0\0\0\0\0\0\0\0\0EXIF\x05\0\0\0house\0".to_vec(),
+            b"RIFF\x16\0\0\0WEBPVP8X\x0a\0\0\0\x10\0\0\0\0\0\0\0\0\0".to_vec(),
+        ),
+    ] {
+        send(&forge, "alice", "POST /user/avatar", upload(&uploaded), 204).await;
+        assert_eq!(forge.get("/avatars/alice").await.body[..], served[..]);
+    }
+}
