@@ -68,7 +68,7 @@ CREATE INDEX scim_accounts_person ON scim_accounts (provider, person_key);
 CREATE INDEX scim_accounts_pending ON scim_accounts (is_pending)
 ";
 
-/// `person_key` and `login` describe the user as they were when last active. An earlier release stored no login.
+/// `person_key` and `login` describe the user as they were when last active. The login may be missing.
 const LOGINS: &str = "ALTER TABLE scim_accounts ADD COLUMN login TEXT";
 
 pub(crate) const DELETE_TOKENS: &str = "DELETE FROM scim_tokens WHERE creator_id = $1";

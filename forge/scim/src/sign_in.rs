@@ -38,6 +38,12 @@ impl Provisioning for Provisioned {
         )
     }
 
+    async fn manages(&self, account: AccountId) -> Result<bool, DbError> {
+        let select = "SELECT account_id FROM scim_accounts WHERE account_id = $1 LIMIT 1";
+        let found: Option<AccountId> = self.0.fetch_optional(sql!(select, account)).await?;
+        Ok(found.is_some())
+    }
+
     async fn groups_of(
         &self,
         provider: &str,

@@ -152,7 +152,6 @@ const LDAP: &[Setting] = &[
     setting("group_base", Text, "Base of groups", ""),
     setting("group_filter", Text, "Filter of groups", ""),
     setting("nested_groups", Choice(OPTIONAL), "Follow nested groups", ""),
-    setting("disable_missing", Choice(OPTIONAL), "Disable accounts that leave the directory", "On by default. An account is enabled again when its user returns."),
 ];
 
 #[rustfmt::skip]
@@ -162,6 +161,7 @@ const ACCOUNTS: &[Setting] = &[
     setting("trust_email", Flag, "Treat all its addresses as verified", ""),
     setting("allowed_domains", List, "Allowed email domains", "One per line. Without any, all are allowed."),
     setting("required_groups", List, "Required groups", "One per line. A user needs one of them."),
+    setting("disable_missing", Choice(OPTIONAL), "Disable the accounts of leavers", "On by default. An account is enabled again when its user returns."),
     setting("admin_groups", List, "Groups of site administrators", "One per line."),
     setting("teams", Teams, "Teams of groups", "One per line, as GROUP = ORGANISATION/TEAM."),
 ];

@@ -13,7 +13,7 @@ use crate::limits::NAME_SUFFIXES;
 use crate::linking::History;
 use crate::linking::sign_in::{self, Match, claimant};
 use crate::provider::Provider;
-use crate::{grants, reports};
+use crate::{grants, leavers, reports};
 
 const HAS_OTHER_IDENTITY: &str =
     "the account is linked to another identity of this provider; ask an administrator";
@@ -150,10 +150,11 @@ async fn admit(
     provider: &Provider,
     identity: &Identity,
 ) -> Result<User, SsoError> {
+    Box::pin(leavers::restore_at_sign_in(state, provider, identity)).await?;
     let candidate = Candidate::find(state, provider, identity).await?;
     if let Some(denial) = candidate.denial(state, provider).await? {
         if let (Denial::Excluded(_), Some(user)) = (&denial, &candidate.linked) {
-            grants::revoke_all(state, &provider.name, user).await?;
+            Box::pin(leavers::exclude_at_sign_in(state, provider, user)).await?;
         }
         // The groups of a provisioned account may admit the user once it is linked.
         if candidate

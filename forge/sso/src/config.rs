@@ -152,7 +152,7 @@ pub struct ProviderConfig {
     pub group_filter: Option<String>,
     /// Whether a member of an Active Directory group is in the groups that contain it. Default: false.
     pub nested_groups: Option<bool>,
-    /// Whether an account is disabled once the directory stops admitting its user. Default: true.
+    /// Whether an account is disabled once the provider stops admitting its user. Default: true.
     pub disable_missing: Option<bool>,
 }
 
@@ -190,7 +190,6 @@ impl ProviderConfig {
             ("group_base", self.group_base.is_some(), &[Ldap]),
             ("group_filter", self.group_filter.is_some(), &[Ldap]),
             ("nested_groups", self.nested_groups.is_some(), &[Ldap]),
-            ("disable_missing", self.disable_missing.is_some(), &[Ldap]),
         ];
         for (name, is_set, types) in settings {
             if is_set && !types.contains(&self.kind) {

@@ -12,7 +12,7 @@ use quick_cache::sync::Cache;
 use crate::error::SsoError;
 use crate::limits::{BIND_LIFE, BINDS};
 use crate::provider::Provider;
-use crate::{accounts, directory_sync, reports};
+use crate::{accounts, reports};
 
 /// The LDAP providers, tried in the order of their names.
 pub(crate) struct Directories {
@@ -43,9 +43,6 @@ impl Directories {
             };
             match ldap.authenticate(&state.runtime, name, password).await {
                 Ok(Some(identity)) => {
-                    directory_sync::restore_at_sign_in(state, provider, &identity)
-                        .await
-                        .map_err(AuthError::Db)?;
                     return Ok(accounts::resolve(state, provider, &identity).await?);
                 }
                 Ok(None) => {}

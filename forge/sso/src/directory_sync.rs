@@ -1,19 +1,17 @@
-//! Keeps accounts in step with their directories: applies groups, disables the accounts of leavers,
-//! and enables them again when their users return.
+//! Keeps accounts in step with their directories: applies groups, and finds leavers and those who return.
 //!
 //! A wrong setting looks as if everybody had left, so a sample of the other accounts must show that
 //! the directory still admits people before anything is taken away.
 
-use domain::accounts::{AccountEdit, EditAccountError};
 use domain::{AccountId, User};
 use frontend_core::AppState;
 use platform_db::{Batch, DbError, ReadPoint, sql};
 use platform_jobs::{Job, JobError, Progress};
-use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::error::SsoError;
-use crate::identity::{Denial, Identity};
+use crate::identity::Denial;
+use crate::leavers::{self, Link, SELECT_LINKS};
 use crate::limits::{SYNC_BATCH, SYNC_MASS_DEPARTURE, SYNC_SAMPLE};
 use crate::protocols::ldap::{Entry, Ldap};
 use crate::provider::Provider;
@@ -28,15 +26,6 @@ pub(crate) struct SyncDirectories {
 
 impl Job for SyncDirectories {
     const NAME: &'static str = "sso.sync_directories";
-}
-
-const SELECT_LINKS: &str = "SELECT account_id, subject, disabled_at FROM sso_identities";
-
-#[derive(Deserialize)]
-struct Link {
-    account_id: AccountId,
-    subject: String,
-    disabled_at: Option<Timestamp>,
 }
 
 pub(crate) async fn sync(module: SsoModule, job: SyncDirectories) -> Result<Progress, JobError> {
@@ -73,60 +62,6 @@ pub(crate) async fn sync(module: SsoModule, job: SyncDirectories) -> Result<Prog
     Ok(Progress::Done)
 }
 
-/// Enables the account of a returning user at their sign-in, without waiting for the job.
-pub(crate) async fn restore_at_sign_in(
-    state: &AppState,
-    provider: &Provider,
-    identity: &Identity,
-) -> Result<(), DbError> {
-    if identity.validate().is_err() || identity.check_admission(&provider.config).is_err() {
-        return Ok(());
-    }
-    let query = sql!(
-        format!("{SELECT_LINKS} WHERE provider = $1 AND issuer = $2 AND subject = $3"),
-        provider.name,
-        identity.issuer,
-        identity.subject,
-    );
-    let link: Option<Link> = state.forge.db.fetch_optional(query).await?;
-    match link {
-        Some(link) => restore(state, &link).await,
-        None => Ok(()),
-    }
-}
-
-/// Enables an account that the job disabled, unless an administrator has changed it since.
-async fn restore(state: &AppState, link: &Link) -> Result<(), DbError> {
-    let Some(disabled_at) = link.disabled_at else {
-        return Ok(());
-    };
-    let user = state.forge.accounts.person(link.account_id).await?;
-    if let Some(user) = user.filter(|user| user.updated == disabled_at) {
-        set_active(state, &user, true).await?;
-    }
-    Ok(())
-}
-
-/// Returns the changed account, or `None` if a rule forbids the change, as for the last administrator.
-async fn set_active(
-    state: &AppState,
-    user: &User,
-    is_active: bool,
-) -> Result<Option<User>, DbError> {
-    let edit = AccountEdit {
-        is_active: Some(is_active),
-        ..AccountEdit::default()
-    };
-    match state.forge.accounts.edit(user, edit).await {
-        Ok(user) => Ok(Some(user)),
-        Err(EditAccountError::Db(error)) => Err(error),
-        Err(error) => {
-            tracing::warn!(user = user.name, is_active, %error, "cannot apply the directory to an account");
-            Ok(None)
-        }
-    }
-}
-
 struct Directory<'a> {
     state: &'a AppState,
     provider: &'a Provider,
@@ -153,14 +88,14 @@ impl Directory<'_> {
             if let Entry::Found(identity) = &entry
                 && identity.check_admission(&provider.config).is_ok()
             {
-                restore(state, link).await?;
+                leavers::restore(state, link).await?;
             }
             let Some(user) = self.active_user(link.account_id).await? else {
                 continue;
             };
             match entry {
                 Entry::Found(identity) => grants::apply(state, provider, &identity, &user).await?,
-                Entry::Disabled => self.end_access(&user).await?,
+                Entry::Disabled => leavers::end_access(state, provider, &user).await?,
                 Entry::Missing => missing.push(user),
             }
         }
@@ -170,7 +105,7 @@ impl Directory<'_> {
         match self.check_sample().await {
             Ok(()) => {
                 for user in &missing {
-                    self.end_access(user).await?;
+                    leavers::end_access(state, provider, user).await?;
                 }
             }
             Err(SsoError::Db(error)) => return Err(error),
@@ -230,27 +165,5 @@ impl Directory<'_> {
              user_filter, id_attribute, required_groups and allowed_domains. If these users have left, disable their accounts",
             subjects.len()
         )))
-    }
-
-    async fn end_access(&self, user: &User) -> Result<(), DbError> {
-        let (state, provider) = (self.state, self.provider);
-        grants::revoke_all(state, &provider.name, user).await?;
-        if provider.config.disable_missing == Some(false) {
-            return Ok(());
-        }
-        // Revoking site administration has changed the account.
-        let Some(user) = self.active_user(user.id).await? else {
-            return Ok(());
-        };
-        if let Some(user) = set_active(state, &user, false).await? {
-            let record = sql!(
-                "UPDATE sso_identities SET disabled_at = $3 WHERE account_id = $1 AND provider = $2",
-                user.id,
-                provider.name,
-                user.updated,
-            );
-            state.forge.db.execute(record).await?;
-        }
-        Ok(())
     }
 }

@@ -11,6 +11,7 @@ mod directory_sync;
 mod error;
 mod grants;
 mod identity;
+mod leavers;
 mod limits;
 mod linking;
 mod pages;

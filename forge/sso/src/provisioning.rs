@@ -25,6 +25,9 @@ pub trait Provisioning: Debug + Send + Sync {
         name: &str,
     ) -> Result<Option<AccountId>, DbError>;
 
+    /// Returns whether any provider has provisioned the account.
+    async fn manages(&self, account: AccountId) -> Result<bool, DbError>;
+
     /// Returns an account's groups, if they replace those that a sign-in reports.
     async fn groups_of(
         &self,

@@ -138,6 +138,20 @@ async fn groups_give_and_revoke_only_their_own_rights() {
 }
 
 #[tokio::test]
+async fn an_excluded_user_is_locked_out_unless_the_account_has_a_password() {
+    let (issuer, world) = Issuer::with_forge(json!({ "required_groups": ["staff"] })).await;
+    world.forge.user("bob").await;
+    for (name, has_password) in [("alice", false), ("bob", true)] {
+        for (group, is_admitted) in [("staff", true), ("former", false), ("staff", true)] {
+            let claims = person(name, json!({ "groups": [group] }));
+            assert_eq!(issuer.sign_in(&world, claims).await.is_ok(), is_admitted);
+            let is_active = world.account(name).await.unwrap().is_active;
+            assert_eq!(is_active, is_admitted || has_password, "{name} in {group}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn the_state_of_the_account_is_respected() {
     let (issuer, world) = Issuer::with_forge(json!({})).await;
     let accounts = &world.forge.frontend().forge().accounts;
