@@ -37,7 +37,10 @@ fn strip_png(mut rest: &[u8]) -> Vec<u8> {
     while let Some(length) = number(rest, 0, 4, true)
         && let Some((chunk, next)) = rest.split_at_checked(length.saturating_add(12))
     {
-        if !matches!(&chunk[4..8], b"eXIf" | b"tEXt" | b"zTXt" | b"iTXt" | b"tIME") {
+        if !matches!(
+            &chunk[4..8],
+            b"eXIf" | b"tEXt" | b"zTXt" | b"iTXt" | b"tIME"
+        ) {
             kept.extend(chunk);
         }
         rest = next;
@@ -109,7 +112,8 @@ fn orientation_segment(content: &[u8]) -> Option<Vec<u8>> {
         .map(|index| directory + 2 + 12 * index)
         .find(|entry| read(*entry, 2) == Some(ORIENTATION_TAG))?;
     let orientation = u8::try_from(read(entry + 8, 2)?).ok()?;
-    let mut segment = b"\xff\xe1\0\x22Exif\0\0MM\0\x2a\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0".to_vec();
+    let mut segment =
+        b"\xff\xe1\0\x22Exif\0\0MM\0\x2a\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0".to_vec();
     segment.extend([orientation, 0, 0, 0, 0, 0, 0]);
     Some(segment)
 }

@@ -192,18 +192,11 @@ impl Sandbox {
         let pipes = (fifo(&names[1])?, fifo(&names[2])?);
         let path = |name| format!("{CONTROL}/{name}");
         let [script, output, status] = names.each_ref().map(path);
-        let env = command
-            .env
-            .iter()
-            .map(|(name, value)| format!("{name}={value}"));
-        let words = env
-            .chain([command.program.clone()])
-            .chain(command.args.clone());
-        let words = Vec::from_iter(words.map(|word| quote(&word))).join(" ");
+        let start = start_line(command);
         let directory = quote(&command.directory.to_string_lossy());
         let text = format!(
             "exec >{status}; trap : INT TERM; echo $$\n\
-             (cd {directory} && exec env -i -- {words}) >{output} 2>&1\necho $?\n"
+             (cd {directory} && {start}) >{output} 2>&1\necho $?\n"
         );
         let file = open(&names[0], OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL)?;
         File::from(file).write_all(text.as_bytes())?;
@@ -229,6 +222,25 @@ impl Drop for Sandbox {
     fn drop(&mut self) {
         pidfd_send_signal(&self.init, Signal::KILL).ok();
     }
+}
+
+/// Returns the shell's line that replaces it with a command, which gets only its own variables.
+///
+/// Every user of the machine can read a program's arguments, and a shell cannot export every name. So
+/// `env` gets the variables in its own environment, and expands them itself if it has `-S`.
+fn start_line(command: &Command) -> String {
+    let (mut exports, mut expanded, mut arguments) = (String::new(), String::new(), String::new());
+    for (index, (name, value)) in command.env.iter().enumerate() {
+        exports += &format!("export V{index}={}; ", quote(&format!("{name}={value}")));
+        expanded += &format!(" ${{V{index}}}");
+        arguments += &format!(" \"$V{index}\"");
+    }
+    let words = std::iter::once(&command.program).chain(&command.args);
+    let words = Vec::from_iter(words.map(|word| quote(word))).join(" ");
+    format!(
+        "if env -S true 2>/dev/null; then set -- -S '-i --{expanded}'; else set --; fi && {{ {exports}\
+         test $# -gt 0 || set -- -i --{arguments}; exec env \"$@\" {words}; }}"
+    )
 }
 
 fn quote(word: &str) -> String {

@@ -172,11 +172,13 @@ async fn an_avatar_is_served_without_the_metadata_of_its_camera() {
     let forge = site::start().await;
     forge.user("alice").await;
     let jpeg = |metadata: &[u8], trailer: &[u8]| {
-        let picture = b"\xff\xc0\0\x0b\x08\0\x01\0\x01\x01\x01\x11\0\xff\xda\0\x02\x01\xff\0\x02\xff\xd9";
+        let picture =
+            b"\xff\xc0\0\x0b\x08\0\x01\0\x01\x01\x01\x11\0\xff\xda\0\x02\x01\xff\0\x02\xff\xd9";
         [&b"\xff\xd8"[..], metadata, picture, trailer].concat()
     };
     let exif = b"\xff\xe1\0\x22Exif\0\0II\x2a\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0\x06\0\0\0home\xff\xfe\0\x06home";
-    let rotation = b"\xff\xe1\0\x22Exif\0\0MM\0\x2a\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0";
+    let rotation =
+        b"\xff\xe1\0\x22Exif\0\0MM\0\x2a\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0";
     let png = |metadata: &[u8]| {
         let header = b"\x89PNG\r\n\x1a\n\0\0\0\x0dIHDR\0\0\0\x01\0\0\0\x01\x08\0\0\0\0hash";
         [&header[..], metadata, b"\0\0\0\0IENDhash"].concat()
