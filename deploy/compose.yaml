@@ -1,10 +1,12 @@
 # Three storage nodes and two frontends on one machine; see docs/install.md.
-# JOIN_SECRET and ADMIN_PASSWORD come from the file .env beside this one, or from the environment.
+# JOIN_SECRET, ADMIN_PASSWORD and DEVFLOW_METRICS__TOKEN come from the file .env beside this one, or from the environment.
 name: devflow
 
 x-settings: &settings
   DEVFLOW_CLUSTER__NODES: node1,node2,node3
   DEVFLOW_CLUSTER__JOIN_SECRET: ${JOIN_SECRET:?generate one with openssl rand -hex 32}
+  # The bearer token with which Prometheus reads /metrics on port 9100. It is passed on if it is set.
+  DEVFLOW_METRICS__TOKEN:
 
 x-process: &process
   image: ${IMAGE:-devflow:latest}

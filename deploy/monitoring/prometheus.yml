@@ -7,12 +7,13 @@ rule_files: [alerts.yml]
 
 scrape_configs:
   - job_name: devflow-frontend
-    # With metrics.token_file:
-    # authorization: {credentials_file: /etc/prometheus/devflow-token}
+    # A copy of the file that metrics.token_file names.
+    authorization: {credentials_file: /etc/prometheus/devflow-token}
     static_configs:
       - targets: ["127.0.0.1:3000"]
 
   # The --http or --metrics address of each `devflow storage-node`.
   - job_name: devflow-node
+    authorization: {credentials_file: /etc/prometheus/devflow-token}
     static_configs:
       - targets: []

@@ -9,11 +9,13 @@ import shutil
 import tempfile
 import threading
 import unittest
+import urllib.request
 from pathlib import Path
 
 from kubernetes import control_plane, is_ready
 from support import (
     DEPLOY,
+    DIRECT,
     IMAGE,
     Forge,
     build_image,
@@ -246,7 +248,7 @@ class Installation(unittest.TestCase):
         for name, entries in {
             "database": [f"url={database}"],
             "s3": ["AWS_ACCESS_KEY_ID=chart", "AWS_SECRET_ACCESS_KEY=test"],
-            "devflow": [f"join-secret={os.urandom(32).hex()}", "admin-password=first-password"],
+            "devflow": [f"join-secret={os.urandom(32).hex()}", "admin-password=first-password", "metrics-token=scrape"],
             "keys": [f"keys={key}"],
         }.items():
             kubectl(f"create secret generic {name} " + " ".join(f"--from-literal={entry}" for entry in entries))
@@ -277,6 +279,9 @@ class Installation(unittest.TestCase):
         with self.assertRaisesRegex(OSError, "404"):
             forge.request("/metrics")
         for monitor in json.loads(kubectl("get servicemonitors --output=json"))["items"]:
+            source = monitor["spec"]["endpoints"][0]["authorization"]["credentials"]
+            token = json.loads(kubectl(f"get secret {source['name']} --output=json"))["data"][source["key"]]
+            headers = {"Authorization": f"Bearer {base64.b64decode(token).decode()}"}
             labels = monitor["spec"]["selector"]["matchLabels"]
             selector = ",".join(f"{name}={value}" for name, value in labels.items())
             services = json.loads(kubectl(f"get services --output=json --selector={selector}"))["items"]
@@ -284,4 +289,8 @@ class Installation(unittest.TestCase):
             [port] = [port["targetPort"] for port in ports if port["name"] == monitor["spec"]["endpoints"][0]["port"]]
             for pod in self.pods(labels["app.kubernetes.io/component"]):
                 address = self.kubelet.addresses[pod["metadata"]["uid"]]
-                self.assertIn("devflow_", Forge(f"{address}:{port}", "").request("/metrics"))
+                url = f"http://{address}:{port}/metrics"
+                with self.assertRaisesRegex(OSError, "401"):
+                    DIRECT.open(url, timeout=60)
+                with DIRECT.open(urllib.request.Request(url, headers=headers), timeout=60) as response:
+                    self.assertIn("devflow_", response.read().decode())

@@ -8,7 +8,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# A Secret with the keys join-secret and admin-password. Without one, the chart generates both, which
+# A Secret with the keys join-secret, admin-password and metrics-token. Without one, the chart generates them, which
 # works with `helm install` and `helm upgrade` but not with tools that run `helm template`.
 existingSecret: ""
 # A Secret whose key "keys" holds more encryption keys, the newest last.
@@ -47,7 +47,7 @@ storage:
 frontend:
   replicas: 2
   # The disk space that each Pod requests, in whole Gi. The caches are sized to fit, unless you set their sizes.
-  # Default: 8Gi, except in a release that was installed without a request or that sets its own sizes.
+  # Default: 8Gi, except in a release that sets its own sizes.
   ephemeralStorage: ""
   # The limit of the caches' emptyDir, beyond which the Pod is evicted.
   cacheSize: 50Gi
@@ -124,7 +124,7 @@ runner:
     limits: { memory: 256Mi }
 
 serviceMonitor:
-  # Needs the Prometheus Operator.
+  # Needs the Prometheus Operator, which reads the key metrics-token of the Secret.
   enabled: false
   interval: 30s
   labels: {}

@@ -74,10 +74,7 @@ AWS_REGION: {{ quote . }}
 {{- $size := $own.ephemeralStorage -}}
 {{- $hasOwnCaches := regexMatch "(?i)(\\b|__)(cache|answer|disk)_bytes" (print .Values.config (toJson $own.env)) -}}
 {{- if not (or $size $hasOwnCaches (contains "ephemeral-storage" (toJson $own.resources))) -}}
-{{- $installed := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-frontend" (include "devflow.name" .)) -}}
-{{- if or (not $installed) (contains "ephemeral-storage" (toJson $installed.spec)) -}}
 {{- $size = "8Gi" -}}
-{{- end -}}
 {{- end -}}
 {{- if $size -}}
 {{- $_ := mergeOverwrite $own (dict "resources" (dict "requests" (dict "ephemeral-storage" $size))) -}}
@@ -172,6 +169,12 @@ envFrom:
   - secretRef: { name: {{ quote . }} }
   {{- end }}
 env:
+  {{- $hasOwnToken := regexMatch `(?im)metrics(__|\.|\s*=\s*\{[^}]*|\](\n([^\[\n].*)?)*\n\s*)token` (print $.Values.config (toJson $own.env)) }}
+  {{- if not $hasOwnToken }}
+  - name: DEVFLOW_METRICS__TOKEN
+    valueFrom:
+      secretKeyRef: { name: {{ include "devflow.secret" $ | quote }}, key: metrics-token, optional: true }
+  {{- end }}
   {{- with $.Values.postgresql.existingSecret }}
   - name: DEVFLOW_DATABASE__URL
     valueFrom:

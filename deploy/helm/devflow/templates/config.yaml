@@ -38,4 +38,5 @@ metadata:
 data:
   join-secret: {{ get $stored "join-secret" | default (randAlphaNum 48 | b64enc) | quote }}
   admin-password: {{ get $stored "admin-password" | default (randAlphaNum 24 | b64enc) | quote }}
+  metrics-token: {{ get $stored "metrics-token" | default (randAlphaNum 48 | b64enc) | quote }}
 {{- end }}

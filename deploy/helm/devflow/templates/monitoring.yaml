@@ -12,6 +12,8 @@ spec:
   endpoints:
     - port: metrics
       interval: {{ $.Values.serviceMonitor.interval }}
+      authorization:
+        credentials: { name: {{ include "devflow.secret" $ | quote }}, key: metrics-token }
       relabelings:
         - { action: replace, targetLabel: job, replacement: {{ $job }} }
         - { action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name] }

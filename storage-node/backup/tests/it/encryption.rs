@@ -22,7 +22,7 @@ async fn an_encrypted_backup_is_incremental_and_can_be_pruned_and_restored() {
     destination.put_secret("one", "hidden").await.unwrap();
     take(&world, &destination).await;
     assert!(take(&world, &destination).await.written < 4096);
-    assert!(place.ids().await.is_empty(), "older releases see nothing");
+    assert!(place.ids().await.is_empty());
 
     let source = place.open().unlock(PASSPHRASE, false).await.unwrap();
     let keep = Keep {
