@@ -6,7 +6,7 @@ use registry_protocol::{Instruction, ReleaseFile, Setup};
 use crate::report::{CARD, model_of};
 use crate::{Kind, index, parse_version, pytorch, tensorflow};
 
-const AUTHORIZATION: &str = "-H \"Authorization: Bearer $DEVFLOW_TOKEN\"";
+const AUTHORIZED_CURL: &str = "echo \"Authorization: Bearer $DEVFLOW_TOKEN\" | curl -H @-";
 
 /// The model file that instructions load.
 pub(crate) struct Subject {
@@ -68,10 +68,8 @@ pub(crate) fn steps(kind: Kind, setup: &Setup<'_>) -> Vec<Instruction> {
         format!("{}/{name}/{version}", setup.url),
         format!("{name}-{version}"),
     );
-    let mut download = format!("curl --fail --create-dirs --output-dir {directory}");
-    if setup.is_private {
-        download += &format!(" {AUTHORIZATION}");
-    }
+    let curl = if setup.is_private { AUTHORIZED_CURL } else { "curl" };
+    let mut download = format!("{curl} --fail --create-dirs --output-dir {directory}");
     download.extend(
         files
             .iter()
@@ -98,7 +96,7 @@ pub(crate) fn steps(kind: Kind, setup: &Setup<'_>) -> Vec<Instruction> {
         ),
     };
     let publish = format!(
-        "{prepare}curl --fail-with-body {AUTHORIZATION} -X PUT \\\n    \
+        "{prepare}{AUTHORIZED_CURL} --fail-with-body -X PUT \\\n    \
          -F file=@{example} -F file=@{CARD} {}/{name}/VERSION",
         setup.url
     );

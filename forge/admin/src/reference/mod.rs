@@ -120,7 +120,7 @@ fn introduction(base: &str, by_tag: &BTreeMap<&str, Vec<Operation<'_>>>) -> Mark
             "The REST API at " code { (base) } " follows Gitea's, so Gitea's SDKs and tools work with it. Create a token under "
             a href="/user/settings/applications" { "your settings" } " and send it with each request:"
         }
-        (code_block(&format!("curl -H \"Authorization: token $TOKEN\" {base}/user")))
+        (code_block(&format!("echo \"Authorization: token $TOKEN\" | curl -H @- {base}/user")))
         p {
             "Lists take " code { "page" } " and " code { "limit" } ", and return " code { "X-Total-Count" } " and " code { "Link" }
             ". An error is a JSON object with the cause in " code { "message" } "."

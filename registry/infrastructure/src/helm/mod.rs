@@ -70,7 +70,7 @@ impl Format for Helm {
             "dependencies:\n  - name: \"{name}\"\n    version: \"{version}\"\n    repository: {url}"
         );
         let publish = format!(
-            "helm package {name}\ncurl --fail-with-body -H \"Authorization: Bearer $DEVFLOW_TOKEN\" \\\n    \
+            "helm package {name}\necho \"Authorization: Bearer $DEVFLOW_TOKEN\" | curl --fail-with-body -H @- \\\n    \
              --data-binary @{name}-{version}.tgz {url}/api/charts"
         );
         vec![

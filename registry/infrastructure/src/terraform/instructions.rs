@@ -4,7 +4,7 @@ use registry_protocol::{Instruction, Setup};
 
 use super::provider::is_provider;
 
-const CURL: &str = "curl --fail-with-body -H \"Authorization: Bearer $DEVFLOW_TOKEN\"";
+const CURL: &str = "echo \"Authorization: Bearer $DEVFLOW_TOKEN\" | curl --fail-with-body -H @-";
 
 pub(super) fn instructions(setup: &Setup<'_>) -> Vec<Instruction> {
     let (url, label) = (setup.url, setup.label);
@@ -59,8 +59,8 @@ fn module(url: &str, host: &str, name: &str, version: &str) -> [Instruction; 2] 
     let block =
         format!("module \"this\" {{\n  source  = \"{host}/{name}\"\n  version = \"{version}\"\n}}");
     let publish = format!(
-        "tar -czf - --exclude=.git --exclude=.terraform --exclude='*.tfstate*' . |\n    \
-         {CURL} --upload-file - \\\n    {url}/modules/{name}/{version}"
+        "archive=$(mktemp) && tar -czf \"$archive\" --exclude=.git --exclude=.terraform --exclude='*.tfstate*' .\n\
+         {CURL} --upload-file \"$archive\" \\\n    {url}/modules/{name}/{version}"
     );
     [
         Instruction::file("Install", "main.tf", block),

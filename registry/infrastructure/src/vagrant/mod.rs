@@ -103,7 +103,7 @@ impl Format for Vagrant {
             format!("vagrant box add {url}/{name} --box-version {version} --provider {provider}");
         let settings = format!("config.vm.box = \"{name}\"\nconfig.vm.box_url = \"{url}/{name}\"");
         let publish = format!(
-            "curl --fail-with-body -H \"Authorization: Bearer $DEVFLOW_TOKEN\" \\\n    \
+            "echo \"Authorization: Bearer $DEVFLOW_TOKEN\" | curl --fail-with-body -H @- \\\n    \
              --upload-file package.box {url}/{name}/{version}/{provider}.box"
         );
         vec![

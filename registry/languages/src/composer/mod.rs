@@ -96,7 +96,7 @@ impl Format for Composer {
         let commands = Vec::from_iter(commands.map(|(_, it)| format!("composer config {it}")));
         let publish = format!(
             "git archive --output package.zip HEAD\n\
-             curl --fail-with-body -H \"Authorization: Bearer $DEVFLOW_TOKEN\" --upload-file package.zip \\\n    \
+             echo \"Authorization: Bearer $DEVFLOW_TOKEN\" | curl --fail-with-body -H @- --upload-file package.zip \\\n    \
              \"{url}?version={version}\""
         );
         vec![

@@ -110,7 +110,7 @@ impl Format for Go {
         let publish = format!(
             "git archive --prefix {name}@{version}/ --output module.zip HEAD\n\
              zip --quiet --delete module.zip '*/'\n\
-             curl --fail-with-body -H \"Authorization: Bearer $DEVFLOW_TOKEN\" --upload-file module.zip {url}/upload"
+             echo \"Authorization: Bearer $DEVFLOW_TOKEN\" | curl --fail-with-body -H @- --upload-file module.zip {url}/upload"
         );
         vec![
             Instruction::commands("Set up", set_up),

@@ -32,8 +32,11 @@ fn if_private(setup: &Setup<'_>, text: &'static str) -> &'static str {
 
 /// Returns the command that prints the registry's key.
 fn print_key(setup: &Setup<'_>) -> String {
-    let header = if_private(setup, " -H \"Authorization: $DEVFLOW_TOKEN\"");
-    format!("curl -fsS{header} {}/public_key", setup.url)
+    let curl = match setup.is_private {
+        true => "echo \"Authorization: $DEVFLOW_TOKEN\" | curl -H @-",
+        false => "curl",
+    };
+    format!("{curl} -fsS {}/public_key", setup.url)
 }
 
 fn mix(setup: &Setup<'_>, repository: &str) -> String {

@@ -84,7 +84,7 @@ impl Format for PyPi {
             Some(format!("'{name}=={version}'"))
         });
         let wanted = wanted.as_deref().unwrap_or("NAME");
-        let login = "-u __token__ -p \"$DEVFLOW_TOKEN\"";
+        let login = "-u __token__";
         let note = match url.contains("/api/packages/") {
             true => "# This replaces PyPI. To install from both, use a virtual registry.\n",
             false => "",
@@ -104,11 +104,11 @@ impl Format for PyPi {
             ),
             (
                 "Publish",
-                format!("twine upload --repository-url {url} {login} dist/*"),
+                format!("TWINE_PASSWORD=\"$DEVFLOW_TOKEN\" twine upload --repository-url {url} {login} dist/*"),
             ),
             (
                 "Publish with uv",
-                format!("uv publish --publish-url {url} {login}"),
+                format!("UV_PUBLISH_PASSWORD=\"$DEVFLOW_TOKEN\" uv publish --publish-url {url} {login}"),
             ),
         ];
         Vec::from(steps.map(|(title, text)| Instruction::commands(title, text)))

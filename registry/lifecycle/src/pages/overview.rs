@@ -61,7 +61,7 @@ async fn page(
 ) -> Result<Response, PageError> {
     let owner = &access.owner().name;
     let import = format!(
-        "curl --fail-with-body -X POST -T {owner}-packages.tar -H \"Authorization: token $DEVFLOW_TOKEN\" \\\n    \
+        "echo \"Authorization: token $DEVFLOW_TOKEN\" | curl --fail-with-body -X POST -T {owner}-packages.tar -H @- \\\n    \
          {}/api/v1/registry/import/{owner}",
         visitor.base().as_str()
     );

@@ -73,7 +73,7 @@ impl Format for Conan {
             Some((name, release)) => reference::format(name, &release.version),
             None => "NAME/VERSION".to_owned(),
         };
-        let log_in = format!("conan remote login {label} token --password \"$DEVFLOW_TOKEN\"");
+        let log_in = format!("CONAN_PASSWORD=\"$DEVFLOW_TOKEN\" conan remote login {label} token");
         let mut set_up = format!("conan remote add --force --index 0 {label} {url}");
         if setup.is_private {
             set_up += &format!("\n{log_in}");

@@ -85,7 +85,7 @@ impl Format for Homebrew {
             .and_then(|(name, _)| self.canonical_name(name).ok());
         let name = name.as_deref().unwrap_or("NAME");
         let publish = format!(
-            "curl --fail-with-body -H \"Authorization: Bearer $DEVFLOW_TOKEN\" --form 'file=@{name}.rb' \\\n    \
+            "echo \"Authorization: Bearer $DEVFLOW_TOKEN\" | curl --fail-with-body -H @- --form 'file=@{name}.rb' \\\n    \
              $(find . -name '{name}--*.bottle*.tar.gz' -exec echo --form file=@{{}} ';') {url}/upload"
         );
         steps.extend([
