@@ -68,7 +68,11 @@ pub(crate) fn steps(kind: Kind, setup: &Setup<'_>) -> Vec<Instruction> {
         format!("{}/{name}/{version}", setup.url),
         format!("{name}-{version}"),
     );
-    let curl = if setup.is_private { AUTHORIZED_CURL } else { "curl" };
+    let curl = if setup.is_private {
+        AUTHORIZED_CURL
+    } else {
+        "curl"
+    };
     let mut download = format!("{curl} --fail --create-dirs --output-dir {directory}");
     download.extend(
         files

@@ -30,7 +30,9 @@ pub(super) fn curl(document: &Value, base: &str, operation: &Operation<'_>) -> S
         "head" => "--head ".to_owned(),
         other => format!("-X {} ", other.to_uppercase()),
     };
-    let mut lines = vec![format!("echo \"Authorization: token $TOKEN\" | curl {method}-H @-")];
+    let mut lines = vec![format!(
+        "echo \"Authorization: token $TOKEN\" | curl {method}-H @-"
+    )];
     if let Some((media_type, body)) =
         fields(&operation.description["requestBody"]["content"]).next()
     {

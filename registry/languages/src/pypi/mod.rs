@@ -104,11 +104,15 @@ impl Format for PyPi {
             ),
             (
                 "Publish",
-                format!("TWINE_PASSWORD=\"$DEVFLOW_TOKEN\" twine upload --repository-url {url} {login} dist/*"),
+                format!(
+                    "TWINE_PASSWORD=\"$DEVFLOW_TOKEN\" twine upload --repository-url {url} {login} dist/*"
+                ),
             ),
             (
                 "Publish with uv",
-                format!("UV_PUBLISH_PASSWORD=\"$DEVFLOW_TOKEN\" uv publish --publish-url {url} {login}"),
+                format!(
+                    "UV_PUBLISH_PASSWORD=\"$DEVFLOW_TOKEN\" uv publish --publish-url {url} {login}"
+                ),
             ),
         ];
         Vec::from(steps.map(|(title, text)| Instruction::commands(title, text)))
