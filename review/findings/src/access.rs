@@ -20,6 +20,13 @@ pub fn may_read(viewer: &Viewer, repository: &Repository) -> bool {
         && authorize_findings(viewer, Action::Read, repository) == Access::Granted
 }
 
+/// Returns whether a viewer is a person with write access to the code, whose markers count as dismissals.
+pub fn may_dismiss(viewer: &Viewer, repository: &Repository) -> bool {
+    privileged_user(viewer).is_some_and(|user| {
+        user.job.is_none() && repository.rights_of(user).level_on(Unit::Code) >= AccessLevel::Write
+    })
+}
+
 /// Decides whether a viewer may read alerts and analyses: as in [`may_read`], or as a job of the
 /// repository with the permission `security-events`.
 pub fn authorize_alerts(viewer: &Viewer, repository: &Repository) -> Access {

@@ -12,6 +12,7 @@ use scan_core::{Severity, SkipReason, excerpt};
 use tracker_core::{Change, Tracker};
 
 use crate::limits::{PATH_CHARS, SCOPE_TIME, TEXT_CHARS};
+use crate::schema::OUTDATED;
 use crate::skipped::is_shell_script;
 use crate::{Filter, Findings, FindingsChanged, Scan, ScanStatus, Scope, State};
 
@@ -101,25 +102,17 @@ impl Findings {
         let is_lost = |scan: &Scan| {
             scan.completed_at.is_none() && scan.started_at.plus(SCOPE_TIME) < self.db.now()
         };
-        if scans.is_empty() || scans.iter().any(|scan| !scan.is_of(pull) || is_lost(scan)) {
+        let is_outdated = |scan: &Scan| {
+            pull.is_open() && scan.status == ScanStatus::Completed && scan.version == OUTDATED
+        };
+        let is_due = |scan: &Scan| !scan.is_of(pull) || is_lost(scan) || is_outdated(scan);
+        if scans.is_empty() || scans.iter().any(is_due) {
             let mut batch = Batch::new();
             self.request_scan(&mut batch, repository.key, scope)?;
             self.db.execute(batch).await?;
             return Ok(Gate::Pending);
         }
         if scans.iter().any(|scan| scan.completed_at.is_none()) {
-            return Ok(Gate::Pending);
-        }
-        let setting = self
-            .unchecked_files(repository.key, policy.unchecked_files)
-            .await?;
-        // Earlier releases did not record all that they left unchecked.
-        let is_outdated =
-            |it: &Scan| it.status == ScanStatus::Completed && it.unchecked_hash.is_none();
-        if setting != UncheckedFiles::Allow && pull.is_open() && scans.iter().any(is_outdated) {
-            let mut batch = Batch::new();
-            self.request_rescan(&mut batch, repository.key, scope)?;
-            self.db.execute(batch).await?;
             return Ok(Gate::Pending);
         }
         let filter = Filter {
@@ -140,7 +133,7 @@ impl Findings {
             )
             .await?
             .total;
-        let unchecked = blocking_files(&scans, setting);
+        let unchecked = blocking_files(&scans, policy.unchecked_files);
         scans.retain(|scan| scan.is_partial || scan.status == ScanStatus::Failed);
         Ok(match critical {
             0 if !unchecked.is_empty() => Gate::Unchecked(unchecked),

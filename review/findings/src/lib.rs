@@ -19,6 +19,7 @@ mod jobs;
 pub mod limits;
 mod list;
 mod locks;
+mod markers;
 mod model;
 mod record;
 mod runner;
@@ -32,7 +33,7 @@ use std::sync::Arc;
 use frontend_core::AppState;
 use platform_db::Db;
 
-pub use access::{authorize_alerts, may_read, require_person};
+pub use access::{authorize_alerts, may_dismiss, may_read, require_person};
 pub use alerts::{AlertFilter, AlertKind, AlertOrder, UPLOAD_PREFIX, tool_of};
 pub use announce::FindingsOpened;
 pub use config::{Config, PushProtection};

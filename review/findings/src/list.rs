@@ -83,7 +83,7 @@ impl StoredFinding {
              f.severity, f.title, f.description, f.remediation, f.file_path, f.line_number, f.end_line, f.cwe, \
              f.cve_id, f.url, f.fix, f.commit_sha, f.first_sha, f.fixed_sha, f.created_at, f.resolved_at, \
              f.is_unrated, f.severities, {STATE} AS state, d.reason AS dismissed_reason, d.comment AS dismissed_comment, \
-             d.account_id AS dismissed_by, d.created_at AS dismissed_at FROM {JOINED}"
+             nullif(d.account_id, 0) AS dismissed_by, d.created_at AS dismissed_at FROM {JOINED}"
         )))
     }
 
@@ -91,6 +91,14 @@ impl StoredFinding {
     pub fn page(&self, repository: &Repository) -> String {
         format!("/{}/security/findings/{}", repository.full_name(), self.id)
     }
+}
+
+/// Adds a finding to the audit event of its dismissal or reopening.
+pub(crate) fn describe(audit: AuditEvent, finding: &StoredFinding) -> AuditEvent {
+    audit
+        .detail("finding", finding.id)
+        .detail("rule", &finding.rule)
+        .detail("severity", finding.severity)
 }
 
 impl Findings {
@@ -157,6 +165,28 @@ impl Findings {
         Ok(())
     }
 
+    /// Returns the statement that dismisses a finding, unless it is dismissed. The account 0 stands for a marker without
+    /// a known author.
+    pub(crate) fn insert_dismissal(
+        &self,
+        finding: &StoredFinding,
+        account: AccountId,
+        (reason, comment): (DismissReason, &str),
+    ) -> Statement {
+        let insert = "INSERT INTO security_dismissals (id, repository_id, fingerprint, reason, comment, account_id, \
+                      created_at) VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (repository_id, fingerprint) DO NOTHING";
+        sql!(
+            insert,
+            self.db.new_id(),
+            finding.repository_id,
+            finding.fingerprint,
+            reason,
+            excerpt(comment, TEXT_CHARS),
+            account,
+            self.db.now()
+        )
+    }
+
     /// Dismisses a finding in all scopes of its repository, or with `None` reopens it.
     #[boxed::future]
     pub async fn set_dismissal(
@@ -176,23 +206,12 @@ impl Findings {
         let audit = match dismissal {
             None => AuditEvent::for_repository("finding.reopen", repository),
             Some((reason, comment)) => {
-                batch.push(sql!(
-                    "INSERT INTO security_dismissals (id, repository_id, fingerprint, reason, comment, account_id, \
-                     created_at) VALUES ($1, $2, $3, $4, $5, $6, $7)",
-                    self.db.new_id(), key, fingerprint, reason, excerpt(comment, TEXT_CHARS), account, self.db.now()
-                ));
+                batch.push(self.insert_dismissal(finding, account, (reason, comment)));
                 AuditEvent::for_repository("finding.dismiss", repository)
                     .detail("reason", reason.as_str())
             }
         };
-        let audit = audit
-            .detail("finding", finding.id)
-            .detail("rule", &finding.rule);
-        batch.push(
-            audit
-                .detail("severity", finding.severity)
-                .statement(&self.db),
-        );
+        batch.push(describe(audit, finding).statement(&self.db));
         ObjectChanged::new(
             "finding",
             dismissal.map_or("reopened", |_| "dismissed"),

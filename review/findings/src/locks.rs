@@ -36,9 +36,9 @@ impl Settings {
                 .push_protection
                 .filter(|it| protection(*it) >= protection(inherited.push_protection)),
             scanning: self.scanning.filter(|it| *it >= inherited.scanning),
-            unchecked_files: self.unchecked_files.filter(|it| {
-                unchecked(*it) >= unchecked(inherited.unchecked_files.unwrap_or_default())
-            }),
+            unchecked_files: self
+                .unchecked_files
+                .filter(|it| unchecked(*it) >= unchecked(inherited.unchecked_files)),
             dependency_updates: self
                 .dependency_updates
                 .filter(|it| *it >= inherited.dependency_updates),

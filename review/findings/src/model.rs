@@ -104,6 +104,8 @@ pub struct Report {
     pub is_partial: bool,
     /// The earlier findings that it replaces.
     pub extent: Extent,
+    /// The account whose push brought the scanned commits, if the scan covers only that push.
+    pub pusher: Option<AccountId>,
 }
 
 text_enum! {
@@ -209,7 +211,7 @@ pub struct StoredFinding {
     pub dismissed_reason: Option<DismissReason>,
     /// The comment on its dismissal.
     pub dismissed_comment: Option<String>,
-    /// The account that dismissed it.
+    /// The account that dismissed it. A marker in the default branch has none.
     pub dismissed_by: Option<AccountId>,
     /// When it was dismissed.
     pub dismissed_at: Option<Timestamp>,

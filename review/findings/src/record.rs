@@ -170,17 +170,24 @@ impl Findings {
         mut report: Report,
     ) -> Result<(), JobError> {
         let findings = prepare(&mut report, target.commit);
+        let mut marked = Vec::new();
         for attempt in 1..=ATTEMPTS {
             // The last attempt does not compete with other scopes for new fingerprints.
             let identities = Box::pin(self.identify(target, &report, attempt == ATTEMPTS)).await?;
             let changes =
                 Box::pin(self.plan(target, source, &report, &findings, &identities)).await?;
+            let all = findings.iter().zip(identities);
+            marked = all
+                .filter(|it| it.0.finding.is_marked)
+                .map(|it| it.1.fingerprint)
+                .collect();
             match self.apply(target, changes).await {
                 Err(error) if error.failure() == Failure::Conflict && attempt < ATTEMPTS => {}
                 Err(error) => return Err(error.into()),
                 Ok(()) => break,
             }
         }
+        Box::pin(self.judge_markers(target, report.pusher, &marked)).await?;
         Box::pin(self.complete_scan(target, (source, version), report)).await
     }
 

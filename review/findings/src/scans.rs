@@ -99,13 +99,10 @@ impl Findings {
                 skipped.carry_over(earlier, paths);
             }
         }
-        // An acceptance under an earlier release covers the old gaps too, and stays valid.
-        let hash_of_all = skipped.hash(target).await?;
-        let mut hash = hash_of_all.clone();
-        if target.scope != Scope::DefaultBranch && !report.old_gaps.is_empty() {
+        if target.scope != Scope::DefaultBranch {
             skipped.old_gaps = report.old_gaps;
-            hash = skipped.hash(target).await?;
         }
+        let hash = skipped.hash(target).await?;
         let warnings = report.warnings.iter().take(LISTED_WARNINGS);
         let warnings = Vec::from_iter(warnings.map(|text| excerpt(text, PATH_CHARS)));
         // The next scan cannot continue from one that ended early.
@@ -113,7 +110,7 @@ impl Findings {
         let update = format!(
             "UPDATE security_scans SET scanned_sha = $4, version = $5, is_partial = $6, skipped = $7, \
              skipped_count = $8, warnings = $9, unchecked_count = $10, unsupported_count = $11, \
-             unchecked_hash = $12, accepted_hash = CASE WHEN accepted_hash = $13 THEN $12 ELSE accepted_hash END {SAME}"
+             unchecked_hash = $12 {SAME}"
         );
         let update = sql!(
             update,
@@ -128,8 +125,7 @@ impl Findings {
             to_json(&warnings)?,
             skipped.unchecked,
             skipped.unsupported,
-            hash,
-            hash_of_all
+            hash
         );
         Ok(self
             .end_scan(target, source, ScanStatus::Completed, update)

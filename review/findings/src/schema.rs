@@ -17,6 +17,7 @@ pub const SCHEMA: Schema = Schema {
         ("scans, findings, dismissals and settings", TABLES),
         ("unchecked files and announcements", UNCHECKED),
         ("content keys and unrated findings", CONTENT_KEYS),
+        ("markers", MARKERS),
     ],
 };
 
@@ -94,7 +95,7 @@ CREATE TABLE security_settings (
 
 /// `unsupported_count` is a part of `unchecked_count`, and that of `skipped_count`. `unchecked_hash` stands for
 /// the content of a pull request's unchecked files. `announcement` is 0 while a finding waits for its own.
-/// `is_legacy` marks the repositories that an earlier release scanned, whose gates stay as they were.
+/// `is_legacy` is not used.
 const UNCHECKED: &str = "
 ALTER TABLE security_scans ADD COLUMN unchecked_count BIGINT NOT NULL DEFAULT 0;
 ALTER TABLE security_scans ADD COLUMN unsupported_count BIGINT NOT NULL DEFAULT 0;
@@ -111,6 +112,16 @@ ALTER TABLE security_findings ADD COLUMN content_key TEXT;
 ALTER TABLE security_findings ADD COLUMN is_unrated BIGINT NOT NULL DEFAULT 0;
 CREATE INDEX security_findings_content ON security_findings (repository_id, content_key)
 ";
+
+/// `is_marked` says that a marker of the finding has been judged. The scans of pull requests that left marked findings
+/// out get the version [`OUTDATED`].
+const MARKERS: &str = "
+ALTER TABLE security_findings ADD COLUMN is_marked BIGINT NOT NULL DEFAULT 0;
+UPDATE security_scans SET version = 'outdated' WHERE pull_number <> 0 AND is_required = 1
+";
+
+/// The version of a scan that passes no gate until it is repeated.
+pub(crate) const OUTDATED: &str = "outdated";
 
 pub(crate) const OWNED_DATA: OwnedData = OwnedData {
     name: "security settings",

@@ -64,8 +64,8 @@ pub struct Policy {
     pub push_protection: PushProtection,
     /// Whether the default branch and pull requests are scanned.
     pub scanning: bool,
-    /// The reaction of gates to files that were not checked. [`Findings::unchecked_files`] has the default.
-    pub unchecked_files: Option<UncheckedFiles>,
+    /// The reaction of gates to files that were not checked.
+    pub unchecked_files: UncheckedFiles,
     /// Whether pull requests that update vulnerable dependencies are opened automatically.
     pub dependency_updates: bool,
     /// Whether `dependabot.yml` is carried out.
@@ -99,7 +99,7 @@ impl Policy {
         Self {
             push_protection: config.push_protection,
             scanning: config.scanning,
-            unchecked_files: None,
+            unchecked_files: UncheckedFiles::default(),
             dependency_updates: false,
             version_updates: false,
             stand_in_scanners: false,
@@ -137,7 +137,7 @@ impl Policy {
             policy = Self {
                 push_protection: settings.push_protection.unwrap_or(policy.push_protection),
                 scanning: settings.scanning.unwrap_or(policy.scanning),
-                unchecked_files: settings.unchecked_files.or(policy.unchecked_files),
+                unchecked_files: settings.unchecked_files.unwrap_or(policy.unchecked_files),
                 dependency_updates: settings
                     .dependency_updates
                     .unwrap_or(policy.dependency_updates),
@@ -201,23 +201,6 @@ impl Findings {
             }
             Holder::Repository(_) => Ok(None),
         }
-    }
-
-    /// Returns a repository's setting if it has one, or else its default: `allow` if a release without this
-    /// setting has scanned it.
-    #[boxed::future]
-    pub async fn unchecked_files(
-        &self,
-        repository: RepositoryKey,
-        setting: Option<UncheckedFiles>,
-    ) -> Result<UncheckedFiles, DbError> {
-        if let Some(setting) = setting {
-            return Ok(setting);
-        }
-        let query = "SELECT id FROM security_scans WHERE repository_id = $1 AND pull_number = 0 \
-                     AND is_legacy = 1 LIMIT 1";
-        let legacy: Option<i64> = self.db.fetch_optional(sql!(query, repository)).await?;
-        Ok(legacy.map_or(UncheckedFiles::default(), |_| UncheckedFiles::Allow))
     }
 
     /// Returns a holder's own settings.

@@ -77,7 +77,7 @@ impl Scan {
     }
 }
 
-/// The stored form of a file. Its `reason` is one that all releases can read; `cause` overrides it.
+/// The stored form of a file. In older rows, `cause` overrides its `reason`.
 #[derive(Serialize, Deserialize)]
 struct StoredSkip {
     #[serde(flatten)]
@@ -185,7 +185,6 @@ impl<'a> SkippedFiles<'a> {
 
     /// Returns the first files as JSON, starting with those that can block a merge.
     pub(crate) fn encode(&self) -> Result<String, DbError> {
-        use SkipReason::{Binary, Generated, Minified, TooLarge, Unparsable};
         let mut files = Vec::from_iter(self.files.values());
         files.sort_by_cached_key(|it| {
             (
@@ -196,18 +195,14 @@ impl<'a> SkippedFiles<'a> {
             )
         });
         let stored = files.into_iter().take(LISTED_SKIPS).map(|it| {
-            let (reason, cause) = match it.reason {
-                Binary | Generated | Minified | TooLarge | Unparsable => (it.reason, None),
-                newer => (Unparsable, Some(newer)),
-            };
             let (path, detail) = (excerpt(&it.path, PATH_CHARS), it.detail.clone());
             StoredSkip {
                 file: Skipped {
                     path,
-                    reason,
+                    reason: it.reason,
                     detail,
                 },
-                cause,
+                cause: None,
                 is_old: self.old_gaps.contains(&it.path),
             }
         });

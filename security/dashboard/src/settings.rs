@@ -81,14 +81,7 @@ impl Administration {
         let config = &findings.config;
         inherited.push_protection = inherited.push_protection.or(Some(config.push_protection));
         inherited.scanning.get_or_insert(config.scanning);
-        inherited.unchecked_files = Some(match self.holder() {
-            Holder::Repository(key) => {
-                findings
-                    .unchecked_files(key, inherited.unchecked_files)
-                    .await?
-            }
-            Holder::Owner(_) => Default::default(),
-        });
+        inherited.unchecked_files.get_or_insert_default();
         inherited.dependency_updates.get_or_insert(false);
         inherited.version_updates.get_or_insert(false);
         inherited.stand_in_scanners.get_or_insert(false);

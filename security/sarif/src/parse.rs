@@ -50,6 +50,9 @@ pub(crate) struct Entry {
     pub(crate) column: u32,
     /// The commit in which a scan of the history found it, or nothing.
     pub(crate) commit: String,
+    /// Whether the tool was told to ignore it, by a comment or by a file of the repository.
+    #[serde(default)]
+    pub(crate) is_suppressed: bool,
 }
 
 /// The settings of [`parse`].
@@ -167,11 +170,14 @@ pub(crate) fn parse(bytes: &[u8], options: &Options) -> Result<Vec<Analysis>, Ap
     Ok(analyses)
 }
 
-fn is_problem(item: &Item) -> bool {
+fn is_suppressed(item: &Item) -> bool {
     let mut statuses = item.suppressions.iter().map(|it| it.status.as_deref());
-    let is_suppressed =
-        !item.suppressions.is_empty() && statuses.all(|it| matches!(it, None | Some("accepted")));
-    !is_suppressed
+    !item.suppressions.is_empty() && statuses.all(|it| matches!(it, None | Some("accepted")))
+}
+
+fn is_problem(item: &Item) -> bool {
+    // A suppression without a place marks no code.
+    !(is_suppressed(item) && item.locations.is_empty())
         && item.baseline_state != "absent"
         && matches!(item.kind.as_deref(), None | Some("fail"))
 }
@@ -407,6 +413,7 @@ impl<'a> Reader<'a> {
             lines: (region.start_line, region.end_line.max(region.start_line)),
             column: region.start_column,
             commit: excerpt(&item.partial_fingerprints.commit_sha, 64),
+            is_suppressed: is_suppressed(item),
         };
         let is_secret = self.finds_secrets || has_tag("secret") || has_tag("secrets");
         if entry.describe_dependency(rule) {

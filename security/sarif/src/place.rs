@@ -153,6 +153,7 @@ impl Site {
             cwe: entry.cwe,
             advisory: entry.advisory,
             url: entry.url,
+            is_marked: entry.is_suppressed,
             ..Finding::new(entry.rule, entry.category, entry.severity, entry.title)
         };
         if let Some(package) = &entry.package {

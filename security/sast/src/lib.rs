@@ -23,7 +23,7 @@ use crate::rules::{Hit, regex};
 pub use crate::unpinned::fold_unpinned;
 
 /// The version of the rules. Raising it makes servers scan everything again.
-pub const VERSION: &str = "3";
+pub const VERSION: &str = "4";
 
 /// The most findings of one file. The most severe ones are kept.
 pub const MAX_FINDINGS: usize = 50;
@@ -100,7 +100,7 @@ pub fn scan_change(
     hits.retain_mut(|hit| place(file, &lines, hit));
     // Findings with the same line and CWE id would have the same fingerprint.
     let mut seen = HashSet::new();
-    hits.sort_by_key(|hit| Reverse(hit.severity));
+    hits.sort_by_cached_key(|hit| (Reverse(hit.severity), is_marked(file, hit)));
     hits.retain(|hit| seen.insert((hit.line, hit.rule.cwe)));
     hits.truncate(MAX_FINDINGS);
     hits.sort_by_key(|hit| hit.line);
@@ -111,13 +111,17 @@ pub fn scan_change(
 
 /// Moves a hit to a call if only that is among the lines. Returns whether it is to be reported.
 fn place(file: &TextFile, lines: &LineSet, hit: &mut Hit) -> bool {
-    let path = || [hit.line].into_iter().chain(hit.calls.iter().copied());
-    let line = path().find(|line| lines.contains(*line));
-    let Some(line) = line.filter(|_| !path().any(|line| is_ignored(file, line))) else {
+    // A new comment above an old line changes its finding.
+    let is_changed = |line: &u32| {
+        lines.contains(*line)
+            || lines.contains(line.saturating_sub(1)) && is_marked_above(file, *line)
+    };
+    let Some(line) = path(hit).find(is_changed) else {
         return false;
     };
     if line != hit.line {
         hit.description += &format!(" This call passes it to line {}.", hit.line);
+        hit.calls.push(hit.line);
         (hit.line, hit.fix) = (line, None);
     } else if let Some(call) = hit.calls.first() {
         hit.description += &format!(" It comes through the call on line {call}.");
@@ -125,21 +129,33 @@ fn place(file: &TextFile, lines: &LineSet, hit: &mut Hit) -> bool {
     true
 }
 
-/// Returns whether a comment on a line, or alone on the line above, silences it.
-fn is_ignored(file: &TextFile, line: u32) -> bool {
+/// Returns the line of a hit, and those of the calls that lead to it.
+fn path(hit: &Hit) -> impl Iterator<Item = u32> {
+    [hit.line].into_iter().chain(hit.calls.iter().copied())
+}
+
+/// Returns whether a comment on one of a hit's lines, or alone above it, asks to ignore it.
+fn is_marked(file: &TextFile, hit: &Hit) -> bool {
+    path(hit).any(|line| IGNORE.is_match(file.line(line)) || is_marked_above(file, line))
+}
+
+fn is_marked_above(file: &TextFile, line: u32) -> bool {
     let above = file.line(line.saturating_sub(1)).trim_start();
-    let above = IGNORE.find(above.trim_start_matches('{'));
-    IGNORE.is_match(file.line(line)) || above.is_some_and(|comment| comment.start() == 0)
+    IGNORE
+        .find(above.trim_start_matches('{'))
+        .is_some_and(|comment| comment.start() == 0)
 }
 
 fn finding(file: &TextFile, prefix: &str, hit: Hit) -> Finding {
     let (id, line) = (format!("{prefix}/{}", hit.rule.name), file.line(hit.line));
+    let is_marked = is_marked(file, &hit);
     let fix = hit.fix.filter(|(old, _)| line.matches(old).count() == 1);
     // A fix repeats its line, and is stored.
     let fix = fix.filter(|_| scan_secrets::redact(&TextFile::new("", line)).text() == line);
     let finding = Finding::new(id, Category::Code, hit.severity, hit.rule.title);
     Finding {
         description: scan_core::excerpt(&hit.description, 500),
+        is_marked,
         cwe: Some(hit.rule.cwe),
         url: Some(format!(
             "https://cwe.mitre.org/data/definitions/{}.html",

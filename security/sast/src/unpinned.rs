@@ -24,10 +24,11 @@ pub(crate) fn listed_actions(finding: &Finding) -> BTreeSet<String> {
         .collect()
 }
 
-/// Replaces the findings of unpinned actions by the first of them, which then lists the actions.
+/// Replaces the findings of unpinned actions by the first of them, which then lists the actions. Marked ones stay apart.
 pub fn fold_unpinned(findings: &mut Vec<Finding>) {
-    let mut all =
-        Vec::from_iter(findings.extract_if(.., |it| it.rule == "workflow/unpinned-action"));
+    let mut all = Vec::from_iter(findings.extract_if(.., |it| {
+        it.rule == "workflow/unpinned-action" && !it.is_marked
+    }));
     all.sort_by(|a, b| (&a.path, a.line).cmp(&(&b.path, b.line)));
     let (count, mut seen) = (all.len(), HashSet::new());
     let mut places = Vec::from_iter(all.iter().filter_map(|it| {

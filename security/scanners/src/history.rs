@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use domain::{Repository, RepositoryKey};
+use domain::{AccountId, Repository, RepositoryKey};
 use frontend_content::short_id;
 use git_id::ObjectId;
 use git_store::View;
@@ -65,6 +65,9 @@ pub(crate) struct ScanHistory {
     /// How often it has waited for the search of the fork's parent.
     #[serde(default)]
     waits: u32,
+    /// The account that pushed the commits, if they come from one push.
+    #[serde(default)]
+    pusher: Option<AccountId>,
 }
 
 impl Job for ScanHistory {
@@ -195,7 +198,7 @@ impl Scanner for SecurityModule {
             known: Vec::from_iter(target.base),
         };
         let limits = target.repository.fork_of.map_or(ROUND, |_| SHORT_ROUND);
-        let report = self.round(target, policy, range, (0, limits)).await?;
+        let report = self.round(target, policy, range, (0, limits), None).await?;
         if report.is_partial {
             // The next push replaces this scan's row, but the gap in the history stays.
             self.findings
@@ -209,14 +212,20 @@ impl Scanner for SecurityModule {
                 tips: refs.map(|it| it.id).collect(),
                 known: vec![target.commit],
             };
-            self.enqueue(target, &others, 1).await?;
+            self.enqueue(target, &others, 1, None).await?;
         }
         Ok(report)
     }
 }
 
 impl SecurityModule {
-    async fn enqueue(&self, target: &Target, range: &Range, round: u32) -> Result<(), JobError> {
+    async fn enqueue(
+        &self,
+        target: &Target,
+        range: &Range,
+        round: u32,
+        pusher: Option<AccountId>,
+    ) -> Result<(), JobError> {
         let text = |ids: &[ObjectId]| {
             ids.iter()
                 .take(JOB_COMMITS)
@@ -231,6 +240,7 @@ impl SecurityModule {
                 known: text(&range.known),
                 round,
                 waits: 0,
+                pusher,
             };
             job.enqueue(&self.findings.db, &mut batch)?;
             self.findings.db.execute(batch).await?;
@@ -245,6 +255,7 @@ impl SecurityModule {
         policy: &Policy,
         range: Range,
         (round, limits): (u32, Limits),
+        pusher: Option<AccountId>,
     ) -> Result<Report, JobError> {
         let (known, rules) = (range.known.clone(), rules::compile(policy)?);
         let scan = target.view.run_with_timeout(SCAN_TIMEOUT, move |services| {
@@ -254,7 +265,7 @@ impl SecurityModule {
         let tips = std::mem::take(&mut outcome.rest);
         let is_partial = outcome.is_cut || round == ROUNDS && !tips.is_empty();
         if !is_partial {
-            self.enqueue(target, &Range { tips, known }, round + 1)
+            self.enqueue(target, &Range { tips, known }, round + 1, pusher)
                 .await?;
         }
         Ok(to_report(outcome, is_partial))
@@ -280,6 +291,7 @@ impl SecurityModule {
         (repository, view): (Repository, View),
         range: Range,
         round: u32,
+        pusher: Option<AccountId>,
         inherited: Option<Vec<Link>>,
     ) -> Result<Progress, JobError> {
         if let Some(commit) = view.refs().head_id().or(range.tips.first().copied()) {
@@ -296,9 +308,11 @@ impl SecurityModule {
                 Some(commits) => scan_commits(&target, rules::compile(&policy)?, commits).await?,
                 None => {
                     let limits = if round == 0 { SHORT_ROUND } else { ROUND };
-                    self.round(&target, &policy, range, (round, limits)).await?
+                    self.round(&target, &policy, range, (round, limits), pusher)
+                        .await?
                 }
             };
+            report.pusher = pusher;
             if report.is_partial || !report.findings.is_empty() {
                 // A later round does not cover the commits that an earlier one left out.
                 let scans = self.findings.scans(target.repository.key, scope).await?;
@@ -344,7 +358,7 @@ impl SecurityModule {
                 return Ok(Progress::Done);
             }
         };
-        Box::pin(self.search(opened, range, job.round, inherited)).await
+        Box::pin(self.search(opened, range, job.round, job.pusher, inherited)).await
     }
 
     /// Searches the pushed commits that the scans of the default branch will not see.
@@ -377,6 +391,7 @@ impl SecurityModule {
                 range.known.extend(parse(&update.old));
             }
         }
-        Box::pin(self.search((repository, view), range, 0, None)).await
+        let pusher = Some(AccountId(push.actor.cast_signed()));
+        Box::pin(self.search((repository, view), range, 0, pusher, None)).await
     }
 }

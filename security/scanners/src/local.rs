@@ -112,6 +112,10 @@ impl LocalReport {
     }
 
     fn add(&mut self, finding: Finding, commit: Option<ObjectId>) {
+        // A local scan is no gate, so a comment is enough.
+        if finding.is_marked {
+            return;
+        }
         let Finding {
             severity,
             rule,

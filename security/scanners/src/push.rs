@@ -15,7 +15,7 @@ use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict, View, 
 use platform_db::{Db, SqlBuilder, sql};
 use platform_resources::metered;
 use review_findings::limits::FINDINGS_PER_REPORT;
-use review_findings::{Config, JOINED, Policy, PushProtection};
+use review_findings::{Config, JOINED, Policy, PushProtection, may_dismiss};
 use scan_core::{Finding, Severity, SkipReason, TextFile, excerpt};
 use scan_secrets::CustomRules;
 
@@ -125,7 +125,16 @@ impl SecretCheck {
         let excess = outcome
             .is_partial()
             .then(|| warn_of_excess(push, limits, time, is_searched_later));
-        let secrets = undismissed(db, push, outcome.secrets).await?;
+        let mut secrets = undismissed(db, push, outcome.secrets).await?;
+        if may_dismiss(push.actor, push.repository) {
+            let marked = Vec::from_iter(secrets.extract_if(.., |it| it.0.is_marked));
+            let blocking = marked
+                .iter()
+                .filter(|it| is_blocking && it.0.severity >= Severity::High);
+            for secret in blocking.take(LISTED_SECRETS) {
+                record_bypass(push, &rules, &describe(secret), "a comment in the code");
+            }
+        }
         list(push, &secrets);
         let worst = secrets.first().filter(|it| it.0.severity >= Severity::High);
         let (problem, cause, remedy) = match (worst.map(describe), excess) {
@@ -138,7 +147,10 @@ impl SecretCheck {
             _ => return Ok(Verdict::Allow),
         };
         match bypass {
-            Some(reason) => Ok(record_bypass(push, &rules, &cause, reason)),
+            Some(reason) => {
+                record_bypass(push, &rules, &cause, reason);
+                Ok(Verdict::Allow)
+            }
             None => Ok(Verdict::Deny(format!(
                 "push protection {problem}: {cause}; {remedy}, or use git push -o {BYPASS}=REASON"
             ))),
@@ -190,12 +202,7 @@ fn warn_of_excess(
     excess
 }
 
-fn record_bypass(
-    push: &IncomingPush<'_>,
-    rules: &CustomRules,
-    cause: &str,
-    reason: &str,
-) -> Verdict {
+fn record_bypass(push: &IncomingPush<'_>, rules: &CustomRules, cause: &str, reason: &str) {
     let reason = rules.redact(
         &TextFile::new("", &excerpt(reason, REASON_CHARS)),
         &AtomicBool::new(false),
@@ -206,7 +213,6 @@ fn record_bypass(
         .detail("finding", cause);
     push.report_override(None, event.detail("reason", reason.text()));
     push.notify("Push protection was bypassed, which the audit log records.");
-    Verdict::Allow
 }
 
 /// Scans the commits that no ref reaches yet. Most pushes are small and clean, and for them it is enough to

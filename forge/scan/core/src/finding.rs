@@ -15,6 +15,9 @@ pub struct Finding {
     pub severity: Severity,
     /// Whether no source rates the advisory, so that `severity` is only what it counts as.
     pub is_unrated: bool,
+    /// Whether a comment in the code, such as `nosec`, asks to ignore it. The store of findings decides whether that
+    /// dismisses it.
+    pub is_marked: bool,
     /// One line that says what is wrong.
     pub title: String,
     /// Details. May be empty.
@@ -53,6 +56,7 @@ impl Finding {
             category,
             severity,
             is_unrated: false,
+            is_marked: false,
             title: title.into(),
             description: String::new(),
             remediation: String::new(),

@@ -86,9 +86,11 @@ impl CustomRules {
                     severity,
                     line,
                     range,
+                    is_marked: false,
                 });
             }
         }
+        secrets.find_markers();
         Some(secrets)
     }
 

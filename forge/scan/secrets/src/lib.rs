@@ -10,7 +10,7 @@ mod rules;
 mod verify;
 
 use std::cmp::Reverse;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hasher};
 use std::ops::Range;
 use std::sync::{LazyLock, OnceLock};
@@ -23,7 +23,7 @@ pub use crate::custom::{CustomRules, InvalidRule};
 use crate::rules::{Kind, RULES};
 
 /// The version of the rules. Raising it makes servers scan everything again.
-pub const VERSION: &str = "2";
+pub const VERSION: &str = "3";
 
 /// The most findings of one file. The most severe are kept.
 pub const FINDINGS_PER_FILE: usize = 100;
@@ -34,7 +34,7 @@ const MATCH_BYTES: usize = 16 << 10;
 /// The furthest that a match starts before its keyword.
 const LOOK_BACK_BYTES: usize = 16;
 
-/// The comments that silence a line.
+/// The comments that ask to ignore a line.
 const MARKERS: [&str; 2] = ["devflow:ignore", "gitleaks:allow"];
 
 /// Each keyword with the index of its rule.
@@ -63,6 +63,8 @@ struct Secret {
     line: u32,
     /// The value.
     range: Range<usize>,
+    /// Whether its line has one of the [`MARKERS`].
+    is_marked: bool,
 }
 
 /// Returns where a pattern is to be tried for a keyword that was found, in any case, at an offset.
@@ -145,13 +147,27 @@ impl<'a> Secrets<'a> {
                         value.start
                     }),
                     range: value,
+                    is_marked: false,
                 })
             }));
         }
-        Self {
+        let mut secrets = Self {
             file,
             found,
             custom: &[],
+        };
+        secrets.find_markers();
+        secrets
+    }
+
+    /// Sets which secrets are on marked lines. It reads each line once, however many secrets that has.
+    fn find_markers(&mut self) {
+        let mut lines = HashMap::new();
+        for secret in &mut self.found {
+            let text = self.file.line(secret.line);
+            secret.is_marked = *lines
+                .entry(secret.line)
+                .or_insert_with(|| MARKERS.iter().any(|it| text.contains(it)));
         }
     }
 
@@ -160,18 +176,21 @@ impl<'a> Secrets<'a> {
         self.found.is_empty()
     }
 
-    /// Returns a hash of each value, by which other files can be compared. It must not be stored.
+    /// Returns a hash of each value, by which other files can be compared. It must not be stored. A marked secret has
+    /// a second one, so that a new marker is reported like a new secret.
     pub fn hashes(&self) -> impl Iterator<Item = u64> {
-        self.found.iter().map(|it| hash(self.file, it))
+        let marked = self.found.iter().filter(|it| it.is_marked);
+        let plain = self.found.iter().map(|it| hash(self.file, it, false));
+        plain.chain(marked.map(|it| hash(self.file, it, true)))
     }
 
     /// Forgets the secrets that have one of these [hashes](Self::hashes).
     pub fn remove(&mut self, known: &HashSet<u64>) {
         self.found
-            .retain(|it| !known.contains(&hash(self.file, it)));
+            .retain(|it| !known.contains(&hash(self.file, it, it.is_marked)));
     }
 
-    /// Returns one finding for each line that has a secret and is not silenced, in order.
+    /// Returns one finding for each line that has a secret, in order.
     pub fn into_findings(self) -> Vec<Finding> {
         let Self {
             file,
@@ -180,12 +199,7 @@ impl<'a> Secrets<'a> {
         } = self;
         found.sort_by_key(|it| (it.line, Reverse(it.severity), it.rule));
         found.dedup_by_key(|it| it.line);
-        found.retain(|it| {
-            !MARKERS
-                .iter()
-                .any(|marker| file.line(it.line).contains(marker))
-        });
-        found.sort_by_key(|it| Reverse(it.severity));
+        found.sort_by_cached_key(|it| (Reverse(it.severity), it.is_marked));
         found.truncate(FINDINGS_PER_FILE);
         found.sort_by_key(|it| it.line);
         found.iter().map(|it| describe(file, it, custom)).collect()
@@ -214,10 +228,11 @@ impl<'a> Secrets<'a> {
     }
 }
 
-fn hash(file: &TextFile, secret: &Secret) -> u64 {
+fn hash(file: &TextFile, secret: &Secret, is_marked: bool) -> u64 {
     let mut hasher = DefaultHasher::new();
     let words = file.text()[secret.range.clone()].split_whitespace();
     words.for_each(|word| hasher.write(word.as_bytes()));
+    hasher.write_u8(is_marked.into());
     hasher.finish()
 }
 
@@ -239,7 +254,7 @@ fn describe(file: &TextFile, secret: &Secret, custom: &[(SecretPattern, Regex)])
             "Revoke or replace the credential: deleting the line leaves it in the history. Read the new \
              one from the environment or a secret store.",
         );
-    finding.cwe = Some(798);
+    (finding.cwe, finding.is_marked) = (Some(798), secret.is_marked);
     if matches!(kind, Kind::Token | Kind::Unsure) {
         finding.description = format!("The value starts with \"{}\".", &value[..4]);
     }
@@ -256,7 +271,7 @@ pub fn scan(file: &TextFile) -> Vec<Finding> {
     Secrets::find(file).into_findings()
 }
 
-/// Returns the file with every secret, silenced or not, replaced by `[REDACTED]`. Line numbers stay the same.
+/// Returns the file with every secret, marked or not, replaced by `[REDACTED]`. Line numbers stay the same.
 pub fn redact(file: &TextFile) -> TextFile {
     Secrets::find(file).redact()
 }

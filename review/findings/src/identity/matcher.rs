@@ -225,7 +225,7 @@ impl Matcher<'_> {
             .blob(stored.commit_sha.parse().ok(), &stored.file_path)?;
         let scanned = self.versions.blob(stored.scanned, &stored.file_path)?;
         let anchor = self.versions.anchor(seen.or(scanned), line)?;
-        // Earlier releases kept the commit of a finding for as long as its line number stayed the same.
+        // A stored row may name an old commit, if its line number has stayed the same since.
         let latest = match scanned == seen || self.versions.anchor(scanned, line)? == anchor {
             true => scanned,
             false => seen,
@@ -263,8 +263,7 @@ impl Matcher<'_> {
                 let finding = &reported[*position].finding;
                 let variant = line_anchor(finding).map_or("", |it| it.0);
                 let key = key_at(finding, &stored.file_path, format!("{variant}{anchor}"));
-                // A frontend of an earlier release moves a finding without setting its content key.
-                key == stored.content_key || key == stored.fingerprint
+                key == stored.content_key
             });
             if old != file.blob && !is_own {
                 let files = [self.versions.text(old)?, self.versions.text(file.blob)?];

@@ -3,7 +3,7 @@
 //! A finding gets its fingerprint once. Later reports are matched with it by following its file through
 //! renames and its line through changes. [`Finding::fingerprint`] is only its *content key*: that changes
 //! with the path and the number of equal lines above, so other code can come to have it. A new finding takes
-//! its content key as its fingerprint, as in earlier releases, unless another finding has done so.
+//! its content key as its fingerprint, unless another finding has done so.
 
 mod lines;
 mod matcher;

@@ -185,7 +185,8 @@ fn properties(visitor: &Visitor, entry: &Entry) -> Markup {
             }
             @if let (Some(time), Some(reason)) = (it.dismissed_at, it.dismissed_reason) {
                 dt { "Dismissed" } dd {
-                    (relative_time(visitor, time)) " by " (entry.dismissed_by.as_deref().unwrap_or("a deleted account"))
+                    (relative_time(visitor, time))
+                    @if it.dismissed_by.is_some() { " by " (entry.dismissed_by.as_deref().unwrap_or("a deleted account")) }
                 }
                 dt { "Reason" } dd { (reason.as_str()) }
             }

@@ -80,14 +80,6 @@ async fn summaries_reports_and_pages_name_unchecked_files() {
     for path in ["/alice/project/security", "/alice/-/security"] {
         assert!(alice.page(path).await.contains("Not checked: 1 file."));
     }
-    // Frontends of earlier releases fail on a reason that they do not know.
-    let stored: String = harness
-        .findings
-        .db
-        .fetch_one(sql!("SELECT skipped FROM security_scans"))
-        .await
-        .unwrap();
-    assert!(stored.contains(r#""reason":"unparsable""#), "{stored}");
 }
 
 #[tokio::test]

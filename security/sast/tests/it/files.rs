@@ -35,12 +35,21 @@ fn a_finding_names_its_source_and_offers_a_fix() {
 }
 
 #[test]
-fn comments_silence_findings() {
+fn comments_mark_findings() {
     let text = "X # nosec\nX\n# devflow:ignore: reviewed\nX\nX # nosemgrep: a\nX # nanosecond\n";
-    assert_eq!(
-        lines("a.py", &text.replace('X', "eval(request.data)")),
-        [2, 6]
+    let text = text.replace('X', "eval(request.data)");
+    let found = Vec::from_iter(
+        findings("a.py", &text)
+            .iter()
+            .map(|it| (it.line, it.is_marked)),
     );
+    assert_eq!(
+        found,
+        [(1, true), (2, false), (4, true), (5, true), (6, false)]
+    );
+    // A change that adds only the comment reports the line below it.
+    let found = scan_lines(&TextFile::new("a.py", &text), &LineSet::from_iter([3..=3])).unwrap();
+    assert_eq!(Vec::from_iter(found.iter().map(|it| it.line)), [4]);
 }
 
 #[test]
@@ -128,7 +137,10 @@ fn a_new_call_of_an_old_sink_is_reported_on_the_call() {
     let text = "def run(x):\n    eval(x)\nrun(request.data)\nrun(request.data) # nosec\n";
     assert_eq!(lines("a.py", text), [2]);
     let found = scan_lines(&TextFile::new("a.py", text), &LineSet::from_iter([3..=4])).unwrap();
-    assert_eq!(Vec::from_iter(found.iter().map(|it| it.line)), [3]);
+    assert_eq!(
+        Vec::from_iter(found.iter().map(|it| (it.line, it.is_marked))),
+        [(3, false), (4, true)]
+    );
     assert!(found[0].description.ends_with("passes it to line 2."));
 }
 

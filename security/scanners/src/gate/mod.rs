@@ -15,7 +15,7 @@ use frontend_core::Module;
 use frontend_core::routing::{ApiRouter, extension};
 use platform_db::{Batch, Schema, SqlBuilder, sql};
 use platform_jobs::{Job, JobError, Progress, Registry};
-use review_findings::{Findings, Policy, Scanner, purge_rows};
+use review_findings::{Findings, Policy, Scanner, Scope, purge_rows};
 use runtime::Timestamp;
 use scan_core::Severity;
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,9 @@ const KEPT_FINDINGS: usize = 500;
 
 /// The time for which a failed scan refuses deployments before it is tried again.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(120);
+
+/// The time for which a deployment waits for a marked finding to be dismissed.
+const MARKER_WAIT: Duration = Duration::from_secs(120);
 
 /// `version` stands for the scanners' rules, the advisories and the dismissals. `failure` is empty after a complete scan.
 const SCHEMA: Schema = Schema {
@@ -58,6 +61,8 @@ struct CommitFinding {
     title: String,
     path: String,
     line: u32,
+    #[serde(default)]
+    is_marked: bool,
 }
 
 /// The stored scan of a commit.
@@ -93,8 +98,7 @@ impl GateModule {
 
     /// Returns a text that changes whenever a commit could give other findings.
     async fn version(&self, repository: RepositoryKey, policy: &Policy) -> Result<String, DbError> {
-        let mut hash =
-            Sha256::new_with_prefix(policy.unchecked_files.map_or("default", |it| it.as_str()));
+        let mut hash = Sha256::new_with_prefix(policy.unchecked_files.as_str());
         // A scan stores fingerprints, and a finding that is dismissed later may have taken one of them since.
         let dismissals = "SELECT count(*) AS total, coalesce(max(created_at), 0) AS latest \
                           FROM security_dismissals WHERE repository_id = $1";
@@ -177,6 +181,15 @@ impl DeploymentGate for GateModule {
         };
         // Readers of the run see the reason, but only writers may see the findings.
         let open = self.open_findings(repository.key, &scan).await?;
+        // The scan of the default branch decides whether a marker is a dismissal, and may not have seen this commit yet.
+        let is_awaited = |it: &CommitFinding| it.is_marked && it.severity >= least;
+        if open.iter().any(is_awaited) && db.now().since(scan.completed) < MARKER_WAIT {
+            let mut batch = Batch::new();
+            self.findings
+                .request_scan(&mut batch, repository.key, Scope::DefaultBranch)?;
+            db.execute(batch).await?;
+            return Ok(Verdict::Pending);
+        }
         let last_kept = scan.findings.get(KEPT_FINDINGS - 1);
         match open.iter().filter(|it| it.severity >= least).count() {
             0 if !scan.failure.is_empty() => {

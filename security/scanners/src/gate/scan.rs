@@ -125,6 +125,7 @@ impl GateModule {
             title: excerpt(&it.title, TEXT_CHARS),
             path: excerpt(&it.path, TEXT_CHARS),
             line: it.line,
+            is_marked: it.is_marked,
         });
         Ok(all.collect())
     }
@@ -144,10 +145,6 @@ impl GateModule {
             commit: commit.parse()?,
             base: None,
         };
-        let setting = self
-            .findings
-            .unchecked_files(repository.key, policy.unchecked_files)
-            .await?;
         let (mut findings, mut failure) = (Vec::new(), String::new());
         for scanner in self.scanners.iter() {
             let report = scanner.scan(&target, policy).await?;
@@ -155,7 +152,7 @@ impl GateModule {
                 return Err(format!("the scanner {} reached a limit", scanner.source()).into());
             }
             let reasons = [SkipReason::NoAdvisories, SkipReason::StaleAdvisories];
-            if setting != UncheckedFiles::Allow
+            if policy.unchecked_files != UncheckedFiles::Allow
                 && let Some(file) = report
                     .skipped
                     .iter()

@@ -3,6 +3,7 @@
 mod evidence;
 mod gate;
 mod local;
+mod markers;
 mod push;
 mod rules;
 #[path = "../../../../forge/scan/secrets/tests/it/samples.rs"]

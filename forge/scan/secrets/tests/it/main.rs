@@ -45,8 +45,6 @@ fn placeholders_hashes_and_code_are_not_secrets() {
     let harmless = "\
         app.py AKIAIOSFODNN7EXAMPLE ghp_<a20>xxxxxxxxxxxxxxxx ghp_<a35> xghp_<a36> npm_<a37>
         app.py https://bucket.test/?X-Amz-Credential=AKIA<u16> glpat-name-of-the-token-goes-here
-        app.py token = 'ghp_<a36>'  # devflow:ignore
-        app.py token = 'ghp_<a36>'  # gitleaks:allow
         app.py if line == '-----BEGIN RSA PRIVATE KEY-----' or line == '-----END RSA PRIVATE KEY-----': <a64>
         app.py -----BEGIN PRIVATE KEY-----<n1><a64><n1>...<n1>-----END PRIVATE KEY-----
         app.py -----BEGIN PUBLIC KEY-----<n1><a64><n1><a64><n1>-----END PUBLIC KEY-----
@@ -62,8 +60,22 @@ fn placeholders_hashes_and_code_are_not_secrets() {
     {
         assert_eq!(scan(&file(path, template)), [], "{template}");
     }
-    let silenced = file("app.py", "ghp_<a36> # devflow:ignore");
-    assert_eq!(redact(&silenced).text(), "[REDACTED] # devflow:ignore");
+}
+
+#[test]
+fn a_comment_marks_the_secret_on_its_line() {
+    for (comment, is_marked) in [
+        ("devflow:ignore", true),
+        ("gitleaks:allow", true),
+        ("allow", false),
+    ] {
+        let file = file("app.py", &format!("ghp_<a36> # {comment}"));
+        assert_eq!(
+            Vec::from_iter(scan(&file).iter().map(|it| it.is_marked)),
+            [is_marked]
+        );
+        assert_eq!(redact(&file).text(), format!("[REDACTED] # {comment}"));
+    }
 }
 
 #[test]

@@ -1,0 +1,109 @@
+//! Comments that ask to ignore a finding.
+
+use platform_db::sql;
+use review_findings::{Gate, PushProtection, Scope, State};
+use review_testkit::Harness;
+
+use crate::review_security::push::push;
+use crate::review_security::{UNSAFE, set_mode, start, token};
+
+/// Returns a file for each kind of marker. `seed` makes its secrets and names unique.
+fn marked_files(seed: u64) -> Vec<(String, String)> {
+    let behind = |text: &str, marker: &str| format!("{}  # {marker}\n", text.trim_end());
+    let texts = [
+        behind(UNSAFE, "nosec"),
+        behind(UNSAFE, "nosemgrep"),
+        UNSAFE.replacen("    cursor", "    # devflow:ignore\n    cursor", 1),
+        behind(&token(seed), "gitleaks:allow"),
+        behind(&token(seed + 1), "devflow:ignore"),
+    ];
+    let paths = (seed..).map(|number| format!("file{number}.py"));
+    paths.zip(texts).collect()
+}
+
+async fn commit_marked(harness: &Harness, seed: u64) -> String {
+    let files = marked_files(seed);
+    let files = Vec::from_iter(files.iter().map(|(path, text)| (&**path, &**text)));
+    harness.commit_here(&files).await
+}
+
+async fn states(harness: &Harness, scope: Scope, commit: &str) -> Vec<State> {
+    harness.wait_for_scan(scope, commit).await;
+    harness
+        .stored(scope)
+        .await
+        .iter()
+        .map(|it| it.state)
+        .collect()
+}
+
+async fn gate(harness: &Harness, number: u64) -> Gate {
+    let repository = harness.repository().await;
+    let pull = harness.pulls.find(&repository, number).await.unwrap();
+    harness
+        .findings
+        .gate(&repository, &pull.unwrap())
+        .await
+        .unwrap()
+}
+
+async fn audited(harness: &Harness, action: &str) -> u64 {
+    let count = sql!(
+        "SELECT count(*) FROM audit_events WHERE action = $1",
+        action
+    );
+    harness.findings.db.fetch_one(count).await.unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_markers_of_a_writer_are_audited_dismissals() {
+    let harness = start().await;
+    set_mode(&harness, PushProtection::Block).await;
+    let head = commit_marked(&harness, 10).await;
+    push(&harness, "project HEAD:refs/heads/topic", true).await;
+    assert_eq!(audited(&harness, "push_protection.bypass").await, 2);
+    let number = harness.open("bob", "topic").await;
+    assert_eq!(
+        states(&harness, Scope::Pull(number), &head).await,
+        [State::Dismissed; 5]
+    );
+    assert_eq!(gate(&harness, number).await, Gate::Clear);
+    // The search of the pushed branch may dismiss the secrets at the same time.
+    assert!(audited(&harness, "finding.dismiss").await >= 5);
+
+    // A reopened finding is not dismissed again by the next scan.
+    let (repository, stored) = (
+        harness.repository().await,
+        harness.stored(Scope::Pull(number)).await,
+    );
+    let reopening =
+        harness
+            .findings
+            .set_dismissal(&repository, &stored[0], repository.owner.id, None);
+    reopening.await.unwrap();
+    let head = harness.commit_here(&[("README.md", "More\n")]).await;
+    harness.push("topic").await;
+    harness.wait_for_scan(Scope::Pull(number), &head).await;
+    assert_eq!(gate(&harness, number).await, Gate::Blocked(1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_markers_of_a_reader_dismiss_nothing_even_after_a_merge() {
+    let harness = start().await;
+    harness.fork("carol").await;
+    let head = commit_marked(&harness, 20).await;
+    harness
+        .git(&["push", "-q", &harness.url("carol"), "HEAD:refs/heads/topic"])
+        .await;
+    let number = harness.open("carol", "carol:topic").await;
+    assert_eq!(
+        states(&harness, Scope::Pull(number), &head).await,
+        [State::Open; 5]
+    );
+    assert_eq!(gate(&harness, number).await, Gate::Blocked(5));
+    harness.push("main").await;
+    assert_eq!(
+        states(&harness, Scope::DefaultBranch, &head).await,
+        [State::Open; 5]
+    );
+}
