@@ -146,7 +146,7 @@ fn a_job_outlasts_the_server_and_can_be_cancelled() {
     }
     let line = format!("{line} linux:host");
     let text = format!("{}\n", token["token"].as_str().unwrap());
-    std::fs::write(forge.sandbox.root().join("token"), text).unwrap();
+    fs::write(forge.sandbox.root().join("token"), text).unwrap();
     let mut runner = forge
         .sandbox
         .start(&format!("{line} --token-file @/token"), &[], 0);
@@ -220,4 +220,24 @@ fn a_sandbox_hides_the_join_secret_among_the_programs() {
     let logs = forge.expect(&run, "success");
     assert!(logs.contains("open content"), "{logs}");
     assert!(!logs.contains("secret content"), "{logs}");
+}
+
+#[test]
+fn the_manual_proposes_no_runner_on_the_host_or_with_a_token_as_an_argument() {
+    let docs = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs");
+    let (mut paths, mut commands) = (vec![std::path::PathBuf::from(docs)], 0);
+    while let Some(path) = paths.pop() {
+        if path.is_dir() {
+            paths.extend(fs::read_dir(&path).unwrap().map(|it| it.unwrap().path()));
+        } else if path.extension().is_some_and(|it| it == "md") {
+            let text = fs::read_to_string(&path).unwrap().replace("\\\n", " ");
+            let starts_runner = |line: &&str| line.contains("runner ") && line.contains("--labels");
+            for line in text.lines().filter(starts_runner) {
+                let is_safe = !line.contains(":host") && !line.contains("--token ");
+                assert!(is_safe, "{}: {line}", path.display());
+                commands += 1;
+            }
+        }
+    }
+    assert!(commands >= 4, "{commands}");
 }
