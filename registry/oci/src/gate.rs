@@ -11,7 +11,6 @@ use platform_blobs::{Blob, BlobError};
 use platform_db::sql;
 use registry_core::{Authorized, PackageBlob, PackageKey, Registry, RegistryError, VersionGate};
 
-use crate::ImageSecurity;
 use crate::auth::Caller;
 use crate::classify::{BlobSource, read_start};
 use crate::context::Context;
@@ -23,6 +22,7 @@ use crate::signatures::{
     MAX_INDEXES, MAX_SIGNATURE_BYTES, MAX_SIGNATURES, SignatureSource, is_attachment, signed_root,
 };
 use crate::summary::{MANIFEST_FILE, PACKAGE_TYPE, Summary};
+use crate::{ImageSecurity, Refusal};
 
 /// The most manifests with one blob that are judged, the newest first, until one of them passes.
 const MAX_JUDGED_MANIFESTS: u32 = 5000;
@@ -63,9 +63,10 @@ impl VersionGate for ImageGate {
             digest: &found.version,
             is_publishing: false,
         };
-        image
+        let refusal = image
             .refusal(registry, &*self.security()?, &registry.state.base_url())
-            .await
+            .await?;
+        Ok(refusal.map(|(Refusal::Denied(message) | Refusal::Pending(message))| message))
     }
 }
 
@@ -87,13 +88,13 @@ impl RequestedImage<'_> {
         registry: &Registry,
         security: &dyn ImageSecurity,
         base: &BaseUrl,
-    ) -> Result<Option<String>, RegistryError> {
+    ) -> Result<Option<Refusal>, RegistryError> {
         if !self.is_publishing && self.lacks_signature(registry, security).await? {
             let (PackageKey { owner, name, .. }, digest) = (&self.key, self.digest);
-            return Ok(Some(format!(
+            return Ok(Some(Refusal::Denied(format!(
                 "{owner} requires a cosign signature by one of its trusted keys, and {owner}/{name}@{digest} has none. \
                  Sign it with cosign sign --key"
-            )));
+            ))));
         }
         security.refusal(self.key.clone(), self.digest, base).await
     }
@@ -127,7 +128,7 @@ pub(crate) async fn blob_refusal(
     (context, caller): (&Context, &Caller),
     image: &ImageName,
     blob: &Blob,
-) -> Result<Option<String>, RegistryError> {
+) -> Result<Option<Refusal>, RegistryError> {
     let (registry, key) = (&context.registry, image.key());
     let access = registry.open_for_job(key.clone()).await?;
     let (Some(security), Ok(package)) = (&context.security, access.package()) else {
@@ -154,11 +155,14 @@ pub(crate) async fn blob_refusal(
             digest,
             is_publishing,
         };
-        reason = requested
+        match requested
             .refusal(registry, &**security, &context.base_url())
-            .await?;
-        if reason.is_none() {
-            break;
+            .await?
+        {
+            None => return Ok(None),
+            // One of its images may still pass.
+            Some(_) if matches!(reason, Some(Refusal::Pending(_))) => {}
+            refusal => reason = refusal,
         }
     }
     Ok(reason)

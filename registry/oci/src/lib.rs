@@ -41,7 +41,7 @@ pub use crate::cosign::SigningKey;
 pub use crate::manifest::IMAGE_CONFIGS;
 use crate::metrics::Metrics;
 pub use crate::mirror::{ImageFirewall, UpstreamImage};
-pub use crate::security::{ImageSecurity, StoredImage};
+pub use crate::security::{ImageSecurity, Refusal, StoredImage};
 
 /// The container registry. It needs the registry's and the upstreams' modules in the same frontend.
 #[derive(Clone, Debug)]

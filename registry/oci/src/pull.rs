@@ -1,5 +1,7 @@
 //! `GET` and `HEAD` of manifests and blobs: one query for the content, beside one for the caller.
 
+use std::time::Duration;
+
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use frontend_core::admission::Cost;
@@ -17,8 +19,15 @@ use crate::limits::MAX_MANIFEST_BYTES;
 use crate::manifest::Manifest;
 use crate::name::{ImageName, Reference};
 use crate::summary::{MANIFEST_FILE, Summary};
+use crate::{ImageSecurity, Refusal};
 
 pub(crate) const CONTENT_DIGEST: HeaderName = HeaderName::from_static("docker-content-digest");
+
+/// How long a pull waits for the scan of its image. containerd gives up after 30 s.
+const SCAN_WAIT: Duration = Duration::from_secs(20);
+
+/// The first pause between two checks of that scan.
+const SCAN_POLL: Duration = Duration::from_millis(100);
 
 /// The largest download that is admitted as an ordinary request instead of as a fetch.
 const SMALL_DOWNLOAD_BYTES: u64 = 1 << 20;
@@ -52,16 +61,13 @@ pub(crate) async fn manifest(
     let download = found.ok_or_else(unknown)?;
     let download = rolled_out(context, &caller, (image, reference), download).await?;
     if is_gated? && let Some(gate) = gate {
-        let (_permit, base) = (context.admit(&caller.viewer).await?, context.base_url());
         let requested = RequestedImage {
             key: image.key(),
             reference,
             digest: &download.version,
             is_publishing: is_publishing(context, &caller, image).await?,
         };
-        if let Some(message) = requested.refusal(&context.registry, &**gate, &base).await? {
-            return Err(Code::Denied.error(message));
-        }
+        Box::pin(require_allowed(context, &caller, &requested, &**gate)).await?;
     }
     let mut response = serve(context, &caller, &download.blob(), &download.version).await?;
     if response.status() == StatusCode::OK && context.parts.method == Method::GET {
@@ -73,6 +79,27 @@ pub(crate) async fn manifest(
     }
     headers.extend(warning(&download).map(|value| (header::WARNING, value)));
     Ok(response)
+}
+
+/// Fails if an image's policies refuse it. It waits up to [`SCAN_WAIT`] for its scan, without holding a permit.
+async fn require_allowed(
+    context: &Context,
+    caller: &Caller,
+    image: &RequestedImage<'_>,
+    gate: &dyn ImageSecurity,
+) -> Result<(), OciError> {
+    let (clock, base) = (&context.state.runtime.clock, context.base_url());
+    let (deadline, mut pause) = (clock.monotonic() + SCAN_WAIT, SCAN_POLL);
+    loop {
+        let permit = context.admit(&caller.viewer).await?;
+        match image.refusal(&context.registry, gate, &base).await? {
+            None => return Ok(()),
+            Some(Refusal::Pending(_)) if clock.monotonic() + pause < deadline => drop(permit),
+            Some(refusal) => return Err(refusal.into()),
+        }
+        clock.sleep(pause).await;
+        pause = (pause * 2).min(SCAN_WAIT / 10);
+    }
 }
 
 /// Returns the manifest of the tag's rollout if that includes the caller, and otherwise `stable`.
@@ -136,8 +163,8 @@ pub(crate) async fn blob(
         context.registry.keep_blob(&caller.viewer, &found).await?;
     } else if context.registry.is_gated(&key).await? {
         let _permit = context.admit(&caller.viewer).await?;
-        if let Some(message) = blob_refusal((context, &caller), image, &found.blob()).await? {
-            return Err(Code::Denied.error(message));
+        if let Some(refusal) = blob_refusal((context, &caller), image, &found.blob()).await? {
+            return Err(refusal.into());
         }
     }
     serve(context, &caller, &found.blob(), &digest.to_string()).await

@@ -12,9 +12,28 @@ use registry_core::{Authorized, PackageBlob, PackageKey, Registry, RegistryError
 
 use crate::SigningKey;
 use crate::classify::{BlobSource, image_layers, read_start};
+use crate::error::{Code, OciError};
 use crate::limits::MAX_MANIFEST_BYTES;
 use crate::manifest::{Descriptor, Manifest};
 use crate::summary::{MANIFEST_FILE, Summary};
+
+/// The reason why an image is not served, as a message for the client.
+#[derive(Debug)]
+pub enum Refusal {
+    /// It breaks a policy.
+    Denied(String),
+    /// Its scan has not ended, so the same request may succeed later.
+    Pending(String),
+}
+
+impl From<Refusal> for OciError {
+    fn from(refusal: Refusal) -> Self {
+        match refusal {
+            Refusal::Denied(message) => Code::Denied.error(message),
+            Refusal::Pending(message) => Code::Unavailable.error(message),
+        }
+    }
+}
 
 /// A gate on pulls of local images, and a section on their pages.
 #[async_trait]
@@ -30,13 +49,13 @@ pub trait ImageSecurity: Debug + Send + Sync {
         digest: &str,
     ) -> Result<Vec<SigningKey>, RegistryError>;
 
-    /// Returns the message for a client that may read a manifest but must not pull it.
+    /// Returns the refusal for a client that may read a manifest but must not pull it.
     async fn refusal(
         &self,
         image: PackageKey,
         digest: &str,
         base: &BaseUrl,
-    ) -> Result<Option<String>, RegistryError>;
+    ) -> Result<Option<Refusal>, RegistryError>;
 
     /// Renders the section of a version's page.
     async fn section(

@@ -10,7 +10,7 @@ use platform_db::scope;
 use platform_db::{Batch, DbError, sql};
 use platform_jobs::Job;
 use registry_core::{Authorized, OwnerAccess, PackageKey, RegistryError, Version};
-use registry_oci::{ImageSecurity, SigningKey, StoredImage};
+use registry_oci::{ImageSecurity, Refusal, SigningKey, StoredImage};
 use scan_core::Severity;
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +19,7 @@ use crate::inventory::{ImageVulnerability, UNREAD_LAYERS};
 use crate::jobs::{ScanPackage, Sweep};
 use crate::limits::{ACCEPTED, UNGATED_TIME};
 use crate::signatures::stored_keys;
-use crate::store::{ALL_PLATFORMS, VULNERABILITIES, parse};
+use crate::store::{ALL_PLATFORMS, ImageScanStatus, VULNERABILITIES, parse};
 use crate::{ImageScanner, pages};
 
 /// The vulnerabilities that a refusal names.
@@ -33,29 +33,23 @@ pub(crate) struct ImagePolicy {
     #[schema(value_type = Option<String>)]
     pub(crate) severity: Option<Severity>,
     /// The severity that an advisory without a rating counts as. The default is `medium`.
-    // It is left out by default, since earlier releases refuse a stored policy with unknown fields.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub(crate) unrated_severity: Option<Severity>,
     /// Whether only vulnerabilities that have a fixed version count.
     pub(crate) only_fixed: bool,
     /// The ids of advisories that do not count.
     pub(crate) accepted: Vec<String>,
-    /// Whether images without a finished scan are refused.
+    /// Whether images without a complete scan are refused. A `severity` alone waits for the scan, which may be incomplete.
     pub(crate) require_scan: bool,
-    /// With `require_scan`: the images whose scan may be incomplete, as `NAME`, `NAME@DIGEST` or a prefix and `*`.
-    /// If it is left out, the stored list stays. A policy of 1.0.0 has none, which allows all.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// The images whose scan may be incomplete, or fail without `require_scan`, as `NAME`, `NAME@DIGEST` or a prefix and `*`.
+    /// If it is left out, the stored list stays.
     pub(crate) allow_incomplete: Option<Vec<String>>,
 }
 
 impl ImagePolicy {
-    /// Returns the patterns of the images that pass `require_scan` with an incomplete scan.
+    /// Returns the patterns of the images that pass with an incomplete scan.
     pub(crate) fn incomplete_patterns(&self) -> Vec<String> {
-        let of_older_policy = || Vec::from_iter(self.require_scan.then(|| "*".to_owned()));
-        self.allow_incomplete
-            .clone()
-            .unwrap_or_else(of_older_policy)
+        self.allow_incomplete.clone().unwrap_or_default()
     }
 
     pub(crate) fn refuses(&self, it: &ImageVulnerability) -> bool {
@@ -74,7 +68,9 @@ impl ImageScanner {
             .db
             .fetch_optional(sql!(query, owner.to_ascii_lowercase()))
             .await?;
-        parse(row.as_deref().unwrap_or("{}"))
+        let mut policy: ImagePolicy = parse(row.as_deref().unwrap_or("{}"))?;
+        policy.allow_incomplete.get_or_insert_default();
+        Ok(policy)
     }
 
     pub(crate) async fn save_policy(
@@ -98,8 +94,7 @@ impl ImageScanner {
         let owner = access.owner();
         let earlier = self.policy(&owner.name).await?;
         if policy.allow_incomplete.is_none() {
-            let is_new = policy.require_scan && !earlier.require_scan;
-            policy.allow_incomplete = earlier.allow_incomplete.or(is_new.then(Vec::new));
+            policy.allow_incomplete = earlier.allow_incomplete;
         }
         check_patterns(&policy.incomplete_patterns()).map_err(|_| RegistryError::Invalid {
             field: "allow_incomplete",
@@ -175,7 +170,7 @@ impl ImageSecurity for ImageScanner {
         image: PackageKey,
         digest: &str,
         base: &BaseUrl,
-    ) -> Result<Option<String>, RegistryError> {
+    ) -> Result<Option<Refusal>, RegistryError> {
         let (owner, name) = (image.owner.clone(), image.name.clone());
         let (policy, access) = tokio::join!(self.policy(&owner), self.registry.open_for_job(image));
         let (policy, access) = (policy?, access?);
@@ -183,37 +178,52 @@ impl ImageSecurity for ImageScanner {
         // An index passes. Its images are refused when the client asks for them.
         let scans = self.scans(version.id, false, ALL_PLATFORMS).await?.items;
         let scan = scans.into_iter().find(|it| it.id == version.id);
-        let is_listed = scan.is_some();
+        let status = scan.as_ref().map(|it| it.status);
         let page = format!("{}{}", base.as_str(), pages::scan_path(&access, digest)?);
         let Some(result) = scan.and_then(|it| it.result) else {
-            let is_refused = policy.require_scan
+            let is_needed = (policy.require_scan || policy.severity.is_some())
                 && StoredImage::find(&self.registry, &access, digest)
                     .await?
                     .is_some();
-            if is_refused && !is_listed {
-                // An earlier release may have skipped this image because of its media types.
-                let (mut batch, package) = (Batch::new(), version.package_id);
-                ScanPackage { package }.enqueue(&self.db, &mut batch)?;
-                self.db.execute(batch).await?;
-            }
-            return Ok(is_refused.then(|| {
-                format!("{owner} refuses pulls of images without a finished security scan. Try again later, or see {page}")
-            }));
+            let rule = format!("{owner} refuses pulls of images without a finished security scan");
+            return Ok(match status {
+                _ if !is_needed => None,
+                Some(ImageScanStatus::Failed) => {
+                    let is_excused = !policy.require_scan
+                        && is_exempt(&policy.incomplete_patterns(), &name, digest);
+                    let message = format!("{rule}, and the scan of this one failed. See {page}");
+                    (!is_excused).then_some(Refusal::Denied(message))
+                }
+                _ if !self.is_enabled(access.owner().id).await? => Some(Refusal::Denied(format!(
+                    "{rule}, and scanning is turned off. Ask {owner} to turn it on"
+                ))),
+                _ => {
+                    // Unusual media types keep an image out of the list until a job has inspected it.
+                    if status.is_none() {
+                        let (mut batch, package) = (Batch::new(), version.package_id);
+                        ScanPackage { package }.enqueue(&self.db, &mut batch)?;
+                        self.db.execute(batch).await?;
+                    }
+                    Some(Refusal::Pending(format!(
+                        "{rule}, and this one is still being scanned. Try again in a minute, or see {page}"
+                    )))
+                }
+            });
         };
         if policy.require_scan && result.warnings.iter().any(|it| it == UNREAD_LAYERS) {
-            return Ok(Some(format!(
+            return Ok(Some(Refusal::Denied(format!(
                 "{owner} refuses pulls of images without a finished security scan, and this one has layers that \
                  are stored elsewhere. Push its non-distributable layers too, and scan it again at {page}"
-            )));
+            ))));
         }
         if let Some(warning) = result.warnings.first().filter(|_| policy.require_scan)
             && !is_exempt(&policy.incomplete_patterns(), &name, digest)
         {
-            return Ok(Some(format!(
+            return Ok(Some(Refusal::Denied(format!(
                 "{owner} refuses pulls of images whose security scan is incomplete. {} Ask {owner} for an \
                  exception, or see {page}",
                 warning.replace(char::is_control, " ")
-            )));
+            ))));
         }
         let is_reached = |lowest: &Severity| {
             !result.unrated_counts.is_empty()
@@ -230,11 +240,9 @@ impl ImageSecurity for ImageScanner {
         });
         let (named, count) = (Vec::from_iter(named).join(", "), found.len());
         let such_as = if count > NAMED { ", such as" } else { ":" };
-        Ok((count > 0).then(|| {
-            format!(
+        Ok((count > 0).then(|| { Refusal::Denied(format!(
                 "{owner} refuses pulls of images with vulnerabilities of {lowest} severity or above, and this one \
-                 has {count}{such_as} {named}. Use an updated image, or ask {owner} to accept the advisories. See {page}"
-            )
+                 has {count}{such_as} {named}. Use an updated image, or ask {owner} to accept the advisories. See {page}"))
         }))
     }
 

@@ -205,8 +205,8 @@ impl ImageScanner {
         if !self.is_enabled(access.owner().id).await? {
             return Ok(false);
         }
-        // Every manifest but an index is inspected, whatever its type. Earlier releases skipped by media type,
-        // and stored no reason.
+        // Every manifest but an index is inspected, whatever its type. A skipped scan without a reason went
+        // by the media type alone.
         let unread = "CASE WHEN coalesce(s.status, 'queued') = 'queued' \
                       OR (s.status = 'skipped' AND s.error IS NULL) THEN 1 ELSE 0 END";
         let query = format!(

@@ -12,10 +12,11 @@ use super::remote::{RemoteImage, RemoteManifest};
 use crate::SigningKey;
 use crate::classify::{BlobSource, image_layers, read_start};
 use crate::digest::Digest;
-use crate::error::{Code, OciError};
+use crate::error::OciError;
 use crate::limits::MAX_DATED_ENTRIES;
 use crate::manifest::{Descriptor, Manifest, OCI_INDEX};
 use crate::name::Reference;
+use crate::security::Refusal;
 use crate::signatures::{MAX_SIGNATURE_BYTES, SignatureSource, is_attachment, signed_root};
 
 /// A gate on pulls through remotes.
@@ -27,8 +28,8 @@ pub trait ImageFirewall: Debug + Send + Sync {
     /// Returns whether a rule on vulnerabilities or licences applies to a manifest.
     async fn checks_content(&self, image: &UpstreamImage) -> Result<bool, RegistryError>;
 
-    /// Returns the message for a client that must not pull a manifest.
-    async fn refusal(&self, image: UpstreamImage) -> Result<Option<String>, RegistryError>;
+    /// Returns the refusal for a client that must not pull a manifest.
+    async fn refusal(&self, image: UpstreamImage) -> Result<Option<Refusal>, RegistryError>;
 }
 
 /// A manifest that is about to be served from a remote.
@@ -138,7 +139,7 @@ impl RemoteImage<'_> {
             };
         }
         match firewall.refusal(image).await? {
-            Some(message) => Err(Code::Denied.error(message)),
+            Some(refusal) => Err(refusal.into()),
             None => Ok(()),
         }
     }

@@ -17,7 +17,7 @@ use platform_jobs::JobError;
 use platform_resources::Work;
 use quick_cache::sync::Cache;
 use registry_core::RegistryError;
-use registry_oci::{ImageFirewall, SigningKey, StoredImage, UpstreamImage};
+use registry_oci::{ImageFirewall, Refusal, SigningKey, StoredImage, UpstreamImage};
 use registry_upstream::{Fetch, RegistryId, Remote, UpstreamError};
 use runtime::run_blocking;
 use tokio::sync::watch;
@@ -46,8 +46,6 @@ type Key = (RegistryId, Arc<FirewallPolicy>, String, String);
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Check {
     Started,
-    /// The image has no inventory yet.
-    Scanning,
     Passed,
     Violated(String),
 }
@@ -87,7 +85,7 @@ impl ImageFirewall for Firewall {
         Ok(policy.checks_content() && !is_exempt(&policy.exempt, &image.name, &image.digest))
     }
 
-    async fn refusal(&self, image: UpstreamImage) -> Result<Option<String>, RegistryError> {
+    async fn refusal(&self, image: UpstreamImage) -> Result<Option<Refusal>, RegistryError> {
         let policy = self.policy(image.remote.id).await?;
         let (name, digest) = (image.name.as_str(), image.digest.as_str());
         let check = match &image.signature_fault {
@@ -96,8 +94,7 @@ impl ImageFirewall for Firewall {
             None if image.config.is_none() || !policy.checks_content() => Check::Passed,
             // The shared check has a task of its own, which cannot read offline.
             None if scope::offline_age().is_some() => {
-                let progress = watch::Sender::new(Check::Started);
-                let reason = Box::pin(self.assess(&image, &policy, &progress)).await;
+                let reason = Box::pin(self.assess(&image, &policy)).await;
                 reason.map_or(Check::Started, |it| {
                     it.map_or(Check::Passed, Check::Violated)
                 })
@@ -118,15 +115,14 @@ impl ImageFirewall for Firewall {
         };
         Ok(match check {
             Check::Passed => None,
-            Check::Violated(reason) => {
-                self.violate((&image.remote, &*policy), (name, digest), &reason)
-                    .await
-            }
-            _ if policy.report_only => None,
-            Check::Scanning if policy.allow_unchecked => None,
-            _ => Some(format!(
+            Check::Violated(reason) => self
+                .violate((&image.remote, &*policy), (name, digest), &reason)
+                .await
+                .map(Refusal::Denied),
+            Check::Started if policy.report_only => None,
+            Check::Started => Some(Refusal::Pending(format!(
                 "the firewall is still scanning {name}@{digest}. Try again in a minute"
-            )),
+            ))),
         })
     }
 }
@@ -156,7 +152,7 @@ impl Firewall {
 
     async fn run_check(self, image: UpstreamImage, key: Key, state: watch::Sender<Check>) {
         let policy = &*key.1;
-        let reason = Box::pin(self.assess(&image, policy, &state))
+        let reason = Box::pin(self.assess(&image, policy))
             .await
             .unwrap_or_else(|error| {
                 tracing::warn!(%error, image = %key.3, "an upstream's image was not scanned");
@@ -191,9 +187,8 @@ impl Firewall {
         &self,
         image: &UpstreamImage,
         policy: &FirewallPolicy,
-        state: &watch::Sender<Check>,
     ) -> Result<Option<String>, JobError> {
-        let inventory = Box::pin(self.inventory(image, state)).await?;
+        let inventory = Box::pin(self.inventory(image)).await?;
         let (mut reason, mut warnings) = (None, inventory.warnings.clone());
         if policy.severity.is_some() {
             let (result, mut found) = Box::pin(inventory.assess(&self.scanner.advisories)).await?;
@@ -217,11 +212,7 @@ impl Firewall {
             .or(unchecked))
     }
 
-    async fn inventory(
-        &self,
-        image: &UpstreamImage,
-        state: &watch::Sender<Check>,
-    ) -> Result<Inventory, JobError> {
+    async fn inventory(&self, image: &UpstreamImage) -> Result<Inventory, JobError> {
         let (scope, key) = (&image.remote.scope, format!("inventory {}", image.digest));
         if let Some(entry) = self.upstreams.cached(scope, &key).await? {
             let blobs = &self.upstreams.registry.state.forge.blobs;
@@ -229,9 +220,8 @@ impl Firewall {
             let decode = move || serde_json::from_slice::<Inventory>(&json);
             return Ok(run_blocking(&*self.db.runtime().tasks, "decode scan", decode).await??);
         }
-        state.send_replace(Check::Scanning);
         let _download = (self.scans.downloads.try_take(Work::current_tenant()))
-            .ok_or_else(|| io::Error::other("too many images are being scanned"))?;
+            .ok_or("too many images are being scanned")?;
         let config = self.download(&image.remote, image.config.as_ref()).await?;
         let mut stored = StoredImage {
             config: config.ok_or("the manifest has no configuration")?,

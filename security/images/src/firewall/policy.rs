@@ -33,8 +33,6 @@ pub(super) struct FirewallPolicy {
     #[schema(value_type = Option<String>)]
     pub(super) severity: Option<Severity>,
     /// The severity that an advisory without a rating counts as. The default is `medium`.
-    // It is left out by default, since earlier releases refuse a stored policy with unknown fields.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub(super) unrated_severity: Option<Severity>,
     /// For Debian, Alpine and RPM: the release whose advisories apply, such as `debian 12`.

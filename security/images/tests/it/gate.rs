@@ -8,6 +8,7 @@ use platform_testkit::{Browser, Request};
 use registry_upstream::{Definition, Settings, VirtualSettings};
 use review_findings::Holder;
 use serde_json::json;
+use sha2::{Digest, Sha256};
 
 use super::harness::layer;
 use crate::review_images::harness::{POLICY, Test, debian};
@@ -133,7 +134,7 @@ async fn unscanned_images_are_refused_on_request_and_bad_policies_are_not_stored
         .json();
     assert_eq!(
         stored,
-        json!({"severity": null, "only_fixed": false, "accepted": ["A-1", "B-2"], "require_scan": true, "allow_incomplete": []})
+        json!({"severity": null, "unrated_severity": null, "only_fixed": false, "accepted": ["A-1", "B-2"], "require_scan": true, "allow_incomplete": []})
     );
     t.advise(&["CVE-1-1|Debian:12|other|LOW"]).await;
 
@@ -175,7 +176,7 @@ async fn unscanned_images_are_refused_on_request_and_bad_policies_are_not_stored
 }
 
 #[tokio::test]
-async fn an_incomplete_scan_passes_only_by_an_exception_or_a_released_policy() {
+async fn an_incomplete_scan_passes_only_by_an_exception() {
     let t = Test::start().await;
     t.push("unadvised", &[debian("1")]).await;
     t.push(
@@ -217,6 +218,57 @@ async fn an_incomplete_scan_passes_only_by_an_exception_or_a_released_policy() {
         r#"{"require_scan":true}"#
     );
     t.upstreams.registry.db.execute(released).await.unwrap();
-    expect(json!({"require_scan": true}), false).await;
-    expect(json!({"require_scan": true, "allow_incomplete": []}), true).await;
+    assert!(t.refusal("app:empty").await.contains("is incomplete"));
+}
+
+#[tokio::test]
+async fn a_severity_serves_no_image_before_its_scan_has_succeeded() {
+    let t = Test::start().await;
+    t.advise(&["CVE-1-1|Debian:12|openssl|CRITICAL|2"]).await;
+    t.send("alice", POLICY, json!({"severity": "high"}), 200)
+        .await;
+    let layers = [debian("1")];
+    t.push("bad", &layers).await;
+    t.push("good", &[debian("3")]).await;
+    let (registry, db) = (&t.upstreams.registry, &t.h.findings.db);
+    db.execute(platform_db::sql!("DELETE FROM image_scans"))
+        .await
+        .unwrap();
+
+    // Promotion, export, replication and downloads share this verdict.
+    let packages = platform_db::SqlBuilder::new(registry_core::query::select_packages()).build();
+    let package: registry_core::Package = db.fetch_one(packages).await.unwrap();
+    let refusals = registry
+        .refusals(&package.key(), &["bad", "good"])
+        .await
+        .unwrap();
+    assert_eq!(refusals.len(), 2);
+    assert!(
+        refusals
+            .values()
+            .all(|it| it.contains("still being scanned")),
+        "{refusals:?}"
+    );
+    let blob = format!(
+        "/v2/alice/app/blobs/sha256:{:x}",
+        Sha256::digest(&layers[0])
+    );
+    let response = t.h.forge.send(Request::get(&blob).by("alice")).await;
+    assert_eq!(response.status, 503, "{}", response.text());
+
+    // A pull waits for the verdict.
+    let scan = t.send("alice", POLICY, json!({"severity": "high"}), 200);
+    let (bad, good, _) = tokio::join!(t.refusal("app:bad"), t.refusal("app:good"), scan);
+    assert!(bad.contains("CVE-1-1"), "{bad}");
+    assert_eq!(good, "");
+
+    t.push("damaged", &[vec![1; 600]]).await;
+    assert!(
+        t.refusal("app:damaged")
+            .await
+            .contains("scan of this one failed")
+    );
+    let excused = json!({"severity": "high", "allow_incomplete": ["app"]});
+    t.send("alice", POLICY, excused, 200).await;
+    assert_eq!(t.refusal("app:damaged").await, "");
 }

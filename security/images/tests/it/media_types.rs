@@ -110,12 +110,9 @@ async fn relabelled_images_meet_every_gate_and_real_artifacts_pass() {
         }
     }
 
-    // This is how earlier releases recorded such images.
+    // A stored scan may have skipped such an image for its media types.
     let skip = sql!("UPDATE image_scans SET status = 'skipped', result = NULL, revision = NULL");
     t.h.findings.db.execute(skip).await.unwrap();
-    for reason in ["without a finished", "CVE-1-1"] {
-        let refusal = t.refusal(&format!("app:{}", images[1])).await;
-        assert!(refusal.contains(reason), "{refusal}");
-        t.h.forge.run_jobs().await;
-    }
+    let refusal = t.refusal(&format!("app:{}", images[1])).await;
+    assert!(refusal.contains("CVE-1-1"), "{refusal}");
 }
