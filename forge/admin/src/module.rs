@@ -126,6 +126,7 @@ impl Module for AdminModule {
             (20, "Users", "/-/admin/users", LuUsers),
             (30, "Organisations", "/-/admin/orgs", LuBuilding2),
             (35, "Reserved names", "/-/admin/reserved-names", LuLock),
+            (36, "Bound names", "/-/admin/bound-names", LuLock),
             (40, "Repositories", "/-/admin/repos", LuBookMarked),
             (70, "Audit log", "/-/admin/audit", LuScrollText),
             (75, "Jobs", "/-/admin/jobs", LuListChecks),
@@ -156,6 +157,10 @@ impl Module for AdminModule {
 
     fn assets(&self) -> Vec<Asset> {
         vec![Asset::style(include_str!("admin.css"))]
+    }
+
+    async fn prepare(&self) -> Result<(), platform_db::DbError> {
+        self.state.forge.accounts.refresh_reservations().await
     }
 
     async fn run_background(&self) {

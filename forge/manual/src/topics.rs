@@ -29,6 +29,7 @@ const ADMINISTRATION: &[Rule] = &[
     ("load", &[("Load and limits", "load")]),
     ("orgs|membership-policy", &[("Organisations and permissions", "organizations")]),
     ("repos", &[("Repositories", "repositories")]),
+    ("bound-names", &[("Bound names", "bound-names")]),
     ("reserved-names", &[("Reserved names", "accounts#reserved-names")]),
     ("scim", &[("Provisioning with SCIM", "scim")]),
     ("sso", &[("Single sign-on", "sso")]),

@@ -29,6 +29,7 @@ mod leases;
 pub mod lfs;
 pub mod limits;
 mod live;
+pub mod name_bindings;
 pub mod name_history;
 mod object_changed;
 pub mod organizations;

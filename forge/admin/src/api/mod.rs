@@ -1,6 +1,7 @@
 //! The routes for cron jobs, badges, reserved names and the server's settings.
 
 mod badges;
+mod bound_names;
 mod cron;
 mod membership_policy;
 mod reserved_names;
@@ -20,6 +21,8 @@ pub(crate) fn routes() -> ApiRouter {
         .routes(routes!(cron::list))
         .routes(routes!(cron::run))
         .routes(routes!(membership_policy::get, membership_policy::set))
+        .routes(routes!(bound_names::list))
+        .routes(routes!(bound_names::free))
         .routes(routes!(reserved_names::list))
         .routes(routes!(reserved_names::free))
         .routes(routes!(badges::list, badges::add, badges::remove))

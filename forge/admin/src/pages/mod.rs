@@ -1,5 +1,6 @@
 //! The administration pages for accounts, repositories, jobs and the cluster.
 
+mod bound_names;
 mod cluster;
 mod jobs;
 mod load;
@@ -44,6 +45,10 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         .route(
             reserved_names::PATH,
             get(reserved_names::list).merge(post(reserved_names::free)),
+        )
+        .route(
+            bound_names::PATH,
+            get(bound_names::list).merge(post(bound_names::free)),
         )
         .route("/-/admin/repos", get(repositories::list))
         .route("/-/admin/jobs", get(jobs::show))

@@ -10,6 +10,7 @@ use crate::accounts::former_names::is_reserved_for_other;
 use crate::accounts::name::{PRIVILEGED, RESERVED};
 use crate::accounts::{CreateUserError, UserName, UserNameError};
 use crate::audit::Actor;
+use crate::name_bindings::{Kind, Name};
 use crate::name_history;
 use crate::organizations::Change;
 
@@ -27,7 +28,7 @@ const FOLDS: [(&str, &str); 7] = [
 
 impl<E: From<DbError>> Change<E> {
     /// Checks a name, and adds statements that fail if another account has it or one that looks
-    /// like it, or if it is reserved. They also end the redirect from the name. Call it after
+    /// like it, or if it is reserved or bound. They also end the redirect from the name. Call it after
     /// `Accounts::refresh_reservation` and before writing the name.
     pub(crate) fn claim_name(
         &mut self,
@@ -55,6 +56,10 @@ impl<E: From<DbError>> Change<E> {
         self.forbid(
             is_reserved_for_other(&key, account),
             refuse(UserNameError::Held.into()),
+        );
+        self.forbid(
+            Name::of_site(Kind::Image, &key).is_bound(),
+            refuse(UserNameError::Mirrored.into()),
         );
         // Without an actor, the caller is the operator's command line or the server's first start.
         let actor = Actor::current();

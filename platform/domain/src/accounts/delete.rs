@@ -13,6 +13,7 @@ use crate::accounts::edit::{an_administrator_remains, is_administrator};
 use crate::accounts::{Accounts, User};
 use crate::audit::{Actor, Event};
 use crate::avatars::AvatarHolder;
+use crate::name_bindings::subjects;
 use crate::name_history;
 use crate::organizations::{forget_account, owns_none_alone};
 use crate::repositories::{RESTORABLE, hand_over_restorable};
@@ -174,6 +175,7 @@ impl Accounts {
             batch.push(event.owner(organization).statement(&self.db));
         }
         batch.extend(self.retire_names(user).await?);
+        batch.push(subjects::keep_account(user.id, &user.name));
         batch.extend(REFERENCES.map(|text| sql!(text, user.id)));
         // Without an avatar, the blob tables may not exist yet.
         if user.avatar.is_some() {

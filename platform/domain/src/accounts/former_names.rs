@@ -92,6 +92,13 @@ impl Accounts {
         self.db.fetch_all(sql!(query, account)).await
     }
 
+    /// Brings the reservations of all former names up to date, for programs that load no modules.
+    #[boxed::future]
+    pub async fn refresh_reservations(&self) -> Result<(), DbError> {
+        self.refresh_publishers(sql!("u.id IN (SELECT user_id FROM user_redirects)"))
+            .await
+    }
+
     /// Lists the reserved names that contain `text`, in alphabetical order.
     #[boxed::future]
     pub async fn reserved_names(
@@ -99,8 +106,7 @@ impl Accounts {
         text: &str,
         slice: Slice,
     ) -> Result<Page<ReservedName>, DbError> {
-        self.refresh_publishers(sql!("u.id IN (SELECT user_id FROM user_redirects)"))
-            .await?;
+        self.refresh_reservations().await?;
         let mut query = SqlBuilder::new(sql!(RESERVED));
         if !text.is_empty() {
             query.push(sql!("AND")).push(contains("d.name_key", text));

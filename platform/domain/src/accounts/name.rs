@@ -121,6 +121,12 @@ pub enum UserNameError {
          or ask a site administrator to free it"
     )]
     Held,
+    /// The site's mirror has served images below it.
+    #[error(
+        "this name is reserved, because this site's mirror serves images under it; choose another, \
+         or ask a site administrator to free it under Bound names"
+    )]
+    Mirrored,
 }
 
 impl UserName {

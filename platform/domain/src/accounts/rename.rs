@@ -8,6 +8,7 @@ use crate::ObjectChanged;
 use crate::accounts::former_names::remember_name;
 use crate::accounts::{Accounts, CreateUserError, Owner};
 use crate::audit::Event;
+use crate::name_bindings::subjects;
 use crate::name_history;
 use crate::organizations::Change;
 use crate::repositories::residency::domain_of_owner;
@@ -35,6 +36,9 @@ impl Accounts {
                 .batch
                 .push(name_history::record(&self.db, None, account.id.0, name));
             change.batch.push(remember_name(account.id, &account.name));
+            change
+                .batch
+                .push(subjects::keep_account(account.id, &account.name));
         }
         let update = sql!(
             "UPDATE users SET name = $1, name_key = $2, updated = updated + 1 \

@@ -8,6 +8,7 @@ use crate::CommitError;
 use crate::ObjectChanged;
 use crate::audit::Event;
 use crate::limits::{DESCRIPTION, WEBSITE};
+use crate::name_bindings::subjects;
 use crate::permissions::{Unit, Units};
 use crate::policy::PolicyError;
 use crate::protection::LostRule;
@@ -406,6 +407,7 @@ impl Repositories {
             batch.push(origin.guarded(Guard::Rows(0)))
         });
         if let Some(name) = &name {
+            batch.push(subjects::keep_repository(repository));
             batch.push(remember_name(repository.key));
             batch.push(forget_name(repository.owner.id, name));
         }

@@ -7,6 +7,7 @@ use storage_node_api::Timestamp;
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
 use crate::audit::Event;
+use crate::name_bindings::subjects;
 use crate::repositories::removed::KIND;
 use crate::repositories::repository::MOVED_COLUMNS;
 use crate::repositories::{DeleteRepositoryError, Repositories, Repository, RepositoryDeleted};
@@ -76,6 +77,7 @@ impl Repositories {
                 [KIND.into(), key.into(), time(now), time(until)],
             ),
             Statement::new(cancel_transfer, [key.into()]),
+            subjects::keep_repository(repository),
             Event::for_repository("repository.delete", repository).statement(&self.db),
         ];
         let deleted = RepositoryDeleted::new(repository, now);

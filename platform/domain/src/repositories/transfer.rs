@@ -12,6 +12,7 @@ use crate::ObjectChanged;
 use crate::accounts::{Owner, Visibility};
 use crate::audit::Event;
 use crate::limits::TRANSFER_TEAMS;
+use crate::name_bindings::subjects;
 use crate::organizations::{Change, grant_repository, is_team};
 use crate::permissions::RepositoryRole;
 use crate::permissions::table::{self, COLLABORATION};
@@ -320,6 +321,7 @@ fn push_move(change: &mut Change<TransferError>, repository: &Repository, to: &N
     change
         .batch
         .extend([remember_name(key), forget_name(owner, &repository.name)]);
+    change.batch.push(subjects::keep_repository(repository));
     let update = sql!(
         "UPDATE repositories SET owner_id = $2 WHERE id = $1",
         key,
