@@ -1,4 +1,4 @@
-//! One table of actors and operations through pages, both REST APIs, GraphQL and git.
+//! One table of actors and operations through pages, both REST APIs, GraphQL, MCP and git.
 //!
 //! A refused request must change no row and no ref. An accepted one must record exactly the expected overrides.
 
@@ -58,7 +58,9 @@ impl Walk<'_> {
     async fn snapshot(&self) -> Snapshot {
         let (site, mut rows) = (&self.interpreter.site, Snapshot::new());
         site.settle().await;
-        site.forge.frontend().state().forge.audit.flush().await;
+        let forge = &site.forge.frontend().state().forge;
+        forge.audit.flush().await;
+        forge.tokens.flush_last_used().await.unwrap();
         let mut dump = site.forge.storage.dump().await.unwrap();
         while let Some(page) = dump.next().await.unwrap() {
             if !self.table.volatile_tables.contains(&page.table) {
@@ -121,6 +123,25 @@ impl Walk<'_> {
                     json!({ "query": format!("mutation {{ {call} {{ clientMutationId }} }}") });
                 let request = Request::new("POST", "/api/graphql").by(actor).json(&body);
                 self.interpreter.site.forge.send(request).await
+            }
+            ("gh", call) => {
+                let query =
+                    format!("mutation PullRequestMerge {{ {call} {{ clientMutationId }} }}");
+                let request = Request::new("POST", "/api/graphql").by(actor);
+                let request = request.header("User-Agent", "GitHub CLI 2.63.0");
+                let request = request.json(&json!({ "query": query }));
+                self.interpreter.site.forge.send(request).await
+            }
+            ("mcp", rest) => {
+                let (tool, arguments) = rest.split_once(' ').unwrap();
+                let arguments: Value = arguments.parse().unwrap();
+                let call = json!({ "name": tool, "arguments": arguments });
+                let body =
+                    json!({ "jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": call });
+                let token = self.interpreter.expand(&format!("${actor}_token"));
+                let request = Request::new("POST", "/mcp").token(&token);
+                let request = request.header("Accept", "application/json, text/event-stream");
+                self.interpreter.site.forge.send(request.json(&body)).await
             }
             (command, _) => {
                 let caller = if command == "git" { "" } else { "$actor " };

@@ -429,3 +429,16 @@ async fn an_evaluation_reverses_fixes_without_giving_them_away() {
         "only the judge reads the message"
     );
 }
+
+#[tokio::test]
+async fn a_title_does_not_skip_a_model_whose_findings_block() {
+    let (site, _, sent) = start().await;
+    let config = "review: {blocking: true, rules: [{name: logic, severity: error}], skip: {titles: ['[Later]']}}";
+    site.commit("main", &[(CONFIG, config), ("views.py", CHECKED)])
+        .await;
+    site.commit("topic", &[("views.py", UNCHECKED)]).await;
+    let pull = json!({ "title": "[later] Simplify", "head": "topic", "base": "main" });
+    site.send("alice", "POST /pulls", pull, 201).await;
+    assert_ne!(site.review(1).await["parts"][1]["status"], "disabled");
+    assert!(sent().contains("views.py"));
+}
