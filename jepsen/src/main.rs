@@ -29,7 +29,7 @@ enum Command {
     Chaos(Box<chaos::Options>),
     /// How long writes stand still when a leader is lost.
     Failover(chaos::failover::Options),
-    /// A rolling upgrade from an earlier release, under load.
+    /// An upgrade from an earlier release, under load.
     Upgrade(chaos::upgrade::Options),
     /// A backup and a restore that are killed in the middle.
     Backups,

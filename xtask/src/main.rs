@@ -135,7 +135,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "upgrade",
-        "a rolling upgrade under load from an earlier release (--from REV|PATH)",
+        "an upgrade under load from an earlier release (--from REV|PATH)",
         programs::upgrade,
     ),
     (

@@ -8,11 +8,12 @@ use frontend_core::signed_token::{Purpose, SigningKey};
 use prometheus_client::registry::Registry;
 use reporting_monitoring::MeasuredStorage;
 use runtime::Runtime;
-use storage_node_api::{Storage, scope};
+use storage_node_api::{DedupDomain, Storage, scope};
 use storage_node_client::tier::{Client, Links, ScopedReads};
 use storage_node_server::directory::DataDirectory;
 use tokio_util::sync::CancellationToken;
 
+use super::access::residency::record_assignments;
 use super::admin::restore::require_finished;
 use super::admin::secrets::encrypt_standalone;
 use super::cluster::{routed, warn_if_unresolved};
@@ -84,17 +85,21 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
         "save the addresses of the cluster's nodes",
         Box::pin(follow),
     );
+    let assigned = config.frontend.domains.iter();
+    let assigned = Vec::from_iter(assigned.map(|(owner, id)| (owner.clone(), DedupDomain(*id))));
+    let record = Box::pin(record_assignments(assigned, &*storage, &*links, &runtime));
     let served = serve(
         config,
         shutdown,
         storage.clone(),
-        links,
+        links.clone(),
         startup,
         registry,
         sockets,
     );
     tokio::select! {
         served = scope::enter(start_scope, Box::pin(served)) => served,
+        never = record => match never {},
         error = database::moved(&storage) => Err(error),
         () = recovered(&*storage, &runtime) => anyhow::bail!(
             "the cluster was recovered with data loss, and this frontend may have cached refs and packs that no longer exist: restart it"

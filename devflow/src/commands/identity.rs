@@ -77,7 +77,7 @@ pub(super) struct Invitation {
     pub(super) certificate: String,
     /// Its key, in PEM.
     pub(super) key: String,
-    /// For a frontend, the keys that encrypt secrets at rest. Earlier releases neither write nor read it.
+    /// For a frontend, the keys that encrypt secrets at rest.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) encryption_keys: Vec<String>,
     /// The accepted authorities, of which the nodes may still use another.
@@ -186,6 +186,12 @@ pub(super) fn renew(data: &Path, identity: &Identity, role: &str) -> anyhow::Res
         data.display(),
         place.role,
         old.cluster()
+    );
+    let named = &old.peer().regions;
+    ensure!(
+        named.is_empty() || !identity.peer().regions.is_empty(),
+        "the present certificate names the region {}, and the invitation none: create it with --region",
+        named.join(", ")
     );
     Ok(identity.save(&directory(data))?)
 }

@@ -58,10 +58,7 @@ pub(super) async fn run(arguments: &RebuildArguments) -> anyhow::Result<()> {
 /// Has the stores of a node that does not run set aside by its next start.
 pub(super) fn set_aside(directory: &DataDirectory) -> anyhow::Result<()> {
     ensure!(
-        // The other is where it is while it changes its form.
-        ["raft", "raft.old"]
-            .iter()
-            .any(|log| has_files(&directory.path().join(log))),
+        has_files(&directory.path().join("raft")),
         "{} has no raft log, so the node's votes are lost and it cannot be rebuilt under the same id; replace it: `devflow cluster node remove ID --dead`, and join with an empty directory",
         directory.path().display()
     );

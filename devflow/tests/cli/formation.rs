@@ -20,7 +20,7 @@ const FRONTEND: &str = "frontend --http 127.0.0.1:0 --ssh 127.0.0.1:0";
 
 /// Returns the first of six free ports. They lie below those that the system picks, and each test
 /// has its own `lane`.
-fn free_ports(lane: u16) -> u16 {
+pub(crate) fn free_ports(lane: u16) -> u16 {
     let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
     let blocks = (0..300).map(|step| ((std::process::id() + step) % 300) as u16);
     let mut starts = blocks.map(|block| 20_000 + block * 30 + lane * 6);

@@ -16,6 +16,7 @@ mod documents;
 mod formation;
 mod github;
 mod import;
+mod location;
 mod manuals;
 mod monitoring;
 mod revocation;

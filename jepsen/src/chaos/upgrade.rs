@@ -1,5 +1,5 @@
-//! A rolling upgrade under load: processes of an earlier release are replaced by the
-//! present one, one at a time, and cannot be taken back if the machine version has risen.
+//! An upgrade under load. From 1.1.0 on, the processes are replaced one at a time. Beside an older release, new
+//! processes must refuse to start, and everything is stopped before it is replaced.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde_json::json;
+use storage_node_api::map::OLDEST_PEER_VERSION;
 
 use super::field::{Needs, variables};
 use super::images::FRONTEND_SETTINGS;
@@ -18,15 +19,14 @@ use super::run::{conclude, doors_of};
 use super::trial::Trial;
 use super::{Options as Chaos, Report};
 use crate::checkers::{Porcupine, Verdict, check_progress};
-use crate::harness::{ADMINISTRATOR, Cluster, Git, Http, Layout, Status};
+use crate::harness::{ADMINISTRATOR, Cluster, Git, Http, Layout, Process, Status};
 use crate::history::{Event, Recorder};
 
 /// The cluster.
 const NODES: usize = 3;
 const FRONTENDS: usize = 2;
 /// The order of replacement, by place: nodes first, then frontends. Old frontends with
-/// new nodes and new frontends with old nodes both occur; the last is a node, since
-/// frontends of the earlier release need not understand what the cluster then rises to.
+/// new nodes and new frontends with old nodes both occur.
 const ORDER: [usize; NODES + FRONTENDS] = [3, 0, 1, 4, 2];
 /// What replacing one process is called in histories.
 const STEP: &str = "upgrade";
@@ -53,7 +53,7 @@ pub struct Options {
     /// The binary of the earlier release.
     #[arg(long, value_name = "PATH")]
     pub old: PathBuf,
-    /// The longest that writes may pause while one process is replaced.
+    /// The longest that writes may pause while one process is replaced in a rolling upgrade.
     #[arg(long, default_value_t = 5, value_name = "SECONDS")]
     pub longest_pause: u64,
     /// Where the history is written.
@@ -111,10 +111,11 @@ pub fn judge(old: &Path, options: &Chaos, longest_pause: Duration) -> anyhow::Re
         anyhow::Ok((modules, runners))
     };
     let earlier = has_modules.then(|| connect(Some(&old))).transpose()?;
-    let mut is_upgraded = false;
+    let (is_rolling, mut is_upgraded) = (found >= OLDEST_PEER_VERSION, false);
+    let upgrade = if is_rolling { roll } else { stop_and_start };
     let mut run_trial = || {
         Trial::run(options, place, doors.clone(), None, |recorder| {
-            roll(&mut cluster, recorder, newest).map(|()| is_upgraded = true)
+            upgrade(&mut cluster, recorder, newest).map(|()| is_upgraded = true)
         })
     };
     let mut trial = match &earlier {
@@ -125,8 +126,10 @@ pub fn judge(old: &Path, options: &Chaos, longest_pause: Duration) -> anyhow::Re
         return Ok(trial.report);
     }
     let report = &mut trial.report;
-    let progress = check_progress(&report.events, STEP, longest_pause);
-    report.verdicts.push(Verdict::of("progress", progress));
+    if is_rolling {
+        let progress = check_progress(&report.events, STEP, longest_pause);
+        report.verdicts.push(Verdict::of("progress", progress));
+    }
     if found < newest {
         let refused = refuse_downgrade(&mut cluster, &old);
         report.verdicts.push(Verdict::of("downgrade", refused));
@@ -188,22 +191,10 @@ fn roll(cluster: &mut Cluster, recorder: &Recorder, newest: u32) -> anyhow::Resu
             ORDER.len()
         );
         let begin = recorder.now_us();
-        let process = match place.checked_sub(NODES) {
-            Some(frontend) => &mut cluster.frontends[frontend],
-            None => &mut cluster.nodes[place],
-        };
+        let process = process_at(cluster, place);
         let name = process.name().to_owned();
-        // A busy node of an earlier release can abort as it exits. It must still start again.
-        if let Err(error) = process.stop() {
-            println!("  in the earlier release, {error:#}");
-        }
-        process.set_program(None);
-        if place >= NODES {
-            // The earlier release may not know these settings.
-            let settings = FRONTEND_SETTINGS.iter();
-            process.add_variables(settings.map(|&(key, value)| (key.into(), value.into())));
-            process.add_variables([allow_webhooks(Ipv4Addr::LOCALHOST)]);
-        }
+        stop(process);
+        use_new_release(process, place);
         process.restart()?;
         wait(cluster, |status| {
             status.nodes.iter().all(|node| node.reachable)
@@ -222,6 +213,67 @@ fn roll(cluster: &mut Cluster, recorder: &Recorder, newest: u32) -> anyhow::Resu
     wait(cluster, risen).context("the machine version does not rise")?;
     println!("  the machine version was {before} and is {newest}");
     Ok(())
+}
+
+/// Checks that a new frontend and a new node refuse the running cluster. Then stops everything, and starts it with
+/// the new release.
+fn stop_and_start(cluster: &mut Cluster, recorder: &Recorder, newest: u32) -> anyhow::Result<()> {
+    let begin = recorder.now_us();
+    let refusing = [NODES, NODES - 1];
+    for place in refusing {
+        let process = process_at(cluster, place);
+        stop(process);
+        use_new_release(process, place);
+        let Err(refusal) = process.restart() else {
+            bail!("{} started beside the earlier release", process.name());
+        };
+        ensure!(
+            refusal.to_string().contains("stop all nodes and frontends"),
+            "the refusal does not name the upgrade step: {refusal:#}"
+        );
+        process.kill()?;
+        println!("  {} refuses the earlier release", process.name());
+    }
+    for place in (0..NODES + FRONTENDS)
+        .rev()
+        .filter(|it| !refusing.contains(it))
+    {
+        let process = process_at(cluster, place);
+        stop(process);
+        use_new_release(process, place);
+    }
+    for place in 0..NODES + FRONTENDS {
+        process_at(cluster, place).restart()?;
+    }
+    let risen = |status: &Status| status.machine_version == Some(newest);
+    wait(cluster, risen).context("the machine version does not rise")?;
+    let (step, target) = (STEP.to_owned(), "all".to_owned());
+    recorder.add(Event::fault(step, target, begin, recorder.now_us()))?;
+    Ok(())
+}
+
+fn process_at(cluster: &mut Cluster, place: usize) -> &mut Process {
+    match place.checked_sub(NODES) {
+        Some(frontend) => &mut cluster.frontends[frontend],
+        None => &mut cluster.nodes[place],
+    }
+}
+
+/// A busy node of an earlier release can abort as it exits. It must still start again.
+fn stop(process: &mut Process) {
+    if let Err(error) = process.stop() {
+        println!("  in the earlier release, {error:#}");
+    }
+}
+
+fn use_new_release(process: &mut Process, place: usize) {
+    process.set_program(None);
+    if place >= NODES {
+        // The earlier release may not know these settings.
+        let settings = FRONTEND_SETTINGS.iter();
+        process.add_variables(settings.map(|&(key, value)| (key.into(), value.into())));
+        process.add_variables([allow_webhooks(Ipv4Addr::LOCALHOST)]);
+    }
 }
 
 fn push_earlier_repository(cluster: &Cluster, directory: &Path) -> anyhow::Result<()> {
@@ -255,23 +307,11 @@ fn use_earlier_repository(cluster: &Cluster) -> anyhow::Result<String> {
         ("releases", release, "releases/tags/v1", "name"),
         ("wiki/new", page, "wiki/page/upgraded", "title"),
     ] {
-        once_migrated(|| writer.call("POST", &path(create), Some(&body)))?;
-        let found = once_migrated(|| reader.call("GET", &path(read), None))?;
+        writer.call("POST", &path(create), Some(&body))?;
+        let found = reader.call("GET", &path(read), None)?;
         ensure!(found[field] == name, "{read} is {found}");
     }
     Ok("an earlier repository got an issue, a commit, a pull request, a release and a wiki".into())
-}
-
-/// Repeats a request while its module waits for tables, which a frontend creates after the version rises.
-fn once_migrated<T>(request: impl Fn() -> anyhow::Result<T>) -> anyhow::Result<T> {
-    let began = Instant::now();
-    let is_early = |error: &anyhow::Error| format!("{error:#}").contains("nodes are upgraded");
-    loop {
-        match request() {
-            Err(error) if is_early(&error) && began.elapsed() < PATIENCE => thread::sleep(LOOK),
-            result => return result,
-        }
-    }
 }
 
 /// Returns the machine version of a new cluster of `program`, or of the binary under test.

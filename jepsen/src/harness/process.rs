@@ -14,8 +14,8 @@ use super::{ADMINISTRATOR, PASSWORD};
 use crate::network::Host;
 
 /// How long a process may take until it says that it listens. An unoptimised node can need
-/// more than a minute when a chaos run saturates the machine. In an upgrade from `62e4a923`, the first frontend
-/// migrates for three minutes, and pauses for a second after each of about 90 migrations.
+/// more than a minute when a chaos run saturates the machine. In an upgrade from an old release, the first frontend
+/// also migrates for minutes.
 const START_DEADLINE: Duration = Duration::from_secs(360);
 /// How long a process may take to end after SIGTERM.
 const STOP_DEADLINE: Duration = Duration::from_secs(30);

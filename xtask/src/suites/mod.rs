@@ -18,7 +18,7 @@ use self::suite::Suite;
 pub(crate) use self::table::SUITES;
 
 /// The latest release. CI compares with it where it has no recorded result, and `./dev upgrade` starts from it.
-pub(crate) const LATEST_RELEASE: &str = "19b227c2";
+pub(crate) const LATEST_RELEASE: &str = "73f38917";
 
 /// `./dev suites [NAME…]`: lists the suites, and the details of named ones.
 pub(crate) fn list(names: &[String]) -> Result<(), String> {

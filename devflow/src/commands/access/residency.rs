@@ -1,19 +1,25 @@
 //! `devflow cluster residency`.
 
+use std::convert::Infallible;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use platform_db::{Db, sql};
+use runtime::Runtime;
 use storage_node_api::map::{Enforcement, MembersChange, ResidencyRules};
 use storage_node_api::order::{Answer, Query};
-use storage_node_api::{DedupDomain, ReadPoint, RepositoryId};
-use storage_node_client::tier::Client;
+use storage_node_api::{DedupDomain, ReadPoint, RepositoryId, Storage};
+use storage_node_client::tier::{Client, Links};
 
-use super::Cluster;
+use super::{Cluster, change_members};
 use crate::cli::{Common, ResidencyCommand};
 use crate::commands::database;
 
 const MAX_OWNER_BYTES: usize = 64;
+
+/// How often a frontend compares `frontend.domains` with the cluster's rules.
+const RECORD_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(in crate::commands) async fn run(
     common: &Common,
@@ -140,6 +146,39 @@ async fn assign(
             .extend((domain.0 != 0).then(|| (owner.to_owned(), domain)));
     })
     .await
+}
+
+/// Keeps copying a frontend's own assignments to confined domains into the cluster's rules, so that they also hold on
+/// frontends without the setting, and after it is removed.
+pub(in crate::commands) async fn record_assignments(
+    configured: Vec<(String, DedupDomain)>,
+    storage: &dyn Storage,
+    links: &dyn Links,
+    runtime: &Runtime,
+) -> Infallible {
+    loop {
+        let residency = storage.residency();
+        let mut missing = configured.clone();
+        missing.retain(|(owner, domain)| {
+            residency.confinement(*domain).is_some() && residency.domain_of(owner).is_none()
+        });
+        if !missing.is_empty() {
+            let recorded = change_members(links, runtime, &|mut members| {
+                for (owner, domain) in &missing {
+                    let owners = &mut members.residency.owners;
+                    owners.entry(owner.to_ascii_lowercase()).or_insert(*domain);
+                }
+                MembersChange::Residency(members.residency)
+            })
+            .await;
+            if let Err(error) = recorded {
+                tracing::warn!(
+                    "cannot record frontend.domains in the cluster's residency rules: {error:#}"
+                );
+            }
+        }
+        runtime.clock.sleep(RECORD_INTERVAL).await;
+    }
 }
 
 /// Names something of the owner that is stored outside the domain.

@@ -187,5 +187,5 @@ pub(crate) async fn ask(stream: UnixStream, order: &impl Serialize) -> anyhow::R
             Line::Failed(text) => bail!(text),
         }
     }
-    bail!("the server stopped before it finished, or is an older release; restart it and try again")
+    bail!("the server stopped before it finished; restart it and try again")
 }

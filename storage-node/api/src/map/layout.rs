@@ -1,6 +1,6 @@
 //! A map as it is stored and sent. Its machine version comes before what the
 //! version changes, so that a map is read by the version that it names, and one
-//! of an earlier version is written as earlier releases read it.
+//! of an earlier version keeps its bytes when a log is replayed.
 //!
 //! The fields follow each other without names or lengths, as postcard writes
 //! them; later versions add fields, and add them at the end of a part.

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef};
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::health::HealthReport;
-use storage_node_api::map::ClusterMap;
+use storage_node_api::map::{ClusterMap, MACHINE_VERSION};
 use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
 use storage_node_api::node::{Node, NodeError, NodeFailure, NodeStatus, Presence};
 use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Request};
@@ -24,6 +24,8 @@ pub(crate) struct Gate {
     fetches: AtomicUsize,
     /// Calls pass until this many fetches have arrived.
     closes_at_fetch: usize,
+    /// The machine version that it reports.
+    pub(crate) version: u32,
 }
 
 impl Gate {
@@ -33,6 +35,7 @@ impl Gate {
             opened: CancellationToken::new(),
             fetches: AtomicUsize::new(0),
             closes_at_fetch,
+            version: MACHINE_VERSION,
         }
     }
 
@@ -111,6 +114,10 @@ impl Node for Gate {
 
     async fn status_with_sql_hash(&self) -> Result<NodeStatus, NodeError> {
         self.pass().await.status_with_sql_hash().await
+    }
+
+    async fn machine_version(&self) -> Result<u32, NodeError> {
+        Ok(self.version)
     }
 
     async fn health(&self) -> Result<HealthReport, NodeError> {

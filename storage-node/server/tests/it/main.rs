@@ -18,4 +18,5 @@ mod scopes;
 mod slots;
 mod slow;
 mod sql;
+mod upgrade;
 mod world;

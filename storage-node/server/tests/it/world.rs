@@ -56,6 +56,13 @@ impl Local {
         gate
     }
 
+    /// Makes a stopped node appear to run a release of this machine version.
+    pub(crate) fn pretend_release(&self, id: NodeId, version: u32) {
+        let mut gate = Gate::new(self.running().remove(0), usize::MAX);
+        gate.version = version;
+        self.gates.lock().unwrap().insert(id, Arc::new(gate));
+    }
+
     fn set(&self, id: NodeId, node: Option<Arc<StorageNode>>) {
         let mut nodes = self.nodes.lock().unwrap();
         match node {
@@ -275,6 +282,50 @@ impl World {
         world
     }
 
+    /// A cluster of three nodes at an earlier machine version, of which only the first runs.
+    pub(crate) async fn at_version(machine_version: u32) -> Self {
+        let mut world = Self::empty(together, |_| {}, None);
+        let node = |id| MapNode {
+            id,
+            control: addresses(id).control,
+            bulk: addresses(id).bulk,
+            zone: "default".into(),
+            region: "default".into(),
+            capacity: 1,
+            incarnation: Incarnation(0),
+            draining: false,
+        };
+        let mut map = ClusterMap {
+            cluster: ClusterId([1; 16]),
+            epoch: MapEpoch(1),
+            generation: storage_node_api::Generation(1),
+            machine_version,
+            policies: Default::default(),
+            nodes: (1..=3).map(NodeId).map(node).collect(),
+            groups: ClusterMap::divide_slots(2),
+            members: Box::default(),
+            moves: Box::default(),
+        };
+        map.members.next_node = 4;
+        for node in &map.nodes {
+            world.add_disks(node.id);
+        }
+        world.first = Some(map.clone());
+        world.launch(NodeId(1)).await;
+        let raft = Arc::clone(world.links.running()[0].raft());
+        for id in raft.groups_open() {
+            let address = addresses(NodeId(1)).control;
+            let voters = [(raft::NodeId(1), raft::Peer { address })];
+            raft.group(id)
+                .unwrap()
+                .initialize(voters.into())
+                .await
+                .unwrap();
+        }
+        assert_eq!(world.order(Command::Found(map)).await, Reply::Done);
+        world
+    }
+
     /// A first node whose log fails for good after so many calls, and what a power failure then leaves.
     /// It runs if that was never reached.
     pub(crate) async fn interrupted(calls: u64, survives: Survives) -> Self {
@@ -434,6 +485,13 @@ impl World {
         let Reply::Joined(id) = joined else {
             panic!("{joined:?}")
         };
+        self.add_disks(id);
+        self.launch(id).await;
+        id
+    }
+
+    /// Gives a node that has its id new disks.
+    fn add_disks(&mut self, id: NodeId) {
         let disks = self.new_disks();
         let record = NodeRecord {
             cluster: ClusterId([1; 16]),
@@ -443,8 +501,6 @@ impl World {
         };
         record.save(&disks.files).unwrap();
         self.disks.insert(id, disks);
-        self.launch(id).await;
-        id
     }
 
     /// Proposes to whoever leads the cluster group.
