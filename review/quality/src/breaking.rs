@@ -231,9 +231,8 @@ fn report(old: &Item, file: &TextFile, found: &[(&Change<'_>, &Item)], analysis:
         Some((file, line, new)) => (file, line, Some(new)),
         None => (file, 0, found.first().map(|(_, new)| *new)),
     };
-    if new.is_some_and(|new| is_ignored(file, line) || is_ignored(file, *new.lines.start())) {
-        return;
-    }
+    let is_marked =
+        new.is_some_and(|new| is_ignored(file, line) || is_ignored(file, *new.lines.start()));
     let before = if old.kind == Kind::Alias {
         &old.name
     } else {
@@ -260,9 +259,13 @@ fn report(old: &Item, file: &TextFile, found: &[(&Change<'_>, &Item)], analysis:
     )
     .remedy("Keep the old form and mark it as deprecated, or name it in the changelog.");
     finding.description = format!("Before: {before}{now}");
+    finding.is_marked = is_marked;
     analysis
         .findings
         .push(place(finding, file, line, old.name.clone()));
+    if is_marked {
+        return;
+    }
     analysis.breaking_changes.push(BreakingChange {
         path: file.path.clone(),
         name: old.name.clone(),

@@ -111,20 +111,18 @@ impl Coverage {
             let (ran, missed): (Vec<_>, Vec<_>) = added.partition(|line| covered.contains(*line));
             let added = ran.len() + missed.len();
             (all_covered, all_added) = (all_covered + ran.len(), all_added + added);
-            if let Some(line) = missed
-                .first()
-                .filter(|line| is_low(ran.len(), added) && !crate::is_ignored(file, **line))
-            {
+            if let Some(line) = missed.first().filter(|_| is_low(ran.len(), added)) {
                 let title = format!(
                     "Tests run {} of {added} added lines in this file; the minimum is {minimum}%",
                     ran.len()
                 );
-                let finding = Finding::new(
+                let mut finding = Finding::new(
                     "quality/coverage",
                     Category::Coverage,
                     Severity::Medium,
                     title,
                 );
+                finding.is_marked = crate::is_ignored(file, *line);
                 findings.push(place(
                     finding.remedy("Add a test that runs this line."),
                     file,

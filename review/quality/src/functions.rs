@@ -84,9 +84,9 @@ pub(crate) fn check(changes: &[Change<'_>], thresholds: Thresholds, analysis: &m
                     .count()
             };
             let is_renamed = || before.is_none() && added() * 2 < item.lines.clone().count();
-            let finding =
-                finding.filter(|_| !is_renamed() && !is_ignored(file, *item.lines.start()));
-            findings.extend(finding.map(|it| {
+            let finding = finding.filter(|_| !is_renamed());
+            findings.extend(finding.map(|mut it| {
+                it.is_marked = is_ignored(file, *item.lines.start());
                 (
                     it,
                     line,
@@ -99,11 +99,14 @@ pub(crate) fn check(changes: &[Change<'_>], thresholds: Thresholds, analysis: &m
                 && !moved.contains_key(split_name(&item.name).1)
         });
         findings.extend(conventions(change, added));
-        let findings = findings
-            .into_iter()
-            .take(MAX_FILE_FINDINGS)
-            .filter(|(_, line, _)| !is_ignored(file, *line));
-        let findings = findings.map(|(it, line, anchor)| place(it, file, line, anchor));
+        let findings =
+            findings
+                .into_iter()
+                .take(MAX_FILE_FINDINGS)
+                .map(|(mut it, line, anchor)| {
+                    it.is_marked |= is_ignored(file, line);
+                    place(it, file, line, anchor)
+                });
         analysis.findings.extend(findings);
     }
 }

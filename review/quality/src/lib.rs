@@ -180,7 +180,7 @@ fn parse(file: Option<&TextFile>) -> Result<Option<Source<'_>>, Skipped> {
     source.transpose()
 }
 
-/// Returns whether a comment on a line or above it silences its findings.
+/// Returns whether a comment on a line or above it asks to ignore its findings. The store of findings decides whether it may.
 fn is_ignored(file: &TextFile, line: u32) -> bool {
     (line.saturating_sub(1)..=line).any(|line| file.line(line).contains("devflow:ignore"))
 }

@@ -72,6 +72,7 @@ impl<'a> Hit<'a> {
             |fix: &String| scan_secrets::redact(&TextFile::new("", fix)).text() == fix;
         Finding {
             fix: self.fix.filter(has_no_secret),
+            is_marked: is_ignored(self.file, self.line),
             ..finding.at(self.file, self.line)
         }
     }
@@ -109,7 +110,6 @@ pub(crate) fn check<'a>(source: &Source<'a>, lines: &LineSet, tests: &LineSet) -
         }
         ancestors.push(node);
     }
-    hits.retain(|hit| !is_ignored(file, hit.line));
     hits
 }
 
@@ -122,24 +122,26 @@ pub(crate) fn conflict(change: &ChangedFile, source: Option<&Source<'_>>) -> Opt
     if grammar::language(&file.path).is_none() && (is_prose || is_test_path(&file.path)) {
         return None;
     }
-    let mut starts = change
+    let starts = change
         .added
         .lines()
         .filter(|line| file.line(*line).starts_with("<<<<<<< "));
-    let start = starts.by_ref().take(MAX_FILE_FINDINGS).find(|line| {
+    let starts = starts.take(MAX_FILE_FINDINGS).filter(|line| {
         let offset = file.line(*line).as_ptr().addr() - file.text().as_ptr().addr();
         let node = source.and_then(|it| it.root().descendant_for_byte_range(offset, offset + 1));
         let kind = node.map_or("", |node| node.kind());
-        !kind.contains("string") && !kind.contains("comment") && !is_ignored(file, *line)
-    })?;
+        !kind.contains("string") && !kind.contains("comment")
+    });
+    let start = starts.min_by_key(|line| is_ignored(file, *line))?;
     let mut rest = (start..=file.line_count()).map(|line| file.line(line));
     let is_whole = rest.any(|it| it == "=======") && rest.any(|it| it.starts_with(">>>>>>> "));
-    let finding = Finding::new(
+    let mut finding = Finding::new(
         "quality/conflict-marker",
         Category::Logic,
         Severity::High,
         "A merge conflict was not resolved",
     );
+    finding.is_marked = is_ignored(file, start);
     is_whole.then(|| {
         finding
             .remedy("Keep the right lines and remove the markers.")

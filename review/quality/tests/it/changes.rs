@@ -11,6 +11,7 @@ fn run(files: &[ChangedFile]) -> Analysis {
 
 fn summary(files: &[ChangedFile]) -> String {
     let findings = run(files).findings.into_iter();
+    let findings = findings.filter(|it| !it.is_marked);
     Vec::from_iter(findings.map(|it| format!("{} {} {}", it.rule, it.line, it.anchor))).join(", ")
 }
 
@@ -37,7 +38,8 @@ fn patterns_are_reported_and_their_safe_forms_are_not() {
                 .fix
                 .map(|fix| format!(" => {fix}"))
                 .unwrap_or_default();
-            found[finding.line as usize - 1] += format!("{}{fix}", finding.rule).trim_end();
+            let marked = if finding.is_marked { "marked " } else { "" };
+            found[finding.line as usize - 1] += format!("{marked}{}{fix}", finding.rule).trim_end();
         }
         assert_eq!(found, expected, "{path}");
     }
