@@ -8,7 +8,6 @@ mod editorconfig;
 mod limits;
 mod notes;
 mod organization;
-mod policy;
 mod token;
 
 use std::sync::Arc;
@@ -51,7 +50,6 @@ impl Module for GiteaModule {
             .routes(routes!(editorconfig::get))
             .routes(routes!(notes::get))
             .routes(routes!(organization::delete_repositories))
-            .routes(routes!(policy::get, policy::set))
             .routes(routes!(token::get, token::delete))
             .layer(extension(self.clone()))
     }

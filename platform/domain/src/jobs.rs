@@ -21,7 +21,7 @@ impl Job for Reconcile {
     const NAME: &'static str = "repository.reconcile";
 }
 
-/// Deletes expired browser sessions, and the service accounts of deleted organisations. It also repairs teams' roles.
+/// Deletes expired browser sessions, and the service accounts of deleted organisations.
 #[derive(Default, Serialize, Deserialize)]
 struct SweepSessions;
 
@@ -70,8 +70,7 @@ impl Forge {
                 let has_more = forge
                     .organizations
                     .delete_orphaned_service_accounts()
-                    .await?
-                    | forge.organizations.repair_team_roles().await?;
+                    .await?;
                 Ok(if has_more { Progress::More } else { sessions })
             },
         );

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::accounts::Owner;
 use crate::audit::Event;
 use crate::repositories::RepositoryVisibility;
-use crate::{AccountId, Live, Repository};
+use crate::{AccountId, Live};
 
 /// The restrictions of one level. The default restricts nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,7 +19,7 @@ use crate::{AccountId, Live, Repository};
 pub struct Policy {
     /// No repository may become public.
     pub forbid_public_repositories: bool,
-    /// Only public repositories may be forked.
+    /// Only public repositories may be forked, or copied to another owner.
     pub forbid_private_forks: bool,
     /// Lower levels may only tighten the security settings.
     pub lock_security_settings: bool,
@@ -36,6 +36,11 @@ pub enum PolicyError {
     /// The repository may not be forked.
     #[error("the policy of the {0} forbids forks of this repository")]
     Fork(&'static str),
+    /// The content would leave the owner who forbids that.
+    #[error(
+        "the policy of the {0} forbids forks and other copies of this private content: it must stay with its original owner, and may not become more visible"
+    )]
+    Copy(&'static str),
     /// The content would cross the border of a confined domain.
     #[error(
         "the repository and the new owner are confined to different storage regions: push its content to a new repository, or ask an operator to restore it there from a backup"
@@ -193,26 +198,6 @@ impl Policies {
             Ok(()) => Ok(visibility),
             Err(PolicyError::Db(error)) => Err(error),
             Err(_) => Ok(RepositoryVisibility::Private),
-        }
-    }
-
-    /// Checks that a repository may be forked. An older fork obeys the policies of its origins too.
-    #[boxed::future]
-    pub async fn check_fork(&self, repository: &Repository) -> Result<(), PolicyError> {
-        if repository.is_public() {
-            return Ok(());
-        } else if self.site.get().forbid_private_forks {
-            return Err(PolicyError::Fork("site"));
-        }
-        let select = "WITH RECURSIVE lineage (id) AS (SELECT CAST($1 AS BIGINT) UNION SELECT COALESCE(\
-             (SELECT r.fork_of FROM repositories r WHERE r.id = l.id), \
-             (SELECT d.fork_of FROM removed_repositories d WHERE d.id = l.id)) FROM lineage l WHERE l.id IS NOT NULL) \
-             SELECT r.forbids_forks FROM repositories r LEFT JOIN organizations o ON o.id = r.owner_id \
-             WHERE r.id IN (SELECT id FROM lineage) AND r.forbids_forks + COALESCE(o.forbid_private_forks, 0) > 0 LIMIT 1";
-        match self.db.fetch_optional(sql!(select, repository.key)).await? {
-            Some(true) => Err(PolicyError::Fork("repository")),
-            Some(false) => Err(PolicyError::Fork("organisation")),
-            None => Ok(()),
         }
     }
 }

@@ -1,12 +1,14 @@
-//! Site-wide switches that are on for a new site and off for an upgraded one.
+//! Site-wide switches that are on unless an administrator has turned them off.
 //!
-//! They are stored in the database, because the configuration cannot tell the two apart. A switch is
-//! on while it has a row.
+//! A switch that was turned on has a row in `site_policies`. The record that one was turned off is the
+//! audit event of that change, or a row `NAME:off` that replaces the event when it expires.
 
 use platform_db::{Db, DbError, Statement, sql, text_enum};
 
-use crate::AccountId;
 use crate::audit::Event;
+
+/// The action of the audit event of a change.
+pub(crate) const UPDATE_ACTION: &str = "site_policy.update";
 
 text_enum! {
     /// A site-wide switch.
@@ -15,8 +17,6 @@ text_enum! {
         RequireInvitations = "require_invitations",
         /// The upstream is checked for an action of the same name before a local one is shared.
         CheckActionUpstream = "check_action_upstream",
-        /// The REST API responds as Gitea does where earlier releases did not and its clients need it.
-        GiteaResponses = "gitea_responses",
     }
 }
 
@@ -24,8 +24,15 @@ impl SitePolicy {
     /// Returns whether the switch is on.
     #[boxed::future]
     pub async fn is_on(self, db: &Db) -> Result<bool, DbError> {
-        let query = sql!("SELECT name FROM site_policies WHERE name = $1", self);
-        Ok(db.fetch_optional::<String>(query).await?.is_some())
+        let query = sql!(
+            "SELECT name FROM site_policies WHERE name IN ($1, $2) \
+             UNION SELECT CAST($2 AS TEXT) FROM audit_events WHERE action = $3 AND target = $1",
+            self,
+            format!("{}:off", self.as_str()),
+            UPDATE_ACTION
+        );
+        let choices: Vec<String> = db.fetch_all(query).await?;
+        Ok(choices.is_empty() || choices.iter().any(|it| it == self.as_str()))
     }
 
     /// Turns the switch on or off.
@@ -35,22 +42,40 @@ impl SitePolicy {
             true => "INSERT INTO site_policies (name) VALUES ($1) ON CONFLICT (name) DO NOTHING",
             false => "DELETE FROM site_policies WHERE name = $1",
         };
-        let event = Event::new("site_policy.update", self.as_str()).detail("enabled", is_on);
+        let event = Event::new(UPDATE_ACTION, self.as_str()).detail("enabled", is_on);
         db.execute(vec![sql!(change, self), event.statement(db)])
             .await
             .map(drop)
     }
 
-    /// Returns the statements that turn the switches on if `account` is the site's only user.
-    pub(crate) fn initialize(account: AccountId) -> [Statement; 3] {
-        let insert = "INSERT INTO site_policies (name) SELECT $1 FROM users WHERE id = $2 \
-             AND NOT EXISTS (SELECT 1 FROM users o WHERE o.id <> $2 AND o.is_active = 1) \
-             ON CONFLICT (name) DO NOTHING";
-        let all = [
-            Self::RequireInvitations,
-            Self::CheckActionUpstream,
-            Self::GiteaResponses,
-        ];
-        all.map(|it| sql!(insert, it, account))
+    /// Returns the statement that keeps the choices when their audit events are deleted.
+    pub(crate) fn keep_choices() -> Statement {
+        sql!(
+            "INSERT INTO site_policies (name) SELECT DISTINCT target || ':off' FROM audit_events \
+             WHERE action = $1 ON CONFLICT (name) DO NOTHING",
+            UPDATE_ACTION
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use platform_db::sql;
+
+    use super::SitePolicy::{self, CheckActionUpstream, RequireInvitations};
+    use crate::testing::forge;
+
+    #[tokio::test]
+    async fn a_switch_is_off_only_by_a_choice_which_outlasts_its_audit_event() {
+        let db = &forge().await.db;
+        assert_eq!(RequireInvitations.is_on(db).await, Ok(true));
+        RequireInvitations.set(db, false).await.unwrap();
+        assert_eq!(RequireInvitations.is_on(db).await, Ok(false));
+        let expire = vec![SitePolicy::keep_choices(), sql!("DELETE FROM audit_events")];
+        db.execute(expire).await.unwrap();
+        assert_eq!(RequireInvitations.is_on(db).await, Ok(false));
+        assert_eq!(CheckActionUpstream.is_on(db).await, Ok(true));
+        RequireInvitations.set(db, true).await.unwrap();
+        assert_eq!(RequireInvitations.is_on(db).await, Ok(true));
     }
 }

@@ -1,6 +1,5 @@
 //! The JSON models of reviews, as in Gitea's API.
 
-use domain::site_policy::SitePolicy;
 use domain::{AccountId, Repository};
 use frontend_core::api::user::User;
 use frontend_core::request::BaseUrl;
@@ -117,16 +116,13 @@ impl Reviews {
     }
 
     /// Builds the entries that Gitea lists for the users whose review is awaited, each with the
-    /// user's id. Returns none unless the site gives Gitea's responses.
+    /// user's id.
     pub(crate) async fn request_models(
         &self,
         repository: &Repository,
         pull: &Pull,
         base: &BaseUrl,
     ) -> Result<Vec<PullReview>> {
-        if !SitePolicy::GiteaResponses.is_on(self.db()).await? {
-            return Ok(Vec::new());
-        }
         let user = |reviewer| match reviewer {
             Reviewer::User(id) => Some(id),
             Reviewer::Team(_) => None,

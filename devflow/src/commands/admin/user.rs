@@ -164,7 +164,7 @@ impl Request {
                     must_change_password: credentials.must_change,
                     ..NewUser::default()
                 };
-                let user = accounts.create_as_operator(new).await?;
+                let user = accounts.create(new).await?;
                 Ok(format!("created {} {:?}{shown}", role(&user), user.name))
             }
             Self::ListUsers => list(accounts).await,

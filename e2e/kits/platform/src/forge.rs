@@ -240,9 +240,15 @@ impl TestForge {
         self.account(name, false).await
     }
 
-    /// Creates an account with [`PASSWORD`].
+    /// Creates an account with [`PASSWORD`]. To keep set-ups short, a site with such accounts adds members
+    /// without invitations and checks no action on an upstream, until a test turns that on.
     #[boxed::future]
     pub async fn account(&self, name: &str, is_admin: bool) -> User {
+        let turn_off = platform_db::sql!(
+            "INSERT INTO site_policies (name) \
+             VALUES ('require_invitations:off'), ('check_action_upstream:off') ON CONFLICT (name) DO NOTHING"
+        );
+        self.forge.db.execute(turn_off).await.unwrap();
         let email = format!("{name}@example.org");
         let new = NewUser {
             name,

@@ -8,9 +8,8 @@ use axum::extract::{FromRequestParts, Path};
 use axum::response::Response;
 use domain::keys::{Key, KeyOwner};
 use domain::permissions::authorize_administration;
-use domain::site_policy::SitePolicy;
 use domain::tokens::Level;
-use domain::{Access, DbError, KeyId, User as Account, Viewer};
+use domain::{Access, KeyId, User as Account, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::keys::{CreateKeyOption, KeyQuery, list_keys};
@@ -55,14 +54,8 @@ impl KeyContext {
         lookup::user(&self.state, &self.viewer, name).await
     }
 
-    async fn to_model(&self, key: &Key, account: &Account) -> Result<PublicKey, ApiError> {
-        let with_comment = self.shows_comments().await?;
-        let (viewer, base) = (&self.viewer, &self.base);
-        Ok(PublicKey::new(key, with_comment, account, viewer, base))
-    }
-
-    async fn shows_comments(&self) -> Result<bool, DbError> {
-        SitePolicy::GiteaResponses.is_on(&self.state.forge.db).await
+    fn to_model(&self, key: &Key, account: &Account) -> PublicKey {
+        PublicKey::new(key, account, &self.viewer, &self.base)
     }
 
     async fn list(
@@ -73,11 +66,10 @@ impl KeyContext {
     ) -> Result<Response, ApiError> {
         let owner = KeyOwner::Account(account.id);
         let page = list_keys(&self.state, owner, paging, query).await?;
-        let with_comment = self.shows_comments().await?;
         let items: Vec<_> = page
             .items
             .iter()
-            .map(|key| PublicKey::new(key, with_comment, account, &self.viewer, &self.base))
+            .map(|key| self.to_model(key, account))
             .collect();
         Ok(paging.respond(&items, page.total))
     }
@@ -95,10 +87,7 @@ impl KeyContext {
         }
         let owner = KeyOwner::Account(account.id);
         let key = self.state.forge.keys.add(owner, body.new_key()).await?;
-        Ok((
-            StatusCode::CREATED,
-            Json(self.to_model(&key, account).await?),
-        ))
+        Ok((StatusCode::CREATED, Json(self.to_model(&key, account))))
     }
 
     async fn remove(&self, account: &Account, id: i64) -> Result<StatusCode, ApiError> {
@@ -164,7 +153,7 @@ pub(super) async fn get_own(
     let found = context.state.forge.keys.get_with_account(KeyId(id)).await?;
     let found = found.filter(|(owner, _)| is_admin || owner.id == account.id);
     let (owner, key) = found.ok_or_else(ApiError::not_found)?;
-    Ok(Json(context.to_model(&key, &owner).await?))
+    Ok(Json(context.to_model(&key, &owner)))
 }
 
 /// Adds an SSH key for the signed-in user.

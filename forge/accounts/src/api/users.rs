@@ -4,7 +4,6 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
 use domain::accounts::UserFilter;
-use domain::site_policy::SitePolicy;
 use domain::tokens::Category;
 use domain::{AccountId, Viewer};
 use frontend_core::AppState;
@@ -67,9 +66,7 @@ pub(super) async fn get(
         .restrict_counts(reader, vec![(owner.id, &mut owner.social)])
         .await?;
     let mut model = User::owner(&owner, &base);
-    if SitePolicy::GiteaResponses.is_on(&state.forge.db).await? {
-        model.clear_organization_email();
-    }
+    model.clear_organization_email();
     Ok(Json(model))
 }
 

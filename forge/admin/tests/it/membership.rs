@@ -6,32 +6,27 @@ use platform_testkit::{Browser, PASSWORD};
 use crate::frontend_admin::harness::{assert_has, builder, create_acme, start};
 
 #[tokio::test]
-async fn only_a_new_site_requires_invitations_by_default() {
-    for is_new in [true, false] {
-        let forge = builder().start().await;
-        if !is_new {
-            forge.user("alice").await;
-        }
-        let accounts = &forge.forge.accounts;
-        accounts
-            .ensure_administrator("root", Some(PASSWORD))
-            .await
-            .unwrap();
-        let root = Browser::sign_in(&forge, "root").await;
-        let mut script = Script::new(forge);
-        let is = |value| format!("root GET /admin/membership-policy => 200 :{value}");
-        script.run(&is(is_new)).await;
-        root.post(
-            "/-/admin/membership-policy",
-            &[("require_invitations", "on")],
-        )
+async fn invitations_are_required_until_an_administrator_turns_that_off() {
+    let forge = builder().start().await;
+    let accounts = &forge.forge.accounts;
+    accounts
+        .ensure_administrator("root", Some(PASSWORD))
+        .await
+        .unwrap();
+    let root = Browser::sign_in(&forge, "root").await;
+    let mut script = Script::new(forge);
+    let is = |value| format!("root GET /admin/membership-policy => 200 :{value}");
+    script.run(&is(true)).await;
+    script
+        .run(r#"root PUT /admin/membership-policy {"require_invitations":false} => 200"#)
         .await;
-        script.run(&is(true)).await;
-        script
-            .run(r#"root PUT /admin/membership-policy {"require_invitations":false} => 200"#)
-            .await;
-        script.run(&is(false)).await;
-    }
+    script.run(&is(false)).await;
+    root.post(
+        "/-/admin/membership-policy",
+        &[("require_invitations", "on")],
+    )
+    .await;
+    script.run(&is(true)).await;
 }
 
 #[tokio::test]

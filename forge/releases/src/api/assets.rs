@@ -2,7 +2,6 @@
 
 use axum::Json;
 use axum::extract::{Path, Request};
-use domain::site_policy::SitePolicy;
 use frontend_core::api::json::Body;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Read, Write};
@@ -112,7 +111,7 @@ pub(super) async fn list(
 
 /// Uploads an asset, as the field `attachment` of a multipart form or as the whole body.
 ///
-/// With `gitea_responses`, an asset that has the name and other content is kept as `NAME.1`.
+/// An asset that has the name and other content is kept as `NAME.1`.
 #[utoipa::path(
     post,
     path = "/repos/{owner}/{repo}/releases/{id}/assets",
@@ -149,11 +148,7 @@ pub(super) async fn upload(
             .stage(&query.name.unwrap_or_default(), length, body)
             .await?
     };
-    let db = &context.state.forge.db;
-    let asset = match SitePolicy::GiteaResponses.is_on(db).await? {
-        true => Box::pin(context.attach_again(&release, &file)).await?,
-        false => Box::pin(context.attach(&release, &file)).await?,
-    };
+    let asset = Box::pin(context.attach_again(&release, &file)).await?;
     Ok((StatusCode::CREATED, context.attachment(&asset, &release)))
 }
 

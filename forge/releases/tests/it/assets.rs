@@ -1,6 +1,5 @@
 //! Uploading and downloading assets.
 
-use domain::site_policy::SitePolicy;
 use platform_db::sql;
 use platform_testkit::api::{call, request, send};
 use platform_testkit::{Request, Response, TestForge};
@@ -50,13 +49,7 @@ async fn assets_are_downloaded_safely_in_ranges_and_counted() {
             / 100,
         4
     );
-    for (name, status) in [
-        ("tool.bin", 409),
-        ("", 422),
-        ("..", 422),
-        ("a%2Fb", 422),
-        ("a%0Ab", 422),
-    ] {
+    for (name, status) in [("", 422), ("..", 422), ("a%2Fb", 422), ("a%0Ab", 422)] {
         assert_eq!(
             upload(&forge, &assets, name, b"x").await.status,
             status,
@@ -196,10 +189,8 @@ async fn hidden_assets_need_a_token_and_go_with_their_repository() {
 }
 
 #[tokio::test]
-async fn with_giteas_responses_an_upload_can_be_repeated_and_loses_nothing() {
+async fn an_upload_can_be_repeated_and_loses_nothing() {
     let forge = start().await;
-    let db = &forge.forge.db;
-    SitePolicy::GiteaResponses.set(db, true).await.unwrap();
     let release = create(&forge, json!({"tag_name": "v2"})).await;
     let assets = format!("{RELEASES}/{}/assets", release["id"]);
     let mut ids = Vec::new();

@@ -3,8 +3,7 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::{Extension, Json};
-use domain::site_policy::SitePolicy;
-use domain::{DbError, KeyId, Viewer};
+use domain::{KeyId, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::keys::{CreateKeyOption, KeyQuery, list_keys};
@@ -16,10 +15,6 @@ use http::StatusCode;
 
 use crate::api::model::{DeployKey, describe};
 use crate::manage::{add_deploy_key, deploy_key_owner};
-
-async fn shows_comments(state: &AppState) -> Result<bool, DbError> {
-    SitePolicy::GiteaResponses.is_on(&state.forge.db).await
-}
 
 /// Lists deploy keys.
 #[utoipa::path(
@@ -43,14 +38,12 @@ pub(super) async fn list(
     let repository = describe(&state, &repo, &viewer, &base).await?;
     let ids = Vec::from_iter(page.items.iter().map(|key| key.id.0));
     let pauses = state.forge.automations.pauses(&ids).await?;
-    let with_comment = shows_comments(&state).await?;
     let items: Vec<_> = page
         .items
         .iter()
         .map(|key| {
             DeployKey::new(
                 key,
-                with_comment,
                 pauses.get(&key.id.0).copied(),
                 &repo.full_name(),
                 repository.clone(),
@@ -83,7 +76,6 @@ pub(super) async fn get(
     let repository = describe(&state, &repo, &viewer, &base).await?;
     Ok(Json(DeployKey::new(
         &key,
-        shows_comments(&state).await?,
         state.forge.automations.pause(id).await?,
         &repo.full_name(),
         repository,
@@ -113,7 +105,6 @@ pub(super) async fn add(
         StatusCode::CREATED,
         Json(DeployKey::new(
             &key,
-            shows_comments(&state).await?,
             None,
             &repo.full_name(),
             repository,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use domain::avatars::AvatarHolder;
 use domain::lfs::{LfsObject, POINTER_BYTES, parse_pointer};
 use domain::limits::LFS_BATCH;
-use domain::permissions::Flow;
+use domain::permissions::{Destination, Flow};
 use domain::quotas::QuotaKind;
 use domain::repositories::{NewRepository, TopicSet};
 use domain::{Action, Namespace, Repository, RepositoryKey, Unit};
@@ -78,6 +78,11 @@ pub async fn generate(
     authorize_owner(committer, &namespace)?;
     authorize_visibility(&committer.viewer, new.visibility)?;
     if items.content {
+        let destination = Destination::Repository(namespace.owner.id, new.visibility);
+        let allowed = state.forge.repositories.check_copy(template, destination);
+        allowed
+            .await
+            .map_err(|it| FieldError::of(Some("owner"), it))?;
         check_residency(state, template, &namespace).await?;
         let planned = Repository {
             key: RepositoryKey(0),
@@ -218,6 +223,10 @@ async fn write_content(
     commit: NewCommit,
     content: Content,
 ) -> Result<(), ApiError> {
+    let repositories = &state.forge.repositories;
+    repositories
+        .record_copy(template, writer.repository.key)
+        .await?;
     // The LFS objects must exist before the commit that points to them.
     let lfs = &state.forge.lfs;
     let mut ids = Vec::from_iter(content.lfs_objects.iter().map(|object| object.id));

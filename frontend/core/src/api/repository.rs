@@ -4,7 +4,6 @@ use std::collections::{HashMap, HashSet};
 
 use domain::permissions::{Access, authorize_unit};
 use domain::repositories::{ContentError, MergeMethod, MergeOption, MergeSettings};
-use domain::site_policy::SitePolicy;
 use domain::{Action, Unit, Viewer};
 use futures_util::stream::{self, StreamExt};
 use serde::Serialize;
@@ -267,8 +266,6 @@ pub async fn describe_all(
     let owners = Vec::from_iter(all.iter_mut().map(|it| (it.owner.id, &mut it.owner.social)));
     social.restrict_counts(viewer, owners).await?;
     let keys: Vec<_> = all.iter().map(|row| row.key).collect();
-    let as_gitea = all.iter().any(|row| row.owner.is_organization)
-        && SitePolicy::GiteaResponses.is_on(&state.forge.db).await?;
     let (forks, classes, records) = tokio::join!(
         service.count_forks(viewer, &keys),
         service.classify(&keys),
@@ -280,9 +277,7 @@ pub async fn describe_all(
     let mut models = HashMap::new();
     for (row, record) in records? {
         let mut model = Repository::of(&row, &record, viewer, base, ssh);
-        if as_gitea {
-            model.owner.clear_organization_email();
-        }
+        model.owner.clear_organization_email();
         model.forks_count = forks.get(&row.key).copied().unwrap_or_default();
         if let Some(class) = classes.get(&row.key) {
             model.topics.clone_from(&class.topics);

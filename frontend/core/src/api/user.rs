@@ -21,7 +21,7 @@ pub struct User {
     login_name: String,
     source_id: i64,
     full_name: String,
-    /// A placeholder if the caller may not see the address. With `gitea_responses`, an organization has none.
+    /// A placeholder if the caller may not see the address. An organization has none.
     email: String,
     avatar_url: String,
     html_url: String,

@@ -53,17 +53,14 @@ async fn a_repository_takes_harmless_fields() {
 }
 
 #[tokio::test]
-async fn keys_are_read_back_with_their_comment_once_the_site_chooses_so() {
+async fn keys_are_read_back_with_their_comment() {
     let project = start_with_administrator().await;
     let root = project.forge.forge.accounts.by_name("root").await;
     let root = root.unwrap().unwrap();
     let narrow = project.forge.token(&root, &["read:user"]).await;
     let script = r#"
-        root POST /admin/users/bob/keys {"title":"a","key":"$key bob@laptop"} => 201 {"key":"$key"} as own
-        alice POST ~/keys {"title":"a","key":"$other deploy key"} => 201 {"key":"$other"} as deploy
-        alice PUT /admin/api-policy {"gitea_responses":true} => 403
-        root GET /admin/api-policy => 200 {"gitea_responses":false}
-        root PUT /admin/api-policy {"gitea_responses":true} => 200
+        root POST /admin/users/bob/keys {"title":"a","key":"$key bob@laptop"} => 201 as own
+        alice POST ~/keys {"title":"a","key":"$other deploy key"} => 201 {"key":"$other deploy key"} as deploy
         root GET /user/keys/$own => 200 {"key":"$key bob@laptop","user":{"login":"bob"}}
         bob GET /user/keys => 200 [{"key":"$key bob@laptop"}]
         alice GET /users/bob/keys => 200 [{"key":"$key"}]
@@ -83,8 +80,7 @@ async fn organizations_have_no_address_and_bots_can_be_read_through_sudo() {
     db.execute(bot).await.unwrap();
     let script = r#"
         alice POST /orgs {"username":"acme"} => 201
-        alice POST /orgs/acme/repos {"name":"app"} => 201 {"owner":{"email":"acme@noreply.localhost"}}
-        root PUT /admin/api-policy {"gitea_responses":true} => 200
+        alice POST /orgs/acme/repos {"name":"app"} => 201 {"owner":{"email":""}}
         bob GET /users/acme => 200 {"email":""}
         bob GET /repos/acme/app => 200 {"owner":{"email":""}}
         bob GET ~ => 200 {"owner":{"email":"alice@noreply.localhost"}}

@@ -1,7 +1,6 @@
 use platform_db::{DbError, sql};
 
 use crate::accounts::{Accounts, CreateUserError, NewUser};
-use crate::site_policy::SitePolicy;
 
 /// Random bytes of a generated password.
 const PASSWORD_BYTES: usize = 15;
@@ -46,7 +45,6 @@ impl Accounts {
         };
         let planned = self.plan_create(&new).await;
         let (user, mut change) = planned.map_err(EnsureAdministratorError::Create)?;
-        change.batch.extend(SitePolicy::initialize(user.id));
         let other = "SELECT id FROM users WHERE is_admin = 1 AND id <> $1 LIMIT 1";
         change.forbid(
             sql!(other, user.id),

@@ -11,7 +11,6 @@ use crate::accounts::{AccountMail, Accounts, User, UserNameError, Visibility};
 use crate::audit::{Actor, Event};
 use crate::limits::{EMAIL, FULL_NAME};
 use crate::organizations::Change;
-use crate::site_policy::SitePolicy;
 use crate::{AccountId, Failure};
 
 /// What a new account is to be.
@@ -101,14 +100,6 @@ impl Accounts {
     #[boxed::future]
     pub async fn create(&self, new: NewUser<'_>) -> Result<User, CreateUserError> {
         let (user, change) = self.plan_create(&new).await?;
-        self.commit_create(user, change).await
-    }
-
-    /// Like [`create`](Self::create), for the command line, where the account may be a new site's first.
-    #[boxed::future]
-    pub async fn create_as_operator(&self, new: NewUser<'_>) -> Result<User, CreateUserError> {
-        let (user, mut change) = self.plan_create(&new).await?;
-        change.batch.extend(SitePolicy::initialize(user.id));
         self.commit_create(user, change).await
     }
 

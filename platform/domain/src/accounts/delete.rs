@@ -36,7 +36,7 @@ pub struct OwnedData {
 const REPOSITORIES: OwnedData = OwnedData {
     name: "repositories",
     exists: "SELECT id FROM repositories WHERE owner_id = $1 AND state <> 'deleting' LIMIT 1",
-    delete_foreign: None,
+    delete_foreign: Some(crate::permissions::fork_lock::release_forks_of_owner),
     delete: &[
         // With `updated` at 0, the reconciler's next run erases them.
         "UPDATE repositories SET state = 'deleting', updated = 0 WHERE owner_id = $1",

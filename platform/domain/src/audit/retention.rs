@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::audit::AuditLog;
 use crate::audit::git::GIT_PREFIX;
+use crate::site_policy::{self, SitePolicy};
 
 const INTERVAL: Duration = Duration::from_secs(3600);
 const DAY_MILLIS: u64 = 24 * 3600 * 1000;
@@ -61,6 +62,9 @@ impl Retention {
             };
             if days == 0 {
                 continue;
+            }
+            if action == site_policy::UPDATE_ACTION {
+                db.execute(SitePolicy::keep_choices()).await?;
             }
             let delete = sql!(
                 "DELETE FROM audit_events WHERE id IN (SELECT id FROM audit_events \

@@ -6,13 +6,15 @@ use std::fmt::{self, Display};
 use platform_db::{DbError, SqlBuilder, sql, text_enum};
 
 use crate::automations::Automations;
-use crate::permissions::ACCESS_IN_EFFECT;
+use crate::permissions::{ACCESS_IN_EFFECT, fork_lock};
 
 text_enum! {
     /// Why an automation is paused. The first reason that applies is reported.
     pub enum Pause {
         /// It belongs to a disabled user, or to a repository of one.
         OwnerDisabled = "owner_disabled",
+        /// Its repository is a fork that is locked.
+        ForkLocked = "fork_locked",
         /// The responsible user was deleted.
         UserDeleted = "user_deleted",
         /// The responsible user is disabled.
@@ -32,6 +34,7 @@ impl Display for Pause {
             Self::UserDeleted => "the user responsible for it was deleted",
             Self::UserDisabled => "the user responsible for it is disabled",
             Self::Transferred => "the repository was transferred to a new owner",
+            Self::ForkLocked => "the fork is locked while its owner cannot read the original",
             Self::AccessLost => {
                 "the user responsible for it no longer has the access that it needs"
             }
@@ -43,7 +46,7 @@ impl Pause {
     /// Returns the error message for a refused use of something, such as a "webhook".
     pub fn refusal(self, noun: &str) -> String {
         let advice = match self {
-            Self::OwnerDisabled => "",
+            Self::OwnerDisabled | Self::ForkLocked => "",
             _ => "; an administrator can take it over in the settings, under Automations",
         };
         format!("the {noun} is paused because {self}{advice}")
@@ -78,8 +81,10 @@ pub(super) fn reason() -> String {
 /// Collaborators and site administrators keep their rights in a transfer, but they do not speak for
 /// the new owner. What sends content therefore continues only for that owner's own people.
 pub(super) fn lost_authority() -> String {
+    let is_locked = fork_lock::is_locked("au_repo");
     format!(
         "CASE WHEN au_owner.is_active = 0 AND au_owner.is_organization = 0 THEN 'owner_disabled' \
+         WHEN {is_locked} = 1 THEN 'fork_locked' \
          WHEN au_user.is_deleted = 1 THEN 'user_deleted' \
          WHEN au_user.is_active = 0 THEN 'user_disabled' \
          WHEN au_user.id = au_owner.id THEN NULL \

@@ -8,7 +8,7 @@ use platform_db::{DbError, Statement, sql};
 
 use crate::accounts::Owner;
 use crate::organizations::{
-    Change, MemberInvitation, OrganizationError, Organizations, Role, Team,
+    Change, InvitationFilter, MemberInvitation, OrganizationError, Organizations, Role, Team,
 };
 use crate::site_policy::SitePolicy;
 use crate::{AccountId, User, social};
@@ -47,6 +47,31 @@ impl Organizations {
     #[boxed::future]
     pub async fn needs_invitation(&self, caller: &User) -> Result<bool, DbError> {
         Ok(!caller.is_admin && SitePolicy::RequireInvitations.is_on(&self.db).await?)
+    }
+
+    /// Fails if the user is a member, or is invited with another role than the request names. Call it
+    /// before a request that is meant to add somebody.
+    #[boxed::future]
+    pub async fn require_newcomer(&self, request: Admission<'_>) -> Result<(), OrganizationError> {
+        let (organization, user) = (request.organization.id, request.user);
+        if let Some(member) = self.member(organization, user.id).await? {
+            return Err(OrganizationError::Exists(format!(
+                "{} is already a member, with the role {}: change the role in the list of members",
+                user.name,
+                member.role.as_str()
+            )));
+        }
+        let invited = InvitationFilter::between(organization, user.id);
+        match (self.invitation(invited).await?, request.effective_role()) {
+            (Some(invitation), Some(role)) if invitation.role != role => {
+                Err(OrganizationError::Exists(format!(
+                    "{} is already invited with the role {}: cancel that invitation first",
+                    user.name,
+                    invitation.role.as_str()
+                )))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Carries out a request, or invites the user if it needs their consent. Returns that invitation.

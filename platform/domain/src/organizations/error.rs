@@ -42,6 +42,14 @@ pub enum OrganizationError {
     /// The change is not allowed in the present state; the text says why.
     #[error("{0}")]
     Refused(&'static str),
+    /// What was to be added is there already; the text names its role.
+    #[error("{0}")]
+    Exists(String),
+    /// A permission on all repositories would raise the team's role on these.
+    #[error(
+        "the team has a lower role on {0}, which its permission on all repositories would raise: change that role first, or choose single repositories"
+    )]
+    LowerRoles(String),
     /// The team was changed after it was read.
     #[error("the team was changed at the same time; try again")]
     Changed,

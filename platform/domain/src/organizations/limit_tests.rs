@@ -1,17 +1,14 @@
-//! The limits that an organisation keeps: on the age of tokens, and on roles during an upgrade.
+//! The limit of an organisation on the age of tokens.
 
 use std::time::Duration;
 
-use platform_db::{ReadPoint, sql};
+use platform_db::ReadPoint;
 
-use super::{NewOrganization, TeamSettings};
-use crate::permissions::{
-    AccessLevel, Audience, Reason, RepositoryRole, Rights, authorize_namespace,
-    authorize_organization,
-};
+use super::NewOrganization;
+use crate::permissions::{Audience, Reason, authorize_namespace, authorize_organization};
 use crate::policy::Policy;
 use crate::repositories::{NewRepository, RepositoryVisibility};
-use crate::testing::{forge, forge_and_clock, user};
+use crate::testing::{forge_and_clock, user};
 use crate::tokens::{Level, NewToken};
 use crate::{Access, Action, Forge, Namespace, Repository, Scopes, User, Viewer, authorize};
 
@@ -106,58 +103,5 @@ async fn an_organisation_refuses_older_personal_tokens_and_others_do_not() {
                 .unwrap();
             assert_eq!(listed.len(), 1 + usize::from(expected == Access::Granted));
         }
-    }
-}
-
-#[tokio::test]
-async fn a_frontend_without_roles_never_widens_one_and_a_job_restores_it() {
-    let forge = forge().await;
-    let (alice, bob) = (user(&forge, "alice").await, user(&forge, "bob").await);
-    let ((acme, app), organizations) = (
-        organization(&forge, &alice, "acme").await,
-        &forge.organizations,
-    );
-    let settings = TeamSettings {
-        name: "core".to_owned(),
-        rights: Rights::of(AccessLevel::Write),
-        ..Default::default()
-    };
-    let team = organizations
-        .create_team(&acme.owner, settings.clone())
-        .await
-        .unwrap();
-    organizations
-        .add_team_member(&acme.owner, &team, &bob)
-        .await
-        .unwrap();
-    let rights = || {
-        forge.db.fetch_one::<Rights>(sql!(
-            "SELECT rights FROM access WHERE source_id = $1 AND repository_id = $2",
-            team.id,
-            app.key
-        ))
-    };
-    for role in RepositoryRole::ALL {
-        organizations
-            .set_team_role(&team, &app, Some(role))
-            .await
-            .unwrap();
-        assert_eq!(
-            organizations
-                .edit_team(&acme.owner, &team, settings.clone())
-                .await
-                .unwrap()
-                .settings,
-            settings
-        );
-        // Release 1.0 rewrites the rows like this.
-        let rewrite = "UPDATE access SET rights = (SELECT repository_rights FROM teams WHERE id = $1) WHERE source_id = $1 AND repository_id <> 0";
-        forge.db.execute(sql!(rewrite, team.id)).await.unwrap();
-        assert!(
-            (role.rights() | Rights(super::team_floor::LOWERED)).contains(rights().await.unwrap()),
-            "{role:?}"
-        );
-        organizations.repair_team_roles().await.unwrap();
-        assert_eq!(rights().await.unwrap(), role.rights());
     }
 }

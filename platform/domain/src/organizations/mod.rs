@@ -25,7 +25,6 @@ mod organization;
 mod service_accounts;
 mod settings;
 mod team;
-mod team_floor;
 mod team_grants;
 mod team_roles;
 mod team_tree;
@@ -46,8 +45,7 @@ pub use organization::{Organization, OrganizationFilter};
 pub(crate) use service_accounts::is_no_service_account;
 pub use service_accounts::{ServiceAccount, ServiceAccountEdit};
 pub use settings::{NewOrganization, OrganizationEdit};
-pub use team::{Team, TeamFilter, TeamSettings};
-pub use team_floor::team_rights;
+pub use team::{Team, TeamFilter, TeamSettings, team_rights};
 pub(crate) use team_grants::{grant_repository, is_team};
 pub use team_roles::TeamRoles;
 

@@ -152,10 +152,18 @@ const COLUMNS_AND_TABLE: &str = "t.id, t.organization_id, t.parent_id, t.name, t
      (SELECT count(*) FROM team_repositories g JOIN repositories r ON r.id = g.repository_id \
      WHERE g.team_id = t.id AND r.state || '' = 'active') AS repository_count FROM teams t WHERE";
 
+/// Returns the expression for the own permission of the team with this alias. It is `repository_rights`,
+/// except in a row that repeats that column in `floor_rights`.
+pub fn team_rights(team: &str) -> String {
+    format!(
+        "(CASE WHEN {team}.floor_rights = {team}.repository_rights THEN {team}.default_rights ELSE {team}.repository_rights END)"
+    )
+}
+
 fn select(condition: Statement) -> SqlBuilder {
     let mut query = SqlBuilder::new(sql!(format!(
         "SELECT {} AS repository_rights, {COLUMNS_AND_TABLE}",
-        super::team_rights("t")
+        team_rights("t")
     )));
     query.push(condition);
     query

@@ -14,6 +14,15 @@ use crate::permissions::{RepositoryRole, Rights};
 use crate::repositories::is_unmoved;
 use crate::{AccountId, DbError, Page, Repository, RepositoryKey, Slice, TeamId, User};
 
+/// The most repositories that a refusal names.
+const NAMED_REPOSITORIES: u32 = 10;
+
+/// Returns the rights of a role and of all lower ones.
+fn included_in(role: RepositoryRole) -> Rights {
+    let roles = RepositoryRole::ALL.into_iter().filter(|it| *it <= role);
+    roles.map(RepositoryRole::rights).collect()
+}
+
 /// The grants that have a role of their own.
 #[derive(Clone, Debug)]
 pub struct TeamRoles(HashMap<(TeamId, RepositoryKey), Rights>);
@@ -54,6 +63,29 @@ impl Organizations {
         ))
     }
 
+    /// Like [`Self::set_team_role`], but fails if the team already has the repository.
+    #[boxed::future]
+    pub async fn add_team_role(
+        &self,
+        team: &Team,
+        repository: &Repository,
+        role: Option<RepositoryRole>,
+    ) -> Result<(), OrganizationError> {
+        let present = self.team_roles(Some(team.id), &[repository.key]).await?;
+        let rights = present.rights(team, repository.key);
+        let exists = OrganizationError::Exists(format!(
+            "the team {} already has {} with the role {}: change the role in the list",
+            team.settings.name,
+            repository.name,
+            rights.role().map_or("of its units", RepositoryRole::as_str)
+        ));
+        let has_it = "SELECT team_id FROM team_repositories WHERE team_id = $1 AND repository_id = $2 \
+             UNION SELECT id FROM teams WHERE id = $1 AND all_repositories = 1";
+        let mut change = Change::new();
+        change.forbid(sql!(has_it, team.id, repository.key), exists);
+        self.write_team_role(change, team, repository, role).await
+    }
+
     /// Gives a team a repository with a role, or with `None` with the team's permission.
     #[boxed::future]
     pub async fn set_team_role(
@@ -62,7 +94,44 @@ impl Organizations {
         repository: &Repository,
         role: Option<RepositoryRole>,
     ) -> Result<(), OrganizationError> {
-        let (owner, key, mut change) = (repository.owner.id, repository.key, Change::new());
+        self.write_team_role(Change::new(), team, repository, role)
+            .await
+    }
+
+    /// Refuses to give a team `rights` on all repositories while it has a lower role on one of them,
+    /// because rights add up and so would raise that role.
+    pub(super) async fn forbid_lower_roles(
+        &self,
+        change: &mut Change,
+        team: TeamId,
+        rights: Rights,
+    ) -> Result<(), DbError> {
+        let lower = RepositoryRole::ALL
+            .into_iter()
+            .filter(|role| !included_in(*role).contains(rights));
+        let select = "SELECT r.name FROM team_repositories g JOIN repositories r ON r.id = g.repository_id \
+             WHERE g.team_id = $1";
+        let query = SqlBuilder::new(sql!(select, team))
+            .push_in("AND g.rights", lower.map(RepositoryRole::rights))
+            .push(sql!("ORDER BY r.name_key LIMIT $1", NAMED_REPOSITORIES))
+            .build();
+        let names: Vec<String> = self.db.fetch_all(query.clone()).await?;
+        let refusal = match names.is_empty() {
+            true => OrganizationError::Changed,
+            false => OrganizationError::LowerRoles(names.join(", ")),
+        };
+        change.forbid(query, refusal);
+        Ok(())
+    }
+
+    async fn write_team_role(
+        &self,
+        mut change: Change,
+        team: &Team,
+        repository: &Repository,
+        role: Option<RepositoryRole>,
+    ) -> Result<(), OrganizationError> {
+        let (owner, key) = (repository.owner.id, repository.key);
         change.require_team(owner, team.id);
         change.require(
             is_unmoved(repository),
@@ -71,16 +140,27 @@ impl Organizations {
         super::events::team_grant(team, repository, true)
             .add_to(&self.db, &mut change.batch)
             .await?;
-        let upsert = "INSERT INTO team_repositories (team_id, repository_id, rights) \
-             SELECT id, $2, CAST($3 AS BIGINT) FROM teams WHERE id = $1 AND all_repositories = 0 \
-             ON CONFLICT (team_id, repository_id) DO UPDATE SET rights = excluded.rights";
-        let upsert = sql!(upsert, team.id, key, role.map(RepositoryRole::rights));
-        let refusal = "this team has one permission on all repositories: change its settings to choose single ones";
-        match role {
-            Some(_) => change.require(upsert, OrganizationError::Refused(refusal)),
-            None => _ = change.batch.push(upsert),
+        if let Some(role) = role {
+            let has_more = format!(
+                "SELECT id FROM teams WHERE id = $1 AND all_repositories = 1 AND ({} | $2) <> $2",
+                super::team_rights("teams")
+            );
+            let refusal = "this team has a higher permission on all repositories: lower that, or choose single repositories";
+            change.forbid(
+                sql!(has_more, team.id, included_in(role)),
+                OrganizationError::Refused(refusal),
+            );
         }
-        change.batch.push(super::team_floor::update_floor(team.id));
+        let update =
+            "UPDATE team_repositories SET rights = $3 WHERE team_id = $1 AND repository_id = $2";
+        let insert = "INSERT INTO team_repositories (team_id, repository_id, rights) \
+             SELECT id, $2, CAST($3 AS BIGINT) FROM teams \
+             WHERE id = $1 AND (all_repositories = 0 OR CAST($3 AS BIGINT) IS NOT NULL) \
+             ON CONFLICT (team_id, repository_id) DO NOTHING";
+        let rights = role.map(RepositoryRole::rights);
+        change
+            .batch
+            .extend([update, insert].map(|text| sql!(text, team.id, key, rights)));
         change
             .batch
             .extend(sync_teams(owner, TeamRows::Repository(team.id, key)));

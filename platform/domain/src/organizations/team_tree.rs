@@ -159,7 +159,7 @@ impl Organizations {
     }
 
     /// Replaces a team's settings, unless its rights have changed since it was read. A team that gets
-    /// all repositories loses its list of chosen ones.
+    /// all repositories keeps its chosen ones and its roles on them.
     #[boxed::future]
     pub async fn edit_team(
         &self,
@@ -203,11 +203,10 @@ impl Organizations {
             update,
             OrganizationError::TeamNameTaken(settings.name.clone()),
         );
-        if settings.all_repositories {
-            let chosen = sql!("DELETE FROM team_repositories WHERE team_id = $1", id);
-            change.batch.push(chosen);
+        if settings.all_repositories && !team.is_owners {
+            self.forbid_lower_roles(&mut change, id, settings.rights)
+                .await?;
         }
-        change.batch.push(super::team_floor::update_floor(id));
         let grants =
             |it: &TeamSettings| (it.rights, it.all_repositories, it.can_create_repositories);
         if settings.parent != old.parent {

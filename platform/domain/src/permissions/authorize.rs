@@ -135,6 +135,11 @@ pub enum Reason {
     /// The token is older than an organisation allows. The viewer may know that the resource exists.
     #[error("the access token is older than the organisation's policy allows: create a new one")]
     TokenAge,
+    /// The repository is a private fork whose owner cannot read its origin. The viewer may know that it exists.
+    #[error(
+        "this fork is locked, because its owner has no access to the repository that it was forked from; it opens again when that access returns"
+    )]
+    ForkLocked,
     /// A CI job lacks a permission in its own repository. It may not see the resource.
     #[error("{advice}", advice = permission.advice(*level))]
     JobPermission {
@@ -202,6 +207,17 @@ pub fn authorize_as(
     needed: (Level, TokenPermission),
     repository: &Repository,
 ) -> Access {
+    if repository.is_locked && viewer.user().is_none_or(|user| repository.locks_out(user)) {
+        let unlocked = Repository {
+            is_locked: false,
+            ..repository.clone()
+        };
+        return match authorize_as(viewer, action, unit, needed, &unlocked) {
+            access if needed.1 == TokenPermission::Deletion => access,
+            Access::Hidden => Access::Hidden,
+            _ => Access::Forbidden(Reason::ForkLocked),
+        };
+    }
     let grant = repository.grant;
     let access = decide(viewer, action, unit, needed, repository, grant);
     let access = access.explain_token_age(viewer, repository.owner.id, |viewer| {
@@ -297,7 +313,14 @@ impl Repository {
         }
     }
 
+    fn locks_out(&self, user: &User) -> bool {
+        self.is_locked && (!user.is_admin || user.job.is_some())
+    }
+
     fn account_rights(&self, user: &User, grant: Grant) -> Rights {
+        if self.locks_out(user) {
+            return Rights::NONE;
+        }
         if let Some(job) = &user.job {
             return job.rights.only_if(job.repository == self.key)
                 | Rights::READ.only_if(self.is_public());
@@ -320,7 +343,7 @@ fn deploy_key_rights(key: &DeployKey, repository: &Repository) -> Rights {
         false => AccessLevel::Write,
     };
     (Rights::of_unit(Unit::Code, level) | Rights::of_unit(Unit::Wiki, level))
-        .only_if(repository.key == key.repository)
+        .only_if(repository.key == key.repository && !repository.is_locked)
 }
 
 /// Decides whether a viewer may use its own account for something that is not about one repository.

@@ -5,7 +5,7 @@
 use platform_db::{SqlBuilder, Statement, sql};
 
 use crate::permissions::authorize::privileged_user;
-use crate::permissions::{ACCESS_IN_EFFECT, Rights, Unit};
+use crate::permissions::{ACCESS_IN_EFFECT, Rights, Unit, fork_lock};
 use crate::tokens::accepting_owners;
 use crate::tokens::{Category, Level, TokenPermission};
 use crate::{AccountId, Viewer};
@@ -143,13 +143,17 @@ fn with_unit(viewer: &Viewer, unit: Unit) -> Statement {
 }
 
 fn repositories_with(viewer: &Viewer, rights: Rights) -> Statement {
-    let of_account = account_repositories_with(viewer, rights);
-    match chosen_repositories(viewer) {
-        Some(chosen) => SqlBuilder::new(of_account)
-            .push(sql!(format!("AND (({IS_PUBLIC}) OR {chosen})")))
-            .build(),
-        None => of_account,
+    let mut condition = SqlBuilder::new(account_repositories_with(viewer, rights));
+    if let Some(chosen) = chosen_repositories(viewer) {
+        condition.push(sql!(format!("AND (({IS_PUBLIC}) OR {chosen})")));
     }
+    let is_admin = viewer
+        .user()
+        .is_some_and(|it| it.is_admin && it.job.is_none());
+    if !is_admin && !matches!(viewer, Viewer::Anonymous) {
+        condition.push(sql!(format!("AND {} = 0", fork_lock::is_locked("r"))));
+    }
+    condition.build()
 }
 
 fn account_repositories_with(viewer: &Viewer, rights: Rights) -> Statement {

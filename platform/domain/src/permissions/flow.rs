@@ -1,7 +1,8 @@
 //! The rule for copying content from one repository to another: it never reaches a wider audience
 //! by itself. Every such copy calls [`Repositories::check_flow`] when it is made.
 //!
-//! Not here: the visibility of a new fork, which its batch guards, and the caller's own permissions.
+//! Not here: policies that forbid copies (`copy_ban`), the visibility of a new fork, which its batch
+//! guards, and the caller's own permissions.
 
 use platform_db::{DbError, ReadPoint, SqlBuilder, sql, text_enum};
 use serde::{Deserialize, Serialize};

@@ -9,7 +9,9 @@
 
 mod authorize;
 mod conditions;
+mod copy_ban;
 mod flow;
+pub(crate) mod fork_lock;
 mod grant;
 mod job;
 mod listed;
@@ -33,6 +35,7 @@ pub use conditions::{
     notifying_repositories, readable_repositories, visible_accounts, visible_repositories,
     visible_teams,
 };
+pub use copy_ban::Destination;
 pub use flow::{Consent, Flow, Widening};
 pub use grant::{ACCESS_IN_EFFECT, Grant, Subject};
 pub use job::{JobPermission, authorize_with_job_permission};

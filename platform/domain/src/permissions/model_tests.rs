@@ -272,9 +272,6 @@ impl World {
         }
         let model = self.teams.get_mut(&team.id)?;
         (model.team, model.levels) = (result.unwrap(), levels);
-        if model.team.settings.all_repositories {
-            model.repositories.clear();
-        }
         None
     }
 

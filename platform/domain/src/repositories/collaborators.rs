@@ -1,6 +1,6 @@
 //! Collaborators: users who have a level on one repository.
 
-use platform_db::{Columns, DbError, sql};
+use platform_db::{Columns, DbError, Statement, sql};
 use serde_json::json;
 
 use crate::ObjectChanged;
@@ -31,6 +31,16 @@ fn read_collaborator(row: &mut Columns) -> Result<Collaborator, DbError> {
     })
 }
 
+/// Returns a query for the rights that a user has as a collaborator.
+fn select_rights(repository: RepositoryKey, account: AccountId) -> Statement {
+    sql!(
+        "SELECT rights FROM access WHERE account_id = $1 AND repository_id = $2 AND source_id = $3",
+        account,
+        repository,
+        table::COLLABORATION
+    )
+}
+
 impl Repositories {
     /// Adds a collaborator, or changes the level.
     #[boxed::future]
@@ -50,10 +60,42 @@ impl Repositories {
         self.set_collaborator_role(repository, user, role).await
     }
 
+    /// Makes a user a collaborator. Fails if they are one.
+    #[boxed::future]
+    pub async fn add_collaborator(
+        &self,
+        repository: &Repository,
+        user: &User,
+        role: RepositoryRole,
+    ) -> Result<(), OrganizationError> {
+        let select = select_rights(repository.key, user.id);
+        let present = self.db.fetch_optional(select.clone()).await?;
+        let exists = OrganizationError::Exists(format!(
+            "{} is already a collaborator with the role {}: change the role in the list",
+            user.name,
+            present.and_then(Rights::role).unwrap_or(role).as_str()
+        ));
+        let mut change = Change::new();
+        change.forbid(select, exists);
+        self.write_collaborator(change, repository, user, role)
+            .await
+    }
+
     /// Makes a user a collaborator, or changes their role.
     #[boxed::future]
     pub async fn set_collaborator_role(
         &self,
+        repository: &Repository,
+        user: &User,
+        role: RepositoryRole,
+    ) -> Result<(), OrganizationError> {
+        self.write_collaborator(Change::new(), repository, user, role)
+            .await
+    }
+
+    async fn write_collaborator(
+        &self,
+        mut change: Change,
         repository: &Repository,
         user: &User,
         role: RepositoryRole,
@@ -64,7 +106,6 @@ impl Repositories {
             ));
         }
         let key = repository.key;
-        let mut change = Change::new();
         user.check_grantable_in(repository.owner.id)?;
         change.require(is_user(user.id), OrganizationError::NotFound("user"));
         for (one, other) in [
@@ -80,12 +121,7 @@ impl Repositories {
             is_unmoved(repository),
             OrganizationError::NotFound("repository"),
         );
-        let select = sql!(
-            "SELECT rights FROM access WHERE account_id = $1 AND repository_id = $2 AND source_id = $3",
-            user.id,
-            key,
-            table::COLLABORATION
-        );
+        let select = select_rights(key, user.id);
         let old = self.db.fetch_optional(select).await?.and_then(Rights::role);
         if old != Some(role) {
             let details = json!({ "account": user.id, "changes": { "permission": { "from": old.map(|it| it.level().as_str()), "to": role.level().as_str() } } });

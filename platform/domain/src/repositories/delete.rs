@@ -4,6 +4,7 @@ use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 use crate::Failure;
 use crate::audit::Event;
 use crate::name_bindings::subjects;
+use crate::permissions::fork_lock;
 use crate::repositories::{Repositories, Repository, RepositoryDeleted};
 
 /// Why a repository was not deleted.
@@ -42,7 +43,8 @@ impl Repositories {
         let mark = Statement::new(sql, params).guarded(Guard::Rows(1));
         let event = Event::for_repository("repository.delete", repository).statement(&self.db);
         let deleted = RepositoryDeleted::new(repository, self.db.now());
-        let statements = vec![mark, subjects::keep_repository(repository), event];
+        let mut statements = fork_lock::release_forks(repository.key);
+        statements.extend([mark, subjects::keep_repository(repository), event]);
         let batch = self.with_event(statements, deleted).await?;
         match self.db.execute_raw(batch).await {
             Ok(_) => {}

@@ -9,7 +9,7 @@ use crate::ObjectChanged;
 use crate::audit::Event;
 use crate::limits::{DESCRIPTION, WEBSITE};
 use crate::name_bindings::subjects;
-use crate::permissions::{Unit, Units};
+use crate::permissions::{Destination, Unit, Units, fork_lock};
 use crate::policy::PolicyError;
 use crate::protection::LostRule;
 use crate::published::AudienceWidened;
@@ -269,6 +269,10 @@ impl Repositories {
                 .check_visibility(&repository.owner, visibility)
                 .await?;
         }
+        if let Some(wider) = edit.visibility.filter(|it| *it < repository.visibility) {
+            let audience = Destination::Audience(edit.viewer, wider);
+            self.check_copy(repository, audience).await?;
+        }
         let overridden = self.check_rules(repository, &edit).await?;
         if let Some(branch) = edit.default_branch {
             self.new_head(repository, branch).await?;
@@ -440,6 +444,9 @@ impl Repositories {
             edit.forbids_forks,
         );
         batch.push(update.guarded(Guard::Rows(1)));
+        if edit.visibility.is_some() {
+            batch.extend(fork_lock::follow_visibility(repository.key));
+        }
         if edit.has_mirror_settings() {
             batch.push(update_mirror(repository, edit));
         }

@@ -5,6 +5,7 @@ use storage_node_api::order::{Command, Refusal};
 
 use crate::CommitError;
 use crate::accounts::Visibility;
+use crate::permissions::{Destination, fork_lock};
 use crate::policy::PolicyError;
 use crate::repositories::content::ContentError;
 use crate::repositories::repository::{Row, State};
@@ -72,7 +73,7 @@ impl Repositories {
         from: &Repository,
         to: &crate::accounts::Owner,
     ) -> Result<(), ForkRepositoryError> {
-        self.policies.check_fork(from).await?;
+        self.check_copy(from, Destination::Fork).await?;
         if self.crosses_confinement(from, to).await? {
             return Err(PolicyError::Residency.into());
         }
@@ -133,6 +134,7 @@ impl Repositories {
         statements.extend([
             sql!(exists, from.key).guarded(Guard::Rows(1)),
             sql!(narrower_origin("$1", "$2"), from.key, visibility.rank()).guarded(Guard::Rows(0)),
+            fork_lock::bind(key),
         ]);
         match self.db.execute_raw(statements).await {
             Ok(_) => {}

@@ -41,6 +41,7 @@ mod merge_messages;
 mod merge_settings;
 mod mirror;
 mod name;
+mod people;
 mod purge;
 #[cfg(test)]
 mod purge_tests;
@@ -84,6 +85,7 @@ pub use merge_messages::MessagePart;
 pub use merge_settings::{MergeMethod, MergeOption, MergeSettings};
 pub use mirror::{InvalidInterval, MirrorInterval, MirrorSettings};
 pub use name::{RepositoryName, RepositoryNameError};
+pub use people::{AccessSource, PersonAccess};
 pub use purge::PurgeError;
 pub use reconcile::Reconciled;
 pub use remove::DeletionPolicy;

@@ -8,6 +8,7 @@ use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
 use crate::audit::Event;
 use crate::name_bindings::subjects;
+use crate::permissions::fork_lock;
 use crate::repositories::removed::KIND;
 use crate::repositories::repository::MOVED_COLUMNS;
 use crate::repositories::{DeleteRepositoryError, Repositories, Repository, RepositoryDeleted};
@@ -64,7 +65,8 @@ impl Repositories {
              WHERE id = $1 AND state = 'active'"
         );
         let cancel_transfer = "DELETE FROM repository_transfers WHERE repository_id = $1";
-        let statements = vec![
+        let mut statements = fork_lock::release_forks(key);
+        statements.extend([
             Statement::new(copy, [key.into()]).guarded(Guard::Rows(1)),
             Statement::new(
                 "DELETE FROM repositories WHERE id = $1 AND state = 'active'",
@@ -79,7 +81,7 @@ impl Repositories {
             Statement::new(cancel_transfer, [key.into()]),
             subjects::keep_repository(repository),
             Event::for_repository("repository.delete", repository).statement(&self.db),
-        ];
+        ]);
         let deleted = RepositoryDeleted::new(repository, now);
         let batch = self.with_event(statements, deleted).await?;
         match self.db.execute_raw(batch).await {

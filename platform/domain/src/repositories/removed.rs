@@ -117,7 +117,11 @@ impl Repositories {
         let rows = self.db.query(&query.sql, query.params).await?;
         let read = |mut row: platform_db::Columns| {
             Ok(RemovedRepository {
-                repository: read_row(&mut row)?.repository,
+                // A lock does not keep its owner from restoring or purging it.
+                repository: Repository {
+                    is_locked: false,
+                    ..read_row(&mut row)?.repository
+                },
                 removed: row.time()?,
                 until: row.time()?,
             })

@@ -4,7 +4,7 @@ use storage_node_api::{RepositoryId, Slot, Timestamp};
 
 use crate::RepositoryKey;
 use crate::accounts::{OWNER_COLUMNS, Owner, Visibility, read_owner};
-use crate::permissions::{Grant, Subject, Unit, Units};
+use crate::permissions::{Grant, Subject, Unit, Units, fork_lock};
 use crate::repositories::{MergeMethod, MergeSettings, MirrorSettings, RepositoryVisibility};
 
 /// A repository's metadata. Its content is in the storage tier.
@@ -62,6 +62,8 @@ pub struct Repository {
     pub grant: Grant,
     /// Whether its own policy forbids forks while it is not public.
     pub forbids_forks: bool,
+    /// Whether it is a private fork whose owner cannot read its origin. Only site administrators reach it.
+    pub is_locked: bool,
 }
 
 impl Repository {
@@ -98,6 +100,7 @@ impl Repository {
             pushed: None,
             original_url: String::new(),
             forbids_forks: false,
+            is_locked: false,
             mirror: None,
             grant: Grant::default(),
         }
@@ -185,7 +188,7 @@ pub(super) const MOVED_COLUMNS: &str = "id, owner_id, storage, object_format, in
      is_private, description, fork_of, created, website, archived, is_internal, is_template, \
      disabled_units, avatar, star_count, watcher_count, release_count, pushed, \
      open_issue_count, open_pull_count, merge_options, merge_method, original_url, forbids_forks, \
-     mirror_interval, mirror_prunes, mirror_updated";
+     mirror_interval, mirror_prunes, mirror_updated, origin_id, template_id";
 
 /// Returns the start of a query for [`read_row`], from a repository `r` and its owner `u`.
 pub(super) fn select_columns(state: &str, subject: Subject<'_>) -> SqlBuilder {
@@ -195,7 +198,8 @@ pub(super) fn select_columns(state: &str, subject: Subject<'_>) -> SqlBuilder {
          r.is_template, r.disabled_units, r.avatar, r.star_count, r.watcher_count, \
          r.release_count, r.open_issue_count, r.open_pull_count, r.merge_options, \
          r.merge_method, r.pushed, r.original_url, r.forbids_forks, r.mirror_interval, r.mirror_prunes, \
-         r.mirror_updated"
+         r.mirror_updated, {}",
+        fork_lock::is_locked("r")
     )));
     query
         .push(subject.grant_columns("r.id"))
@@ -252,6 +256,7 @@ pub(crate) fn read_row(row: &mut Columns) -> Result<Row, DbError> {
         original_url: row.text()?,
         forbids_forks: row.integer()? != 0,
         mirror: MirrorSettings::read(row)?,
+        is_locked: row.boolean()?,
         grant: Grant::read(row)?,
     };
     let state = row.parsed(State::parse)?;

@@ -3,6 +3,7 @@ use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value};
 
 use crate::Failure;
 use crate::audit::Event;
+use crate::permissions::fork_lock;
 use crate::repositories::redirect::forget_name;
 use crate::repositories::removed::KIND;
 use crate::repositories::repository::MOVED_COLUMNS;
@@ -101,6 +102,7 @@ impl Repositories {
                 restored.key
             ));
         }
+        batch.push(fork_lock::bind(restored.key));
         batch.append(self.prepare_adoption(&restored).await?);
         match self.db.execute_raw(batch).await {
             Ok(_) => Ok(restored),

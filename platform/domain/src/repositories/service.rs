@@ -113,8 +113,8 @@ pub(super) fn insert(db: &Db, row: &Row, creator: Option<AccountId>) -> Vec<Stat
         sql!(
             "INSERT INTO repositories (id, owner_id, name, name_key, storage, object_format, \
              initial_head, is_private, is_internal, is_template, description, state, fork_of, \
-             created, updated, disabled_units, merge_options) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 'creating', $12, $13, $13, $14, $15)",
+             created, updated, disabled_units, merge_options, origin_id) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, 'creating', $12, $13, $13, $14, $15, 0)",
             repository.key,
             repository.owner.id,
             repository.name,

@@ -16,7 +16,7 @@ use crate::name_bindings::subjects;
 use crate::organizations::{Change, grant_repository, is_team};
 use crate::permissions::RepositoryRole;
 use crate::permissions::table::{self, COLLABORATION};
-use crate::permissions::{Rights, granted_owners};
+use crate::permissions::{Destination, Rights, fork_lock, granted_owners};
 use crate::policy::PolicyError;
 use crate::repositories::redirect::{forget_name, remember_name};
 use crate::repositories::service::{
@@ -66,6 +66,11 @@ pub enum TransferError {
     /// The user who made the offer no longer owns the repository.
     #[error("the user who made this offer no longer owns the repository: ask for a new offer")]
     Lapsed,
+    /// The repository is a private fork that would be locked under the new owner.
+    #[error(
+        "the new owner cannot read the repository that this one was forked from: they need access to it first"
+    )]
+    OriginHidden,
     /// The repository, the new owner or the pending transfer does not exist any more.
     #[error("the {0} does not exist")]
     NotFound(&'static str),
@@ -84,7 +89,7 @@ impl TransferError {
     /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::Blocked | Self::LimitReached => Failure::Forbidden,
+            Self::Blocked | Self::LimitReached | Self::OriginHidden => Failure::Forbidden,
             Self::SameOwner | Self::NameTaken(_) | Self::Teams => Failure::Invalid,
             Self::Pending | Self::Lapsed => Failure::Conflict,
             Self::NotFound(_) => Failure::NotFound,
@@ -109,6 +114,8 @@ impl Repositories {
         if self.crosses_confinement(repository, to).await? {
             return Err(PolicyError::Residency.into());
         }
+        self.check_copy(repository, Destination::Transfer(to.id))
+            .await?;
         Ok(self
             .policies
             .check_visibility(to, repository.visibility)
@@ -142,6 +149,10 @@ impl Repositories {
             key
         );
         change.forbid(pending, TransferError::Pending);
+        if repository.is_locked {
+            // Only a site administrator gets here.
+            change.batch.push(fork_lock::release_orphan(key));
+        }
         push_move(&mut change, repository, to);
         for team in teams {
             change.require(is_team(owner, *team), TransferError::Teams);
@@ -246,6 +257,10 @@ impl Repositories {
     ) -> Result<Repository, TransferError> {
         self.check_transfer(repository, &to.owner).await?;
         self.automations.record_all_of(repository.key).await?;
+        change.forbid(
+            fork_lock::select_locked(repository.key),
+            TransferError::OriginHidden,
+        );
         let sent =
             Event::for_repository("repository.transfer", repository).detail("to", &to.owner.name);
         let received = sent.clone().owner(to.owner.id);

@@ -29,7 +29,7 @@ impl RepositoryVisibility {
             .find(|known| known.as_str().eq_ignore_ascii_case(name.trim()))
     }
 
-    pub(super) fn from_flags(is_private: bool, is_internal: bool) -> Self {
+    pub(crate) fn from_flags(is_private: bool, is_internal: bool) -> Self {
         match (is_private, is_internal) {
             (false, _) => Self::Public,
             (true, true) => Self::Internal,

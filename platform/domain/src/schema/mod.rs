@@ -63,6 +63,7 @@ const STEPS: &[(&str, &str)] = &[
     // The audit log does not say which setting an edit changed, so an edited repository keeps its value.
     ("rebase stacks", include_str!("restack.sql")),
     ("name_bindings", include_str!("name_bindings.sql")),
+    ("origins", include_str!("origins.sql")),
 ];
 
 /// All migrations, in order.

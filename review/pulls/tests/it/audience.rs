@@ -132,7 +132,13 @@ async fn a_private_fork_receives_commits_only_while_its_readers_read_the_parent(
     add_reader(&h, "alice", "carol").await;
     assert_push(&h, "main", "bob", None).await;
     h.call("alice", "DELETE /collaborators/bob", 204).await;
-    assert_push(&h, "main", "bob", Some("the owner of the base")).await;
+    let head = h.commit("main", &[]).await;
+    h.forge.run_jobs().await;
+    let pull = "GET /repos/bob/project/pulls/1";
+    call(&h.forge, "bob", pull, 403).await;
+    h.forge.account("root", true).await;
+    let pull = call(&h.forge, "root", pull, 200).await.json();
+    assert_ne!(pull["head"]["sha"], head);
 }
 
 #[tokio::test(flavor = "multi_thread")]

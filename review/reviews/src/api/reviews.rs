@@ -122,7 +122,7 @@ impl Context {
 
 /// Lists the submitted reviews, oldest first, and the caller's pending one.
 ///
-/// With `gitea_responses`, an entry follows for each user whose review is awaited.
+/// An entry follows for each user whose review is awaited.
 #[utoipa::path(
     get,
     path = "/repos/{owner}/{repo}/pulls/{index}/reviews",

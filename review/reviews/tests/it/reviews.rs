@@ -1,6 +1,5 @@
 //! Verdicts, their staleness, and who may do what.
 
-use domain::site_policy::SitePolicy;
 use platform_db::sql;
 use serde_json::json;
 use tracker_core::Verdict;
@@ -326,7 +325,7 @@ async fn a_purge_removes_all_rows() {
 }
 
 #[tokio::test]
-async fn with_giteas_responses_an_awaited_review_is_listed_last() {
+async fn an_awaited_review_is_listed_last() {
     let h = Harness::start().await;
     h.review("bob", json!({"event": "COMMENT", "body": "Ready"}))
         .await;
@@ -337,10 +336,6 @@ async fn with_giteas_responses_an_awaited_review_is_listed_last() {
         let path = format!("/pulls/1/reviews?{query}");
         h.listed("", &path, &["state"]).await
     };
-    assert_eq!(states("").await, "COMMENT");
-
-    let db = &h.forge.forge.db;
-    SitePolicy::GiteaResponses.set(db, true).await.unwrap();
     assert_eq!(states("").await, "COMMENT REQUEST_REVIEW");
     for (page, expected) in [(1, "COMMENT"), (2, "REQUEST_REVIEW"), (3, "")] {
         assert_eq!(states(&format!("limit=1&page={page}")).await, expected);

@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub(crate) struct PublicKey {
     id: i64,
-    /// With `gitea_responses`, the key's owner and administrators also get its comment.
+    /// The key's owner and administrators also get its comment.
     key: String,
     url: String,
     title: String,
@@ -25,17 +25,11 @@ pub(crate) struct PublicKey {
 }
 
 impl PublicKey {
-    pub(crate) fn new(
-        key: &Key,
-        with_comment: bool,
-        owner: &Account,
-        viewer: &Viewer,
-        base: &BaseUrl,
-    ) -> Self {
+    pub(crate) fn new(key: &Key, owner: &Account, viewer: &Viewer, base: &BaseUrl) -> Self {
         let sees_private = sees_all(viewer, owner);
         Self {
             id: key.id.0,
-            key: match with_comment && sees_private {
+            key: match sees_private {
                 true => key.with_comment(),
                 false => key.content.clone(),
             },

@@ -12,7 +12,7 @@ use crate::api::model::Repository;
 pub(crate) struct DeployKey {
     id: i64,
     key_id: i64,
-    /// With `gitea_responses`, it includes the comment.
+    /// It includes the comment.
     key: String,
     url: String,
     title: String,
@@ -27,7 +27,6 @@ pub(crate) struct DeployKey {
 impl DeployKey {
     pub(crate) fn new(
         key: &Key,
-        with_comment: bool,
         pause: Option<Pause>,
         full_name: &str,
         repository: Repository,
@@ -36,10 +35,7 @@ impl DeployKey {
         Self {
             id: key.id.0,
             key_id: key.id.0,
-            key: match with_comment {
-                true => key.with_comment(),
-                false => key.content.clone(),
-            },
+            key: key.with_comment(),
             url: format!("{}/api/v1/repos/{full_name}/keys/{}", base.as_str(), key.id),
             title: key.title.clone(),
             fingerprint: key.fingerprint.clone(),
