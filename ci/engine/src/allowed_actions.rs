@@ -65,7 +65,7 @@ pub(crate) fn check_unchecked_runner(
     match policy.level_requiring_capability().filter(|_| can_nest) {
         Some(level) => Err(format!(
             "The runner “{runner}” cannot apply the {level}'s rules to actions inside other actions. \
-             Choose labels in `runs-on` that only a current `devflow runner` has."
+             Use `devflow runner`, or allow unchecked runners in those rules."
         )),
         None => Ok(()),
     }

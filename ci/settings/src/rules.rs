@@ -22,7 +22,7 @@ pub(crate) struct AllowedActions {
     pub(crate) blocked: Vec<String>,
     /// Whether a reference must be a full commit id, or an image's digest.
     pub(crate) require_pinning: bool,
-    /// It can only be false: a runner that cannot apply these rules never runs actions under them.
+    /// Whether runners that cannot check the actions inside other actions may run actions.
     pub(crate) allow_unchecked_runners: bool,
 }
 
@@ -72,7 +72,7 @@ fn describe((level, rules): (&'static str, Rules)) -> CiRuleLevel {
             allowed: actions.allowed,
             blocked: actions.blocked,
             require_pinning: actions.require_pinning,
-            allow_unchecked_runners: false,
+            allow_unchecked_runners: actions.allow_unchecked_runners,
         },
         labels: MissingRunnerLabels { wait, skip, fail },
         id_token: IdTokenSubject {
@@ -138,15 +138,12 @@ impl Context {
     }
 
     pub(crate) async fn set_allowed_actions(&self, new: &AllowedActions) -> Result<()> {
-        if new.allow_unchecked_runners {
-            let message = "allow_unchecked_runners must be false: run jobs with actions on `devflow runner`, which applies the rules";
-            return Err(Error::Invalid(message.to_owned()));
-        }
         let allowed = (new.allowed.as_ref()).map(|it| patterns("allowed", it, validate_pattern));
         let rules = ActionRules {
             allowed: allowed.transpose()?,
             blocked: patterns("blocked", &new.blocked, validate_pattern)?,
             require_pinning: new.require_pinning,
+            allow_unchecked_runners: new.allow_unchecked_runners,
         };
         self.change_rules(RuleChange::Actions(rules)).await
     }
@@ -171,6 +168,7 @@ impl Context {
                 ("allowed", json!(it.allowed)),
                 ("blocked", json!(it.blocked)),
                 ("require_pinning", json!(it.require_pinning)),
+                ("allow_unchecked_runners", json!(it.allow_unchecked_runners)),
             ],
             RuleChange::Labels(it) => vec![("labels", json!(it))],
             RuleChange::SubjectIds(it) => vec![("use_immutable_subject", json!(it))],

@@ -167,11 +167,11 @@ async fn jobs_wait_for_offline_and_autoscaled_runners_that_they_may_use() {
 async fn actions_run_only_on_runners_that_apply_the_present_rules() {
     let f = Fixture::start(|_| {}).await;
     let (h, runner) = (&f.h, f.runner("x").await);
-    for (version, blocked, refusal) in [
-        ("v0.2", "c/d", "cannot apply the site's rules"),
-        ("devflow 1", "c/d", "cannot apply the site's rules"),
-        ("devflow 1+policy", "c/d", ""),
-        ("devflow 1+policy", "a/b", "is blocked"),
+    for (version, blocked, allow_unchecked_runners, refusal) in [
+        ("v0.2", "c/d", false, "cannot apply the site's rules"),
+        ("v0.2", "c/d", true, ""),
+        ("devflow 1+policy", "c/d", false, ""),
+        ("devflow 1+policy", "a/b", false, "is blocked"),
     ] {
         let declare = DeclareRequest {
             version: version.to_owned(),
@@ -183,17 +183,11 @@ async fn actions_run_only_on_runners_that_apply_the_present_rules() {
             .await;
         let rules = ActionRules {
             blocked: vec![blocked.to_owned()],
+            allow_unchecked_runners,
             ..ActionRules::default()
         };
         let save = RuleChange::Actions(rules).save(SITE);
         h.engine.db.execute(save).await.unwrap();
-        // Stored rules may have this field, which has no effect.
-        let exempt = platform_db::sql!(
-            "UPDATE ci_rules SET action_rules = replace(action_rules, $1, $2)",
-            "{",
-            r#"{"allow_unchecked_runners":true,"#,
-        );
-        h.engine.db.execute(exempt).await.unwrap();
         assert_eq!(runner.poll().await.is_some(), refusal.is_empty());
         assert!(h.job(&run, "test").await.message.contains(refusal));
     }

@@ -32,6 +32,8 @@ pub struct ActionRules {
     pub blocked: Vec<String>,
     /// Whether a reference must be a full commit id, or an image's digest.
     pub require_pinning: bool,
+    /// Whether runners that do not apply the policy may run actions.
+    pub allow_unchecked_runners: bool,
 }
 
 impl ActionRules {
@@ -68,7 +70,7 @@ impl ActionPolicy {
 
     /// Returns a level that lets only runners with [`RUNNER_CAPABILITY`] run actions.
     pub fn level_requiring_capability(&self) -> Option<&str> {
-        self.level(ActionRules::is_restrictive)
+        self.level(|rules| !rules.allow_unchecked_runners)
     }
 
     /// Applies all rules to a `uses`. A path in the same repository always passes.

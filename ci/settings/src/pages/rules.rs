@@ -24,6 +24,7 @@ struct ActionsForm {
     blocked: String,
     only_listed: Option<String>,
     require_pinning: Option<String>,
+    allow_unchecked_runners: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -54,7 +55,7 @@ async fn save_actions(page: PageContext, CsrfForm(form): LongForm<ActionsForm>) 
             .filter(|it| form.only_listed.is_some() || !it.is_empty()),
         blocked: split(&form.blocked),
         require_pinning: form.require_pinning.is_some(),
-        ..AllowedActions::default()
+        allow_unchecked_runners: form.allow_unchecked_runners.is_some(),
     };
     let errors = match page.set_allowed_actions(&input).await {
         Ok(()) => return page.done("/rules", "The rules for actions were saved."),
@@ -101,6 +102,8 @@ fn actions(page: &PageContext, rules: &CiRules, errors: &Errors) -> Markup {
     let allowed = own.allowed.as_deref();
     let examples = "One pattern per line, such as actions/*, acme/deploy@v2 or docker://alpine. \
                     An empty list allows all.";
+    let unchecked = "Gitea's runner cannot check the actions inside other actions. \
+                     Otherwise its jobs with actions fail while these rules restrict anything.";
     let is_closed = allowed.is_some_and(<[String]>::is_empty);
     let form = page
         .form("/rules/actions", errors)
@@ -126,10 +129,17 @@ fn actions(page: &PageContext, rules: &CiRules, errors: &Errors) -> Markup {
             "require_pinning",
             "Require full commit ids and image digests",
             own.require_pinning,
-        ));
+        ))
+        .field(
+            Field::checkbox(
+                "allow_unchecked_runners",
+                "Allow unchecked runners",
+                own.allow_unchecked_runners,
+            )
+            .hint(unchecked),
+        );
     let description = "For actions, reusable workflows and docker:// steps. The rules of the site, the \
-                       owner and the repository all apply, and the repository's administrators see them. \
-                       Gitea's runner cannot apply them, so it gets no job with actions while they restrict anything.";
+                       owner and the repository all apply, and the repository's administrators see them.";
     html! {
         (Heading::section("Allowed actions").description(description))
         @for outer in &rules.inherited {

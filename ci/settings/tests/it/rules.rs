@@ -9,7 +9,6 @@ async fn each_level_sets_its_rules_and_sees_the_outer_ones() {
     let w = World::start().await;
     let script = r#"
         PUT /admin/actions/rules/actions {"allowed":["actions"]} -> 422 OWNER/NAME
-        PUT /admin/actions/rules/actions {"allow_unchecked_runners":true} -> 422 must be false
         PUT /admin/actions/rules/actions {"allow":[]} -> 422 unknown field
         PUT /admin/actions/rules/actions {"allowed":["acme/*"],"require_pinning":true} -> 200
         PUT /user/actions/rules/labels {"skip":["a,b"]} -> 422 one label

@@ -51,12 +51,4 @@ pub(super) const BREAKS: &[Break] = &[
             WHERE r.state = 'active' AND e.rules NOT LIKE '%\"users\":[],\"teams\":[]%' \
             AND e.rules NOT LIKE '%\"obeys_admin_bypass\":true%' AND e.rules NOT LIKE '%\"admins_may_review\":true%'",
     },
-    Break {
-        effect: "Gitea's runner gets no job with actions under the rules of",
-        step: "run those jobs on devflow runner, or remove the rules for actions",
-        query: "SELECT coalesce(o.name || '/' || r.name, u.name, 'the site') AS name FROM ci_rules c \
-            LEFT JOIN users u ON u.id = c.holder_id LEFT JOIN repositories r ON r.id = c.holder_id \
-            LEFT JOIN users o ON o.id = r.owner_id \
-            WHERE c.action_rules LIKE '%\"allow_unchecked_runners\":true%'",
-    },
 ];
