@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use backup::{Destination, Location, Progress, Rate};
 use integrations_backups::{KeyChoice, store_keys};
 use platform_secrets::Key;
@@ -15,14 +15,14 @@ use storage_node_server::directory::DataDirectory;
 
 use super::secrets::current_key;
 use super::socket;
-use super::store::{Printed, bytes, configured_passphrase, options, read_passphrase, totals};
-use crate::cli::TakeArguments;
+use super::store::{Printed, bytes, configured_passphrase, open, options, read_passphrase, totals};
+use crate::cli::{DestinationArguments, TakeArguments};
 use crate::commands::alone::Alone;
 use crate::commands::cluster::links;
 use crate::commands::database;
 use crate::config::Config;
 
-/// The refusal of a backup that could not restore the site's secrets.
+/// The error of a backup that cannot restore the site's secrets.
 const CHOOSE: &str = "a restore needs the encryption key of SSH host keys, CI secrets and other secrets; choose one:
   --passphrase-file FILE     encrypt the backup, which then contains the key; an unencrypted destination cannot take it
   --encryption-key include   store the key in plain text in the backup
@@ -49,7 +49,9 @@ pub(super) struct Target {
 /// it itself; a stopped one is started for it.
 pub(super) async fn take(arguments: &TakeArguments) -> anyhow::Result<()> {
     let config = Config::load_forge(&arguments.common, None)?;
-    let request = Request::new(arguments, &config)?;
+    let (request, is_decided) = Request::new(arguments, &config)?;
+    // A destination in use keeps getting backups. A new one does not begin without the key, since it could then never be encrypted.
+    ensure!(is_decided || has_backups(&arguments.store).await, CHOOSE);
     let runtime = Runtime::real();
     if config.data.join("identity").exists() {
         let client_config = config.storage.clone().validate()?;
@@ -60,7 +62,7 @@ pub(super) async fn take(arguments: &TakeArguments) -> anyhow::Result<()> {
     } else if let Some(server) = socket::connect(&config.data).await? {
         socket::ask(server, &request).await?;
     } else {
-        anyhow::ensure!(
+        ensure!(
             config.data.exists(),
             "there is nothing to back up in {}",
             config.data.display()
@@ -74,11 +76,22 @@ pub(super) async fn take(arguments: &TakeArguments) -> anyhow::Result<()> {
         alone.node.shutdown().await;
         println!("{}", summary?);
     }
+    ensure!(is_decided, "the backup was taken, but {CHOOSE}");
     Ok(())
 }
 
+async fn has_backups(store: &DestinationArguments) -> bool {
+    match open(store).await {
+        Ok(destination) => backup::list(&destination)
+            .await
+            .is_ok_and(|it| !it.is_empty()),
+        Err(_) => false,
+    }
+}
+
 impl Request {
-    fn new(arguments: &TakeArguments, config: &Config) -> anyhow::Result<Self> {
+    /// Returns the request, and whether the operator has made a choice about the key.
+    fn new(arguments: &TakeArguments, config: &Config) -> anyhow::Result<(Self, bool)> {
         let store = &arguments.store;
         let target = Target {
             destination: match store.location()? {
@@ -93,15 +106,17 @@ impl Request {
             (None, None) => (configured_passphrase(config)?, config.backup.encryption_key),
             given => given,
         };
-        let keys = match KeyChoice::resolve(chosen, passphrase.is_some()).context(CHOOSE)? {
-            KeyChoice::Include => Some(config.secrets.open(&config.data)?.keys()),
-            KeyChoice::Omit => None,
+        let choice = KeyChoice::resolve(chosen, passphrase.is_some());
+        let keys = match choice {
+            Some(KeyChoice::Include) => Some(config.secrets.open(&config.data)?.keys()),
+            Some(KeyChoice::Omit) | None => None,
         };
-        Ok(Self {
+        let request = Self {
             target,
             passphrase,
             keys: keys.map(|keys| keys.iter().map(Key::reveal).collect()),
-        })
+        };
+        Ok((request, choice.is_some()))
     }
 
     /// Takes the backup and returns the text to print.
