@@ -59,8 +59,11 @@ fn a_node_moves_only_together_with_its_certificate_and_the_map() {
     );
     node.stop().unwrap();
     assert_refused(&sandbox, NODE, (REGION, "us"), "invite node --region us");
+    let renew = "cluster join --renew --data @/n1 --invitation @/invitation";
+    sandbox.run("cluster invite node --data @/n1 --out @/invitation");
+    assert!(sandbox.fail(renew, &[]).contains("create it with --region"));
     sandbox.run("cluster invite node --region us --data @/n1 --out @/invitation");
-    sandbox.run("cluster join --renew --data @/n1 --invitation @/invitation");
+    sandbox.run(renew);
     let _node = sandbox.start(NODE, &[(REGION, "us")], 2);
     wait_for_output(&sandbox, "status", "AT RISK: 1 of 1 nodes up; WARNING");
 }

@@ -24,11 +24,11 @@ fn an_unfinished_restore_is_not_served_and_resumes_with_a_closed_output() {
     // The last step fails: the key file cannot be written.
     drop(DataDirectory::open(&root.join("restored")).unwrap());
     let key_file = root.join("restored/secrets.key");
-    fs::create_dir_all(&key_file).unwrap();
+    std::os::unix::fs::symlink("missing/secrets.key", &key_file).unwrap();
     let restore = "admin restore @/backups --data @/restored --passphrase-file @/phrase";
     let error = sandbox.fail(restore, &[]);
     assert!(error.contains("secrets.key"), "{error}");
-    fs::remove_dir(key_file).unwrap();
+    fs::remove_file(key_file).unwrap();
     let assert_refused = || {
         let error = sandbox.fail(&serve("restored"), &[]);
         assert!(
