@@ -3,7 +3,7 @@
 //! Two names look alike if they have the same skeleton: the name without separators, and with each
 //! group of confusable characters replaced by one of them.
 
-use platform_db::{DbError, sql};
+use platform_db::{DbError, SqlBuilder, sql};
 
 use crate::AccountId;
 use crate::accounts::former_names::is_reserved_for_other;
@@ -57,10 +57,11 @@ impl<E: From<DbError>> Change<E> {
             is_reserved_for_other(&key, account),
             refuse(UserNameError::Held.into()),
         );
-        self.forbid(
-            Name::of_site(Kind::Image, &key).is_bound(),
-            refuse(UserNameError::Mirrored.into()),
-        );
+        let is_new = "AND NOT EXISTS (SELECT 1 FROM user_redirects d WHERE d.name_key = $1 AND d.user_id = $2)";
+        let mirrored = SqlBuilder::new(Name::of_site(Kind::Image, &key).is_bound())
+            .push(sql!(is_new, key, account))
+            .build();
+        self.forbid(mirrored, refuse(UserNameError::Mirrored.into()));
         // Without an actor, the caller is the operator's command line or the server's first start.
         let actor = Actor::current();
         if is_privileged(name) && actor != Actor::default() {
