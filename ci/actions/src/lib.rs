@@ -17,12 +17,13 @@ use axum::Router;
 use ci_engine::Engine;
 use ci_protocol::extension::ACTION_ROUTE;
 use domain::accounts::Published;
+use domain::name_bindings::subjects;
 use domain::repositories::PurgeStep;
 use frontend_core::id_token::IdTokenSigner;
 use frontend_core::routing::{ApiRouter, extension, get};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
-use platform_db::Schema;
+use platform_db::{DbError, Schema};
 use platform_jobs::{Registry, Schedule};
 use platform_outbound::HttpClient;
 
@@ -153,6 +154,11 @@ impl Module for ActionsModule {
             .icon(icons::LuStore)
             .order(55),
         ]
+    }
+
+    async fn prepare(&self) -> Result<(), DbError> {
+        sources::binding::import(&self.engine.db).await?;
+        subjects::import_former_names(&self.engine.db).await
     }
 
     async fn flush(&self) {

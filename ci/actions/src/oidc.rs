@@ -6,6 +6,8 @@ use axum::extract::Query;
 use axum::response::IntoResponse;
 use axum::{Extension, Json, Router};
 use ci_engine::RunningJob;
+use ci_engine::rules::name_with_ids;
+use domain::name_bindings::subjects;
 use frontend_core::AppState;
 use frontend_core::routing::get;
 use http::{HeaderMap, StatusCode, header};
@@ -111,7 +113,19 @@ impl ActionsModule {
 
     async fn claims(&self, running: &RunningJob, audience: String) -> Result<Value> {
         let (job, run, repository) = (&running.job, &running.run, &running.repository);
-        let (db, full_name) = (&self.engine.db, repository.full_name());
+        let db = &self.engine.db;
+        // Trust policies also test the other claims that have names.
+        let is_reused = subjects::is_bound_to_other(db, repository, true).await?;
+        let full_name = match is_reused {
+            true => name_with_ids(repository),
+            false => repository.full_name(),
+        };
+        let owner = full_name.split('/').next().unwrap_or_default();
+        let own_file = (running.workflow_ref).strip_prefix(&format!("{}/", repository.full_name()));
+        let job_workflow_ref = match own_file {
+            Some(file) => format!("{full_name}/{file}"),
+            None => running.workflow_ref.clone(),
+        };
         let actor = "SELECT name FROM users WHERE id = $1 AND is_deleted = 0";
         let actor = sql!(actor, run.actor_id.map_or(0, |id| id.0));
         let actor: Option<String> = db.fetch_optional(actor).await?;
@@ -121,7 +135,7 @@ impl ActionsModule {
         let rules = self.engine.rules(repository).await?;
         let mut claims = json!({
             "iss": self.issuer(),
-            "sub": subject(running, &rules.subject_prefix(repository)),
+            "sub": subject(running, &rules.subject_prefix(repository, is_reused)),
             "aud": if audience.is_empty() { owner_url } else { audience },
             "iat": now,
             "nbf": now.saturating_sub(CLOCK_SKEW),
@@ -133,13 +147,13 @@ impl ActionsModule {
             "check_run_id": job.id.to_string(),
             "event_name": run.event,
             "head_ref": if is_pull { run.head_branch.as_str() } else { "" },
-            "job_workflow_ref": running.workflow_ref,
+            "job_workflow_ref": job_workflow_ref,
             "job_workflow_sha": running.workflow_sha,
             "ref": run.git_ref,
             "ref_type": if run.git_ref.starts_with("refs/tags/") { "tag" } else { "branch" },
             "repository": full_name,
             "repository_id": repository.key.to_string(),
-            "repository_owner": repository.owner.name,
+            "repository_owner": owner,
             "repository_owner_id": repository.owner.id.to_string(),
             "repository_visibility": repository.audience().as_str(),
             "run_attempt": run.attempt.to_string(),

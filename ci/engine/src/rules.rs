@@ -87,14 +87,21 @@ impl RuleChain {
         ActionPolicy(levels.collect())
     }
 
-    /// Returns the start of `sub` in a repository's ID tokens. Both forms are GitHub's.
-    pub fn subject_prefix(&self, repository: &Repository) -> String {
-        let (owner, name, key) = (&repository.owner, &repository.name, repository.key);
-        match self.0.iter().rev().find_map(|rules| rules.has_subject_ids) {
-            Some(true) => format!("repo:{}@{}/{name}@{key}", owner.name, owner.id),
-            _ => format!("repo:{}", repository.full_name()),
+    /// Returns the start of `sub` in a repository's ID tokens. Both forms are GitHub's. If its name
+    /// [is bound to another holder](domain::name_bindings::subjects), it has ids whatever the rules say.
+    pub fn subject_prefix(&self, repository: &Repository, is_reused: bool) -> String {
+        let chosen = self.0.iter().rev().find_map(|rules| rules.has_subject_ids);
+        match is_reused || chosen == Some(true) {
+            true => format!("repo:{}", name_with_ids(repository)),
+            false => format!("repo:{}", repository.full_name()),
         }
     }
+}
+
+/// Returns `OWNER@ID/NAME@ID`, which no other repository can have.
+pub fn name_with_ids(repository: &Repository) -> String {
+    let (owner, name, key) = (&repository.owner, &repository.name, repository.key);
+    format!("{}@{}/{name}@{key}", owner.name, owner.id)
 }
 
 impl Engine {

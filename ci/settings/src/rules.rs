@@ -5,6 +5,7 @@ use ci_engine::rules::{
     ActionRules, LEVELS, LabelRules, RuleChange, Rules, SITE, validate_pattern,
 };
 use ci_engine::{Error, Result};
+use domain::name_bindings::subjects;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -128,7 +129,11 @@ impl Context {
 
     pub(crate) async fn rules(&self) -> Result<CiRules> {
         let chain = self.engine.rules_of(&self.rule_holders()).await?;
-        let sub_claim_prefix = self.repository().ok().map(|it| chain.subject_prefix(it));
+        let mut sub_claim_prefix = None;
+        if let Ok(repository) = self.repository() {
+            let is_reused = subjects::is_bound_to_other(&self.engine.db, repository, false).await?;
+            sub_claim_prefix = Some(chain.subject_prefix(repository, is_reused));
+        }
         let mut inherited = Vec::from_iter(LEVELS.into_iter().zip(chain.0).map(describe));
         Ok(CiRules {
             own: inherited.pop().unwrap_or_default(),

@@ -1,20 +1,20 @@
 //! The repository that a name meant when a job first got it from this server.
 //!
-//! A binding outlives its repository and its owner. Only a site administrator's choice replaces it, or a
-//! user who replaces a repository of their own.
+//! Only a site administrator replaces or frees such a [binding](domain::name_bindings), or a user who replaces a
+//! repository of their own.
 
 use domain::audit::Event;
-use domain::{AccountId, Repository, RepositoryKey};
+use domain::name_bindings::{self, Binding, Kind, Name, Source};
+use domain::{AccountId, Repository};
 use git_id::ObjectId;
 use platform_db::{Db, DbError, Statement, sql};
-use serde::Deserialize;
 
 use super::resolve::{GONE, refusal};
 use super::{SourceState, Usage, load};
 use crate::error::Result;
 use crate::upstream::{Upstream, is_repository_name};
 
-/// `is_refused` is set while jobs fail because the name leads elsewhere.
+/// The table in which the previous release stores its bindings. Only [`import`] reads it.
 pub(crate) const TABLE: &str = "
 CREATE TABLE ci_action_bindings (
     name TEXT NOT NULL PRIMARY KEY,
@@ -24,48 +24,46 @@ CREATE TABLE ci_action_bindings (
 )
 ";
 
-const INSERT: &str = "INSERT INTO ci_action_bindings (name, provider_id, owner_id, is_refused) VALUES ($1, $2, $3, $4)";
-
 const REPLACED: &str = "is now another repository than the one that jobs used before";
 
-#[derive(Clone, Copy, Deserialize)]
-pub(super) struct Binding {
-    provider_id: RepositoryKey,
-    /// The repository's owner at the time; 0 if it is unknown.
-    owner_id: AccountId,
-    is_refused: bool,
+pub(super) fn key(name: &str) -> Name {
+    Name::of_site(Kind::Action, name)
 }
 
-pub(super) async fn find(db: &Db, name: &str) -> Result<Option<Binding>, DbError> {
-    let query = "SELECT provider_id, owner_id, is_refused FROM ci_action_bindings WHERE name = $1";
-    db.fetch_optional(sql!(query, name)).await
+/// Describes a repository that may no longer exist.
+fn source(id: i64, owner: AccountId) -> Source {
+    Source {
+        id,
+        owner,
+        description: format!("the repository with the id {id}"),
+    }
+}
+
+/// Binds the names in [`TABLE`].
+pub(crate) async fn import(db: &Db) -> Result<(), DbError> {
+    let query = "SELECT name, provider_id, owner_id FROM ci_action_bindings ORDER BY name";
+    let convert =
+        |(name, id, owner): (String, i64, AccountId)| Some((key(&name), source(id, owner)));
+    name_bindings::import(db, sql!(query), convert).await
 }
 
 /// Returns the statement that binds a name to a repository, or to none.
 pub(super) fn replace(name: &str, provider: Option<&Repository>) -> Statement {
-    let Some(provider) = provider else {
-        return sql!("DELETE FROM ci_action_bindings WHERE name = $1", name);
-    };
-    let upsert = format!(
-        "{INSERT} ON CONFLICT (name) DO UPDATE SET provider_id = $2, owner_id = $3, is_refused = $4"
-    );
-    sql!(upsert, name, provider.key, provider.owner.id, false)
+    match provider {
+        Some(provider) => key(name).rebind(&provider.into()),
+        None => key(name).release(),
+    }
 }
 
 impl Upstream {
     /// Records that a lower-case name was served from a repository. Only the first use writes.
     pub(crate) async fn bind(&self, name: &str, provider: &Repository) -> Result<(), DbError> {
-        let statement = match find(&self.db, name).await? {
-            None => {
-                let insert = format!("{INSERT} ON CONFLICT DO NOTHING");
-                sql!(insert, name, provider.key, provider.owner.id, false)
-            }
+        let name = key(name);
+        let statement = match name.find(&self.db).await?.filter(|it| !it.is_free) {
+            None => name.bind(&provider.into()),
             // The repository was restored, or has its name back.
-            Some(bound) if bound.is_refused && bound.provider_id == provider.key => {
-                sql!(
-                    "UPDATE ci_action_bindings SET is_refused = 0 WHERE name = $1",
-                    name
-                )
+            Some(bound) if bound.is_refused && bound.source_id == provider.key.0 => {
+                name.set_refused(false)
             }
             Some(_) => return Ok(()),
         };
@@ -82,15 +80,16 @@ impl Upstream {
         {
             return Ok(());
         }
-        let bound = match find(&self.db, usage.name).await? {
+        let name = key(usage.name);
+        let bound = match name.find(&self.db).await? {
             None => self.earlier_binding(usage).await?,
             bound => bound,
         };
-        let Some(bound) = bound else {
+        let Some(bound) = bound.filter(|it| !it.is_free) else {
             return Ok(());
         };
         let problem = match provider {
-            Some(provider) if provider.key == bound.provider_id => return Ok(()),
+            Some(provider) if provider.key.0 == bound.source_id => return Ok(()),
             Some(provider) if self.is_own_replacement(bound, provider).await? => {
                 self.db.execute(replace(usage.name, Some(provider))).await?;
                 return Ok(());
@@ -100,10 +99,9 @@ impl Upstream {
             None => GONE,
         };
         if !bound.is_refused {
-            let mark = format!("{INSERT} ON CONFLICT (name) DO UPDATE SET is_refused = $4");
-            let mark = sql!(mark, usage.name, bound.provider_id, bound.owner_id, true);
+            let bind = name.bind(&source(bound.source_id, bound.owner_id));
             let event = Event::new("ci.action_source.conflict", usage.name).statement(&self.db);
-            self.db.execute(vec![mark, event]).await?;
+            self.db.execute(vec![bind, name.set_refused(true), event]).await?;
         }
         Err(refusal(usage.name, problem))
     }
@@ -117,7 +115,7 @@ impl Upstream {
         let used = self.used_providers(usage).await?;
         Ok(match load(&self.db, usage.name).await? {
             Some((SourceState::PinnedUpstream, _)) => true,
-            Some((SourceState::Upstream, _)) => !used.contains(&bound.provider_id.0),
+            Some((SourceState::Upstream, _)) => !used.contains(&bound.source_id),
             _ => used == [0],
         })
     }
@@ -133,11 +131,11 @@ impl Upstream {
             return Ok(false);
         }
         let transferred = "SELECT id FROM repositories WHERE id = $1 AND owner_id <> $2";
-        let transferred = sql!(transferred, bound.provider_id, bound.owner_id);
+        let transferred = sql!(transferred, bound.source_id, bound.owner_id);
         Ok(self.db.fetch_optional::<i64>(transferred).await?.is_none())
     }
 
-    /// Infers the binding of a name that a release without bindings served: from the downloads of the job's
+    /// Infers the binding of a name that has none: from the downloads of the job's
     /// repository, or from a deleted repository of an owner whose workflows were called.
     async fn earlier_binding(&self, usage: Usage<'_>) -> Result<Option<Binding>> {
         if let Some((SourceState::Upstream | SourceState::PinnedUpstream, _)) =
@@ -159,9 +157,10 @@ impl Upstream {
             provider = self.db.fetch_optional(sql!(deleted, owner, name)).await?;
         }
         Ok(provider.map(|id| Binding {
-            provider_id: RepositoryKey(id),
+            source_id: id,
             owner_id: AccountId(0),
             is_refused: false,
+            is_free: false,
         }))
     }
 }

@@ -52,8 +52,8 @@ struct ActionSource {
 /// Lists the names, first those that wait for a decision.
 async fn list(db: &Db, slice: Slice) -> Result<Page<ActionSource>, DbError> {
     let query = "SELECT name, state FROM (SELECT name, state FROM ci_action_sources \
-         WHERE name NOT IN (SELECT name FROM ci_action_bindings WHERE is_refused = 1) \
-         UNION ALL SELECT name, 'conflict' FROM ci_action_bindings WHERE is_refused = 1) AS sources \
+         WHERE name NOT IN (SELECT name_key FROM name_bindings WHERE kind = 'action' AND is_refused = 1) \
+         UNION ALL SELECT name_key, 'conflict' FROM name_bindings WHERE kind = 'action' AND is_refused = 1) AS sources \
          ORDER BY CASE state WHEN 'conflict' THEN 0 WHEN 'unchecked' THEN 1 ELSE 2 END, name";
     db.fetch_page(sql!(query), slice).await
 }

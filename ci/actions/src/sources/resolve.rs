@@ -9,7 +9,7 @@ use platform_db::{Batch, Guard, sql};
 use runtime::Timestamp;
 
 use super::page::PATH;
-use super::{SourceState, load};
+use super::{SourceState, binding, load};
 use crate::error::{Error, Result};
 use crate::limits::REF_LIFETIME;
 use crate::upstream::{Upstream, is_repository_name};
@@ -63,6 +63,11 @@ impl Upstream {
         match (usage.provider, known.map(|(state, _)| state)) {
             (_, Some(SourceState::PinnedUpstream)) => Ok(Resolution::Upstream),
             (None, state) if !is_commit && self.was_local(usage.name, state).await? => {
+                let bound = binding::key(usage.name).find(&self.db).await?;
+                if bound.is_some_and(|it| it.is_free) {
+                    self.record(usage.name, state, SourceState::Upstream).await?;
+                    return Ok(Resolution::Upstream);
+                }
                 // This reports the name to administrators, if it is bound.
                 self.check_binding(usage, true).await?;
                 Err(refusal(usage.name, GONE))
@@ -139,7 +144,6 @@ impl Upstream {
     }
 
     /// Returns the repositories from which the user's jobs downloaded the name, with 0 for the upstream.
-    /// The usage counts also cover the downloads of earlier releases.
     pub(super) async fn used_providers(&self, usage: Usage<'_>) -> Result<Vec<i64>> {
         let prefix = format!("{}@", usage.name);
         let query = format!(

@@ -6,6 +6,8 @@ use ci_engine::NewRun;
 use ci_engine::rules::RuleChange;
 use ci_protocol::extension::ID_TOKEN_PATH;
 use ci_testkit::{Harness, SHA};
+use domain::AccountId;
+use domain::name_bindings::{Kind, Name, Source};
 use platform_testkit::Request;
 use rsa::{BigUint, Pkcs1v15Sign, RsaPublicKey};
 use serde_json::{Value, json};
@@ -131,6 +133,20 @@ async fn a_job_with_the_permission_gets_a_token_that_the_published_key_verifies(
         claims(&h, &Job::of(&h, pull(false)).await, "").await["sub"],
         "repo:alice/app:pull_request"
     );
+
+    let name = Name::of_site(Kind::IdToken, "alice");
+    let former = Source {
+        id: 7,
+        owner: AccountId(7),
+        description: String::new(),
+    };
+    h.engine.db.execute(name.bind(&former)).await.unwrap();
+    let token = claims(&h, &job, "").await;
+    for name in ["sub", "repository", "repository_owner", "workflow_ref", "job_workflow_ref"] {
+        assert_contains(token[name].as_str().unwrap(), &format!("alice@{}", h.alice.id));
+    }
+    h.engine.db.execute(name.release()).await.unwrap();
+    assert_eq!(claims(&h, &job, "").await["sub"], expected["sub"]);
 
     let save = RuleChange::SubjectIds(Some(true)).save(h.alice.id.0);
     h.engine.db.execute(save).await.unwrap();

@@ -2,10 +2,14 @@
 
 use std::time::Duration;
 
+use ci_actions::ActionsModule;
 use ci_protocol::extension::ACTION_WARNING_HEADER;
 use ci_testkit::{Harness, create_repository};
+use domain::name_bindings;
+use frontend_core::Module;
 use http::StatusCode;
 use platform_db::sql;
+use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::{Browser, api};
 use serde_json::json;
 
@@ -74,7 +78,7 @@ async fn a_local_repository_cannot_replace_an_action_until_an_administrator_choo
 }
 
 #[tokio::test]
-async fn an_upgraded_site_keeps_a_mirror_with_a_warning_and_knows_earlier_downloads() {
+async fn without_the_check_a_mirror_is_used_with_a_warning_and_earlier_downloads_count() {
     let (_upstream, proxy, h) = Box::pin(start_pair()).await;
     publish(&h, "tool", "local").await;
     let job = Job::start(&h, "").await;
@@ -136,6 +140,13 @@ async fn the_first_use_is_checked_on_the_upstream_and_remembered() {
     assert_eq!(content(&job.download("bob/own@v1").await).1, "local");
     api::call(&h.forge, "bob", "DELETE /repos/bob/own", 204).await;
     assert_refused(&job.download("bob/own@v1").await, 409, GONE);
+
+    // A freed name is bound to its next source.
+    let freed = name_bindings::free(&h.engine.db, "action:0::bob/own").await;
+    assert!(freed.unwrap());
+    assert_eq!(content(&job.download("bob/own@v1").await).1, "remote");
+    create_repository(&h.forge, &h.bob, "own", false).await;
+    assert_refused(&job.download("bob/own@v1").await, 409, BOTH);
 }
 
 #[tokio::test]
@@ -286,7 +297,7 @@ async fn a_called_workflow_and_an_earlier_download_bind_their_names_too() {
     send(&h, "DELETE /repos/acme/shared", json!({})).await;
     assert_contains(&call(&h, "alice/shared").await, GONE);
 
-    // An earlier release recorded only its downloads.
+    // A name that has only downloads.
     let earlier = "INSERT INTO ci_action_usage (repository_id, day_number, name, address, provider_id, uses) \
                    SELECT id, 1000000, 'alice/old@v1', '', 7, 1 FROM repositories";
     h.engine.db.execute(sql!(earlier)).await.unwrap();
@@ -302,5 +313,8 @@ async fn a_deleted_namesake_does_not_block_the_upstreams_action_for_other_owners
     assert_eq!(content(&job.download("bob/tool@v1").await).1, "remote");
     let bound = "INSERT INTO ci_action_bindings (name, provider_id, owner_id, is_refused) VALUES ('bob/tool', 7, $1, 0)";
     h.engine.db.execute(sql!(bound, h.bob.id)).await.unwrap();
+    let http = HttpClient::new(&OutboundConfig::default()).unwrap();
+    ActionsModule::new(&h.engine, http).prepare().await.unwrap();
+    assert_eq!(count_rows(&h, "name_bindings WHERE kind = 'action'").await, 1);
     assert_eq!(content(&job.download("bob/tool@v1").await).1, "remote");
 }

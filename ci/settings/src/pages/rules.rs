@@ -195,8 +195,8 @@ fn subject(page: &PageContext, rules: &CiRules) -> Markup {
             "Update your trust policies when you change it."
             @if let Some(prefix) = &rules.sub_claim_prefix { " It now starts with " code.wrap { (prefix) } "." }
         });
-    let description = "A name can pass to another account. With ids in the subject, a cloud provider \
-                       can trust exactly one repository.";
+    let description = "A cloud provider trusts the subject. A repository whose name, or whose owner’s name, had \
+                       another holder always has ids in it, until a site administrator frees the name.";
     html! {
         (Heading::section("ID tokens").description(description))
         (page.form("/rules/id-token", &Errors::new()).edit_on(page.path("/rules")).field(field).submit("Save subject"))
