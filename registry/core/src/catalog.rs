@@ -1,6 +1,7 @@
 //! Finding the packages of a type by name, or all of them, with their revisions.
 
 use domain::accounts::{NAMED_OWNER, USER_IS_LISTED};
+use domain::name_bindings::Kind;
 use domain::permissions::authorize_browsing;
 use domain::tokens::Category;
 use domain::{AccountId, RepositoryKey, Viewer};
@@ -17,6 +18,9 @@ use crate::{Guarded, PackageId, PackageKey, Registry, RegistryError, Rollouts, V
 
 /// The packages that one query of a catalog reads.
 const CATALOG_ROWS: u32 = 5000;
+
+/// The values of [`head_columns`] for a purged package, which is not live.
+const PURGED_HEAD: &str = "0, b.scope_id, '', b.name_key, 0, 'private', '', 0, '', 0, NULL";
 
 /// The accounts whose packages a registry address serves.
 #[derive(Clone, Debug)]
@@ -57,7 +61,7 @@ pub struct PackageHead {
 pub struct NameMatches {
     /// The live packages of that name, in any case, with their owners.
     pub exact: Vec<(AccountId, Guarded<PackageHead>)>,
-    /// Whether any package has this or a similar name, even a hidden or deleted one.
+    /// Whether any package has this or a similar name, even a hidden, deleted or purged one.
     pub is_taken: bool,
 }
 
@@ -70,6 +74,8 @@ pub struct CatalogState {
     pub restricted: u64,
     /// The sum of their revisions.
     pub revisions: u64,
+    /// The number of purged packages whose names are bound.
+    pub purged: u64,
     /// The time of the last change to any package of the owners and the type. It never decreases.
     pub changed: Timestamp,
 }
@@ -110,6 +116,16 @@ fn select(columns: &str, owners: &Owners, package_type: &str) -> SqlBuilder {
     let mut query = SqlBuilder::new(sql!(from, package_type));
     query.push(owners.condition("p.owner_id"));
     query
+}
+
+/// Selects `columns` from the bound names `b` of the purged packages of a type.
+fn select_purged(columns: &str, owners: &Owners, package_type: &str) -> Statement {
+    let from = format!(
+        "SELECT {columns} FROM name_bindings b WHERE b.kind = $1 AND b.type = $2 AND b.is_free = 0 AND"
+    );
+    SqlBuilder::new(sql!(from, Kind::Package, package_type))
+        .push(owners.condition("b.scope_id"))
+        .build()
 }
 
 /// Selects `columns` from the live packages `p` of a type that the viewer sees.
@@ -160,6 +176,9 @@ impl Registry {
         let name = search_text(name).to_lowercase();
         let query = select(&head_columns(), owners, package_type)
             .push_in("AND p.similar_key", stored_keys(&name))
+            .push(sql!("UNION ALL"))
+            .push(select_purged(PURGED_HEAD, owners, package_type))
+            .push(sql!("AND b.name_key = $1", similar_key(&name)))
             .build();
         let mut found: Vec<PackageHead> = self.db.fetch_all(query).await?;
         let is_taken = !found.is_empty();
@@ -212,7 +231,9 @@ impl Registry {
              FROM registry_catalogs c WHERE c.type = $1 AND";
         let query = SqlBuilder::new(sql!(changed, package_type))
             .push(owners.condition("c.owner_id"))
-            .push(sql!(") AS changed FROM ("))
+            .push(sql!(") AS changed,"))
+            .push_subquery(select_purged("count(*)", owners, package_type))
+            .push(sql!("AS purged FROM ("))
             .push(select_visible(&columns, viewer, (owners, package_type))?.build())
             .push(sql!(") AS visible"))
             .build();
@@ -246,7 +267,7 @@ impl Registry {
         }
     }
 
-    /// Returns the [similar keys](similar_key) of all packages, even hidden and deleted ones.
+    /// Returns the [similar keys](similar_key) of all packages, even hidden, deleted and purged ones.
     #[boxed::future]
     pub async fn taken_names(
         &self,
@@ -254,11 +275,14 @@ impl Registry {
         package_type: &str,
     ) -> Result<Vec<String>, RegistryError> {
         let query = select(
-            "DISTINCT coalesce(p.similar_key, p.name_key) AS name",
+            "coalesce(p.similar_key, p.name_key) AS name",
             owners,
             package_type,
-        );
-        let stored: Vec<String> = self.db.fetch_all(query.build()).await?;
+        )
+        .push(sql!("UNION"))
+        .push(select_purged("b.name_key", owners, package_type))
+        .build();
+        let stored: Vec<String> = self.db.fetch_all(query).await?;
         let shared = |key: String| {
             key.strip_prefix(EXACT_KEY_PREFIX)
                 .map(similar_key)

@@ -9,6 +9,7 @@ mod access;
 mod alias;
 mod api;
 mod audit;
+mod bindings;
 mod catalog;
 mod change;
 mod checksums;

@@ -9,12 +9,12 @@ use domain::quotas::MeasureUsage;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
-use platform_db::Schema;
+use platform_db::{DbError, Schema};
 use platform_jobs::Schedule;
 
 use crate::limits::PURGE_INTERVAL;
 use crate::purge::{PACKAGES, Purge};
-use crate::{Registry, SCHEMA, api, pages};
+use crate::{Registry, SCHEMA, api, bindings, pages};
 
 /// The tables, REST API, owner page and purge job of the package registry.
 #[derive(Debug)]
@@ -61,6 +61,10 @@ impl Module for RegistryModule {
     fn navigation(&self) -> Vec<NavigationEntry> {
         let tab = NavigationEntry::new(NavigationArea::Owner, "Packages", "/-/packages");
         vec![tab.icon(icons::LuPackage).order(20)]
+    }
+
+    async fn prepare(&self) -> Result<(), DbError> {
+        bindings::import_former_names(&self.0.db).await
     }
 
     async fn flush(&self) {

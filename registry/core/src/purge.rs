@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use domain::AccountId;
 use domain::accounts::{OwnedData, Published};
 use frontend_core::space::Reclaimable;
 use platform_db::{Batch, DbError, Guard, SqlBuilder, Statement, sql};
@@ -16,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use crate::content::REFERENCE_KIND;
 use crate::limits::{PURGE_BLOBS, PURGE_VERSIONS};
 use crate::version::with_ids;
-use crate::{PackageId, Registry, RegistryError, VersionId};
+use crate::{PackageId, Registry, RegistryError, VersionId, bindings};
 
 const NO_PARENT: &str = "NOT EXISTS (SELECT 1 FROM registry_edges e WHERE e.child_id = v.id)";
 
@@ -90,8 +91,11 @@ impl Reclaimable for Registry {
 impl Registry {
     async fn purge_packages(&self) -> Result<bool, RegistryError> {
         let now = self.db.now();
-        let due = "SELECT id FROM registry_packages WHERE purge_after <= $1 ORDER BY purge_after, id LIMIT 1";
-        let Some(id) = self.db.fetch_optional::<PackageId>(sql!(due, now)).await? else {
+        let due = "SELECT id, owner_id, type, name_key FROM registry_packages \
+             WHERE purge_after <= $1 ORDER BY purge_after, id LIMIT 1";
+        let due: Option<(PackageId, AccountId, String, String)> =
+            self.db.fetch_optional(sql!(due, now)).await?;
+        let Some((id, owner, package_type, name)) = due else {
             return Ok(false);
         };
         // From here on no frontend can restore the package, whatever its clock says.
@@ -109,6 +113,7 @@ impl Registry {
                     id
                 ));
             }
+            batch.push(bindings::keep_name(owner, &package_type, &name));
             let owner = sql!("SELECT owner_id FROM registry_packages WHERE id = $1", id);
             batch.push(Published::Packages.record(owner));
             batch.push(sql!("DELETE FROM registry_packages WHERE id = $1", id));

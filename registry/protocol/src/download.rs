@@ -11,7 +11,7 @@ use registry_upstream::{Cached, Content, Remote, VersionRecord};
 
 use crate::limits::SMALL_DOWNLOAD_BYTES;
 use crate::metrics::ByType;
-use crate::package::{Lookup, Origin};
+use crate::package::Lookup;
 use crate::upstream::Subject;
 use crate::{
     Checksums, Context, Error, Fetch, FileSource, Freshness, Package, ReleaseFile, Result,
@@ -255,7 +255,8 @@ impl Context {
         };
         let path = self.upstream_sibling(file_name)?;
         let (is_merged, mut failure) = (self.merges(&name), None);
-        for (position, remote) in self.source.remotes.iter().enumerate() {
+        let candidates = self.candidates(Subject::Package(&name), &name).await?;
+        for (position, &remote) in candidates.remotes.iter().enumerate() {
             let found = match self.file_in(remote, &path, freshness, has_sha1).await {
                 Err(error) if is_merged && error.status.is_server_error() => {
                     if !self.may_skip(remote, &name, &error).await? {
@@ -268,7 +269,7 @@ impl Context {
             };
             let Some(mut found) = found else {
                 // Unless it is merged, a name belongs to the first remote that has it.
-                if !is_merged && position + 1 < self.source.remotes.len() {
+                if !is_merged && position + 1 < candidates.remotes.len() {
                     let listing = Box::pin(self.listing(remote, Subject::Package(&name))).await?;
                     if !listing.packages.is_empty() {
                         break;
@@ -285,11 +286,7 @@ impl Context {
             if is_too_new(&found) {
                 return Err(self.too_new("this file"));
             }
-            let package = Package {
-                index: Default::default(),
-                fingerprint: Default::default(),
-                origin: Origin::Remote(remote.clone().into()),
-            };
+            self.bind_remote(&candidates, remote).await?;
             let file = ReleaseFile {
                 name: file_name.to_owned(),
                 size: found.size().unwrap_or(0),
@@ -297,7 +294,7 @@ impl Context {
                 source: FileSource::Upstream(path),
                 ..ReleaseFile::default()
             };
-            return Ok((package, file));
+            return Ok((Package::unlisted(remote), file));
         }
         Err(failure.unwrap_or_else(missing))
     }
@@ -371,7 +368,7 @@ impl Context {
             .as_ref()
             .map(|it| VersionRecord::new(&it.name, &it.version).into());
         let found = match self.fetch(remote, &fetch).await {
-            // Earlier releases did not store the absence of a checksum, and a cached file needs none.
+            // A cached file needs no checksum, so it is served while the upstream fails.
             Err(_) if self.server.upstreams.is_cached(remote, file).await? => None,
             found => found?,
         };

@@ -103,7 +103,7 @@ pub trait Format: Debug + Send + Sync {
     }
 
     /// Whether clients look for each version in all their registries, and take the highest as the
-    /// latest. A new virtual registry then merges all names.
+    /// latest.
     fn resolves_by_version(&self) -> bool {
         false
     }

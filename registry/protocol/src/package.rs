@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use platform_db::Slice;
 use registry_core::{NameMatches, PackageHead, Visibility};
-use registry_upstream::Remote;
+use registry_upstream::{Candidates, Remote};
 use runtime::Timestamp;
 
 use crate::limits::{INDEX_PACKAGES, MAX_FILTERED_RESULTS, MAX_SEARCH_RESULTS};
@@ -48,6 +48,15 @@ impl Deref for Package {
 }
 
 impl Package {
+    /// Creates the package of a remote's file that no index lists.
+    pub(crate) fn unlisted(remote: &Remote) -> Self {
+        Self {
+            index: Arc::default(),
+            fingerprint: Fingerprint::default(),
+            origin: Origin::Remote(Arc::new(remote.clone())),
+        }
+    }
+
     /// Returns the owner, description and download count of a local package.
     pub fn head(&self) -> Option<&PackageHead> {
         match &self.origin {
@@ -315,11 +324,33 @@ impl Context {
         }
     }
 
+    /// Returns the remotes that may serve a name. The order of catalogs is a priority, as that of a distribution's
+    /// security updates is, so it binds nothing.
+    pub(crate) async fn candidates(
+        &self,
+        subject: Subject<'_>,
+        name: &str,
+    ) -> Result<Candidates<'_>> {
+        let (upstreams, remotes) = (&self.server.upstreams, &self.source.remotes);
+        Ok(match (&self.source.named, subject) {
+            (Some(named), Subject::Package(_)) if !self.merges(name) => {
+                upstreams.candidates(named, remotes, name).await?
+            }
+            _ => Candidates::all(remotes),
+        })
+    }
+
+    pub(crate) async fn bind_remote(&self, all: &Candidates<'_>, remote: &Remote) -> Result<()> {
+        Ok(self.server.upstreams.bind_remote(all, remote).await?)
+    }
+
     /// Returns the package from the first remote that has it. A remote that fails ends the search,
     /// since a later one could have another package of that name.
     async fn upstream_package(&self, subject: Subject<'_>, name: &str) -> Result<Package> {
-        for remote in &self.source.remotes {
+        let candidates = self.candidates(subject, name).await?;
+        for remote in &candidates.remotes {
             if let Some(package) = self.remote_package(remote, subject, name).await? {
+                self.bind_remote(&candidates, remote).await?;
                 return Ok(package);
             }
         }

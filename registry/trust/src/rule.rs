@@ -159,20 +159,62 @@ impl Rule {
         self.claims.iter().all(has) && !(self.publish && OPEN_TRIGGERS.iter().any(is_open))
     }
 
-    /// Adds the id of the account at the issuer, so that a later holder of its name is not trusted.
+    /// Returns whether all tokens that it accepts name the same repository.
+    fn names_one_repository(&self) -> bool {
+        let is_exact = |name: &str| self.claims.get(name).is_some_and(|it| !it.ends_with('*'));
+        // In a subject, a colon ends the repository's name.
+        let has_whole_name = |subject: &String| {
+            let rest = (subject.strip_prefix("repo:")).or(subject.strip_prefix("project_path:"));
+            rest.is_some_and(|it| it.contains(':') || !it.ends_with('*'))
+        };
+        is_exact("repository")
+            || is_exact("project_path")
+            || self.claims.get("sub").is_some_and(has_whole_name)
+    }
+
+    /// Adds the ids of the account and the repository at the issuer, so that a later holder of their names is not
+    /// trusted.
     pub(crate) fn pin(&mut self, claims: &Value) {
         // GitLab's id is that of the innermost group, of which a pattern can match several.
         let spans_groups = ["sub", "project_path", "namespace_path"]
             .iter()
             .filter_map(|it| self.claims.get(*it))
             .all(|it| it.ends_with('*') && !it.contains(":ref"));
-        for name in ["repository_owner_id"]
-            .into_iter()
-            .chain((!spans_groups).then_some("namespace_id"))
-        {
+        let mut names = vec!["repository_owner_id"];
+        names.extend((!spans_groups).then_some("namespace_id"));
+        if self.names_one_repository() {
+            names.extend(["repository_id", "project_id"]);
+        }
+        for name in names {
             if let Some(id) = claim(claims, name).filter(|it| it.parse::<u64>().is_ok()) {
                 self.claims.entry(name.to_owned()).or_insert(id);
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::Rule;
+
+    #[test]
+    fn a_rule_for_one_repository_does_not_accept_a_later_holder_of_its_name() {
+        for (name, pattern, value, is_pinned) in [
+            ("repository", "acme/app", "acme/app", true),
+            ("repository", "acme/*", "acme/app", false),
+            ("project_path", "acme/app", "acme/app", true),
+            ("sub", "repo:acme/app:*", "repo:acme/app:ref:main", true),
+            ("sub", "repo:acme/app*", "repo:acme/app:ref:main", false),
+            ("repository_owner", "acme", "acme", false),
+        ] {
+            let token = |id: &str| json!({name: value, "repository_id": id, "project_id": id});
+            let mut rule = Rule::default();
+            rule.claims.insert(name.to_owned(), pattern.to_owned());
+            rule.pin(&token("1"));
+            assert!(rule.matches(&token("1")), "{pattern}");
+            assert_eq!(rule.matches(&token("2")), !is_pinned, "{pattern}");
         }
     }
 }

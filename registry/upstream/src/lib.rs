@@ -10,6 +10,7 @@ mod access;
 mod addresses;
 mod arriving;
 mod artifact;
+mod bindings;
 mod cache;
 mod curation;
 mod denial;
@@ -51,6 +52,7 @@ use tokio::sync::Semaphore;
 
 pub use addresses::AddressAlias;
 pub use arriving::{Arriving, Content};
+pub use bindings::{Candidates, mirrored_name};
 pub use cache::{CacheScope, Cached};
 pub use curation::{CachedVersion, Denials, DeniedVersion};
 pub use docker::{bearer_parameters, parse_realm};

@@ -77,23 +77,16 @@ pub struct RemoteSettings {
     pub response_timeout_seconds: u32,
     /// The seconds of silence after which a download is resumed; 0 for the default.
     pub idle_timeout_seconds: u32,
-    /// Whether 401 and 403 can mean "not found". It is off for remotes that were stored without it.
-    #[serde(default)]
+    /// Whether 401 and 403 can mean "not found".
     pub denied_means_missing: bool,
     /// A path that the upstream must serve before anything counts as missing; may be empty.
     pub access_check_path: String,
     /// Whether a later remote may respond for a merged name that is new to this one while its upstream fails.
-    #[serde(default = "older_remotes_are_skipped")]
     pub skip_when_down: bool,
     /// The public key that must have signed the upstream's indexes; may be empty. The type checks it.
     pub signing_key: String,
     /// The treatment of cached versions that the upstream removes.
-    #[serde(default = "RemovedVersions::of_older_remotes")]
     pub removed_versions: RemovedVersions,
-}
-
-fn older_remotes_are_skipped() -> bool {
-    true
 }
 
 impl Default for RemoteSettings {
@@ -124,13 +117,6 @@ text_enum! {
         List = "list",
         /// It is no longer found through an index or a tag.
         Drop = "drop",
-    }
-}
-
-impl RemovedVersions {
-    /// Returns the behaviour of remotes that were stored without the setting.
-    fn of_older_remotes() -> Self {
-        Self::Drop
     }
 }
 

@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use domain::accounts::{OwnedData, Published};
+use domain::name_bindings::{Kind, delete_scopes};
 use domain::secrets::Secrets;
 use frontend_core::Module;
-use platform_db::{Schema, sql};
+use platform_db::{DbError, Schema, sql};
 use platform_jobs::Schedule;
 
 use crate::Upstreams;
@@ -22,6 +24,7 @@ const REGISTRIES: OwnedData = OwnedData {
         let ids = "SELECT id FROM registry_registries WHERE owner_id = $1";
         vec![
             Secrets::delete_selected(SECRET_KIND, sql!(ids, account)),
+            delete_scopes(Kind::Remote, sql!(ids, account)),
             Secrets::delete("registry_signing_key", account.0),
             Secrets::delete("registry_signing_key_next", account.0),
             Secrets::delete("registry_rsa_key", account.0),
@@ -51,6 +54,7 @@ impl UpstreamModule {
     }
 }
 
+#[async_trait]
 impl Module for UpstreamModule {
     fn schema(&self) -> Option<Schema> {
         Some(crate::schema::SCHEMA)
@@ -72,6 +76,10 @@ impl Module for UpstreamModule {
 
     fn owned_data(&self) -> Vec<OwnedData> {
         vec![REGISTRIES]
+    }
+
+    async fn prepare(&self) -> Result<(), DbError> {
+        self.0.import_mirrored().await
     }
 
     fn register_metrics(&self, registry: &mut prometheus_client::registry::Registry) {

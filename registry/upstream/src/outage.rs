@@ -29,6 +29,15 @@ fn is_private_host(host: &Host<&str>) -> bool {
 }
 
 impl Remote {
+    /// Whether it has credentials, a check of access or a private address.
+    pub(crate) fn has_private_settings(&self) -> bool {
+        let settings = &self.settings;
+        settings.has_password
+            || !settings.username.is_empty()
+            || !settings.access_check_path.is_empty()
+            || self.has_private_address()
+    }
+
     pub(crate) fn has_private_address(&self) -> bool {
         let url = self.url("").ok();
         url.as_ref()
@@ -46,11 +55,7 @@ impl Upstreams {
 
     /// Whether a remote has credentials, a check of access or a private address, or has just been refused.
     pub fn is_private(&self, remote: &Remote) -> bool {
-        let settings = &remote.settings;
-        settings.has_password
-            || !settings.username.is_empty()
-            || !settings.access_check_path.is_empty()
-            || remote.has_private_address()
+        remote.has_private_settings()
             || self.refusing.get(&remote.id) > Some(self.registry.db.now())
     }
 

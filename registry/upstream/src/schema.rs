@@ -10,6 +10,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("removed", REMOVED),
         ("eviction", EVICTION),
         ("absences, digests and address aliases", ABSENCES),
+        ("no default merge", NO_DEFAULT_MERGE),
     ],
 };
 
@@ -121,3 +122,9 @@ CREATE TABLE registry_address_aliases (
 );
 CREATE INDEX registry_address_aliases_owner ON registry_address_aliases (owner_id)
 ";
+
+/// A Maven registry got the pattern `*` without being asked, which let an upstream add versions to local artifacts.
+const NO_DEFAULT_MERGE: &str = r#"
+UPDATE registry_registries SET settings = replace(settings, '"merge":["*"]', '"merge":[]'), updated = updated + 1
+WHERE type = 'maven' AND settings LIKE '%"merge":["*"]%'
+"#;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use domain::accounts::{NAMED_OWNER, Published, USER_IS_LISTED};
 use domain::audit::Event;
+use domain::name_bindings::{Kind, delete_scopes};
 use domain::secrets::Secrets;
 use frontend_core::permission::Administer;
 use platform_db::{Batch, Failure, Guard, SqlBuilder, Statement, sql};
@@ -333,6 +334,10 @@ impl Upstreams {
                 "SELECT owner_id FROM registry_registries WHERE id = $1",
                 found.id
             )),
+            delete_scopes(
+                Kind::Remote,
+                sql!("SELECT id FROM registry_registries WHERE id = $1", found.id),
+            ),
             sql!("DELETE FROM registry_registries WHERE id = $1", found.id),
             delete_password(found.id),
             sql!(

@@ -101,7 +101,9 @@ impl Upstream {
         if !bound.is_refused {
             let bind = name.bind(&source(bound.source_id, bound.owner_id));
             let event = Event::new("ci.action_source.conflict", usage.name).statement(&self.db);
-            self.db.execute(vec![bind, name.set_refused(true), event]).await?;
+            self.db
+                .execute(vec![bind, name.set_refused(true), event])
+                .await?;
         }
         Err(refusal(usage.name, problem))
     }

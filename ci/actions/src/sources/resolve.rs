@@ -65,7 +65,8 @@ impl Upstream {
             (None, state) if !is_commit && self.was_local(usage.name, state).await? => {
                 let bound = binding::key(usage.name).find(&self.db).await?;
                 if bound.is_some_and(|it| it.is_free) {
-                    self.record(usage.name, state, SourceState::Upstream).await?;
+                    self.record(usage.name, state, SourceState::Upstream)
+                        .await?;
                     return Ok(Resolution::Upstream);
                 }
                 // This reports the name to administrators, if it is bound.

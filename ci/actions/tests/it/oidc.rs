@@ -142,8 +142,17 @@ async fn a_job_with_the_permission_gets_a_token_that_the_published_key_verifies(
     };
     h.engine.db.execute(name.bind(&former)).await.unwrap();
     let token = claims(&h, &job, "").await;
-    for name in ["sub", "repository", "repository_owner", "workflow_ref", "job_workflow_ref"] {
-        assert_contains(token[name].as_str().unwrap(), &format!("alice@{}", h.alice.id));
+    for name in [
+        "sub",
+        "repository",
+        "repository_owner",
+        "workflow_ref",
+        "job_workflow_ref",
+    ] {
+        assert_contains(
+            token[name].as_str().unwrap(),
+            &format!("alice@{}", h.alice.id),
+        );
     }
     h.engine.db.execute(name.release()).await.unwrap();
     assert_eq!(claims(&h, &job, "").await["sub"], expected["sub"]);

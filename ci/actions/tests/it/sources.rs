@@ -315,6 +315,9 @@ async fn a_deleted_namesake_does_not_block_the_upstreams_action_for_other_owners
     h.engine.db.execute(sql!(bound, h.bob.id)).await.unwrap();
     let http = HttpClient::new(&OutboundConfig::default()).unwrap();
     ActionsModule::new(&h.engine, http).prepare().await.unwrap();
-    assert_eq!(count_rows(&h, "name_bindings WHERE kind = 'action'").await, 1);
+    assert_eq!(
+        count_rows(&h, "name_bindings WHERE kind = 'action'").await,
+        1
+    );
     assert_eq!(content(&job.download("bob/tool@v1").await).1, "remote");
 }

@@ -39,9 +39,15 @@ async fn the_name_in_an_id_token_passes_to_no_other_repository_until_it_is_freed
         for (line, body) in [
             (format!("DELETE /repos/{a}/app"), json!({})),
             (format!("PATCH /repos/{b}/app"), json!({"name": "moved"})),
-            (format!("POST /repos/{c}/app/transfer"), json!({"new_owner": "target"})),
+            (
+                format!("POST /repos/{c}/app/transfer"),
+                json!({"new_owner": "target"}),
+            ),
             ("PATCH /repos/target/app".to_owned(), json!({"name": c})),
-            (format!("POST /orgs/{d}/rename"), json!({"new_name": format!("new-{d}")})),
+            (
+                format!("POST /orgs/{d}/rename"),
+                json!({"new_name": format!("new-{d}")}),
+            ),
             (format!("DELETE /repos/{e}/app"), json!({})),
             (format!("DELETE /orgs/{e}"), json!({})),
         ] {
@@ -64,7 +70,10 @@ async fn the_name_in_an_id_token_passes_to_no_other_repository_until_it_is_freed
     let bound = &listed.json()[0];
     assert_eq!([&bound["name"], &bound["owner"]], ["d-true", "new-d-true"]);
     assert_eq!(bound["is_refused"], true);
-    let free = format!("DELETE /admin/bound-names/{}", bound["id"].as_str().unwrap());
+    let free = format!(
+        "DELETE /admin/bound-names/{}",
+        bound["id"].as_str().unwrap()
+    );
     for (user, status) in [("alice", 403), ("root", 204), ("root", 404)] {
         api::call(&forge, user, &free, status).await;
     }
@@ -75,7 +84,10 @@ async fn the_name_in_an_id_token_passes_to_no_other_repository_until_it_is_freed
     let events = api::call(&forge, "root", audit, 200).await.text();
     assert_has(&events, &["bound_name.free", "bound_name.conflict"]);
 
-    let (root, path) = (Browser::sign_in(&forge, "root").await, "/-/admin/bound-names");
+    let (root, path) = (
+        Browser::sign_in(&forge, "root").await,
+        "/-/admin/bound-names",
+    );
     assert_has(&root.page(path).await, &["Free e-true?", "conflict"]);
     let freed = root.post(path, &[("id", "id_token:0::e-true")]).await;
     assert_has(&root.follow(&freed).await, &["The name is free"]);

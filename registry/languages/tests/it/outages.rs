@@ -67,6 +67,18 @@ async fn an_outage_gives_no_name_a_new_source() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_private_remote_keeps_its_names_and_can_take_a_public_ones() {
+    let (h, [private, public]) = start("npm").await;
+    let text = async || expect(200, h.get(&format!("{ALL}/lib")).await).text();
+    offer(&public, "lib", "99.0.0");
+    assert!(text().await.contains("99.0.0"));
+    offer(&private, "lib", "1.0.0");
+    assert!(!text().await.contains("99.0.0"));
+    private.remove("/lib");
+    expect(404, h.get(&format!("{ALL}/lib/-/lib-99.0.0.tgz")).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_file_that_moves_is_found_by_its_digest_also_at_an_alias() {
     let (h, [_private, public]) = start("pypi").await;
     let alias = AddressAlias {

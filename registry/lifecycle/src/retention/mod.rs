@@ -32,8 +32,6 @@ pub(crate) struct Retention {
     /// Keeps this many of a package's most recently published versions.
     pub(crate) keep_last: Option<u32>,
     /// Removes builds of Maven snapshots instead of versions, and keeps this many of each snapshot.
-    // Older frontends refuse a stored rule with an unknown field.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) keep_builds: Option<u32>,
     /// Removes only versions that were published more than this many days ago.
     pub(crate) older_than_days: Option<u32>,

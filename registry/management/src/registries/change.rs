@@ -200,7 +200,6 @@ impl Registries {
             (Kind::Virtual, None) => {
                 let initial = VirtualSettings {
                     owners: vec![access.owner().id],
-                    merge: package_type.default_merge(),
                     ..VirtualSettings::default()
                 };
                 self.virtual_settings(access, options, initial, package_type)

@@ -110,7 +110,6 @@ impl RegistryForm {
             owners: Some(vec![owner.to_owned()]),
             remotes: Some(remotes.map(|it| it.name.clone()).collect()),
             minimum_age_hours: Some(0),
-            merge: Some(package_type.default_merge()),
             ..RegistryOptions::default()
         })
     }
@@ -298,7 +297,7 @@ impl RegistryForm {
         let exempt = patterns("minimum_age_exempt", "Exempt from the minimum age");
         let merge = patterns("merge", "Merge versions").hint(
             "These names get the versions of all owners and remotes. Anyone who can publish \
-             such a name upstream can add a version, so deny your private names.",
+             such a name upstream can add a version, so list only public names.",
         );
         form.field(filled(owners, &self.owners))
             .field(filled(remotes, &self.remotes))

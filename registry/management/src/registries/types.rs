@@ -49,12 +49,6 @@ impl PackageType {
         !self.0.is_some_and(|format| format.has_commits())
     }
 
-    /// Returns the patterns of the names that a new virtual registry merges.
-    pub(super) fn default_merge(self) -> Vec<String> {
-        let is_all = self.0.is_some_and(|format| format.resolves_by_version());
-        Vec::from_iter(is_all.then(|| "*".to_owned()))
-    }
-
     /// Returns the stored form of a package name, or the rule that it breaks.
     pub(super) fn canonical_name(self, name: &str) -> Result<String, String> {
         match self.0 {

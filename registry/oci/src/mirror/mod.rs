@@ -1,8 +1,8 @@
 //! Pulls through remote and virtual registries: which source serves a name.
 //!
 //! `{owner}/{registry}/{image}` names a registry, and other names go to the instance's default one.
-//! A name that a local image has or had never comes from an upstream. docs/packages/upstreams.md
-//! gives the reasons for each rule.
+//! A name that a local image has or had never comes from an upstream, and one that the default registry has
+//! served is bound to it. docs/packages/upstreams.md gives the reasons for each rule.
 
 mod age;
 mod firewall;
@@ -14,7 +14,7 @@ use axum::response::Response;
 use domain::Viewer;
 use platform_db::sql;
 use registry_core::{NameMatches, Owners, RegistryError};
-use registry_upstream::{NamedRegistry, Policy, Remote, Settings, VirtualSettings};
+use registry_upstream::{NamedRegistry, Policy, Remote, Settings, VirtualSettings, mirrored_name};
 
 use crate::auth::Caller;
 use crate::context::{Context, refusal};
@@ -99,6 +99,9 @@ async fn read_namespace(
     let checked = context.upstreams.check_read(&pull.caller.viewer, &default);
     checked.await.map_err(|it| refusal(&pull.caller, it))?;
     let served = pull.serve(&default, &remotes, &image.to_string()).await?;
+    if served.is_some() && pull.is_for_manifest() && !pull.is_local().await? {
+        context.upstreams.bind_mirrored(&image.to_string()).await?;
+    }
     served.map(Some).ok_or_else(|| pull.not_found())
 }
 
@@ -127,8 +130,17 @@ async fn find_registry<'a>(
     Ok(found.map(|named| (named, rest)))
 }
 
-/// Refuses a new image below a registry's name, where it would replace the upstream's.
+/// Refuses a new image that would replace an upstream's: below a registry's name, or in `library`.
 pub(crate) async fn check_new_image(context: &Context, image: &ImageName) -> Result<(), OciError> {
+    if image.owner == LIBRARY {
+        let (db, name) = (&context.registry.db, mirrored_name(&image.to_string()));
+        if db.fetch_optional::<i64>(name.is_bound()).await?.is_some() {
+            return Err(Code::Denied.error(format!(
+                "this site's mirror serves {image}; choose another name, or ask a site administrator to free it \
+                 under Bound names"
+            )));
+        }
+    }
     match find_registry(context, image).await? {
         None => Ok(()),
         Some((named, rest)) => Err(Code::Denied.error(format!(
@@ -163,11 +175,7 @@ impl Pull<'_> {
         if !self.may_use(&default).await? {
             return Ok(None);
         }
-        let is_local = match image.owner.as_str() {
-            LIBRARY => self.is_local_name().await?,
-            _ => self.is_below_account().await?,
-        };
-        if is_local {
+        if self.is_local().await? {
             return Ok(None);
         }
         let remotes = context.upstreams.remotes(&default).await?;
@@ -180,8 +188,24 @@ impl Pull<'_> {
                 tracing::info!(%image, %error, "the default registry did not serve an image");
                 Ok(None)
             }
+            Ok(Some(response)) if self.is_for_manifest() => {
+                context.upstreams.bind_mirrored(&image.to_string()).await?;
+                Ok(Some(response))
+            }
             served => served,
         }
+    }
+
+    fn is_for_manifest(&self) -> bool {
+        matches!(self.endpoint, Endpoint::Manifest(_))
+    }
+
+    /// Whether the name belongs to this site and not to its mirror.
+    async fn is_local(&self) -> Result<bool, OciError> {
+        Ok(match self.image.owner.as_str() {
+            LIBRARY => self.is_local_name().await?,
+            _ => self.is_below_account().await?,
+        })
     }
 
     /// Returns whether any invented name would get this error. A name below an account does not, so it would stand out.
@@ -280,9 +304,17 @@ impl Pull<'_> {
             let message = format!("this registry's rules do not allow {name} from upstreams");
             return Err(Code::Denied.error(message));
         }
+        let upstreams = &self.context.upstreams;
+        let full_name = images.first().map_or(name, |image| &image.name);
+        let candidates = upstreams.candidates(named, remotes, full_name).await?;
+        images.retain(|image| (candidates.remotes.iter()).any(|it| it.id == image.remote.id));
         for (index, image) in images.iter().enumerate() {
             if index + 1 == images.len() || image.exists().await? {
-                return image.serve(self, &policy).await;
+                let served = image.serve(self, &policy).await?;
+                if served.is_some() && self.is_for_manifest() {
+                    upstreams.bind_remote(&candidates, image.remote).await?;
+                }
+                return Ok(served);
             }
         }
         Ok(None)

@@ -2,4 +2,38 @@
 
 use super::Break;
 
-pub(super) const BREAKS: &[Break] = &[];
+pub(super) const BREAKS: &[Break] = &[
+    Break {
+        effect: "the upgrade removes the pattern * from `merge` of these Maven registries",
+        step: "list in `merge` the public artifacts whose versions come from several sources",
+        query: "SELECT u.name || '/' || g.name AS name FROM registry_registries g \
+             JOIN users u ON u.id = g.owner_id WHERE g.type = 'maven' AND g.settings LIKE '%\"merge\":[\"*\"]%'",
+    },
+    Break {
+        effect: "later remotes do not serve new merged names while these remotes fail",
+        step: "set `skip_when_down` on those whose upstream is public",
+        query: "SELECT u.name || '/' || g.name AS name FROM registry_registries g \
+             JOIN users u ON u.id = g.owner_id WHERE g.settings LIKE '%\"kind\":\"remote\"%' \
+             AND g.settings NOT LIKE '%\"skip_when_down\"%'",
+    },
+    Break {
+        effect: "these virtual registries keep each name with the remote that first serves it",
+        step: "add to `merge` the names that need several remotes",
+        query: "SELECT u.name || '/' || g.name AS name FROM registry_registries g \
+             JOIN users u ON u.id = g.owner_id WHERE (SELECT count(*) FROM registry_registries r \
+             WHERE r.owner_id = g.owner_id AND g.settings LIKE '%' || CAST(r.id AS TEXT) || '%') > 1",
+    },
+    Break {
+        effect: "virtual registries do not take the names of these deleted packages from an upstream",
+        step: "free those that should come from an upstream at /-/admin/bound-names, or add them to `merge`",
+        query: "SELECT target AS name FROM audit_events WHERE action = 'package.delete'",
+    },
+    Break {
+        effect: "these images were cached by a remote and are also hosted here, where a mirror prefers them",
+        step: "check that their owners may have these names",
+        query: "SELECT u.name_key || '/' || p.name_key AS name FROM registry_packages p \
+             JOIN users u ON u.id = p.owner_id WHERE p.type = 'container' AND p.tombstone = 0 \
+             AND EXISTS (SELECT 1 FROM registry_registries g JOIN registry_cached_files f ON f.scope = g.id \
+             WHERE g.type = 'container' AND f.name_key = u.name_key || '/' || p.name_key)",
+    },
+];

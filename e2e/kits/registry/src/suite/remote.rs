@@ -2,10 +2,14 @@
 
 use std::time::Duration;
 
-use platform_testkit::Request;
-use registry_core::Config;
+use domain::name_bindings;
+use frontend_core::Module;
+use platform_db::{Slice, sql};
+use platform_testkit::{Request, api};
+use registry_core::{Config, RegistryModule};
 use registry_upstream::VirtualSettings;
 use runtime::Runtime;
+use serde_json::Value;
 
 use super::Fixture;
 use super::local::{WORD, offered, offered_to, publish};
@@ -137,6 +141,40 @@ pub async fn a_virtual_registry_never_merges_a_local_name_with_an_upstream<F: Fi
     h.server.upstreams.set_default(&named, true).await.unwrap();
     assert_eq!(offered::<F>(&h, &default, WORD).await, ["1.0.0"]);
     assert_eq!(offered::<F>(&h, &default, "foreign").await, ["1.0.0"]);
+    Box::pin(assert_purged_name_is_kept::<F>(&h, &all)).await;
+}
+
+/// Purges the local package, whose name the upstream has too.
+async fn assert_purged_name_is_kept<F: Fixture>(h: &Harness, all: &str) {
+    let (name, db) = (F::name(WORD), &h.forge.forge.db);
+    let deleted = h.manage("DELETE", (F::TYPE, &name), "", Value::Null);
+    expect(204, deleted.await);
+    let listed = api::call(&h.forge, "alice", "GET /packages/alice/-/deleted", 200).await;
+    let purge = format!(
+        "DELETE /packages/alice/-/deleted/{}",
+        listed.json()[0]["id"]
+    );
+    api::call(&h.forge, "alice", &purge, 204).await;
+    h.forge.run_jobs().await;
+    assert_eq!(h.count("registry_packages").await, 0);
+    let module = RegistryModule::new(&h.server.upstreams.registry);
+    for is_upgraded in [false, true] {
+        if is_upgraded {
+            db.execute(sql!("DELETE FROM name_bindings")).await.unwrap();
+            module.prepare().await.unwrap();
+        }
+        assert!(offered::<F>(h, all, WORD).await.is_empty());
+        expect(404, h.get(&download::<F>(all, WORD, "99.0.0")).await);
+    }
+
+    let first = Slice {
+        offset: 0,
+        limit: 1,
+    };
+    let bound = name_bindings::list(db, "", first).await.unwrap().items;
+    assert!(name_bindings::free(db, &bound[0].id()).await.unwrap());
+    module.prepare().await.unwrap();
+    assert_eq!(offered::<F>(h, all, WORD).await, ["99.0.0"]);
 }
 
 pub async fn a_virtual_registry_applies_patterns_and_the_minimum_age<F: Fixture>(formats: Formats) {

@@ -211,9 +211,9 @@ async fn a_public_remote_that_fails_is_skipped_except_for_packages_that_it_has_s
 #[tokio::test]
 async fn by_default_a_remote_that_fails_is_skipped_only_for_what_another_has_served() {
     fail_the_first_remote(RemoteSettings::default().skip_when_down).await;
-    assert!(!RemoteSettings::default().skip_when_down);
-    let released: RemoteSettings = serde_json::from_str("{}").unwrap();
-    assert!(released.skip_when_down);
+    let stored: RemoteSettings = serde_json::from_str("{}").unwrap();
+    assert_eq!(stored, RemoteSettings::default());
+    assert!(!stored.skip_when_down);
 }
 
 async fn fail_the_first_remote(skip_when_down: bool) {

@@ -123,7 +123,7 @@ async fn proxies_are_created_once_and_aliases_only_by_site_administrators() {
         alice POST /registry/proxies/alice {"visibility":"internal"} => 200 /name=npm-2,pypi,maven,go,cargo,docker
         alice POST /registry/proxies/alice {"visibility":"public"} => 200 /name=npm-2,pypi,maven,go,cargo,docker
         alice POST /registry/proxies/alice {} => 200 mirrorOf
-        alice GET $all/alice/maven => 200 {"visibility":"internal","remotes":["maven-central"],"merge":["*"]}
+        alice GET $all/alice/maven => 200 {"visibility":"internal","remotes":["maven-central"],"merge":[]}
         alice GET $all/alice/npmjs => 200 {"visibility":"private"}
         alice PUT /admin/registry-aliases/group {"target":"/api/registries/alice/maven"} => 403
         carol PUT /admin/registry-aliases/Group {"target":"/api/registries/alice/maven/"} => 200 {"name":"group"}

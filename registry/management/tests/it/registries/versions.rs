@@ -11,7 +11,7 @@ async fn versions_are_listed_purged_and_denied() {
     script.run(r#"
         alice POST $all/alice {"name":"up","type":"pypi","kind":"remote","visibility":"public",$url} => 201 {"removed_versions":"keep"}
         alice PATCH $all/alice/up {"removed_versions":"list"} => 200 {"removed_versions":"list"}
-        alice POST $all/alice {"name":"java","type":"maven","kind":"virtual"} => 201 {"merge":["*"]}
+        alice POST $all/alice {"name":"java","type":"maven","kind":"virtual"} => 201 {"merge":[]}
         alice POST $all/alice {"name":"all","type":"pypi","kind":"virtual"} => 201 {"merge":[]}
         alice PATCH $all/alice/all {"merge":["a b"]} => 422 invalid merge
     "#).await;

@@ -1,7 +1,12 @@
 //! Which source serves a name.
 
+use std::time::Duration;
+
+use domain::name_bindings;
+use frontend_core::Module;
+use platform_db::sql;
 use platform_testkit::api;
-use registry_upstream::VirtualSettings;
+use registry_upstream::{UpstreamModule, VirtualSettings};
 use serde_json::json;
 
 use super::hub::Hub;
@@ -197,4 +202,59 @@ async fn images_and_registries_follow_their_owners_rename() {
         h.alice.assert_pulls(&mirrored, "v1", &upstream).await;
         h.anonymous.manifest("GET", &own, "v1").await.ok(401);
     }
+}
+
+#[tokio::test]
+async fn a_name_that_the_mirror_has_served_passes_to_no_account_until_it_is_freed() {
+    let (h, hub, local, upstream) = start(&["vendor/app", "library/base"]).await;
+    let remote = h.create_remote("hub", &hub.url, None).await;
+    h.upstreams.set_default(&remote, true).await.unwrap();
+    for name in ["vendor/app", "library/base"] {
+        h.anonymous.assert_pulls(name, "v1", &upstream).await;
+    }
+    let library = h.forge.user("library").await;
+    let token = h.forge.token(&library, &["all"]).await;
+    let library = h.anonymous.with_token(&token);
+    let (db, accounts) = (&h.forge.forge.db, &h.forge.forge.accounts);
+    let (alice, module) = ((&h.alice_account).into(), UpstreamModule::new(&h.upstreams));
+    for is_upgraded in [false, true] {
+        if is_upgraded {
+            db.execute(sql!("DELETE FROM name_bindings")).await.unwrap();
+            module.prepare().await.unwrap();
+        }
+        let refused = accounts.rename(&alice, "Vendor").await.unwrap_err();
+        assert!(refused.to_string().contains("mirror serves"), "{refused}");
+        let refused = library.put_manifest("library/base", "v1", &local).await;
+        assert!(
+            refused
+                .fails(403, "DENIED")
+                .text()
+                .contains("mirror serves")
+        );
+    }
+    for id in ["image:0::vendor", "image:0::library/base"] {
+        assert!(name_bindings::free(db, id).await.unwrap(), "{id}");
+    }
+    module.prepare().await.unwrap();
+    accounts.rename(&alice, "vendor").await.unwrap();
+    library.push("library/base", "v1", &local).await;
+}
+
+#[tokio::test]
+async fn an_image_stays_with_its_owner_after_a_purge_and_with_its_first_remote() {
+    let (h, hub, local, upstream) = start(&["own"]).await;
+    let (later, other) = (Hub::start().await, Image::new("later"));
+    later.put("extra", "v1", &other);
+    h.create_virtual(&[&hub.url, &later.url], VirtualSettings::default())
+        .await;
+    h.bob.assert_pulls("alice/all/extra", "v1", &other).await;
+    hub.put("extra", "v1", &upstream);
+    h.alice.push("alice/own", "v1", &local).await;
+    let deleted = h.alice.rest("DELETE", "alice/own", "", json!({})).await;
+    deleted.ok(204);
+    h.pass(Duration::from_secs(8 * 24 * 3600)).await;
+    let rows = sql!("SELECT count(*) FROM registry_packages");
+    assert_eq!(h.forge.forge.db.fetch_one::<u64>(rows).await.unwrap(), 0);
+    h.alice.manifest("GET", "alice/all/own", "v1").await.ok(404);
+    h.bob.assert_pulls("alice/all/extra", "v1", &other).await;
 }

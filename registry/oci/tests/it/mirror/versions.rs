@@ -18,18 +18,17 @@ async fn a_removed_tag_is_served_until_it_is_denied_or_purged() {
         h.create_remote("hub", &hub.url, None).await,
         "alice/hub/app",
     );
-    // These are settings as earlier releases stored them.
-    let stored: RemoteSettings =
-        serde_json::from_value(json!({"url": hub.url, "max_age_seconds": 0})).unwrap();
-    h.create_registry("older", Settings::Remote(stored), None)
+    let dropping = json!({"url": hub.url, "max_age_seconds": 0, "removed_versions": "drop"});
+    let stored: RemoteSettings = serde_json::from_value(dropping).unwrap();
+    h.create_registry("drops", Settings::Remote(stored), None)
         .await;
     for tag in ["v1", "v2"] {
         hub.put("app", tag, &image);
         h.bob.assert_pulls(name, tag, &image).await;
     }
-    h.bob.assert_pulls("alice/older/app", "v1", &image).await;
+    h.bob.assert_pulls("alice/drops/app", "v1", &image).await;
     (hub.content().files).retain(|path, _| path.ends_with("/v2"));
-    h.bob.manifest("GET", "alice/older/app", "v1").await.ok(404);
+    h.bob.manifest("GET", "alice/drops/app", "v1").await.ok(404);
     h.bob.assert_pulls(name, "v1", &image).await;
     for (tag, mark) in [("v1", Some("true")), ("v2", None)] {
         assert_eq!(
