@@ -11,7 +11,7 @@ use crate::guarded::try_execute;
 use crate::tokens::ACTIONS_ACCOUNT;
 use crate::{AccountId, RepositoryKey, audit};
 
-/// Repositories that were private may have become public or internal.
+/// Repositories that were private, deleted or being imported may have become public or internal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AudienceWidened {
@@ -45,6 +45,10 @@ impl Event for CredentialsPublished {
 /// A published credential was revoked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CredentialRevoked {
+    /// The id of the occurrence.
+    pub id: i64,
+    /// The repository that shows it.
+    pub repository: RepositoryKey,
     /// The user or organisation that it belonged to; `None` for the site.
     pub owner: Option<AccountId>,
     /// Its kind and name, such as `the access token "deploy" of alice`.
@@ -104,6 +108,8 @@ impl CredentialsPublished {
         let mut batch = Batch::from(statements);
         batch.push(event.detail("page", &self.page).statement(db));
         let revoked = CredentialRevoked {
+            id: db.new_id(),
+            repository: self.repository,
             owner,
             description,
             page: self.page.clone(),
