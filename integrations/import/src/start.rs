@@ -9,13 +9,13 @@ use domain::repositories::{
     CreateRepositoryError, NewRepository, RepositoryName, RepositoryVisibility,
 };
 use domain::tokens::{Category, Level, Scopes};
-use domain::{Namespace, Repository, User, Viewer};
+use domain::{Namespace, Repositories, Repository, User, Viewer};
 use frontend_core::api::ApiError;
 use frontend_core::time::rfc3339;
 use git_client::{HostKeys, Remote, RemoteRefs, SshKey};
 use git_id::RefName;
 use http::StatusCode;
-use integrations_mirrors::parse_interval;
+use integrations_mirrors::{check_source, parse_interval};
 use integrations_sources::model::Project;
 use integrations_sources::{Address, Credentials, Service, Source, SourceError};
 use platform_db::{Batch, sql};
@@ -295,6 +295,8 @@ impl ImportModule {
             ..NewRepository::default()
         };
         let (id, owner) = (ImportId(self.db.new_id()), new.namespace.owner.id);
+        let (address, visibility) = (&plan.project.address, repository.visibility);
+        let source = check_source(&self.state, viewer, address, owner, visibility).await?;
         let mut batch = Batch::new();
         if !new.origin.credentials.secret.is_empty() {
             batch.push(self.store_credentials(id, &new.origin.credentials).await?);
@@ -307,6 +309,7 @@ impl ImportModule {
                  VALUES ($1, $2, $3, $4, 'running', 0, 0, $5, $5, '', $6, $7)";
             let (key, now) = (repository.key, self.db.now());
             batch.push(sql!(insert, id, key, owner, user.id, now, json[0], json[1]));
+            batch.extend(source.map(|it| Repositories::mark_copy(it.key, key)));
             let event = Event::for_repository("repository.import", repository);
             batch.push(
                 event

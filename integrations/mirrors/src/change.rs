@@ -48,6 +48,7 @@ impl MirrorsModule {
                 return Err(MirrorError::invalid("wiki", problem));
             }
         }
+        Box::pin(self.check_policy(repository, old, settings)).await?;
         let id = Box::pin(self.write(repository, old, settings)).await?;
         self.by_id(id).await?.ok_or(MirrorError::Changed)
     }

@@ -1,6 +1,7 @@
 //! The module's error type.
 
 use domain::automations::Pause;
+use domain::policy::PolicyError;
 use domain::secrets::SecretError;
 use domain::{DbError, Failure};
 use frontend_core::error::ToFailure;
@@ -40,6 +41,9 @@ pub enum MirrorError {
     /// The credentials could not be encrypted or decrypted.
     #[error("the mirror's credentials are unavailable: {0}")]
     Secret(SecretError),
+    /// A policy forbids the copy.
+    #[error(transparent)]
+    Policy(#[from] PolicyError),
     /// A stored key is damaged.
     #[error(transparent)]
     Key(#[from] KeyError),
@@ -74,6 +78,7 @@ impl ToFailure for MirrorError {
             Self::NotFound => Failure::NotFound,
             Self::Changed | Self::NotEmpty | Self::Paused(_) => Failure::Conflict,
             Self::Secret(error) => error.failure(),
+            Self::Policy(error) => error.failure(),
             Self::Key(_) => Failure::Internal,
             Self::View(error) => error.failure(),
             Self::Db(error) => error.failure(),

@@ -12,6 +12,7 @@ mod error;
 mod limits;
 mod mirror;
 mod pages;
+mod policy;
 mod queue;
 mod read_only;
 mod run;
@@ -38,6 +39,7 @@ use prometheus_client::metrics::family::Family;
 
 pub use crate::error::MirrorError;
 use crate::limits::{CONCURRENT_SYNCS, SCHEDULE_INTERVAL};
+pub use crate::policy::check_source;
 pub use crate::settings::{PullMirror, parse_interval};
 
 /// The mirrors module. Cheap to clone.

@@ -159,6 +159,7 @@ pub(super) async fn create(
         teams: &teams,
         ..admission(&api.state, &org.owner, &user, api.privileged_user()?)
     };
+    api.organizations().require_newcomer(request).await?;
     let invitation = api.organizations().invite(request).await?;
     Ok(respond_with_invitation(StatusCode::CREATED, invitation))
 }

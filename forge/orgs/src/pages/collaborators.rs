@@ -1,4 +1,4 @@
-//! The settings page for a repository's collaborators and teams.
+//! The settings page for access to a repository: its collaborators and teams.
 
 use axum::response::{IntoResponse, Response};
 use domain::Repository;
@@ -6,6 +6,7 @@ use domain::automations::Place;
 use domain::organizations::{Team, TeamFilter};
 use domain::permissions::RepositoryRole;
 use domain::permissions::Rights;
+use frontend_core::error::public_message;
 use frontend_core::permission::{Administer, Repo};
 use frontend_ui::components::{EmptyState, Heading, Pager, account_row};
 use frontend_ui::error::PageError;
@@ -17,7 +18,8 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use http::StatusCode;
 use maud::{Markup, html};
 
-use super::components::ROLES;
+use super::components::{ROLES, put_team_role};
+use super::people;
 use crate::automations::pages::Dependents;
 use crate::pages::components::{
     NameForm, actions, add_form, form_errors, level_form, remove_button, report, team_entry_as,
@@ -58,10 +60,15 @@ async fn page(
     let users = Vec::from_iter(page.items.iter().map(|it| it.user.id));
     let root = format!("/{}", repo.full_name());
     let dependents = Dependents::load(visitor, Place::Repository(repo.key), &root, &users).await?;
-    let teams = teams(visitor, repo).await?;
+    let present = visible_teams(visitor, repo).await?;
+    let general = people::general(visitor, repo).await?;
+    let people = people::list(visitor, repo, &present).await?;
+    let teams = teams(visitor, repo, &present).await?;
     let level = Field::select("level", "Permission", ROLES.into_iter().skip(1)).value(&form.level);
     let content = html! {
-        (Heading::page("Collaborators").description("Read is for cloning, triage for managing issues, write for pushing, maintain for the description and merge settings, and admin for all settings. Only owners delete and transfer."))
+        (Heading::page("Access"))
+        (general)
+        (Heading::section("Collaborators").description("Read is for cloning, triage for managing issues, write for pushing, maintain for the description and merge settings, and admin for all settings. Only owners delete and transfer."))
         (add_form(Form::post(visitor, &path).errors(errors).field(user_field(form)).field(level), "Add collaborator"))
         div.card {
             @if page.items.is_empty() {
@@ -80,6 +87,7 @@ async fn page(
         }
         (pager.links(page.total))
         (teams)
+        (people)
     };
     let title = &format!("Access to {}", repo.full_name());
     Ok(with_status(
@@ -90,28 +98,35 @@ async fn page(
     ))
 }
 
-/// Renders the repository's teams, for members of its organisation.
-async fn teams(visitor: &Visitor, repo: &Repository) -> Result<Markup, PageError> {
-    let (state, owner, rights) = (visitor.state(), &repo.owner, rights(&visitor.viewer, repo));
-    if !owner.is_organization || !rights.contains(Rights::MEMBER) {
-        return Ok(html! {});
+/// Returns the repository's teams that the visitor may know of. Only members of its organisation see any.
+async fn visible_teams(visitor: &Visitor, repo: &Repository) -> Result<Vec<Team>, PageError> {
+    if !repo.owner.is_organization || !rights(&visitor.viewer, repo).contains(Rights::MEMBER) {
+        return Ok(Vec::new());
     }
     let filter = TeamFilter {
         viewer: Some(&visitor.viewer),
         repository: Some(repo.key),
         ..TeamFilter::default()
     };
-    let present = all_teams(state, owner, filter).await?;
+    Ok(all_teams(visitor.state(), &repo.owner, filter).await?)
+}
+
+/// Renders the repository's teams, for members of its organisation.
+async fn teams(
+    visitor: &Visitor,
+    repo: &Repository,
+    present: &[Team],
+) -> Result<Markup, PageError> {
+    let (state, owner, rights) = (visitor.state(), &repo.owner, rights(&visitor.viewer, repo));
+    if !owner.is_organization || !rights.contains(Rights::MEMBER) {
+        return Ok(html! {});
+    }
     let may_change = may_change_teams(state, owner, rights).await?;
-    let mut others = all_teams(
-        state,
-        owner,
-        TeamFilter {
-            repository: None,
-            ..filter
-        },
-    )
-    .await?;
+    let filter = TeamFilter {
+        viewer: Some(&visitor.viewer),
+        ..TeamFilter::default()
+    };
+    let mut others = all_teams(state, owner, filter).await?;
     let roles = state
         .forge
         .organizations
@@ -130,14 +145,14 @@ async fn teams(visitor: &Visitor, repo: &Repository) -> Result<Markup, PageError
         }
         div.card {
             ul.list {
-                @for team in &present {
+                @for team in present {
                     li {
                         (team_entry_as(owner, team, roles.own(team, repo.key), html! {
                             @let role = roles.own(team, repo.key).map_or("", RepositoryRole::as_str);
-                    @if may_change && !team.settings.all_repositories {
+                    @if may_change && !team.is_owners {
                         (actions(html! {
                             (level_form(visitor, &action, &team.settings.name, &ROLES, role))
-                            (remove_button(visitor, format!("{action}/delete"), &team.settings.name, consequence))
+                            @if !team.settings.all_repositories { (remove_button(visitor, format!("{action}/delete"), &team.settings.name, consequence)) }
                         }))
                     } @else if !role.is_empty() { span.faint { (role) " in this repository" } }
                 }))
@@ -164,23 +179,25 @@ pub(super) async fn put(
         )
         .await;
     };
-    let errors =
-        match find_collaborator_candidate(state, &visitor.viewer, &repo, &form.name).await? {
-            None => unknown_user(),
-            Some(user) => match state
-                .forge
-                .repositories
+    let user = find_collaborator_candidate(state, &visitor.viewer, &repo, &form.name).await?;
+    let Some(user) = user else {
+        return page(&visitor, &repo, &form, &unknown_user()).await;
+    };
+    let repositories = &state.forge.repositories;
+    let result = match form.change {
+        true => {
+            repositories
                 .set_collaborator_role(&repo, &user, level)
                 .await
-            {
-                Ok(()) => {
-                    let message = format!("{} now has {} access.", user.name, level.as_str());
-                    return Ok(redirect(path(&repo)).success(message).into_response());
-                }
-                Err(error) => form_errors(&error, "name"),
-            },
-        };
-    page(&visitor, &repo, &form, &errors).await
+        }
+        false => repositories.add_collaborator(&repo, &user, level).await,
+    };
+    if let Err(error) = result {
+        return page(&visitor, &repo, &form, &form_errors(&error, "name")).await;
+    }
+    let teams = visible_teams(&visitor, &repo).await?;
+    let message = people::outcome(&visitor, &repo, &user, &teams).await?;
+    Ok(redirect(path(&repo)).success(message).into_response())
 }
 
 /// `POST /{owner}/{repo}/settings/collaboration/delete`.
@@ -203,10 +220,12 @@ pub(super) async fn remove(
     } else {
         path(&repo)
     };
+    let teams = visible_teams(&visitor, &repo).await?;
+    let outcome = people::outcome(&visitor, &repo, &user, &teams).await?;
     Ok(report(
         &next,
         result,
-        format!("{} is no longer a collaborator.", user.name),
+        format!("{} is no longer a collaborator. {outcome}", user.name),
     ))
 }
 
@@ -237,17 +256,11 @@ pub(super) async fn add_team(
     CsrfForm(form): CsrfForm<NameForm>,
 ) -> Result<Redirect, PageError> {
     let team = changeable_team(&visitor, &repo, &form.name).await?;
-    let result = visitor
-        .state()
-        .forge
-        .organizations
-        .set_team_role(&team, &repo, form.role()?)
-        .await;
-    Ok(report(
-        &path(&repo),
-        result,
-        format!("The team {} now has access.", team.settings.name),
-    ))
+    let result = put_team_role(&visitor, &team, &repo, form.role()?, form.change).await;
+    Ok(match result {
+        Ok(message) => redirect(path(&repo)).success(message),
+        Err(error) => redirect(path(&repo)).error(public_message(&error)),
+    })
 }
 
 /// `POST /{owner}/{repo}/settings/collaboration/team/delete`.

@@ -1,11 +1,11 @@
 //! Parts that several pages share.
 
 use axum::response::{IntoResponse, Response};
-use domain::Unit;
 use domain::accounts::Owner;
 use domain::organizations::{OrganizationError, Team};
 use domain::permissions::AccessLevel;
-use domain::permissions::RepositoryRole;
+use domain::permissions::{RepositoryRole, Rights};
+use domain::{Repository, Unit};
 use frontend_core::error::public_message;
 use frontend_ui::components::{Button, Tone, badge, icon};
 use frontend_ui::error::PageError;
@@ -23,6 +23,8 @@ use serde::Deserialize;
 pub(super) struct NameForm {
     pub(super) name: String,
     pub(super) level: String,
+    /// Whether it is the form in a row, which changes a role. Any other only adds.
+    pub(super) change: bool,
 }
 
 pub(super) fn team_path(organization: &Owner, team: &Team) -> String {
@@ -98,6 +100,49 @@ impl NameForm {
     }
 }
 
+/// Adds a repository to a team or changes the role there, and returns the message for that.
+pub(super) async fn put_team_role(
+    visitor: &Visitor,
+    team: &Team,
+    repository: &Repository,
+    role: Option<RepositoryRole>,
+    is_change: bool,
+) -> Result<String, OrganizationError> {
+    let organizations = &visitor.state().forge.organizations;
+    match is_change {
+        true => organizations.set_team_role(team, repository, role).await?,
+        false => organizations.add_team_role(team, repository, role).await?,
+    }
+    Ok(format!(
+        "The team {} now has access to {}: {}.",
+        team.settings.name,
+        repository.name,
+        describe_rights(role.map_or(team.settings.rights, RepositoryRole::rights))
+    ))
+}
+
+/// Names rights by their role, or unit by unit if they differ between units.
+pub(super) fn describe_rights(rights: Rights) -> String {
+    let level = rights.level();
+    match (level, rights.role()) {
+        (AccessLevel::None, _) => return "no access".to_owned(),
+        (AccessLevel::Owner, _) => return level.as_str().to_owned(),
+        (_, Some(role)) if Unit::ALL.iter().all(|it| rights.level_on(*it) == level) => {
+            return role.as_str().to_owned();
+        }
+        _ => {}
+    }
+    let on_units = |level: AccessLevel| {
+        let units = Unit::ALL
+            .into_iter()
+            .filter(|it| rights.level_on(*it) == level);
+        let units = Vec::from_iter(units.map(|it| unit_label(it).to_lowercase()));
+        (!units.is_empty()).then(|| format!("{} on {}", level.as_str(), units.join(", ")))
+    };
+    let parts = [AccessLevel::Write, AccessLevel::Read].map(on_units);
+    Vec::from_iter(parts.into_iter().flatten()).join("; ")
+}
+
 /// Renders a small form in a row that changes the role or the level of `name`.
 pub(super) fn level_form(
     visitor: &Visitor,
@@ -110,6 +155,7 @@ pub(super) fn level_form(
         .edit_on(visitor.address())
         .subject(name)
         .hidden("name", name)
+        .hidden("change", true)
         .inline(html! {
             select name="level" aria-label={ "Access of " (name) } {
                 @for (value, label) in choices {

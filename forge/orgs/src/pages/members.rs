@@ -161,7 +161,14 @@ pub(super) async fn set_role(
                 role: Some(role),
                 ..admission(state, &org.owner, &user, &caller)
             };
-            match state.forge.organizations.admit(request).await {
+            let organizations = &state.forge.organizations;
+            let admit = async {
+                if !form.change {
+                    organizations.require_newcomer(request).await?;
+                }
+                organizations.admit(request).await
+            };
+            match admit.await {
                 Ok(invitation) => {
                     let message = match invitation {
                         Some(_) => invitations::invited_message(&user),

@@ -7,6 +7,7 @@ mod invitations;
 mod members;
 mod memberships;
 mod organization;
+mod people;
 mod team;
 mod team_form;
 mod teams;

@@ -25,7 +25,7 @@ use http::request::Parts;
 use maud::{Markup, html};
 use serde::Deserialize;
 
-use super::components::{ROLES, level_form};
+use super::components::{ROLES, level_form, put_team_role};
 use crate::Caller;
 use crate::pages::components::{
     NameForm, actions, add_form, form_errors, level_badge, remove_button, report, team_path,
@@ -192,6 +192,25 @@ async fn members_page(
     ))
 }
 
+/// Returns the name and the role of a user who is in the team.
+async fn present_member(
+    visitor: &Visitor,
+    named: &NamedTeam<Members>,
+    name: &str,
+) -> Result<Option<(String, &'static str)>, PageError> {
+    let (organizations, team) = (organizations(visitor), named.team.id);
+    let user = find_candidate(visitor.state(), &visitor.viewer, &named.org.owner, name).await?;
+    let Some(user) = user else {
+        return Ok(None);
+    };
+    if !organizations.team_has_member(team, user.id).await? {
+        return Ok(None);
+    }
+    let maintainers = organizations.maintainers_among(team, &[user.id]).await?;
+    let (role, _) = MEMBER_ROLES[usize::from(!maintainers.is_empty())];
+    Ok(Some((user.name, role)))
+}
+
 /// `POST /org/{org}/teams/{team}`.
 pub(super) async fn add_member(
     visitor: Visitor,
@@ -204,6 +223,13 @@ pub(super) async fn add_member(
         .require_team_manager(&named.org, team)
         .await
         .map_err(page_error)?;
+    if !form.change
+        && let Some((user, role)) = present_member(&visitor, &named, &form.name).await?
+    {
+        let refusal = format!("{user} is already in the team, with the role {role}");
+        let errors = Errors::of("name", refusal);
+        return members_page(&visitor, (&named.org, team), &form, &errors).await;
+    }
     let is_maintainer = (!form.level.is_empty()).then(|| form.level == "maintainer");
     let errors = match caller
         .add_team_member(&named.org, team, &form.name, is_maintainer)
@@ -212,7 +238,7 @@ pub(super) async fn add_member(
         Ok((user, invitation)) => {
             let message = match invitation {
                 Some(_) => invitations::invited_message(&user),
-                None if is_maintainer.is_some() => {
+                None if form.change => {
                     format!("The role of {} was changed.", user.name)
                 }
                 None => format!("{} was added to the team.", user.name),
@@ -287,7 +313,8 @@ async fn repositories_page(
     let mut page = repositories.list(viewer, &filter, pager.slice()).await?;
     let social = visitor.state().forge.social();
     page.items = social.with_visible_counts(viewer, &page.items).await?;
-    let may_change = org.includes(viewer, Audience::Owners) && !team.settings.all_repositories;
+    let may_set_roles = org.includes(viewer, Audience::Owners) && !team.is_owners;
+    let may_change = may_set_roles && !team.settings.all_repositories;
     let names = if may_change {
         suggestions(visitor, &all).await?
     } else {
@@ -316,10 +343,10 @@ async fn repositories_page(
                     @for repository in &page.items {
                         (repository_row(visitor, repository, &[], html! {
                             @let role = roles.own(team, repository.key).map_or("", RepositoryRole::as_str);
-                            @if may_change {
+                            @if may_set_roles {
                                 (actions(html! {
                                     (level_form(visitor, &path, &repository.name, &ROLES, role))
-                                    (remove_button(visitor, format!("{path}/remove"), &repository.name, consequence))
+                                    @if may_change { (remove_button(visitor, format!("{path}/remove"), &repository.name, consequence)) }
                                 }))
                             } @else { span.faint { (role) } }
                         }))
@@ -377,12 +404,16 @@ pub(super) async fn add_repository(
 ) -> Result<Response, PageError> {
     let errors = match find_repository(&visitor, &named.org, &form.name).await? {
         None => Errors::of("name", "the organisation has no repository with this name"),
-        Some(repository) => match organizations(&visitor)
-            .set_team_role(&named.team, &repository, form.role()?)
-            .await
+        Some(repository) => match put_team_role(
+            &visitor,
+            &named.team,
+            &repository,
+            form.role()?,
+            form.change,
+        )
+        .await
         {
-            Ok(()) => {
-                let message = format!("The team now has access to {}.", repository.name);
+            Ok(message) => {
                 return Ok(redirect(named.path("/repositories"))
                     .success(message)
                     .into_response());

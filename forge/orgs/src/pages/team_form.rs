@@ -198,7 +198,7 @@ async fn form(
         settings.can_create_repositories,
     );
     let form = permission_fields(form, settings.rights)
-        .field(all.hint("Also future ones. Otherwise you choose them on the team’s page."))
+        .field(all.hint("Also future ones. Otherwise you choose them on the team’s page. Its roles on single repositories stay either way."))
         .field(create.hint("Members administer the repositories that they create."));
     Ok(html! {
         @if team.is_some() { (form.submit("Save")) } @else { (form.submit("Create team").cancel(teams_path)) }

@@ -71,7 +71,10 @@ async fn an_organization_is_run_from_the_browser() {
     );
     assert_refused(
         &alice
-            .post(members, &[("name", "alice"), ("level", "member")])
+            .post(
+                members,
+                &[("name", "alice"), ("level", "member"), ("change", "true")],
+            )
             .await,
         "needs an owner",
         "alice",

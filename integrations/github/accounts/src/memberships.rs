@@ -108,13 +108,12 @@ async fn set_role(
     Body(body): Body<RoleInput>,
 ) -> Result {
     let role = match body.role.as_deref() {
-        None | Some("member") => Role::Member,
-        Some("admin") => Role::Owner,
+        None => None,
+        Some("member") => Some(Role::Member),
+        Some("admin") => Some(Role::Owner),
         Some(_) => return Err(Error::unsupported("role")),
     };
-    let (user, _) = caller(&cx)
-        .admit(&org, &path.username, Some(role), &[])
-        .await?;
+    let (user, _) = caller(&cx).admit(&org, &path.username, role, &[]).await?;
     Ok(ok(&Membership::load(&cx, org.owner.id, &user).await?))
 }
 

@@ -284,16 +284,22 @@ async fn add_repository(
 ) -> Result {
     let (team, repository) = path.find(&cx, &org).await?;
     caller(&cx).require_team_changes(&repository).await?;
-    // The team's own permission may differ between units, which naming it must not widen.
-    let role = body
-        .permission
-        .map(|it| it.0)
-        .filter(|it| Some(*it) != team.settings.rights.role());
-    cx.state
-        .forge
-        .organizations
-        .set_team_role(&team, &repository, role)
-        .await?;
+    let organizations = &cx.state.forge.organizations;
+    match body.permission.map(|it| it.0) {
+        // A request without a role keeps the present one.
+        None => {
+            organizations
+                .add_team_repository(&team, &repository)
+                .await?
+        }
+        named => {
+            // The team's own permission may differ between units, which naming it must not widen.
+            let role = named.filter(|it| Some(*it) != team.settings.rights.role());
+            organizations
+                .set_team_role(&team, &repository, role)
+                .await?;
+        }
+    }
     Ok(no_content())
 }
 
