@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use backup::{BackupId, Destination, Pruning, Rate, Silent};
+use domain::automations::{Pause, SiteTask};
 use frontend_core::error::error_chain;
 use platform_jobs::{Job, JobError, Lane, Progress};
 use serde::{Deserialize, Serialize};
@@ -79,6 +80,10 @@ impl Backups {
 
     async fn take_and_prune(&self, run: &mut Run) -> Result<(), JobError> {
         let (state, db, config) = (&self.state, &self.state.forge.db, &self.config);
+        let automations = &state.forge.automations;
+        if automations.is_task_paused(SiteTask::Backups).await? {
+            return Err(Pause::Restored.refusal("backup schedule").into());
+        }
         let destination = self.open().await?;
         let present = backup_ids(&destination).await?;
         history::assign(db, &self.destination, &present).await?;

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use domain::automations::SiteTask;
 use domain::{DbError, Repository, RepositoryKey};
 use frontend_core::time::rfc3339;
 use platform_db::{Batch, sql};
@@ -105,6 +106,13 @@ pub(crate) async fn deliver(platform: Platform, job: Deliver) -> JobResult {
     let db = &platform.db;
     // The deliveries of a service that was turned off wait until it is on again.
     if !platform.services.is_on(job.service) {
+        return DONE;
+    }
+    let automations = &platform.state.forge.automations;
+    if automations
+        .is_task_paused(SiteTask::PlatformDeliveries)
+        .await?
+    {
         return DONE;
     }
     let first = "SELECT id, due, failures FROM devflow_queues WHERE service = $1 AND due >= 0 \

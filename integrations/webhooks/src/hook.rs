@@ -6,11 +6,12 @@ use domain::{DbError, Namespace, Page, Repository, Slice, User};
 use frontend_core::request::{BaseUrl, Scheme};
 use http::{HeaderMap, Uri};
 use platform_db::{SqlBuilder, Statement, id_type, sql, text_enum};
+use platform_jobs::Job;
 use runtime::Timestamp;
 use serde::Deserialize;
 
 use crate::WebhooksModule;
-use crate::delivery::State;
+use crate::delivery::{Deliver, State};
 use crate::error::HookError;
 use crate::payload::{Dialect, EventType};
 
@@ -36,7 +37,7 @@ pub(crate) const AUTOMATION: Source = Source {
         let details = vec![("id", row.id.to_string()), ("host", host.clone())];
         (host, Origin::Audited("webhook.create", details))
     },
-    on_take_over: None,
+    on_take_over: Some(|id, _, db, batch| Deliver { hook: HookId(id) }.enqueue(db, batch)),
 };
 
 id_type! {

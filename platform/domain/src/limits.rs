@@ -268,7 +268,7 @@ pub const WARNED_OWNERS: u32 = 50;
 /// The most organisations that a notice about required two-factor authentication names.
 pub const TWO_FACTOR_NOTICE_NAMES: u32 = 10;
 
-/// How often the automations of older frontends are recorded.
+/// How often the rows of deleted automations are removed.
 pub const AUTOMATION_RECONCILE_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// The most apps that one account owns.
 pub const APPS_PER_OWNER: u32 = 100;

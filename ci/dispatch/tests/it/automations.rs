@@ -5,7 +5,7 @@ use std::time::Duration;
 use ci_dispatch::runners::{RunnerScope, Runners};
 use domain::Viewer;
 use domain::audit::Actor;
-use domain::automations::Kind;
+use domain::automations::{Kind, Pause};
 use domain::permissions::AccessLevel;
 use platform_testkit::automations::{all, drop_records, set_level, take_over};
 
@@ -105,7 +105,7 @@ async fn a_runner_and_its_token_pause_with_the_user_who_asked_for_the_token() {
         let found = all(forge, kind).await.into_iter();
         assert_eq!(
             Vec::from_iter(found.map(|it| (it.responsible, it.pause))),
-            [(None, None)]
+            [(None, Some(Pause::UserUnknown))]
         );
     }
 }

@@ -10,6 +10,7 @@ mod recover;
 mod recovery;
 pub(super) mod restore;
 mod restore_keys;
+mod restore_pause;
 mod restore_placement;
 mod restore_repository;
 pub(super) mod secrets;

@@ -113,6 +113,7 @@ async fn bring_back(
     restore_placement::apply(&*links, &placement, arguments.policies, &runtime).await?;
     let forge = Forge::new(storage.clone(), runtime.clone(), PasswordCost::default());
     forge.migrate().await?;
+    forge.automations.pause_for_restore().await?;
     keys.save(config)?;
     let marker = config.data.join(MARKER);
     if marker.exists() {
@@ -122,6 +123,7 @@ async fn bring_back(
             .context("mark the restore as finished")?;
     }
     let restored = unfinished.finish().await?;
+    super::restore_pause::finish(&forge).await?;
     let removed = remove_unnamed(&forge, storage, runtime).await?;
     // Deletions need the modules' purge steps, so they are left to the frontends.
     let reconciled = forge.repositories.reconcile_creations().await?;

@@ -10,6 +10,7 @@ use frontend_core::request::BaseUrl;
 use frontend_core::routes;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::time::rfc3339;
+use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -36,7 +37,9 @@ pub(crate) fn routes() -> ApiRouter {
         let router = ApiRouter::new()
             .routes(routes!(list))
             .routes(routes!(take_over))
-            .routes(routes!(take_over_all));
+            .routes(routes!(take_over_all))
+            .routes(routes!(resume))
+            .routes(routes!(resume_all));
         all = all.nest(path, router.in_scope(prefix, tag).layer(extension(kind)));
     }
     all
@@ -49,7 +52,7 @@ struct AutomationModel {
     /// The id of the webhook, key, rule, workflow or runner itself.
     id: i64,
     /// `webhook`, `push_mirror`, `pull_mirror`, `deploy_key`, `package_replication`, `schedule`,
-    /// `runner`, `runner_token` or `service_token`.
+    /// `runner`, `runner_token`, `service_token` or `site_task`.
     kind: &'static str,
     /// Its destination or title.
     name: String,
@@ -67,7 +70,8 @@ struct AutomationModel {
     paused: bool,
     /// Whether it is a service token whose issuer has left. It works until an owner rotates it.
     needs_rotation: bool,
-    /// `owner_disabled`, `user_deleted`, `user_disabled`, `transferred` or `access_lost`.
+    /// `owner_disabled`, `user_deleted`, `user_disabled`, `transferred`, `access_lost`, `user_unknown` or
+    /// `restored`.
     paused_reason: Option<&'static str>,
     /// That reason in words.
     paused_message: Option<String>,
@@ -193,4 +197,38 @@ async fn take_over_all(
 ) -> Result<Json<AutomationTakeover>, ApiError> {
     let (taken, remaining) = context.take_over_from(&query.responsible).await?;
     Ok(Json(AutomationTakeover { taken, remaining }))
+}
+
+/// Resumes an automation that a restore has paused. Its responsible user stays.
+#[utoipa::path(
+    post,
+    path = "/automations/{id}/resume",
+    operation_id = "ResumeAutomation",
+    params(("id" = i64, Path, description = "The automation's id")),
+    responses((status = 204)),
+)]
+async fn resume(context: Context, Path(path): Path<IdPath>) -> Result<StatusCode, ApiError> {
+    let id = path.id.parse().ok().ok_or_else(ApiError::not_found)?;
+    context.resume(id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// The result of resuming automations.
+#[derive(Serialize, ToSchema)]
+struct AutomationResumption {
+    resumed: u64,
+    /// The number that the restore still pauses.
+    remaining: u64,
+}
+
+/// Resumes up to 500 automations that a restore has paused.
+#[utoipa::path(
+    post,
+    path = "/automations/resume",
+    operation_id = "ResumeAutomations",
+    responses((status = 200, body = AutomationResumption)),
+)]
+async fn resume_all(context: Context) -> Result<Json<AutomationResumption>, ApiError> {
+    let (resumed, remaining) = context.resume_all().await?;
+    Ok(Json(AutomationResumption { resumed, remaining }))
 }

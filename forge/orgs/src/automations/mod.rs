@@ -1,4 +1,4 @@
-//! Listing automations and taking them over, for a repository, an owner and the site.
+//! Listing automations, taking them over and resuming them, for a repository, an owner and the site.
 
 pub(crate) mod api;
 pub(crate) mod pages;
@@ -18,7 +18,7 @@ use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::permission::{Administer, Org, Owners, Repo};
 use http::request::Parts;
 
-/// The most automations that one request takes over.
+/// The most automations that one request takes over or resumes.
 const TAKEN_AT_ONCE: u32 = 500;
 
 /// The extension that tells a route which scope it is mounted for.
@@ -141,10 +141,30 @@ impl Context {
         Ok((taken, page.total.saturating_sub(taken)))
     }
 
+    async fn resume(&self, id: i64) -> Result<Automation, ApiError> {
+        let (automations, found) = (&self.state.forge.automations, self.find(id).await?);
+        let one = std::slice::from_ref(&found);
+        automations.resume(one, self.user).await?;
+        Ok(found)
+    }
+
+    /// Resumes what a restore has paused. Returns how many were resumed, and how many remain.
+    async fn resume_all(&self) -> Result<(u64, u64), ApiError> {
+        let automations = &self.state.forge.automations;
+        let slice = Slice {
+            limit: TAKEN_AT_ONCE,
+            offset: 0,
+        };
+        let page = automations.list_restored(self.place(), slice).await?;
+        automations.resume(&page.items, self.user).await?;
+        let resumed = page.items.len() as u64;
+        Ok((resumed, page.total.saturating_sub(resumed)))
+    }
+
     /// Returns whether taking over an automation would change anything.
     fn can_take(&self, automation: &Automation) -> bool {
         match automation.pause {
-            _ if automation.kind == Kind::ServiceToken => false,
+            _ if matches!(automation.kind, Kind::ServiceToken | Kind::SiteTask) => false,
             Some(pause) => pause != Pause::OwnerDisabled,
             None => automation.responsible_id != Some(self.user),
         }
@@ -172,6 +192,7 @@ impl Context {
             Kind::DeployKey => format!("{}/keys", settings?),
             Kind::Runner | Kind::RunnerToken => format!("{}/actions/runners", settings?),
             Kind::PackageReplication => format!("/{}/-/package-rules/replication/{id}", owner?),
+            Kind::SiteTask => return None,
             Kind::Schedule => format!("/{}/actions?workflow={id}", repository?),
         })
     }

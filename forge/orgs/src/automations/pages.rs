@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::Response;
-use domain::automations::{Automation, Filter, Place, Tally};
+use domain::automations::{Automation, Filter, Pause, Place, Tally};
 use domain::{AccountId, DbError, Repository, Slice, User};
+use frontend_core::api::ApiError;
 use frontend_core::routing::{extension, get, post};
 use frontend_core::{AppState, NavigationArea, NavigationEntry};
 use frontend_ui::components::{
@@ -35,6 +36,9 @@ const PREVIEWED: u32 = 10;
 const CAUTION: &str = "Check each destination first: the user who set it up may still control it, \
      or hold its key.";
 
+const RESTORE_CAUTION: &str = "First make sure that the original site is off. Other systems may \
+     have newer data than the backup.";
+
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     let scopes = [
         (
@@ -46,10 +50,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         (ScopeKind::Site, SITE_PATH),
     ];
     scopes.into_iter().fold(Router::new(), |all, (kind, path)| {
-        all.route(
-            path,
-            get(show).merge(post(take_over)).layer(extension(kind)),
-        )
+        all.route(path, get(show).merge(post(submit)).layer(extension(kind)))
     })
 }
 
@@ -99,6 +100,13 @@ async fn show(visitor: Visitor, _: CurrentUser, context: Context) -> Result<Resp
             heading = heading.action(all.hidden("responsible", name));
         }
     }
+    if responsible.is_none() && page.items.iter().any(|it| it.is_restored) {
+        let all = Confirm::new(&visitor, path, "Resume all")
+            .title("Resume what the restore has paused?")
+            .message(RESTORE_CAUTION)
+            .trigger(Button::plain("Resume all"));
+        heading = heading.action(all.hidden("command", "resume"));
+    }
     let empty = if only_paused {
         "Nothing is paused"
     } else {
@@ -146,6 +154,16 @@ fn row(visitor: &Visitor, context: &Context, automation: &Automation) -> Markup 
                 .small()
                 .aria_label(format!("{label}: {name}")),
         );
+    let resume = Confirm::new(visitor, visitor.path(), "Resume")
+        .title(format!("Resume this {noun}?"))
+        .message(RESTORE_CAUTION)
+        .hidden("id", automation.id)
+        .hidden("command", "resume")
+        .trigger(
+            Button::plain("Resume")
+                .small()
+                .aria_label(format!("Resume: {name}")),
+        );
     let place = automation
         .repository
         .as_deref()
@@ -178,7 +196,11 @@ fn row(visitor: &Visitor, context: &Context, automation: &Automation) -> Markup 
                     }
                 }
             }
-            @if context.can_take(automation) { div.row.orgs-actions { (take) } }
+            @if automation.pause == Some(Pause::Restored) {
+                div.row.orgs-actions { (resume) }
+            } @else if context.can_take(automation) {
+                div.row.orgs-actions { (take) }
+            }
         }
     }
 }
@@ -186,17 +208,44 @@ fn row(visitor: &Visitor, context: &Context, automation: &Automation) -> Markup 
 /// Names one automation, or the user whose automations are meant.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct TakeOverForm {
+struct ActionForm {
+    /// `resume`, or else a takeover.
+    command: String,
     id: Option<i64>,
     responsible: String,
 }
 
-async fn take_over(
+async fn submit(
     visitor: Visitor,
     _: CurrentUser,
     context: Context,
-    CsrfForm(form): CsrfForm<TakeOverForm>,
+    CsrfForm(form): CsrfForm<ActionForm>,
 ) -> Redirect {
+    let result = match form.command.as_str() {
+        "resume" => resume(&context, form.id).await,
+        _ => take_over(&context, &form).await,
+    };
+    let back = redirect_back(&visitor, visitor.path());
+    match result {
+        Ok(message) => back.success(message),
+        Err(error) => back.error(error.message()),
+    }
+}
+
+async fn resume(context: &Context, id: Option<i64>) -> Result<String, ApiError> {
+    if let Some(id) = id {
+        let noun = context.resume(id).await?.kind.noun();
+        return Ok(format!("The {noun} was resumed."));
+    }
+    let (resumed, remaining) = context.resume_all().await?;
+    let resumed = plural(resumed, "automation", "automations");
+    Ok(match remaining {
+        0 => format!("Resumed {resumed}."),
+        _ => format!("Resumed {resumed}. Repeat this for the other {remaining}."),
+    })
+}
+
+async fn take_over(context: &Context, form: &ActionForm) -> Result<String, ApiError> {
     let taken = match form.id {
         Some(id) => context
             .take_over(id)
@@ -207,11 +256,7 @@ async fn take_over(
             counts.map(|(taken, _)| plural(taken, "more automation", "more automations"))
         }
     };
-    let back = redirect_back(&visitor, visitor.path());
-    match taken {
-        Ok(what) => back.success(format!("You are now responsible for {what}.")),
-        Err(error) => back.error(error.message()),
-    }
+    Ok(format!("You are now responsible for {}.", taken?))
 }
 
 /// The working automations that depend on the users of a page. The default has none.

@@ -1,13 +1,13 @@
 //! Automations and stored lists when people leave, with a deploy key as the example.
 
 use domain::accounts::AccountEdit;
-use domain::automations::Kind;
+use domain::automations::{Kind, NewAutomation, Pause, Place, SiteTask};
 use domain::permissions::Subject;
 use domain::{KeyId, TeamId, Unit, Viewer};
 use platform_db::{ReadPoint, sql};
 use platform_testkit::Browser;
 use platform_testkit::automations::{all, assert_recovered, drop_records};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::frontend_orgs::harness::Harness;
 
@@ -136,22 +136,21 @@ async fn a_transfer_pauses_what_the_new_owners_did_not_set_up() {
 }
 
 #[tokio::test]
-async fn an_upgrade_keeps_the_key_of_a_user_who_left_earlier() {
+async fn an_upgrade_pauses_the_key_of_a_user_who_left_earlier() {
     let (h, id) = with_key().await;
     h.call("alice", REMOVE_BOB, 204).await;
     drop_records(&h.forge).await;
     let _upgraded = h.forge.add_frontend("upgraded").await;
-    assert_eq!(state(&h, id).await, "works");
+    assert_eq!(state(&h, id).await, "access_lost");
     let listed = h
         .call("alice", "GET /orgs/acme/automations", 200)
         .await
         .json();
     assert_eq!(
         (&listed[0]["creator"], &listed[0]["responsible"]),
-        (&json!("bob"), &Value::Null)
+        (&json!("bob"), &json!("bob"))
     );
 
-    // An older frontend deletes only the key.
     let forge = &h.forge.forge;
     forge.db.execute(sql!("DELETE FROM keys")).await.unwrap();
     let _ = forge.automations.reconcile().await.unwrap();
@@ -188,6 +187,64 @@ async fn pages_show_what_a_change_pauses_and_resume_it() {
             .contains("You are now responsible")
     );
     assert_eq!(state(&h, id).await, "works");
+}
+
+#[tokio::test]
+async fn a_restore_pauses_each_kind_that_writes_outside_until_it_is_resumed() {
+    let (h, key) = with_key().await;
+    let (db, automations) = (&h.forge.forge.db, &h.forge.forge.automations);
+    let app = all(&h.forge, Kind::DeployKey).await[0].repository_id;
+    let kinds = [
+        (Kind::Webhook, true),
+        (Kind::PushMirror, true),
+        (Kind::PackageReplication, true),
+        (Kind::Schedule, true),
+        (Kind::PullMirror, false),
+        (Kind::Runner, false),
+        (Kind::RunnerToken, false),
+    ];
+    for ((kind, _), id) in kinds.into_iter().zip(1..) {
+        let new = NewAutomation {
+            id,
+            kind,
+            place: Place::Repository(app.unwrap()),
+            name: kind.noun(),
+            by: Some(h.bob.id),
+        };
+        db.execute(automations.record(new)).await.unwrap();
+    }
+    let cron = "INSERT INTO jobs (id, name, created, payload) VALUES (1, $1, 0, '')";
+    let cron = sql!(cron, SiteTask::Backups.cron_job());
+    db.execute(cron).await.unwrap();
+    for _ in 0..2 {
+        automations.pause_for_restore().await.unwrap();
+        automations.record_restore().await.unwrap();
+    }
+    for (kind, is_paused) in kinds {
+        let expected = is_paused.then_some(Pause::Restored);
+        assert_eq!(all(&h.forge, kind).await[0].pause, expected, "{kind:?}");
+    }
+    assert_eq!(state(&h, key).await, "works");
+    let tasks = all(&h.forge, Kind::SiteTask).await;
+    let listed = Vec::from_iter(tasks.iter().map(|it| (it.name.as_str(), it.pause)));
+    assert_eq!(listed, [("Scheduled backups", Some(Pause::Restored))]);
+
+    let one = "POST /repos/acme/app/automations/1/resume";
+    h.call("alice", one, 204).await;
+    let hook = all(&h.forge, Kind::Webhook).await.remove(0);
+    assert_eq!((hook.pause, hook.responsible_id), (None, Some(h.bob.id)));
+    let task = format!("POST /orgs/acme/automations/{}/resume", tasks[0].id);
+    h.call("alice", &task, 404).await;
+    let alice = Browser::sign_in(&h.forge, "alice").await;
+    let list = "/org/acme/settings/automations";
+    assert!(alice.page(list).await.contains("restored from a backup"));
+    let resumed = alice.post(list, &[("command", "resume")]).await;
+    let page = alice.follow(&resumed).await;
+    assert!(page.contains("Resumed 3 automations") && !page.contains("Paused because"));
+
+    assert!(automations.is_task_paused(SiteTask::Backups).await.unwrap());
+    automations.resume(&tasks, h.bob.id).await.unwrap();
+    assert!(!automations.is_task_paused(SiteTask::Backups).await.unwrap());
 }
 
 #[tokio::test]

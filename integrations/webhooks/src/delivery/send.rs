@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use domain::automations::Pause;
 use futures_util::future::join_all;
 use platform_db::{Batch, DbError, Guard, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
@@ -51,6 +52,10 @@ pub(crate) async fn deliver(webhooks: WebhooksModule, job: Deliver) -> Result<Pr
     let Some(mut hook) = webhooks.by_id(job.hook).await? else {
         return Ok(delete_deliveries(db, sql!("hook_id = $1", job.hook)).await?);
     };
+    // The deliveries wait, and resuming the hook queues this job again.
+    if hook.pause == Some(Pause::Restored) {
+        return Ok(Progress::Done);
+    }
     let next = "SELECT next_attempt FROM webhook_deliveries \
                 WHERE hook_id = $1 AND next_attempt >= 0 ORDER BY next_attempt LIMIT 1";
     let Some(next) = db.fetch_optional::<Timestamp>(sql!(next, hook.id)).await? else {

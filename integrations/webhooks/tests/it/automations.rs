@@ -1,9 +1,9 @@
 //! Hooks whose responsible user leaves.
 
-use domain::automations::Kind;
+use domain::automations::{Kind, Pause};
 use domain::permissions::AccessLevel;
 use platform_testkit::Browser;
-use platform_testkit::automations::{all, assert_recovered, set_level, take_over};
+use platform_testkit::automations::{all, assert_recovered, drop_records, set_level, take_over};
 use serde_json::json;
 
 use crate::integrations_webhooks::{HOOKS, World};
@@ -48,33 +48,44 @@ async fn a_hook_pauses_with_the_user_who_chose_its_url_and_keeps_what_it_missed(
 }
 
 #[tokio::test]
-async fn an_old_hook_of_unknown_origin_works_until_a_transfer() {
+async fn a_hook_of_unknown_origin_is_paused_until_it_is_taken_over() {
     let world = World::start().await;
-    let hook = world.hook(HOOKS, "/", json!({ "events": ["push"] })).await;
-    platform_testkit::automations::drop_records(&world.forge).await;
+    let forge = &world.forge;
+    world.hook(HOOKS, "/", json!({ "events": ["push"] })).await;
+    drop_records(forge).await;
     let forget = platform_db::sql!("DELETE FROM audit_events");
-    world.forge.forge.db.execute(forget).await.unwrap();
-    world.commit("main", &[("a", "a")]).await;
-    assert_eq!(world.take().await.len(), 1);
-    world
-        .api("POST /orgs", json!({ "username": "acme" }), 201)
-        .await;
-    world
-        .send(
-            "alice",
-            "POST /transfer",
-            json!({ "new_owner": "acme" }),
-            202,
-        )
-        .await;
-    let listed = world
-        .api("GET /orgs/acme/automations", json!({}), 200)
-        .await;
-    crate::integrations_webhooks::assert_fields(
-        &listed,
-        json!({ "/0/creator": null, "/0/paused_reason": "transferred" }),
+    forge.forge.db.execute(forget).await.unwrap();
+    let automations = &forge.frontend().forge().automations;
+    automations.start_reconciling().await.unwrap();
+    assert_eq!(
+        all(forge, Kind::Webhook).await[0].pause,
+        Some(Pause::UserUnknown)
     );
-    let test = format!("POST {}/tests", hook.replace("alice", "acme"));
-    world.api(&test, json!({}), 204).await;
+    world.commit("main", &[("a", "a")]).await;
     world.expect(&[]).await;
+    take_over(forge, Kind::Webhook, "alice").await;
+    world.commit("main", &[("a", "b")]).await;
+    assert_eq!(world.take().await.len(), 1);
+}
+
+#[tokio::test]
+async fn deliveries_wait_after_a_restore_even_if_the_backup_had_no_automations() {
+    let world = World::start().await;
+    let forge = &world.forge;
+    world.hook(HOOKS, "/", json!({ "events": ["push"] })).await;
+    drop_records(forge).await;
+    let automations = &forge.frontend().forge().automations;
+    automations.record_restore().await.unwrap();
+    automations.start_reconciling().await.unwrap();
+    world.commit("main", &[("a", "a")]).await;
+    forge.run_jobs().await;
+    let hooks = all(forge, Kind::Webhook).await;
+    assert_eq!(hooks[0].pause, Some(Pause::Restored));
+    let untried = platform_db::sql!("SELECT count(*) FROM webhook_deliveries WHERE attempts = 0");
+    assert_eq!(forge.forge.db.fetch_one::<u64>(untried).await.unwrap(), 1);
+
+    world
+        .api("POST /user/automations/resume", json!({}), 200)
+        .await;
+    assert_eq!(world.take().await.len(), 1);
 }

@@ -26,6 +26,8 @@ text_enum! {
         RunnerToken = "runner_token",
         /// A token of a service account. It never pauses, but needs rotation when its issuer leaves.
         ServiceToken = "service_token",
+        /// A [`SiteTask`](crate::automations::SiteTask). It is an automation only while a restore has paused it.
+        SiteTask = "site_task",
     }
 }
 
@@ -41,6 +43,19 @@ pub enum Place {
 }
 
 impl Kind {
+    pub(super) const ALL: [Self; 10] = [
+        Self::Webhook,
+        Self::PushMirror,
+        Self::PullMirror,
+        Self::DeployKey,
+        Self::PackageReplication,
+        Self::Schedule,
+        Self::Runner,
+        Self::RunnerToken,
+        Self::ServiceToken,
+        Self::SiteTask,
+    ];
+
     /// Returns its name in a sentence. The plural adds an `s`.
     pub fn noun(self) -> &'static str {
         match self {
@@ -53,12 +68,29 @@ impl Kind {
             Self::Runner => "runner",
             Self::RunnerToken => "runner registration token",
             Self::ServiceToken => "service token",
+            Self::SiteTask => "site task",
         }
     }
 
     /// Returns whether it gives content to somebody outside the site.
     pub fn sends_content(self) -> bool {
         !matches!(self, Self::PullMirror | Self::Schedule)
+    }
+
+    /// Returns whether it changes other systems by itself, or starts workflows that can.
+    pub(super) fn writes_outside(self) -> bool {
+        match self {
+            Self::Webhook
+            | Self::PushMirror
+            | Self::PackageReplication
+            | Self::Schedule
+            | Self::SiteTask => true,
+            Self::PullMirror
+            | Self::DeployKey
+            | Self::Runner
+            | Self::RunnerToken
+            | Self::ServiceToken => false,
+        }
     }
 
     /// Returns the right that is needed to set it up, and so to keep it working.

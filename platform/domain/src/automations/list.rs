@@ -35,6 +35,8 @@ pub struct Automation {
     pub responsible: Option<String>,
     /// Why it is paused, if it is.
     pub pause: Option<Pause>,
+    /// Whether a restore has paused it, even if `pause` names another reason.
+    pub is_restored: bool,
     /// Whether it is a service token whose issuer could no longer issue it.
     pub needs_rotation: bool,
     /// When it was set up.
@@ -66,13 +68,15 @@ pub struct Tally {
 fn within(place: Place) -> Statement {
     let tables = tables(RESPONSIBLE);
     let from = format!(
-        "FROM {tables} WHERE (au.repository_id = 0 OR au_repo.state = 'active' \
+        "FROM {tables} WHERE (au.repository_id = 0 AND au.kind <> 'service_token' \
+         OR au_repo.state = 'active' \
          OR EXISTS (SELECT 1 FROM tokens t WHERE t.id = au.id))"
     );
     match place {
         Place::Site => sql!(from),
         Place::Repository(key) => sql!(format!("{from} AND au.repository_id = $1"), key),
         Place::Owner(id) => {
+            // Release 1.1 stores a service token under the repository -1.
             let ids = "SELECT id FROM automations WHERE repository_id IN (-1, 0) AND owner_id = $1 \
                  UNION ALL SELECT x.id FROM repositories r \
                  JOIN automations x ON x.repository_id = r.id WHERE r.owner_id = $1";
@@ -87,7 +91,7 @@ fn select(place: Place) -> SqlBuilder {
          COALESCE(au_owner.is_organization, 0) AS is_of_organization, au_repo.id AS repository_id, \
          au_owner.name || '/' || au_repo.name AS repository, \
          (SELECT c.name FROM users c WHERE c.id = au.creator_id) AS creator, au.responsible_id, \
-         au_user.name AS responsible, {} AS pause, au.created, \
+         au_user.name AS responsible, {} AS pause, au.is_restored, au.created, \
          CASE WHEN au.kind = 'service_token' AND ({}) IS NOT NULL THEN 1 ELSE 0 END AS needs_rotation",
         reason(),
         lost_authority()
@@ -117,6 +121,18 @@ impl Automations {
             query.push(sql!(format!("AND ({}) {test}", reason())));
         }
         let query = query.push(sql!("ORDER BY au.created, au.id")).build();
+        self.db.fetch_page(query, slice).await
+    }
+
+    /// Lists the automations in a place and below it that a restore has paused, the oldest first.
+    #[boxed::future]
+    pub async fn list_restored(
+        &self,
+        place: Place,
+        slice: Slice,
+    ) -> Result<Page<Automation>, DbError> {
+        let rest = sql!("AND au.is_restored = 1 ORDER BY au.created, au.id");
+        let query = select(place).push(rest).build();
         self.db.fetch_page(query, slice).await
     }
 

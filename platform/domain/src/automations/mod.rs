@@ -1,17 +1,19 @@
 //! Automations: what a person set up and what then works unattended, such as a webhook or a mirror.
 //!
 //! Each has a row in `automations`, under the id that it has in its module. The row names the user
-//! who is responsible for it, and the owner for whom that user authorised it. No pause is stored:
-//! [`pause_of`] computes it from the present rights, so no way of losing them can be overlooked.
+//! who is responsible for it, and the owner for whom that user authorised it. [`pause_of`] computes
+//! a pause from the present rights, so no way of losing them can be overlooked. Only the pause after a
+//! restore is stored.
 //!
 //! A module adds [`Automations::record`] and [`Automations::forget`] to its batches, reads
-//! [`pause_of`] before each use, and offers a [`Source`] for the rows of earlier releases.
+//! [`pause_of`] before each use, and offers a [`Source`] that describes its rows.
 
 mod kind;
 mod list;
 mod pause;
 mod reconcile;
 mod record;
+mod restore;
 mod take_over;
 
 use std::sync::{Arc, PoisonError, RwLock};
@@ -23,6 +25,7 @@ use platform_db::Db;
 pub(crate) use reconcile::ReconcileAutomations;
 pub use reconcile::{Origin, Source, SourceRow};
 pub use record::NewAutomation;
+pub use restore::SiteTask;
 pub use take_over::{TakeOverError, TakeOverStep};
 
 /// The automations of all modules. Cheap to clone.

@@ -23,6 +23,10 @@ text_enum! {
         Transferred = "transferred",
         /// The responsible user could no longer set it up.
         AccessLost = "access_lost",
+        /// There is no record of the user who set it up.
+        UserUnknown = "user_unknown",
+        /// The site was restored from a backup, and nobody has resumed it since.
+        Restored = "restored",
     }
 }
 
@@ -38,6 +42,8 @@ impl Display for Pause {
             Self::AccessLost => {
                 "the user responsible for it no longer has the access that it needs"
             }
+            Self::UserUnknown => "nobody is responsible for it",
+            Self::Restored => "the site was restored from a backup",
         })
     }
 }
@@ -47,6 +53,7 @@ impl Pause {
     pub fn refusal(self, noun: &str) -> String {
         let advice = match self {
             Self::OwnerDisabled | Self::ForkLocked => "",
+            Self::Restored => "; an administrator can resume it in the settings, under Automations",
             _ => "; an administrator can take it over in the settings, under Automations",
         };
         format!("the {noun} is paused because {self}{advice}")
@@ -68,10 +75,13 @@ pub(super) fn tables(user: &str) -> String {
     )
 }
 
-/// Returns the expression over [`tables`] that is a [`Pause`] or NULL.
+/// Returns the expression over [`tables`] that is a [`Pause`] or NULL. A schedule that an import, a mirror
+/// or a job brought has no user by design.
 pub(super) fn reason() -> String {
     format!(
-        "CASE WHEN au.kind <> 'service_token' THEN {} END",
+        "CASE WHEN au.kind <> 'service_token' THEN COALESCE({}, \
+         CASE WHEN au.is_unattributed = 1 AND au.responsible_id IS NULL AND au.kind <> 'schedule' \
+         THEN 'user_unknown' WHEN au.is_restored = 1 THEN 'restored' END) END",
         lost_authority()
     )
 }

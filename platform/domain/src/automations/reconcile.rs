@@ -1,8 +1,6 @@
-//! Recording the automations that an earlier release created, and forgetting those that it deleted.
+//! Recording the automations that were stored without a row, and forgetting those that are gone.
 //!
-//! This runs at each start, before each transfer, and periodically, because older frontends keep
-//! serving during a rolling upgrade. An upgrade must not stop what works, so a creator who has already
-//! lost the right is named but not made responsible.
+//! This runs at each start, and periodically. An automation whose creator is unknown is paused.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +10,7 @@ use platform_jobs::{Job, Progress};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::automations::{Automations, Kind, NewAutomation, Place, TakeOverStep, pause_of};
+use crate::automations::{Automations, Kind, NewAutomation, Place, TakeOverStep};
 use crate::{AccountId, RepositoryKey};
 
 /// The most rows of one kind that one round handles.
@@ -35,7 +33,7 @@ pub struct Source {
     pub exists: &'static str,
     /// Returns the name and the origin of a row.
     pub describe: fn(&SourceRow) -> (String, Origin),
-    /// The step that the module runs when one is taken over.
+    /// The step that the module runs when one is taken over or resumed.
     pub on_take_over: Option<TakeOverStep>,
 }
 
@@ -76,21 +74,17 @@ impl Job for ReconcileAutomations {
 }
 
 impl Automations {
-    /// Runs one round, and leaves the rest to a job. It writes only if there is something to do.
+    /// Records all automations that have no row. It writes only if there is something to do.
     #[boxed::future]
     pub async fn start_reconciling(&self) -> Result<(), DbError> {
-        if self.record_missing(None).await? == Progress::More {
-            let mut batch = Batch::new();
-            ReconcileAutomations.enqueue(&self.db, &mut batch)?;
-            self.db.execute(batch).await?;
-        }
+        while self.record_missing().await? == Progress::More {}
         Ok(())
     }
 
     /// Records some automations that have no row, and deletes some rows whose automation is gone.
     #[boxed::future]
     pub async fn reconcile(&self) -> Result<Progress, DbError> {
-        let mut has_more = self.record_missing(None).await? == Progress::More;
+        let mut has_more = self.record_missing().await? == Progress::More;
         for Source { kind, exists, .. } in self.sources() {
             let is_gone = format!("SELECT au.id FROM automations au WHERE NOT EXISTS ({exists})");
             let query = sql!(format!("{is_gone} AND au.kind = $1 LIMIT $2"), kind, ROUND);
@@ -106,14 +100,7 @@ impl Automations {
         Ok(Progress::more_if(has_more))
     }
 
-    /// Records all automations of a repository under its present owner, ahead of a transfer.
-    #[boxed::future]
-    pub(crate) async fn record_all_of(&self, repository: RepositoryKey) -> Result<(), DbError> {
-        while self.record_missing(Some(repository)).await? == Progress::More {}
-        Ok(())
-    }
-
-    async fn record_missing(&self, of: Option<RepositoryKey>) -> Result<Progress, DbError> {
+    async fn record_missing(&self) -> Result<Progress, DbError> {
         let mut has_more = false;
         for source in self.sources() {
             let mut query = SqlBuilder::new(sql!(format!(
@@ -121,9 +108,6 @@ impl Automations {
                  WHERE NOT EXISTS (SELECT 1 FROM automations au WHERE au.id = s.id)",
                 source.rows
             )));
-            if let Some(repository) = of {
-                query.push(sql!("AND s.repository_id = $1", repository));
-            }
             let query = query.push(sql!("LIMIT $1", ROUND)).build();
             let rows: Vec<SourceRow> = self.db.fetch_all(query).await?;
             has_more |= self.record_rows(&source, &rows).await? == Progress::More;
@@ -154,13 +138,15 @@ impl Automations {
                     .guarded(Guard::Rows(1)),
             );
         }
-        let release = format!(
-            "UPDATE automations SET responsible_id = NULL WHERE {} IS NOT NULL",
-            pause_of("automations.id")
+        let flags = sql!(
+            "UPDATE automations SET is_unattributed = CASE WHEN responsible_id IS NULL THEN 1 ELSE 0 END, \
+             is_restored = CASE WHEN created <= (SELECT max(r.created) FROM restores r) \
+             THEN CAST($1 AS BIGINT) ELSE 0 END",
+            source.kind.writes_outside()
         );
         batch.push(
-            SqlBuilder::new(sql!(release))
-                .push_in("AND id", rows.iter().map(|row| row.id))
+            SqlBuilder::new(flags)
+                .push_in("WHERE id", rows.iter().map(|row| row.id))
                 .build(),
         );
         match self.db.execute(batch).await {

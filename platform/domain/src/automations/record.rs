@@ -23,12 +23,10 @@ pub struct NewAutomation<'a> {
 
 impl NewAutomation<'_> {
     /// Returns the statement that adds its row. `owner_id` and `repository_id` are 0 where the place
-    /// has none. A service token has the repository -1, which hides its row from release 1.0.0: that
-    /// cannot decode the kind.
+    /// has none.
     pub(crate) fn insert(self, created: Timestamp, on_conflict: &str) -> Statement {
         let (owner, repository) = match self.place {
             Place::Site => (0, 0),
-            Place::Owner(id) if self.kind == Kind::ServiceToken => (id.0, -1),
             Place::Owner(id) => (id.0, 0),
             Place::Repository(key) => (0, key.0),
         };
@@ -55,11 +53,13 @@ impl NewAutomation<'_> {
 
 impl Automations {
     /// Returns the statement that makes a user responsible for a new automation, or for one whose
-    /// destination that user has changed.
+    /// destination that user has changed. That also ends the pause after a restore.
     pub fn record(&self, new: NewAutomation<'_>) -> Statement {
         let update = "DO UPDATE SET name = excluded.name, \
              owner_id = CASE WHEN excluded.responsible_id IS NULL \
              THEN automations.owner_id ELSE excluded.owner_id END, \
+             is_restored = CASE WHEN excluded.responsible_id IS NULL \
+             THEN automations.is_restored ELSE 0 END, \
              responsible_id = COALESCE(excluded.responsible_id, automations.responsible_id)";
         new.insert(self.db.now(), update)
     }

@@ -7,7 +7,7 @@ use crate::automations::{Automation, Automations, Kind, Pause, pause_of};
 use crate::organizations::Change;
 use crate::{AccountId, Failure};
 
-/// Adds a module's statements for an automation that a user takes over, such as waking its job.
+/// Adds a module's statements for an automation that a user takes over or resumes, such as waking its job.
 pub type TakeOverStep = fn(i64, AccountId, &Db, &mut Batch) -> Result<(), DbError>;
 
 /// An error from taking over an automation.
@@ -21,6 +21,9 @@ pub enum TakeOverError {
         "a service token cannot be taken over: rotate it in the settings of its service account"
     )]
     NeedsRotation,
+    /// It belongs to the site's configuration.
+    #[error("a site task has no responsible user: resume it instead")]
+    SiteTask,
     /// It is no longer what the user saw, or the user's rights have changed.
     #[error("the automation or your access to it has changed meanwhile; load it again")]
     Changed,
@@ -33,7 +36,9 @@ impl TakeOverError {
     /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
-            Self::OwnerDisabled | Self::NeedsRotation | Self::Changed => Failure::Conflict,
+            Self::OwnerDisabled | Self::NeedsRotation | Self::SiteTask | Self::Changed => {
+                Failure::Conflict
+            }
             Self::Db(error) => error.failure(),
         }
     }
@@ -54,9 +59,13 @@ impl Automations {
         if automation.kind == Kind::ServiceToken {
             return Err(TakeOverError::NeedsRotation);
         }
+        if automation.kind == Kind::SiteTask {
+            return Err(TakeOverError::SiteTask);
+        }
         let (id, mut change) = (automation.id, Change::new());
         let update = sql!(
-            "UPDATE automations SET responsible_id = $2, owner_id = $3 WHERE id = $1 AND name = $4",
+            "UPDATE automations SET responsible_id = $2, owner_id = $3, is_restored = 0 \
+             WHERE id = $1 AND name = $4",
             id,
             user,
             automation.owner_id.map_or(0, |owner| owner.0),
@@ -65,30 +74,37 @@ impl Automations {
         change.require(update, TakeOverError::Changed);
         let works = format!("SELECT 1 WHERE {} IS NULL", pause_of("$1"));
         change.require(sql!(works, id), TakeOverError::Changed);
-        let source = self
-            .sources()
-            .into_iter()
-            .find(|it| it.kind == automation.kind);
-        if let Some(step) = source.and_then(|it| it.on_take_over) {
-            step(id, user, &self.db, &mut change.batch)?;
+        self.wake(automation, user, &mut change.batch)?;
+        let from = automation.responsible.as_deref().unwrap_or_default();
+        let event = event("automation.take_over", automation).detail("from", from);
+        change.execute(&self.db, [event]).await
+    }
+
+    /// Adds the module's step for an automation that works again.
+    pub(super) fn wake(
+        &self,
+        automation: &Automation,
+        user: AccountId,
+        batch: &mut Batch,
+    ) -> Result<(), DbError> {
+        let mut sources = self.sources().into_iter();
+        let source = sources.find(|it| it.kind == automation.kind);
+        match source.and_then(|it| it.on_take_over) {
+            Some(step) => step(automation.id, user, &self.db, batch),
+            None => Ok(()),
         }
-        change.execute(&self.db, [event(automation)]).await
     }
 }
 
-fn event(automation: &Automation) -> Event {
+pub(super) fn event(action: &'static str, automation: &Automation) -> Event {
     let target = automation
         .repository
         .as_deref()
         .or(automation.owner.as_deref());
-    let mut event = Event::new("automation.take_over", target.unwrap_or("instance"))
+    let mut event = Event::new(action, target.unwrap_or("instance"))
         .detail("id", automation.id)
         .detail("kind", automation.kind.as_str())
-        .detail("name", &automation.name)
-        .detail(
-            "from",
-            automation.responsible.as_deref().unwrap_or_default(),
-        );
+        .detail("name", &automation.name);
     if let Some(owner) = automation.owner_id {
         event = event.owner(owner);
     }

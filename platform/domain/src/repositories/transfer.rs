@@ -256,7 +256,6 @@ impl Repositories {
         to: &Namespace,
     ) -> Result<Repository, TransferError> {
         self.check_transfer(repository, &to.owner).await?;
-        self.automations.record_all_of(repository.key).await?;
         change.forbid(
             fork_lock::select_locked(repository.key),
             TransferError::OriginHidden,

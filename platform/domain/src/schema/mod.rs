@@ -64,6 +64,7 @@ const STEPS: &[(&str, &str)] = &[
     ("rebase stacks", include_str!("restack.sql")),
     ("name_bindings", include_str!("name_bindings.sql")),
     ("origins", include_str!("origins.sql")),
+    ("automation pauses", include_str!("automation_pauses.sql")),
 ];
 
 /// All migrations, in order.

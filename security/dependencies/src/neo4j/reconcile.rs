@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use domain::RepositoryKey;
 use domain::accounts::USER_IS_LISTED;
+use domain::automations::SiteTask;
 use platform_db::{Batch, SqlBuilder, sql};
 use platform_jobs::{Job, JobError, Progress};
 use runtime::Timestamp;
@@ -63,6 +64,10 @@ impl Original {
 
 impl Neo4jModule {
     pub(super) async fn reconcile(self, _: Reconcile) -> Result<Progress, JobError> {
+        let automations = &self.state.forge.automations;
+        if automations.is_task_paused(SiteTask::GraphExport).await? {
+            return Ok(Progress::Done);
+        }
         let (mut changed, mut after) = (Vec::new(), 0);
         while after < i64::MAX && changed.len() < MAX_SYNCS {
             after = self.compare_page(after, &mut changed).await?;

@@ -3,6 +3,7 @@
 //! A large graph takes several transactions. The repository's node has no `revision` from the first to the last, so
 //! an interrupted sync is repeated. New nodes are written before old ones are removed.
 
+use domain::automations::SiteTask;
 use domain::{Repository, RepositoryKey};
 use git_store::View;
 use platform_db::sql;
@@ -74,6 +75,13 @@ impl Job for SyncRepository {
 impl Neo4jModule {
     pub(super) async fn sync(self, job: SyncRepository) -> Result<Progress, JobError> {
         let (forge, id) = (&self.state.forge, job.repository);
+        if forge
+            .automations
+            .is_task_paused(SiteTask::GraphExport)
+            .await?
+        {
+            return Ok(Progress::Done);
+        }
         // The revision is read before the content, so a change in between causes another sync.
         let query = Original::select().push(sql!("AND r.id = $1", id)).build();
         let original: Option<Original> = forge.db.fetch_optional(query).await?;

@@ -71,10 +71,26 @@ fn restore(directory: &Path) -> Forge {
     let key = &format!("--passphrase-file={passphrase}");
     run(None, &["admin", "verify", backup, key]).unwrap();
     run(None, &["admin", "restore", backup, key, "--data", data]).unwrap();
-    Forge::start(directory, "restored")
+    let forge = Forge::start(directory, "restored");
+    let admin = forge.user("admin");
+    let resumed = admin.write("POST /admin/automations/resume", serde_json::json!({}));
+    assert_ne!(resumed["resumed"], 0, "the restore has paused nothing");
+    forge
+}
+
+/// Follows the upgrade step for automations whose user the release did not record.
+fn take_over_unattributed(forge: &Forge) {
+    let admin = forge.user("admin");
+    let paused = admin.read("/admin/automations?paused=true&limit=50");
+    let paused = paused.as_array().unwrap().iter();
+    for automation in paused.filter(|it| it["paused_reason"] == "user_unknown") {
+        let line = format!("POST /admin/automations/{}/takeover", automation["id"]);
+        admin.write(&line, serde_json::json!({}));
+    }
 }
 
 fn check_modules(forge: &Forge) {
+    take_over_unattributed(forge);
     recorded::check(forge);
     sign_in::check(forge);
     ci::check(forge);
