@@ -14,7 +14,7 @@ use crate::limits::PUSH_MIRRORS;
 use crate::mirror::{Direction, Mirror, MirrorId, PULL_NAME};
 use crate::run::Dispatch;
 use crate::settings::Settings;
-use crate::{MirrorError, MirrorsModule, PullMirror};
+use crate::{MirrorError, MirrorsModule, PullMirror, pushed_refs};
 
 impl MirrorsModule {
     /// Makes an imported repository a read-only pull mirror, whatever it holds, and queues a sync.
@@ -169,7 +169,8 @@ impl MirrorsModule {
             "UPDATE mirrors SET address = $3, has_password = $4, public_key = $5, host_keys = $6, \
              has_lfs = $7, lfs_endpoint = $8, has_wiki = $9, push_interval = $10, \
              syncs_on_push = $11, due = $12, revision = revision + 1, requests = requests + 1, \
-             failures = 0, is_lfs_complete = 0 WHERE id = $1 AND revision = $2",
+             failures = 0, is_lfs_complete = 0, held_updates = NULL \
+             WHERE id = $1 AND revision = $2",
             id,
             revision,
             settings.remote.address(),
@@ -230,12 +231,18 @@ impl MirrorsModule {
         }
         match self.db.execute(batch).await {
             Err(error) if error.failed_guard().is_some() => Err(MirrorError::NotFound),
-            result => Ok(result.map(drop)?),
+            Err(error) => Err(error.into()),
+            Ok(_) => Ok(pushed_refs::delete_all(&self.db, mirror.id).await?),
         }
     }
 }
 
-fn event(action: &'static str, of: &Repository, direction: Direction, address: &str) -> Event {
+pub(crate) fn event(
+    action: &'static str,
+    of: &Repository,
+    direction: Direction,
+    address: &str,
+) -> Event {
     let event = Event::for_repository(action, of).detail("direction", direction.as_str());
     event.detail("address", address)
 }
@@ -252,6 +259,7 @@ impl PurgeStep for PurgeMirrors {
         );
         let mirrors: Vec<MirrorId> = self.0.fetch_all(query).await?;
         for id in mirrors {
+            pushed_refs::delete_all(&self.0, id).await?;
             let delete = sql!("DELETE FROM mirrors WHERE id = $1", id);
             self.0.execute(vec![delete_credentials(id), delete]).await?;
         }

@@ -5,7 +5,7 @@ use domain::policy::PolicyError;
 use domain::secrets::SecretError;
 use domain::{DbError, Failure};
 use frontend_core::error::ToFailure;
-use git_client::KeyError;
+use git_client::{ClientError, KeyError};
 use git_store::ViewError;
 
 use crate::limits::PUSH_MIRRORS;
@@ -30,6 +30,15 @@ pub enum MirrorError {
     /// The mirror does not sync until it is taken over.
     #[error("{}", .0.refusal("mirror"))]
     Paused(Pause),
+    /// A confirmation does not name the updates that are held.
+    #[error("these are not the updates that wait for a confirmation; load the mirror again")]
+    OtherUpdates,
+    /// No ref of that name keeps a replaced tip.
+    #[error("the repository has no such replaced tip")]
+    NoReplacedTip,
+    /// A ref could not be changed.
+    #[error(transparent)]
+    Git(ClientError),
     /// The repository has as many push mirrors as it may.
     #[error("a repository has at most {PUSH_MIRRORS} push mirrors; delete one first")]
     TooMany,
@@ -75,11 +84,13 @@ impl ToFailure for MirrorError {
     fn failure(&self) -> Failure {
         match self {
             Self::Invalid { .. } | Self::TooMany => Failure::Invalid,
-            Self::NotFound => Failure::NotFound,
+            Self::NotFound | Self::NoReplacedTip => Failure::NotFound,
+            Self::Git(error) if error.is_transient() => Failure::Unavailable,
+            Self::Git(ClientError::Refused(_)) | Self::OtherUpdates => Failure::Conflict,
             Self::Changed | Self::NotEmpty | Self::Paused(_) => Failure::Conflict,
             Self::Secret(error) => error.failure(),
             Self::Policy(error) => error.failure(),
-            Self::Key(_) => Failure::Internal,
+            Self::Key(_) | Self::Git(_) => Failure::Internal,
             Self::View(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }

@@ -37,3 +37,15 @@ pub(crate) const MESSAGE_CHARS: usize = 2000;
 
 /// The most attempts to start a sync before the waiting owners are listed again.
 pub(crate) const STARTS_PER_RUN: u32 = 32;
+
+/// The most held updates that are shown, and so confirmed, at once.
+pub(crate) const HELD_UPDATES: usize = 500;
+
+/// The most refs that an error, a warning or an audit event names.
+pub(crate) const NAMED_REFS: usize = 5;
+
+/// The number of a mirror's pushed refs that one query reads, or that one statement purges.
+pub(crate) const PUSHED_REFS_PER_QUERY: usize = 5000;
+
+/// The number of pushed refs that one statement names.
+pub(crate) const PUSHED_REFS_PER_STATEMENT: usize = 500;

@@ -16,7 +16,7 @@ const SELECT: &str = "SELECT m.id, m.repository_id, m.direction, m.name, m.addre
     m.public_key, m.host_keys, m.has_lfs, m.lfs_endpoint, m.has_wiki, m.push_interval, \
     m.syncs_on_push, m.webhook_token, m.created, m.revision, m.due, m.requests, m.fence, \
     m.busy_until, m.attempted, m.succeeded, m.failures, m.last_error, m.last_warning, \
-    m.is_lfs_complete";
+    m.is_lfs_complete, m.held_updates";
 
 id_type! {
     pub(crate) struct MirrorId;
@@ -66,6 +66,8 @@ pub(crate) struct Mirror {
     pub(crate) last_warning: String,
     /// Whether a pull mirror has the LFS objects of all its commits.
     pub(crate) is_lfs_complete: bool,
+    /// The JSON of [`Self::held`].
+    pub(crate) held_updates: Option<String>,
     pub(crate) pause: Option<Pause>,
 }
 

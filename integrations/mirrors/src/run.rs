@@ -122,6 +122,7 @@ impl MirrorsModule {
                 return Some(SyncError {
                     message: format!("the sync took more than {hours} hours"),
                     is_transient: false,
+                    held: None,
                 });
             }
             let renew = sql!(
@@ -176,7 +177,8 @@ impl MirrorsModule {
         let update = sql!(
             "UPDATE mirrors SET due = CASE WHEN requests = $4 THEN $5 ELSE $6 END, attempted = $6, \
              succeeded = $7, failures = $8, last_error = $9, last_warning = $10, \
-             is_lfs_complete = $11 WHERE id = $1 AND fence = $2 AND revision = $3",
+             is_lfs_complete = $11, held_updates = $12 \
+             WHERE id = $1 AND fence = $2 AND revision = $3",
             mirror.id,
             mirror.fence,
             mirror.revision,
@@ -188,6 +190,7 @@ impl MirrorsModule {
             storable(error.map_or("", |it| &it.message)),
             storable(&synced.map(|it| it.warnings.join(" ")).unwrap_or_default()),
             synced.is_some_and(|it| it.is_lfs_complete),
+            error.and_then(|it| serde_json::to_string(it.held.as_ref()?).ok()),
         );
         let mut batch = Batch::from(update.guarded(Guard::Rows(1)));
         if synced.is_some() && mirror.is_pull() {

@@ -1,10 +1,10 @@
-//! The module's table.
+//! The module's tables.
 
 use platform_db::Schema;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "mirrors",
-    migrations: &[("mirrors", TABLES)],
+    migrations: &[("mirrors", TABLES), ("pushed refs", PUSHED_REFS)],
 };
 
 /// A pull mirror's interval and pruning are columns of its repository. Credentials are a row of
@@ -41,4 +41,16 @@ CREATE TABLE mirrors (
     CONSTRAINT mirrors_name UNIQUE (repository_id, name)
 );
 CREATE INDEX mirrors_due ON mirrors (due, id)
+";
+
+/// A `fingerprint` is the hash of a ref's name and value. `held_updates` is JSON, or NULL while nothing
+/// waits for a confirmation.
+const PUSHED_REFS: &str = "
+CREATE TABLE mirror_pushed_refs (
+    mirror_id BIGINT NOT NULL,
+    is_wiki BIGINT NOT NULL,
+    fingerprint TEXT NOT NULL,
+    PRIMARY KEY (mirror_id, is_wiki, fingerprint)
+);
+ALTER TABLE mirrors ADD COLUMN held_updates TEXT
 ";

@@ -3,10 +3,11 @@
 use domain::quotas::QuotaKind;
 use domain::{Failure, Repository};
 use frontend_core::error::{ToFailure, public_message};
-use git_client::{ClientError, FetchOptions, LfsReport, Remote};
+use git_client::{ClientError, FetchOptions, Fetched, LfsReport, Pushed, Remote};
 use git_store::View;
 
 use crate::credentials::Credentials;
+use crate::held::{Held, name_some};
 use crate::mirror::{Direction, Mirror};
 use crate::{MirrorError, MirrorsModule};
 
@@ -21,6 +22,8 @@ pub(crate) struct Synced {
 pub(crate) struct SyncError {
     pub(crate) message: String,
     pub(crate) is_transient: bool,
+    /// The updates that stopped a push.
+    pub(crate) held: Option<Held>,
 }
 
 impl SyncError {
@@ -28,6 +31,7 @@ impl SyncError {
         Self {
             message: error.to_string(),
             is_transient: error.is_transient(),
+            held: None,
         }
     }
 
@@ -45,6 +49,7 @@ impl<E: ToFailure> From<E> for SyncError {
                 error.failure(),
                 Failure::Overloaded | Failure::Unavailable | Failure::Uncertain
             ),
+            held: None,
         }
     }
 }
@@ -81,8 +86,8 @@ impl MirrorsModule {
                 Box::pin(pulling).await?;
             }
             Direction::Push => {
-                let pushed = Box::pin(self.client.push(&remote, &repository, mirror.has_lfs));
-                synced.note_missing(&pushed.await.map_err(SyncError::remote)?.lfs);
+                let pushed = Box::pin(self.push(mirror, &remote, &repository)).await?;
+                synced.note_missing(&pushed.lfs);
             }
         }
         // The mirror may have been deleted during a long transfer, and its wiki edited since.
@@ -91,6 +96,54 @@ impl MirrorsModule {
             Box::pin(wiki).await.map_err(SyncError::in_wiki)?;
         }
         Ok(synced)
+    }
+
+    /// Pushes the code or the wiki, unless that would destroy what the mirror did not push.
+    async fn push(
+        &self,
+        mirror: &Mirror,
+        remote: &Remote,
+        repository: &Repository,
+    ) -> Result<Pushed, SyncError> {
+        let plan = self.client.plan_push(remote, repository).await;
+        let (plan, is_wiki) = (plan.map_err(SyncError::remote)?, repository.is_wiki());
+        if let Some(held) = self.check_plan(mirror, is_wiki, &plan).await? {
+            return Err(SyncError {
+                message: held.message(),
+                is_transient: false,
+                held: Some(held),
+            });
+        }
+        let lfs = mirror.has_lfs && !is_wiki;
+        let pushed = self.client.push(remote, repository, plan, lfs).await;
+        pushed.map_err(SyncError::remote)
+    }
+
+    /// Fetches the code or the wiki, and keeps the tips that the remote has replaced.
+    async fn fetch(
+        &self,
+        remote: &Remote,
+        repository: &Repository,
+        mut options: FetchOptions,
+        synced: &mut Synced,
+    ) -> Result<Fetched, SyncError> {
+        options.keeps_replaced = true;
+        let fetched = self.client.fetch(remote, repository, &options).await;
+        let fetched = fetched.map_err(SyncError::remote)?;
+        let kept = self.client.settle_replaced(repository, &options).await;
+        let kept = kept.map_err(SyncError::remote)?;
+        if !kept.is_empty() {
+            let names = name_some(kept.iter().map(|it| it.keeper.as_str()), kept.len());
+            let part = if repository.is_wiki() {
+                " of the wiki"
+            } else {
+                ""
+            };
+            synced.warnings.push(format!(
+                "The remote has replaced or deleted history{part}, which is kept as {names}."
+            ));
+        }
+        Ok(fetched)
     }
 
     async fn pull(
@@ -111,8 +164,7 @@ impl MirrorsModule {
             follow_head: before.refs().is_empty(),
             ..FetchOptions::default()
         };
-        let fetched = self.client.fetch(&remote, repository, &options).await;
-        let fetched = fetched.map_err(SyncError::remote)?;
+        let fetched = self.fetch(&remote, repository, options, synced).await?;
         if fetched.remote.refs.is_empty() && !before.refs().is_empty() {
             let warning = "The remote is empty, so the branches and tags here were kept.";
             synced.warnings.push(warning.to_owned());
@@ -160,8 +212,8 @@ impl MirrorsModule {
                 return Ok(());
             }
         }
-        let result = match mirror.direction {
-            Direction::Push => self.client.push(&remote, &wiki, false).await.map(drop),
+        match mirror.direction {
+            Direction::Push => self.push(mirror, &remote, &wiki).await.map(drop),
             Direction::Pull => {
                 self.state
                     .forge
@@ -172,9 +224,8 @@ impl MirrorsModule {
                     prune: repository.mirror.is_some_and(|it| it.prunes),
                     ..FetchOptions::default()
                 };
-                self.client.fetch(&remote, &wiki, &options).await.map(drop)
+                self.fetch(&remote, &wiki, options, synced).await.map(drop)
             }
-        };
-        result.map_err(SyncError::remote)
+        }
     }
 }

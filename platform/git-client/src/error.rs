@@ -78,6 +78,9 @@ pub enum ClientError {
     /// The remote rejected some ref updates. The others took effect.
     #[error("the remote rejected {0}")]
     Rejected(String),
+    /// A ref, whose name this holds, is not what it was when the push was planned.
+    #[error("somebody changed the remote's {0} during the push")]
+    RemoteChanged(String),
     /// A request to the LFS server failed.
     #[error("LFS: {0}")]
     Lfs(Box<ClientError>),
@@ -109,7 +112,7 @@ impl ClientError {
             Self::Connection(error) => {
                 matches!(error, HttpError::Timeout(_) | HttpError::Transport(_))
             }
-            Self::Ssh(_) | Self::Stalled | Self::Disconnected => true,
+            Self::Ssh(_) | Self::Stalled | Self::Disconnected | Self::RemoteChanged(_) => true,
             // A ref moved between the two requests of a fetch over HTTP.
             Self::Remote(message) => message.contains("not our ref"),
             Self::Lfs(error) => error.is_transient(),

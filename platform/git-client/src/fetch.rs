@@ -20,6 +20,7 @@ use crate::limits::{
     HAVES, PIECE_BYTES, QUEUED_PIECES, REFS_PER_ROUND, ROUNDS, WALKED_COMMITS, WALKED_REFS,
 };
 use crate::refspec::{by_name, commands};
+use crate::replaced::pending_refs;
 use crate::transport::{Body, Connection};
 use crate::{ClientError, GitClient, Refspec, Remote, RemoteRefs};
 
@@ -33,6 +34,9 @@ pub struct FetchOptions {
     pub prune: bool,
     /// Whether to adopt the remote's default branch. That also happens if the own one is pruned.
     pub follow_head: bool,
+    /// Whether the former tips of branches and tags keep a ref. The caller then calls
+    /// [`GitClient::settle_replaced`].
+    pub keeps_replaced: bool,
     /// The pusher that events name. It needs no permission.
     pub actor: Viewer,
     /// The push options that events carry.
@@ -47,6 +51,7 @@ impl Default for FetchOptions {
             refspecs: Refspec::branches_and_tags(),
             prune: false,
             follow_head: true,
+            keeps_replaced: false,
             actor: Viewer::Anonymous,
             push_options: Vec::new(),
             received_bytes: Arc::default(),
@@ -67,17 +72,16 @@ pub struct Fetched {
     pub skipped: Vec<String>,
 }
 
-/// The two ends of a fetch and its options.
+/// The destination of a fetch and its options.
 struct Fetch<'a> {
     client: &'a GitClient,
-    remote: &'a Remote,
     repository: &'a Repository,
     options: &'a FetchOptions,
 }
 
 impl GitClient {
-    /// Makes refs of a repository equal to those of a remote, also if that loses commits. Up to
-    /// 50,000 updates take effect together or not at all. It fetches no LFS objects.
+    /// Makes refs of a repository equal to those of a remote, by force. Up to
+    /// 25,000 updates take effect together or not at all. It fetches no LFS objects.
     #[boxed::future]
     pub async fn fetch(
         &self,
@@ -87,13 +91,12 @@ impl GitClient {
     ) -> Result<Fetched, ClientError> {
         let fetch = Fetch {
             client: self,
-            remote,
             repository,
             options,
         };
         let mut fetched = Fetched::default();
         for _ in 0..ROUNDS {
-            if Box::pin(fetch.round(&mut fetched)).await? {
+            if Box::pin(fetch.round(remote, &mut fetched)).await? {
                 return Ok(fetched);
             }
         }
@@ -112,7 +115,6 @@ impl GitClient {
     ) -> Result<(), ClientError> {
         let fetch = Fetch {
             client: self,
-            remote,
             repository,
             options,
         };
@@ -122,15 +124,30 @@ impl GitClient {
         advertised.require_complete(repository.hash)?;
         Box::pin(fetch.apply(connection, &view, &advertised, commands)).await
     }
+
+    /// Applies ref updates whose objects the repository has, together or not at all.
+    pub(crate) async fn update_refs(
+        &self,
+        repository: &Repository,
+        commands: Vec<RefCommand>,
+        options: &FetchOptions,
+    ) -> Result<(), ClientError> {
+        let fetch = Fetch {
+            client: self,
+            repository,
+            options,
+        };
+        Box::pin(fetch.store_without_objects(commands)).await
+    }
 }
 
 impl Fetch<'_> {
     /// Fetches one pack. Returns whether no updates remain.
-    async fn round(&self, fetched: &mut Fetched) -> Result<bool, ClientError> {
+    async fn round(&self, remote: &Remote, fetched: &mut Fetched) -> Result<bool, ClientError> {
         let (client, options, hash) = (self.client, self.options, self.repository.hash);
         let view = View::open(&client.store, self.repository).await?;
         let (connection, advertised) =
-            Connection::open(&client.http, self.remote, Service::UploadPack).await?;
+            Connection::open(&client.http, remote, Service::UploadPack).await?;
         advertised.require_complete(hash)?;
         let (theirs, ours) = (&advertised.refs.refs, by_name(view.refs()));
         let prunes = options.prune && !theirs.is_empty();
@@ -159,9 +176,13 @@ impl Fetch<'_> {
         mut connection: Connection,
         view: &View,
         advertised: &Advertisement,
-        commands: Vec<RefCommand>,
+        mut commands: Vec<RefCommand>,
     ) -> Result<(), ClientError> {
-        match request(view, advertised, &commands).await? {
+        let request = request(view, advertised, &commands).await?;
+        if self.options.keeps_replaced {
+            commands.extend(pending_refs(view.refs(), &commands));
+        }
+        match request {
             Some(request) => {
                 connection.send(Body::Whole(request)).await?;
                 self.receive(connection, commands).await

@@ -14,6 +14,7 @@ mod push;
 mod push_parts;
 mod refspec;
 mod remote;
+mod replaced;
 mod report;
 mod transport;
 
@@ -29,10 +30,11 @@ pub use crate::error::ClientError;
 pub use crate::fetch::{FetchOptions, Fetched};
 pub use crate::keys::{HostKeys, KeyError, SshKey};
 pub use crate::lfs::LfsReport;
-pub use crate::push::Pushed;
+pub use crate::push::{PushPlan, Pushed};
 pub use crate::refspec::Refspec;
 use crate::remote::Location;
 pub use crate::remote::{AddressError, Remote};
+pub use crate::replaced::ReplacedTip;
 use crate::transport::Connection;
 
 /// Transfers refs and objects between this forge and remotes. Cheap to clone.

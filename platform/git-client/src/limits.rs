@@ -17,11 +17,12 @@ pub(crate) const HOST_KEYS: usize = 20;
 /// The largest list of a remote's refs: about two million refs.
 pub(crate) const ADVERTISEMENT_BYTES: usize = 128 << 20;
 
-/// The most ref updates that one pack is fetched for. More take several rounds.
-pub(crate) const REFS_PER_ROUND: usize = 50_000;
+/// The most ref updates that one pack is fetched for. More take several rounds. Each may add a
+/// second update, which keeps its former value.
+pub(crate) const REFS_PER_ROUND: usize = 25_000;
 
 /// The most rounds of one fetch.
-pub(crate) const ROUNDS: usize = 40;
+pub(crate) const ROUNDS: usize = 80;
 
 /// The most commits that a fetch names as present.
 pub(crate) const HAVES: usize = 4096;
@@ -61,3 +62,6 @@ pub(crate) const PUSH_BYTES: u64 = 1 << 30;
 
 /// The most pushes into which one is split.
 pub(crate) const PUSH_PARTS: usize = 2000;
+
+/// The most replaced tips that one audit event names.
+pub(crate) const TIPS_PER_EVENT: usize = 20;

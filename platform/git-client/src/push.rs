@@ -12,10 +12,12 @@ use tokio::sync::mpsc;
 
 use crate::advertisement::Advertisement;
 use crate::limits::{PIECE_BYTES, PUSH_BYTES, QUEUED_PIECES, TRANSFER_TIMEOUT};
+use crate::push_parts::is_temporary;
 use crate::refspec::{by_name, commands};
+use crate::replaced::contains;
 use crate::report::read_report;
 use crate::transport::{Activity, Body, Connection};
-use crate::{ClientError, GitClient, LfsReport, Refspec, Remote};
+use crate::{ClientError, GitClient, LfsReport, Refspec, Remote, RemoteRefs};
 
 /// The result of a push.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -28,18 +30,72 @@ pub struct Pushed {
     pub lfs: LfsReport,
 }
 
+/// The updates that would make a remote's branches and tags equal to a repository's.
+#[derive(Debug)]
+pub struct PushPlan {
+    view: View,
+    advertised: Advertisement,
+    commands: Vec<RefCommand>,
+    forced: Vec<RefCommand>,
+}
+
+impl PushPlan {
+    /// Returns the repository at the refs that would be pushed.
+    pub fn view(&self) -> &View {
+        &self.view
+    }
+
+    /// Returns the remote's refs before the push.
+    pub fn remote(&self) -> &RemoteRefs {
+        &self.advertised.refs
+    }
+
+    /// Returns the updates that take something from the remote: deletions, moved tags, and branches
+    /// whose new commit does not contain the old one.
+    pub fn forced(&self) -> &[RefCommand] {
+        &self.forced
+    }
+}
+
 impl GitClient {
-    /// Makes a remote's branches and tags equal to the repository's, by force pushes and deletions.
-    /// With `lfs`, the LFS objects of new commits are uploaded first. An empty repository changes
-    /// nothing. More than 1 GiB is sent in several pushes.
+    /// Compares a remote with a repository, and changes nothing. An empty repository needs no updates.
+    #[boxed::future]
+    pub async fn plan_push(
+        &self,
+        remote: &Remote,
+        repository: &Repository,
+    ) -> Result<PushPlan, ClientError> {
+        let view = View::open(&self.store, repository).await?;
+        let (connection, advertised) =
+            Connection::open(&self.http, remote, Service::ReceivePack).await?;
+        // What follows may take longer than the remote waits for a request.
+        connection.close().await;
+        advertised.require_hash(repository.hash)?;
+        let (ours, theirs) = (by_name(view.refs()), &advertised.refs.refs);
+        let (refspecs, prune) = (Refspec::branches_and_tags(), !ours.is_empty());
+        let commands = commands(&refspecs, &ours, theirs, prune, repository.hash);
+        let mut forced = commands.clone();
+        forced.retain(|it| !it.old.is_null() && !is_temporary(&it.name, it.old));
+        Ok(PushPlan {
+            forced: without_fast_forwards(&view, forced).await?,
+            view,
+            advertised,
+            commands,
+        })
+    }
+
+    /// Carries out a plan, including its [forced](PushPlan::forced) updates. It never touches a ref
+    /// that the remote has changed since. With `lfs`, the LFS objects of new commits are uploaded
+    /// first. More than 1 GiB is sent in several pushes.
     #[boxed::future]
     pub async fn push(
         &self,
         remote: &Remote,
         repository: &Repository,
+        plan: PushPlan,
         lfs: bool,
     ) -> Result<Pushed, ClientError> {
-        self.push_with_limit(remote, repository, lfs, PUSH_BYTES)
+        self.push_with_limit(remote, repository, plan, lfs, PUSH_BYTES)
             .await
     }
 
@@ -49,53 +105,50 @@ impl GitClient {
         &self,
         remote: &Remote,
         repository: &Repository,
+        plan: PushPlan,
         lfs: bool,
         pack_bytes: u64,
     ) -> Result<Pushed, ClientError> {
-        let view = View::open(&self.store, repository).await?;
+        let (view, advertised, commands) = (plan.view, plan.advertised, plan.commands);
         let mut pushed = Pushed::default();
+        if commands.is_empty() {
+            return Ok(pushed);
+        }
         if lfs {
-            let (connection, advertised, commands) =
-                self.compare(remote, repository, &view).await?;
-            // The upload may take longer than the remote waits for a request.
-            connection.close().await;
-            if commands.is_empty() {
-                return Ok(pushed);
-            }
             let Selection { wants, haves, .. } = selection(&advertised, &commands);
             pushed.lfs = Box::pin(self.push_lfs(remote, repository, &view, wants, haves)).await?;
         }
-        // A pack can be larger than what is stored, where the remote cannot use a stored delta.
-        let is_small = view.objects().await?.stored_bytes() <= pack_bytes / 2;
-        let (mut connection, advertised, commands) =
-            self.compare(remote, repository, &view).await?;
         pushed.deleted = commands.iter().filter(|it| it.new.is_null()).count();
         pushed.updated = commands.len() - pushed.deleted;
-        if is_small && !commands.is_empty() {
-            Box::pin(send(&mut connection, &view, &advertised, &commands)).await?;
-        }
-        connection.close().await;
-        if !is_small {
+        // A pack can be larger than what is stored, where the remote cannot use a stored delta.
+        if view.objects().await?.stored_bytes() <= pack_bytes / 2 {
+            let mut refs = advertised.refs.refs;
+            Box::pin(self.push_part(remote, &view, commands, &mut refs)).await?;
+        } else {
             Box::pin(self.push_parts(remote, &view, &advertised, commands, pack_bytes)).await?;
         }
         Ok(pushed)
     }
+}
 
-    /// Connects, and returns the updates that the remote needs.
-    async fn compare(
-        &self,
-        remote: &Remote,
-        repository: &Repository,
-        view: &View,
-    ) -> Result<(Connection, Advertisement, Vec<RefCommand>), ClientError> {
-        let (connection, advertised) =
-            Connection::open(&self.http, remote, Service::ReceivePack).await?;
-        advertised.require_hash(repository.hash)?;
-        let (ours, theirs) = (by_name(view.refs()), &advertised.refs.refs);
-        let (refspecs, prune) = (Refspec::branches_and_tags(), !ours.is_empty());
-        let commands = commands(&refspecs, &ours, theirs, prune, repository.hash);
-        Ok((connection, advertised, commands))
+/// Removes the updates that only add commits to a branch.
+async fn without_fast_forwards(
+    view: &View,
+    commands: Vec<RefCommand>,
+) -> Result<Vec<RefCommand>, ClientError> {
+    if commands.is_empty() {
+        return Ok(commands);
     }
+    let forced = view.run_with_timeout(TRANSFER_TIMEOUT, move |services| {
+        let mut forced = Vec::new();
+        for it in commands {
+            if it.name.as_branch().is_none() || !contains(services, it.new, it.old)? {
+                forced.push(it);
+            }
+        }
+        Ok(forced)
+    });
+    Ok(forced.await?)
 }
 
 fn selection(advertised: &Advertisement, commands: &[RefCommand]) -> Selection {

@@ -25,6 +25,12 @@ use crate::{ClientError, GitClient, Remote};
 /// The start of the names of temporary branches.
 const TEMPORARY: &str = "devflow-partial-";
 
+/// Returns whether a ref is a temporary branch that an interrupted push has left.
+pub(crate) fn is_temporary(name: &RefName, id: ObjectId) -> bool {
+    let suffix = name.as_branch().and_then(|it| it.strip_prefix(TEMPORARY));
+    suffix.is_some_and(|it| it == id.to_string())
+}
+
 /// The next push.
 enum Part {
     /// This many of the pending updates.
@@ -75,7 +81,10 @@ impl GitClient {
                         let name = RefName::branch(&format!("{TEMPORARY}{id}"));
                         command.name = name.map_err(|it| ClientError::Protocol(it.to_string()))?;
                         let (name, new) = (command.name.clone(), ObjectId::null(id.kind()));
+                        command.old = new;
                         pending.push(RefCommand { name, old: id, new });
+                    } else {
+                        pending[0].old = id;
                     }
                     vec![command]
                 }
@@ -95,7 +104,7 @@ impl GitClient {
     }
 
     /// Connects and sends one part, and notes in `refs` what the remote has then.
-    async fn push_part(
+    pub(crate) async fn push_part(
         &self,
         remote: &Remote,
         view: &View,
@@ -106,10 +115,11 @@ impl GitClient {
             Connection::open(&self.http, remote, Service::ReceivePack).await?;
         refs.clone_from(&advertised.refs.refs);
         let null = ObjectId::null(advertised.refs.hash);
-        for command in &mut commands {
-            command.old = refs.get(&command.name).copied().unwrap_or(null);
+        let present = |it: &RefCommand| refs.get(&it.name).copied().unwrap_or(null);
+        commands.retain(|it| present(it) != it.new);
+        if let Some(changed) = commands.iter().find(|it| present(it) != it.old) {
+            return Err(ClientError::RemoteChanged(changed.name.to_string()));
         }
-        commands.retain(|it| it.old != it.new);
         if !commands.is_empty() {
             Box::pin(send(&mut connection, view, &advertised, &commands)).await?;
         }

@@ -1,13 +1,14 @@
 //! Updating branches and tags, by the rules of `merge.rs`.
 //!
 //! No commit is lost: where both sides moved a ref, the side that does not get it stays as `refs/import/ID`.
+//! A tip that the source has replaced or deleted stays below `refs/replaced/`.
 //! Deletions wait for the end of the update. A reader would otherwise close the pull request of a merged
 //! branch before the update reached it.
 
 use std::collections::{BTreeMap, HashSet};
 
 use domain::Repository;
-use git_client::{ClientError, Remote, RemoteRefs};
+use git_client::{ClientError, FetchOptions, Remote, RemoteRefs};
 use git_id::{ObjectId, RefName};
 use git_pack::Kind as ObjectKind;
 use git_serve::RefCommand;
@@ -164,7 +165,10 @@ impl Run<'_> {
             .filter(|it| !it.new.is_null() && view.refs().get(&it.name).is_none());
         let (all, options) = (
             Vec::from_iter(kept.chain(commands.iter().cloned())),
-            fetch_options(Vec::new()),
+            FetchOptions {
+                keeps_replaced: true,
+                ..fetch_options(Vec::new())
+            },
         );
         for commands in all.chunks(REFS_PER_PUSH) {
             let fetch = self.module.git.fetch_by_id(
@@ -190,6 +194,8 @@ impl Run<'_> {
                 error => error.into(),
             });
         }
+        let git = &self.module.git;
+        git.settle_replaced(ends.repository, &options).await?;
         Ok(())
     }
 

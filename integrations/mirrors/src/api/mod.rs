@@ -7,17 +7,20 @@ use axum::response::Response;
 use axum::{Extension, Json};
 use domain::tokens::Level;
 use domain::{Repository, Viewer};
-use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::api::lookup::require_git_permissions;
 use frontend_core::api::paging::{PageQuery, Paging};
+use frontend_core::api::{ApiError, Query};
 use frontend_core::permission::{Administer, Repo, Write};
 use frontend_core::request::BaseUrl;
 use frontend_core::routes;
 use frontend_core::routing::ApiRouter;
 use http::StatusCode;
 
-use self::model::{CreatePushMirrorOption, PullMirror, PushMirror, SetPullMirrorOption};
+use self::model::{
+    ConfirmPushMirrorOption, CreatePushMirrorOption, PullMirror, PushMirror, ReplacedTip,
+    ReplacedTipQuery, SetPullMirrorOption,
+};
 use crate::mirror::{Direction, Mirror, PULL_NAME, select_of};
 use crate::settings::Input;
 use crate::{MirrorError, MirrorsModule, queue};
@@ -31,6 +34,8 @@ pub(crate) fn routes() -> ApiRouter {
         .routes(routes!(sync_push))
         .routes(routes!(list_push, add_push))
         .routes(routes!(get_push, delete_push))
+        .routes(routes!(confirm_push))
+        .routes(routes!(list_replaced, delete_replaced))
 }
 
 /// Queues a sync of a pull mirror.
@@ -167,7 +172,7 @@ async fn list_push(
     Ok(paging.respond(&items, page.total))
 }
 
-/// Adds a push mirror and queues a sync, which overwrites the remote's branches and tags.
+/// Adds a push mirror and queues a sync.
 #[utoipa::path(
     post,
     path = "/repos/{owner}/{repo}/push_mirrors",
@@ -234,5 +239,70 @@ async fn delete_push(
 ) -> Result<StatusCode, ApiError> {
     let mirror = module.push_mirror(&repo, &name).await?;
     module.delete(&repo, &mirror).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Lets a push mirror overwrite or delete what its `held` updates name, and queues a sync.
+#[utoipa::path(
+    post,
+    path = "/repos/{owner}/{repo}/push_mirrors/{name}/confirm",
+    tag = "repository",
+    operation_id = "repoConfirmPushMirror",
+    params(("name" = String, Path, description = "The mirror's `remote_name`")),
+    request_body = ConfirmPushMirrorOption,
+    responses((status = 204), (status = 409, description = "Other updates are held, or none")),
+)]
+async fn confirm_push(
+    Extension(module): Extension<MirrorsModule>,
+    repo: Repo<Administer>,
+    Extension(viewer): Extension<Viewer>,
+    Path((_, _, name)): NamePath,
+    Body(body): Body<ConfirmPushMirrorOption>,
+) -> Result<StatusCode, ApiError> {
+    require_git_permissions(&viewer, Level::Read)?;
+    let mirror = module.push_mirror(&repo, &name).await?;
+    module.confirm(&repo, &mirror, &body.confirmation).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Lists the tips that were kept when a remote replaced or deleted them.
+#[utoipa::path(
+    get,
+    path = "/repos/{owner}/{repo}/pull_mirror/replaced",
+    tag = "repository",
+    operation_id = "repoListReplacedTips",
+    params(PageQuery),
+    responses((status = 200, body = [ReplacedTip])),
+)]
+async fn list_replaced(
+    Extension(module): Extension<MirrorsModule>,
+    repo: Repo<Administer>,
+    paging: Paging,
+) -> Result<Response, ApiError> {
+    let page = module.list_replaced(&repo, paging.slice()).await?;
+    let items = Vec::from_iter(page.items.iter().map(ReplacedTip::from));
+    Ok(paging.respond(&items, page.total))
+}
+
+/// Deletes the ref that keeps a replaced tip. Maintenance then drops its commits.
+#[utoipa::path(
+    delete,
+    path = "/repos/{owner}/{repo}/pull_mirror/replaced",
+    tag = "repository",
+    operation_id = "repoDeleteReplacedTip",
+    params(ReplacedTipQuery),
+    responses((status = 204)),
+)]
+async fn delete_replaced(
+    Extension(module): Extension<MirrorsModule>,
+    repo: Repo<Administer>,
+    Extension(viewer): Extension<Viewer>,
+    Query(query): Query<ReplacedTipQuery>,
+) -> Result<StatusCode, ApiError> {
+    require_git_permissions(&viewer, Level::Write)?;
+    let is_wiki = query.wiki.unwrap_or(false);
+    module
+        .delete_replaced(&repo, is_wiki, &query.keeper)
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -8,7 +8,9 @@ use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::held::Held;
 use crate::mirror::Mirror;
+use crate::replaced::Replaced;
 use crate::settings::Input;
 use crate::webhook;
 
@@ -106,7 +108,7 @@ struct Common {
     last_warning: String,
     /// `queued`, `running`, `succeeded`, `failed` or `paused`.
     status: &'static str,
-    /// Why it is paused until an administrator takes it over, as in `Automation`.
+    /// Why it is paused until an administrator takes it over or resumes it, as in `Automation`.
     paused_reason: Option<&'static str>,
     interval: String,
     /// For SSH, the key that the remote must accept.
@@ -142,6 +144,10 @@ impl Common {
 pub(super) struct PushMirror {
     remote_name: String,
     sync_on_commit: bool,
+    /// The updates that stopped the last sync; null if none did.
+    held: Option<Held>,
+    /// The text that confirms exactly these updates.
+    confirmation: Option<String>,
     #[serde(flatten)]
     #[schema(inline)]
     common: Common,
@@ -149,7 +155,10 @@ pub(super) struct PushMirror {
 
 impl PushMirror {
     pub(super) fn new(mirror: &Mirror, repository: &Repository, now: Timestamp) -> Self {
+        let held = mirror.held();
         Self {
+            confirmation: held.as_ref().map(|it| it.confirmation(mirror)),
+            held,
             remote_name: mirror.name.clone(),
             sync_on_commit: mirror.syncs_on_push,
             common: Common::new(mirror, repository, now),
@@ -178,4 +187,45 @@ impl PullMirror {
             common: Common::new(mirror, of, now),
         }
     }
+}
+
+/// Confirms the held updates of a push mirror.
+#[derive(Deserialize, ToSchema)]
+pub(super) struct ConfirmPushMirrorOption {
+    /// The mirror's `confirmation`.
+    pub(super) confirmation: String,
+}
+
+/// A former value of a branch or tag that the remote has replaced or deleted.
+#[derive(Serialize, ToSchema)]
+pub(super) struct ReplacedTip {
+    /// The ref that keeps it.
+    #[serde(rename = "ref")]
+    keeper: String,
+    /// The full name of the branch or tag.
+    former_ref: String,
+    sha: String,
+    /// Whether it is in the wiki's repository.
+    wiki: bool,
+}
+
+impl From<&Replaced> for ReplacedTip {
+    fn from(replaced: &Replaced) -> Self {
+        Self {
+            keeper: replaced.tip.keeper.to_string(),
+            former_ref: replaced.tip.former_name(),
+            sha: replaced.tip.id.to_string(),
+            wiki: replaced.is_wiki,
+        }
+    }
+}
+
+#[derive(Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ReplacedTipQuery {
+    /// The ref that keeps the tip.
+    #[serde(rename = "ref")]
+    pub(super) keeper: String,
+    /// Whether it is in the wiki's repository.
+    pub(super) wiki: Option<bool>,
 }

@@ -5,7 +5,7 @@ use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use domain::Repository;
 use frontend_core::permission::{Administer, Repo};
-use frontend_ui::components::{Alert, Button, Heading, copy_field};
+use frontend_ui::components::{Button, Heading, copy_field};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Confirm, CsrfForm, Errors, Field, Form};
 use frontend_ui::layout::Page;
@@ -14,7 +14,7 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use git_client::Remote;
 use maud::{Markup, html};
 
-use super::{NamePath, path, root, row};
+use super::{NamePath, held, path, root, row};
 use crate::mirror::{Direction, Mirror};
 use crate::settings::Input;
 use crate::{MirrorError, MirrorsModule, webhook};
@@ -130,10 +130,9 @@ impl<'a> MirrorPage<'a> {
             (Heading::page(title))
             @if let Some(mirror) = self.mirror {
                 div.card { ul.list { (row(self.visitor, self.repository, mirror, false)) } }
+                (held::section(self.visitor, self.repository, mirror))
                 (self.remote_setup(mirror))
                 (Heading::section("Settings"))
-            } @else if self.direction == Direction::Push {
-                (Alert::warning("Each sync overwrites the remote’s branches and tags, and deletes those that this repository does not have."))
             }
             (self.form(input, errors))
         };

@@ -1,6 +1,8 @@
 //! The settings page that lists a repository's mirrors with their status, and its buttons.
 
 mod form;
+mod held;
+mod replaced;
 
 use std::sync::Arc;
 
@@ -41,6 +43,8 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         ("/new-pull", new(Direction::Pull)),
         ("/new-push", new(Direction::Push)),
         ("/{name}", get(form::show).merge(post(form::edit))),
+        ("/delete-replaced", post(replaced::delete)),
+        ("/{name}/confirm", post(held::confirm)),
         ("/{name}/sync", post(sync)),
         ("/{name}/webhook", post(replace_webhook)),
         ("/{name}/delete", post(delete)),
@@ -77,6 +81,7 @@ async fn list(
         .fetch_all(select_of(&repo, Direction::Push))
         .await?;
     let may_pull = pull.is_none() && !module.has_refs(&repo).await?;
+    let replaced = replaced::section(&module, &visitor, &repo).await?;
     let add = |label, rest| Button::link(label, format!("{}/{rest}", root(&repo)));
     let pull_heading = Heading::section("Pull mirror")
         .description("Keeps this repository a read-only copy of a remote one.");
@@ -97,6 +102,7 @@ async fn list(
         } @else {
             div.card { ul.list { @for mirror in &push { (row(&visitor, &repo, mirror, true)) } } }
         }
+        (replaced)
     };
     let title = &format!("Mirrors · {}", repo.full_name());
     let page = Page { title, content };
@@ -106,12 +112,14 @@ async fn list(
 /// Renders a mirror's status and its buttons.
 fn row(visitor: &Visitor, repository: &Repository, mirror: &Mirror, links: bool) -> Markup {
     let is_paused = mirror.pause.is_some() || (mirror.is_pull() && repository.archived.is_some());
+    let is_held = mirror.held().is_some();
     let (tone, status) = match mirror.status(visitor.now()) {
         Status::Paused => (Tone::Warning, "paused"),
         _ if is_paused => (Tone::Neutral, "paused while archived"),
         Status::Queued => (Tone::Neutral, "queued"),
         Status::Running => (Tone::Info, "syncing"),
         Status::Succeeded => (Tone::Success, "synced"),
+        Status::Failed if is_held => (Tone::Danger, "needs confirmation"),
         Status::Failed => (Tone::Danger, "failed"),
     };
     let next = mirror
@@ -119,7 +127,8 @@ fn row(visitor: &Visitor, repository: &Repository, mirror: &Mirror, links: bool)
         .filter(|at| *at > visitor.now() && !is_paused);
     let label = |action| format!("{action} {}", mirror.address);
     let sync = Button::submit("Sync now").small().disabled(is_paused);
-    let edit = Button::link("Edit", path(repository, mirror, "")).small();
+    let verb = if is_held { "Review" } else { "Edit" };
+    let edit = Button::link(verb, path(repository, mirror, "")).small();
     html! {
         li {
             div.row.mirror-row {
@@ -138,7 +147,7 @@ fn row(visitor: &Visitor, repository: &Repository, mirror: &Mirror, links: bool)
                     }
                 }
                 (Form::post(visitor, path(repository, mirror, "/sync")).inline(sync.aria_label(label("Sync now:"))))
-                @if links { (edit.aria_label(label("Edit"))) }
+                @if links { (edit.aria_label(label(verb))) }
                 (delete_button(visitor, repository, mirror))
             }
             (pause_note(mirror.pause, &format!("/{}/settings/automations", repository.full_name())))

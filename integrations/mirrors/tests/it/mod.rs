@@ -2,6 +2,7 @@
 
 mod automations;
 mod gitea;
+mod history;
 mod pages;
 mod pull;
 mod push;

@@ -27,8 +27,13 @@ async fn each_push_is_passed_on() {
     world.upload().await;
     world.settle().await;
     assert!(world.are_same("source", "copy").await);
-    world.write_wiki_page("copy", 201).await;
+    let page = json!({ "title": "First", "content_base64": "T3du" });
+    world
+        .api("POST /repos/alice/copy/wiki/new", page, 201)
+        .await;
     world.write_wiki_page("source", 201).await;
+    world.settle().await;
+    world.confirm(&path, &world.get(&path).await, 204).await;
     world
         .api("DELETE /repos/alice/source/wiki/page/Home", json!({}), 204)
         .await;

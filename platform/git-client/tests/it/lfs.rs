@@ -74,7 +74,7 @@ async fn objects_of_all_history_are_fetched_and_pushed() {
     assert!(world.large_file(&copy).await == content);
 
     let target = world.repository("target").await;
-    let pushed = client.push(&world.own_remote("target"), &copy, true).await;
+    let pushed = world.push(&world.own_remote("target"), &copy, true).await;
     let report = pushed.unwrap().lfs;
     assert_eq!((report.transferred, report.missing), (2, vec![lost]));
     assert!(world.large_file(&target).await == content);

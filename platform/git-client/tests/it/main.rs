@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use domain::Repository;
-use git_client::{ClientError, FetchOptions, Fetched, GitClient, Remote};
+use git_client::{ClientError, FetchOptions, Fetched, GitClient, Pushed, Remote};
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::git::{git, inventory, sample};
 use platform_testkit::{PASSWORD, TestForge, api};
@@ -95,6 +95,17 @@ impl World {
             ..FetchOptions::default()
         };
         self.client.fetch(remote, into, &options).await
+    }
+
+    /// Pushes branches and tags, whatever that overwrites.
+    async fn push(
+        &self,
+        remote: &Remote,
+        from: &Repository,
+        lfs: bool,
+    ) -> Result<Pushed, ClientError> {
+        let plan = self.client.plan_push(remote, from).await?;
+        self.client.push(remote, from, plan, lfs).await
     }
 
     /// Clones a repository with git, checks it, and returns its directory.

@@ -18,7 +18,7 @@ async fn a_remote_follows_every_kind_of_change() {
     );
     let push = async || {
         world.upload("source").await;
-        let pushed = world.client.push(&remote, &source, true).await.unwrap();
+        let pushed = world.push(&remote, &source, true).await.unwrap();
         git(&target, &["fsck", "--strict"]).await;
         assert_eq!(inventory(&target).await, inventory(work).await);
         (pushed.updated, pushed.deleted)
@@ -43,7 +43,7 @@ async fn a_remote_follows_every_kind_of_change() {
     assert!(sent < 10_000, "{sent}");
 
     let empty = world.repository("empty").await;
-    let pushed = world.client.push(&remote, &empty, false).await;
+    let pushed = world.push(&remote, &empty, false).await;
     assert_eq!(pushed.unwrap(), Pushed::default());
     assert_eq!(inventory(&target).await, inventory(work).await);
 }
@@ -62,11 +62,7 @@ async fn a_rejection_names_the_ref_and_the_reason() {
     std::fs::create_dir_all(target.join("hooks")).unwrap();
     std::fs::write(&hook, script).unwrap();
     std::fs::set_permissions(&hook, std::fs::Permissions::from_mode(0o755)).unwrap();
-    let error = world
-        .client
-        .push(&remote, &source, false)
-        .await
-        .unwrap_err();
+    let error = world.push(&remote, &source, false).await.unwrap_err();
     let text = error.to_string();
     assert!(
         text.contains("rejected refs/tags/v1 (hook declined)"),
@@ -76,11 +72,7 @@ async fn a_rejection_names_the_ref_and_the_reason() {
     assert_eq!(git(&target, &["tag"]).await, "light");
 
     world.backend.set(Fault::Cut);
-    let error = world
-        .client
-        .push(&remote, &source, false)
-        .await
-        .unwrap_err();
+    let error = world.push(&remote, &source, false).await.unwrap_err();
     assert_eq!(error, ClientError::Disconnected);
 }
 
@@ -109,11 +101,12 @@ async fn a_push_above_the_remotes_limit_is_sent_in_parts() {
         world.backend.remote("target.git"),
     );
     git(&target, &["config", "receive.maxInputSize", "56000"]).await;
-    assert!(world.client.push(&remote, &source, false).await.is_err());
+    assert!(world.push(&remote, &source, false).await.is_err());
 
+    let plan = world.client.plan_push(&remote, &source).await.unwrap();
     let pushed = world
         .client
-        .push_with_limit(&remote, &source, false, 55_000);
+        .push_with_limit(&remote, &source, plan, false, 55_000);
     assert_eq!(pushed.await.unwrap().updated, 5);
     git(&target, &["fsck", "--strict"]).await;
     assert_eq!(inventory(&target).await, inventory(work).await);
@@ -122,9 +115,38 @@ async fn a_push_above_the_remotes_limit_is_sent_in_parts() {
     grow(12..16).await;
     let work_remote = world.backend.remote("work");
     world.fetch(&work_remote, &source).await.unwrap();
+    let plan = world.client.plan_push(&remote, &source).await.unwrap();
     let pushed = world
         .client
-        .push_with_limit(&remote, &source, false, 55_000);
+        .push_with_limit(&remote, &source, plan, false, 55_000);
     assert_eq!(pushed.await.unwrap().deleted, 1);
     assert_eq!(inventory(&target).await, inventory(work).await);
+}
+
+#[tokio::test]
+async fn a_plan_names_its_forced_updates_and_spares_what_changes_after_it() {
+    let world = World::start().await;
+    let (work, source) = (&world.work, world.repository("source").await);
+    let (target, remote) = (
+        world.bare("target.git").await,
+        world.backend.remote("target.git"),
+    );
+    world.upload("source").await;
+    world.push(&remote, &source, false).await.unwrap();
+    commit(work, "new.txt", "new").await;
+    git(work, &["tag", "-f", "light"]).await;
+    git(work, &["branch", "-D", "feature/x"]).await;
+    world.upload("source").await;
+    let plan = world.client.plan_push(&remote, &source).await.unwrap();
+    let forced = Vec::from_iter(plan.forced().iter().map(|it| it.name.as_str()));
+    assert_eq!(forced, ["refs/heads/feature/x", "refs/tags/light"]);
+
+    commit(work, "other.txt", "other").await;
+    let url = target.to_str().unwrap();
+    git(work, &["push", "-qf", url, "HEAD:feature/x"]).await;
+    let before = inventory(&target).await;
+    let pushed = world.client.push(&remote, &source, plan, false).await;
+    let changed = ClientError::RemoteChanged("refs/heads/feature/x".to_owned());
+    assert_eq!(pushed, Err(changed));
+    assert_eq!(inventory(&target).await, before);
 }

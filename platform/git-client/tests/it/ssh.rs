@@ -54,7 +54,7 @@ async fn a_forge_is_trusted_by_any_of_its_host_keys_and_by_no_other() {
     client.fetch_lfs(&source, &copy, None).await.unwrap();
     let target = world.repository("target").await;
     let other_key = remote("target", &host_keys[1]);
-    client.push(&other_key, &copy, true).await.unwrap();
+    world.push(&other_key, &copy, true).await.unwrap();
     world.assert_same(&target, &world.work).await;
     assert_eq!(world.large_file(&target).await, "content");
 }
@@ -116,7 +116,7 @@ async fn openssh_and_git_serve_a_path_that_needs_quoting() {
     for round in 0..2 {
         commit(&world.work, "large.txt", &noise(round, 6 << 20)).await;
         world.fetch(&remote("work"), &copy).await.unwrap();
-        world.client.push(&pushed_to, &copy, true).await.unwrap();
+        world.push(&pushed_to, &copy, true).await.unwrap();
         assert_eq!(inventory(&target).await, inventory(&world.work).await);
     }
     let error = world.client.list_refs(&remote("absent")).await.unwrap_err();
