@@ -367,11 +367,12 @@ fn scanning(
     let scanners = [
         security.scanners(),
         vec![advisories.scanner()],
-        review_sarif::scanners(&config.scanners),
+        review_sarif::scanners(&config.scanners, &config.private_paths()),
     ];
     let mut modules: Modules = vec![
         Box::new(ScanModule::new(findings, pulls, scanners.concat())),
         Box::new(security),
+Box::new(review_security::PublishedModule::new(&findings.state)),
         Box::new(GateModule::new(engine, findings, scanners[1..].concat())),
         Box::new(ActionsModule::new(engine, http.clone()).with_scanner(
             security_actions::Scanner::new(&engine.state.runtime, &advisories),

@@ -25,6 +25,7 @@ pub use crate::docker::remove_leftovers;
 pub use crate::job::make_removable;
 pub use crate::mount::Mount;
 pub use crate::process::MAX_LINE_BYTES;
+pub use crate::sandbox::Confinement;
 
 /// The executor of a runner's label: `host`, `sandbox`, `docker://IMAGE` or `dind://IMAGE`.
 #[derive(Clone, Debug, PartialEq, Eq)]

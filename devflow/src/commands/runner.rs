@@ -53,18 +53,7 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
         if let Some(remedy) = super::sandbox::kernel_remedy() {
             tracing::warn!("jobs in a sandbox will fail. {remedy}");
         }
-        let secrets = [
-            config_file(&arguments.common),
-            arguments.token_file.clone(),
-            Some(config.secrets.file(&config.data)),
-            config.http.tls.key,
-            Some(config.node.cold.url.trim_start_matches("file://").into()),
-        ];
-        let hidden = secrets
-            .iter()
-            .flatten()
-            .chain(&config.secret_files)
-            .filter_map(|path| path.canonicalize().ok());
+        let hidden = config.private_paths();
         if arguments.attached {
             // The runner of the server's previous start may still be cleaning up after a job.
             shutdown
@@ -74,7 +63,7 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
         let connect = Runner::connect(
             config.runner,
             &config.data,
-            hidden.collect(),
+            hidden,
             environment().collect(),
         );
         let Some(runner) = shutdown

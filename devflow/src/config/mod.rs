@@ -108,7 +108,7 @@ pub(crate) struct Config {
     /// Dangers of this configuration, for the administration overview.
     #[serde(skip)]
     pub(crate) warnings: Vec<String>,
-    /// The files of all settings that name a secret. Sandboxes do not see them.
+    /// The configuration file, and the files of all settings that name a secret. Sandboxes do not see them.
     #[serde(skip)]
     pub(crate) secret_files: Vec<PathBuf>,
     /// Variables that are not settings, but seem to be meant as such.
@@ -302,6 +302,18 @@ impl Config {
         Ok(config)
     }
 
+    /// Returns the existing files and directories that no sandbox may see.
+    pub(crate) fn private_paths(&self) -> Vec<PathBuf> {
+        let named = [
+            Some(self.data.clone()),
+            Some(self.secrets.file(&self.data)),
+            self.http.tls.key.clone(),
+            Some(self.node.cold.url.trim_start_matches("file://").into()),
+        ];
+        let all = named.iter().flatten().chain(&self.secret_files);
+        all.filter_map(|path| path.canonicalize().ok()).collect()
+    }
+
     fn from_layers(
         file: Option<&Path>,
         variables: impl IntoIterator<Item = (String, String)>,
@@ -315,7 +327,7 @@ impl Config {
         Ok(Self {
             ignored_variables,
             given: GivenValues(figment.extract()?),
-            secret_files: layer::secret_files("", &figment.extract()?),
+            secret_files: layer::secret_files("", &figment.extract()?).into_iter().chain(file.map(Path::to_owned)).collect(),
             ..choice::extract(figment)?
         })
     }

@@ -51,7 +51,7 @@ pub(crate) struct Notification {
 }
 
 impl Notification {
-    /// Returns whether it is about a repository's security findings. It then has only a title, like a run.
+    /// Returns whether it is about a repository's security findings or a revoked credential. It then has only a title, like a run.
     pub(crate) fn is_alert(&self) -> bool {
         self.reason == Reason::SecurityAlert
     }
@@ -73,7 +73,8 @@ impl Notification {
         } else if let (Reason::Release, Some(tag)) = (self.reason, &self.subject) {
             return crate::releases::path(repository, tag);
         } else if self.is_alert() {
-            return format!("/{}/security/findings", repository.full_name());
+            let findings = || format!("/{}/security/findings", repository.full_name());
+            return self.subject.clone().unwrap_or_else(findings);
         }
         let directory = if self.is_pull { "pulls" } else { "issues" };
         format!("/{}/{directory}/{}", repository.full_name(), self.number)
@@ -154,7 +155,9 @@ impl Inbox<'_> {
                 .push(notifying_repositories(self.viewer, Unit::Releases));
         }
         if let Some(user) = privileged_user(self.viewer).filter(|it| it.job.is_none()) {
-            query
+            // An alert with a subject is about the account's own credential.
+            query.push(sql!("WHEN n.reason = $1 AND n.subject IS NOT NULL THEN", Reason::SecurityAlert))
+                .push(notifying_repositories(self.viewer, Unit::Code))
                 .push(sql!("WHEN n.reason = $1 THEN", Reason::SecurityAlert))
                 .push(notifying_repositories(self.viewer, Unit::Code))
                 .push(sql!("AND"))

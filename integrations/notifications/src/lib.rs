@@ -9,6 +9,7 @@
 mod api;
 mod cleanup;
 mod clearing;
+mod credentials;
 mod delivery;
 mod findings;
 mod inbox;
@@ -84,7 +85,8 @@ impl Module for NotificationsModule {
             tracker.db.clone(),
             cleanup::sweep,
         );
-        findings::register_jobs(tracker, registry);
+        credentials::register_jobs(tracker, registry);
+findings::register_jobs(tracker, registry);
         releases::register_jobs(tracker, registry);
         if let Some(engine) = &self.engine {
             runs::register_jobs(engine, registry);

@@ -1,21 +1,24 @@
-//! Running Semgrep, Trivy, gitleaks and osv-scanner on a copy of a commit's files.
+//! Running Semgrep, Trivy, gitleaks and osv-scanner on a copy of a commit's files, in a sandbox.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use ci_executors::Confinement;
 use git_pack::ReadError;
 use git_services::Services;
 use platform_jobs::JobError;
 use review_findings::limits::{BYTES_PER_SCAN, FILES_PER_SCAN};
-use review_findings::{FileWalk, Policy, Report, Scanner, Target};
+use review_findings::{FileWalk, Policy, Report, Scanner, Target, read_file};
+use regex::bytes::{Captures, Regex};
 use rustix::process::{Pid, Signal, kill_process_group};
 use scan_core::{SkipReason, Skipped};
 use serde::{Deserialize, Serialize};
@@ -55,6 +58,15 @@ pub struct ToolConfig {
     pub timeout: Duration,
 }
 
+impl ToolConfig {
+    /// Returns the absolute paths that the settings name.
+    fn paths(&self) -> impl Iterator<Item = &Path> {
+        let values = self.args.iter().chain(self.env.values());
+        let paths = values.filter_map(|it| it.rsplit('=').next()).map(Path::new);
+        paths.chain(self.program.as_deref()).filter(|path| path.is_absolute())
+    }
+}
+
 impl Default for ToolConfig {
     fn default() -> Self {
         Self {
@@ -80,13 +92,21 @@ const SEMGREP: &str = "scan --quiet --sarif --metrics=off --disable-version-chec
 const OMITTED: &str = ".git .gitignore .gitleaks.toml .gitleaksignore .semgrep .semgrep.yml .semgrepconfig.yml \
     .semgrepignore .trivyignore .trivyignore.yaml trivy.yaml trivy-secret.yaml osv-scanner.toml";
 
+/// The comments by which the tools leave a result out.
+static MARKERS: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(?i-u) nosem|gitleaks:allow|(?:trivy|tfsec):ignore").expect("the pattern is valid")
+});
+
+/// The directories in which a tool without a `program` is searched.
+const SYSTEM_PATH: &str = "/usr/local/bin:/usr/bin:/bin";
+
 /// The most bytes of a failed tool's messages that are logged.
 const STDERR_BYTES: u64 = 8192;
 /// The most files of rules and databases whose sizes make up a tool's version.
 const VERSIONED_FILES: usize = 10_000;
 
-/// Returns a scanner for each configured tool, the quickest first.
-pub fn scanners(config: &Config) -> Vec<Arc<dyn Scanner>> {
+/// Returns a scanner for each configured tool, the quickest first. The tools do not see the paths in `hidden`.
+pub fn scanners(config: &Config, hidden: &[PathBuf]) -> Vec<Arc<dyn Scanner>> {
     let all = [
         ("gitleaks", GITLEAKS, &config.gitleaks),
         ("osv-scanner", OSV_SCANNER, &config.osv_scanner),
@@ -98,11 +118,32 @@ pub fn scanners(config: &Config) -> Vec<Arc<dyn Scanner>> {
             name,
             args,
             config: config.clone()?,
+hidden: hidden.to_vec(),
         })
     });
     tools
         .map(|tool| Arc::new(tool) as Arc<dyn Scanner>)
         .collect()
+}
+
+/// Misspells the markers in a file, so that the tools report their lines. [`mark`] then flags those findings.
+fn disarm(content: &[u8]) -> Cow<'_, [u8]> {
+    MARKERS.replace_all(content, |marker: &Captures<'_>| [&marker[0][..marker[0].len() - 1], b"_".as_slice()].concat())
+}
+
+/// Flags the findings that have a marker on their line, or in a comment of its own above it.
+fn mark(services: &dyn Services, target: &Target, report: &mut Report) -> Result<(), ReadError> {
+    for findings in report.findings.chunk_by_mut(|a, b| a.path == b.path) {
+        let Some(Ok(file)) = read_file(services.objects(), &target.commit, &findings[0].path, FILE_BYTES)? else {
+            continue;
+        };
+        for finding in findings {
+            let above = file.line(finding.line.saturating_sub(1)).trim_start();
+            let is_comment = ["#", "//", "/*", "<!--"].iter().any(|it| above.starts_with(it));
+            finding.is_marked |= MARKERS.is_match(file.line(finding.line).as_bytes()) || is_comment && MARKERS.is_match(above.as_bytes());
+        }
+    }
+    Ok(())
 }
 
 /// Writes the regular files of the default branch, or those that a pull request changes.
@@ -144,7 +185,7 @@ fn write_files(
             continue;
         };
         let directory = std::fs::create_dir_all(path.parent().unwrap_or(root));
-        match directory.and_then(|()| std::fs::write(&path, &object.data)) {
+        match directory.and_then(|()| std::fs::write(&path, disarm(&object.data))) {
             Ok(()) => bytes += object.data.len() as u64,
             Err(error) if error.kind() == ErrorKind::InvalidFilename => {
                 walk.skipped
@@ -204,55 +245,65 @@ async fn run(command: &mut Command) -> io::Result<(ExitStatus, Vec<u8>, Vec<u8>)
     Ok((child.wait().await?, output, messages))
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Tool {
     name: &'static str,
     args: &'static str,
     config: ToolConfig,
+hidden: Vec<PathBuf>,
 }
 
 impl Tool {
-    /// Runs the tool on `source`, and returns its log, unless there was nothing to scan.
-    async fn analyse(&self, home: &Path, source: &Path) -> Result<Option<Vec<u8>>, JobError> {
+    /// Returns the command that runs the tool in a sandbox, which sees the files that its settings name. It blocks.
+    fn command(&self, home: &Path) -> Result<std::process::Command, JobError> {
         let (name, config) = (self.name, &self.config);
         let program = config.program.as_deref().unwrap_or(Path::new(name));
-        // Semgrep starts programs that are installed beside it.
-        let own = program
-            .parent()
-            .filter(|it| it.is_absolute())
-            .map(|it| format!("{}:", it.display()));
-        let mut command = Command::new(program);
-        command
-            .args(self.args.split(' '))
-            .args(&config.args)
-            .arg(source)
-            .current_dir(home)
-            .env_clear();
-        command.env(
-            "PATH",
-            own.unwrap_or_default() + "/usr/local/bin:/usr/bin:/bin",
-        );
-        command
-            .env("HOME", home)
-            .env("TMPDIR", home)
-            .env("LANG", "C.UTF-8")
-            .envs(&config.env);
+        let mut places = std::env::split_paths(SYSTEM_PATH).map(|it| it.join(program));
+        let program = places.find(|it| it.is_file()).ok_or_else(|| format!("{name} is not installed on the server"))?;
+        // Semgrep starts programs that are installed beside it, or beside the target of its link.
+        let real = program.canonicalize()?;
+        let own = [&program, &real].into_iter().filter_map(|it| it.parent());
+        let path = String::from_iter(own.map(|it| format!("{}:", it.display()))) + SYSTEM_PATH;
+        let directory = home.display().to_string();
+        let defaults = [("PATH", &*path), ("HOME", &*directory), ("TMPDIR", &*directory), ("LANG", "C.UTF-8")];
+        let defaults = defaults.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let confinement = Confinement {
+            directory: home.to_owned(),
+            readable: config.paths().map(Path::to_owned).collect(),
+            hidden: self.hidden.clone(),
+            env: defaults.into_iter().chain(config.env.clone()).collect(),
+        };
+        let mut command = confinement.command()?;
+        command.arg(program).args(self.args.split(' ')).args(&config.args);
+        Ok(command)
+    }
+
+    /// Runs the tool on `source`, and returns its log, unless there was nothing to scan.
+    async fn analyse(&self, home: &Path, source: &Path) -> Result<Option<Vec<u8>>, JobError> {
+        let (name, config, tool, home) = (self.name, &self.config, self.clone(), home.to_owned());
+        let mut command = Command::from(tokio::task::spawn_blocking(move || tool.command(&home)).await??);
+        command.arg(source);
         let limit = config.timeout.min(TOOL_TIMEOUT);
         let (status, output, messages) =
             match tokio::time::timeout(limit, Box::pin(run(&mut command))).await {
                 Ok(Ok(result)) => result,
-                Ok(Err(error)) if error.kind() == ErrorKind::NotFound => {
-                    return Err(format!("{name} is not installed on the server").into());
-                }
                 Ok(Err(error)) => return Err(format!("{name} failed: {error}").into()),
                 Err(_) => return Err(format!("{name} exceeded its time limit of {limit:?}").into()),
             };
+        let messages = String::from_utf8_lossy(&messages);
+        if !messages.contains(Confinement::READY) {
+            tracing::warn!(tool = name, %status, ?messages, "the sandbox of an outside scanner did not start");
+            return Err(format!(
+                "{name} did not run, because the server cannot start its sandbox. An administrator must install bubblewrap and \
+                 allow user namespaces, or remove the tool from [scanners]"
+            ).into());
+        }
         match (name, status.code()) {
             // osv-scanner exits with 1 if it found something, and with 128 if there are no packages.
             (_, Some(0)) | ("osv-scanner", Some(1)) => Ok(Some(output)),
             ("osv-scanner", Some(128)) => Ok(None),
             _ => {
-                let messages = redact(&String::from_utf8_lossy(&messages));
+                let messages = redact(&messages);
                 tracing::warn!(tool = name, %status, ?messages, "an outside scanner failed");
                 Err(format!("{name} failed ({status}); the server's log says why").into())
             }
@@ -271,15 +322,7 @@ impl Scanner for Tool {
     async fn version(&self, _: &Policy) -> Result<String, JobError> {
         let config = self.config.clone();
         let version = tokio::task::spawn_blocking(move || {
-            let values = config.args.iter().chain(config.env.values());
-            let paths = values
-                .filter_map(|it| it.rsplit('=').next())
-                .map(Path::new)
-                .chain(config.program.as_deref());
-            let files = paths
-                .filter(|path| path.is_absolute())
-                .flat_map(walkdir::WalkDir::new)
-                .take(VERSIONED_FILES);
+            let files = config.paths().flat_map(walkdir::WalkDir::new).take(VERSIONED_FILES);
             let sizes = files
                 .filter_map(|entry| entry.ok()?.path().metadata().ok())
                 .filter(|it| it.is_file());
@@ -287,7 +330,7 @@ impl Scanner for Tool {
             settings
                 .update(format!("{:?}", (&config.program, &config.args, &config.env)).as_bytes());
             format!(
-                "{:x}-{}",
+                "sandboxed {:x}-{}",
                 settings.sum(),
                 sizes.map(|it| it.len()).sum::<u64>()
             )
@@ -335,7 +378,8 @@ impl Scanner for Tool {
                 }
             }
             let mut report = place(services, &target, target.commit, all)?;
-            walk.finish(&target, &mut report);
+            mark(services, &target, &mut report)?;
+walk.finish(&target, &mut report);
             Ok(Ok(report))
         });
         Ok(report

@@ -53,7 +53,7 @@ const PARENT_WAITS: u32 = 120;
 const ROUNDS: u32 = 1000;
 
 /// The most tips, and the most known commits, in one job.
-const JOB_COMMITS: usize = 4000;
+pub(crate) const JOB_COMMITS: usize = 4000;
 
 /// One round of a search whose findings get the source `secrets-history`.
 #[derive(Serialize, Deserialize)]
@@ -81,7 +81,7 @@ impl Job for ScanHistory {
     }
 }
 
-fn parse<'a>(ids: impl IntoIterator<Item = &'a String>) -> Vec<ObjectId> {
+pub(crate) fn parse<'a>(ids: impl IntoIterator<Item = &'a String>) -> Vec<ObjectId> {
     ids.into_iter().filter_map(|id| id.parse().ok()).collect()
 }
 

@@ -7,6 +7,7 @@ mod history;
 mod inherit;
 mod languages;
 pub mod local;
+mod published;
 mod push;
 mod rules;
 mod sast;
@@ -21,6 +22,7 @@ use platform_jobs::Registry;
 use review_findings::{Findings, Scanner};
 
 pub use gate::GateModule;
+pub use published::PublishedModule;
 
 /// Push protection, and the jobs that search branches and tags for secrets. It needs
 /// [`ScanModule`](review_findings::ScanModule).

@@ -12,7 +12,7 @@ use super::{mounts, quote, superuser};
 use crate::{JobSpec, toolchains};
 
 const OPTIONS: &str = "--unshare-user --unshare-pid --unshare-ipc --unshare-uts \
-    --unshare-cgroup-try --cap-drop ALL --new-session --die-with-parent --info-fd 3 --chdir /";
+    --unshare-cgroup-try --cap-drop ALL --new-session --die-with-parent --chdir /";
 
 /// All that a sandbox is made from.
 #[derive(Clone)]
@@ -21,17 +21,27 @@ pub(super) struct Launch {
     /// The host's path of the directory with the steps' scripts and pipes.
     pub(super) control: PathBuf,
     pub(super) hidden: Vec<PathBuf>,
+    /// Further paths of the host that it can read.
+    pub(super) readable: Vec<PathBuf>,
     pub(super) env: Vec<(String, String)>,
     pub(super) limits: Limits,
 }
 
 impl Launch {
     /// Runs the sandbox to its end. It writes bubblewrap's report and "ready", or an error, to `socket`.
-    pub(super) fn run(
-        &self,
-        mut overlays: Option<Overlays>,
-        socket: &UnixStream,
-    ) -> io::Result<()> {
+    pub(super) fn run(&self, overlays: Option<Overlays>, socket: &UnixStream) -> io::Result<()> {
+        let groups = self.limits.create_groups();
+        let stream = || socket.try_clone().map(OwnedFd::from);
+        let mut command = self.command(overlays, &format!("{}exec 3>&1; ", groups.outer_script()))?;
+        let shell = format!("{}setsid -f true && echo ready && exec sh -s >/dev/null 2>&1", groups.inner_script());
+        command.args(["--info-fd", "3", "sh", "-c", &shell]);
+        command.stdin(stream()?).stdout(stream()?).stderr(stream()?);
+        command.status().map(drop)
+    }
+
+    /// Returns the command that runs the shell script `prelude`, and then bubblewrap. The caller appends further options
+    /// and the program.
+    pub(super) fn command(&self, mut overlays: Option<Overlays>, prelude: &str) -> io::Result<std::process::Command> {
         let mounts = mounts::arguments(self, overlays.as_mut())?;
         let (user, group) = (rustix::process::geteuid(), rustix::process::getegid());
         let mut command = std::process::Command::new("/usr/bin/env");
@@ -63,34 +73,15 @@ impl Launch {
             options += " --remount-ro /proc";
         }
         let path = toolchains::variable(&self.env, "PATH").unwrap_or_default();
-        let groups = self.limits.create_groups();
-        let stream = || socket.try_clone().map(OwnedFd::from);
         command
-            .args([
-                "sh",
-                "-c",
-                &format!(
-                    "{}{script}cd / && exec bwrap \"$@\" 3>&1",
-                    groups.outer_script()
-                ),
-                "sh",
-            ])
+            .args(["sh", "-c", &format!("{prelude}{script}cd / && exec bwrap \"$@\""), "sh"])
             .args(mounts)
             .args(options.split_whitespace())
-            .args([
-                "sh",
-                "-c",
-                &format!(
-                    "{}setsid -f true && echo ready && exec sh -s >/dev/null 2>&1",
-                    groups.inner_script()
-                ),
-            ])
             .env_clear()
             .env("PATH", format!("{}:{path}", toolchains::DEFAULT_PATH))
             .current_dir("/")
             .process_group(0);
-        command.stdin(stream()?).stdout(stream()?).stderr(stream()?);
-        command.status().map(drop)
+Ok(command)
     }
 }
 

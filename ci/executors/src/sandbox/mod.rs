@@ -4,6 +4,7 @@
 //! mounts, and no variable of a job reaches a program outside. Each step is a script and two named
 //! pipes, for its output and its status, in a directory that the job can only read.
 
+mod confinement;
 mod launch;
 mod limits;
 mod mounts;
@@ -24,6 +25,7 @@ use tokio::net::unix::pipe;
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 
+pub use self::confinement::Confinement;
 use self::launch::Launch;
 use self::overlays::Overlays;
 use crate::process::{forward, supervise};
@@ -61,6 +63,7 @@ impl Sandbox {
             job: job.clone(),
             control: job.directory.join(".sandbox"),
             hidden: settings.hidden.clone(),
+readable: Vec::new(),
             env: env.to_vec(),
             limits: limits::Limits::of(settings),
         };

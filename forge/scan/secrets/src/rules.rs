@@ -63,7 +63,7 @@ pub(crate) const RULES: &[Rule] = &[
     (Token, "fly-token", "Fly.io token", "fo1_|fm2_", r"fo1_[\w-]{43}|fm2_[[:alnum:]+/]{100,}"),
     (Token, "planetscale-token", "PlanetScale credential", "pscale_", r"pscale_(?:tkn|pw|oauth)_[\w-]{32,64}"),
     // Forges
-    (Token, "devflow-token", "DevFlow token", "dft_|dfr_", r"df._[\da-f]{40}"),
+    (Token, "devflow-token", "DevFlow token", "dft_|dfr_|dfs_|dfo_", r"dfo_[\da-f]{80}|df._[\da-f]{40}"),
     (Token, "github-token", "GitHub token", "ghp_|gho_|ghu_|ghs_|ghr_|github_pat_",
         r"gh._[[:alnum:]]{36,76}|github_pat_[[:alnum:]]{22}_[[:alnum:]]{59}"),
     (Token, "gitlab-token", "GitLab token", "glpat-|gldt-|glrt-|glptt-|gloas-", r"gl[a-z]+-[\w-]{20,}(?:\.\w+){0,2}"),

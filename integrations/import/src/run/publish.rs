@@ -2,6 +2,7 @@
 
 use domain::Repositories;
 use domain::audit::Actor;
+use domain::published::AudienceWidened;
 use domain::secrets::Secrets;
 use git_store::View;
 use integrations_mirrors::{PullMirror, parse_interval};
@@ -113,6 +114,7 @@ impl Run<'_> {
         let (db, owner) = (&self.module.db, self.import.owner_id);
         // An author may have been mapped while this ran.
         Reassign { owner }.enqueue(db, &mut batch)?;
+        AudienceWidened::Repository(self.repository.key).publish(db, &mut batch)?;
         // The pushes published nothing, so this has the licence detected and the workflows listed.
         if let Some(head) = view.refs().head_target() {
             let event = RepositoryChanged {

@@ -15,7 +15,7 @@ const MAIN: Scope = Scope::DefaultBranch;
 async fn start(config: Config) -> Harness {
     let start = Harness::start(move |findings, pulls| {
         (
-            scanners(&config),
+            scanners(&config, &[]),
             vec![Box::new(SarifModule::new(findings, pulls))],
         )
     });

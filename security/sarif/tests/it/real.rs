@@ -57,7 +57,7 @@ async fn real_tools_share_findings_with_the_built_in_scanners() {
     };
     let harness = Box::pin(Harness::start(move |findings, _| {
         let mut all = SecurityModule::new(findings).scanners();
-        all.extend(scanners(&config));
+        all.extend(scanners(&config, &[]));
         (all, Vec::new())
     }))
     .await;

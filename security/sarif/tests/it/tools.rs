@@ -80,8 +80,7 @@ async fn a_failed_tool_gives_a_failed_scan_and_leaves_no_process() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name| directory.path().join(name);
     let flood = format!(
-        "sleep 3600 & echo $! > {}; head -c 70000000 /dev/zero; wait",
-        path("pid").display()
+        "sh -c 'sleep 3600; :' {} & head -c 70000000 /dev/zero; wait", path("child").display()
     );
     let slow = script(&path("slow"), "sleep 3600");
     let config = Config {
@@ -116,14 +115,40 @@ async fn a_failed_tool_gives_a_failed_scan_and_leaves_no_process() {
             "{scan:?}"
         );
     }
+    let child = path("child").display().to_string();
     for _ in 0..6000 {
-        let pid = std::fs::read_to_string(path("pid")).unwrap();
-        if !std::fs::read_to_string(format!("/proc/{}/stat", pid.trim()))
-            .is_ok_and(|it| !it.contains(") Z"))
-        {
+        let processes = std::fs::read_dir("/proc").unwrap().flatten();
+        let mut commands = processes.filter_map(|it| std::fs::read_to_string(it.path().join("cmdline")).ok());
+        if !commands.any(|it| it.contains(&child)) {
             return;
         }
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     panic!("the tool's child is still running");
+}
+
+#[tokio::test]
+async fn a_tool_gets_no_private_file_or_network_and_reports_marked_lines() {
+    let [programs, data, other] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let [rules, key] = [data.path().join("rules"), other.path().join("key")];
+    std::fs::write(&rules, "rules").unwrap();
+    std::fs::write(&key, "key").unwrap();
+    let report = log("Semgrep", &[hit("r", "a.py", 1, "SEEN")]);
+    let text = format!(
+        "for source; do :; done; echo changed > {rules}\n\
+         seen=$( (cat {rules} {key}; echo; cat $source/a.py; tail -n +3 /proc/net/dev | cut -d: -f1 | grep -x ' *lo\\|.*eth.*\\| *en.*') | xargs)\n\
+         echo '{report}' | sed \"s|SEEN|$seen|\"",
+        rules = rules.display(),
+        key = key.display()
+    );
+    let semgrep = script(&programs.path().join("semgrep"), &text).map(|tool| ToolConfig {
+        args: vec![format!("--config={}", rules.display())],
+        ..tool
+    });
+    let harness = start(Config { semgrep, ..Config::default() }).await;
+    let head = harness.commit("topic", &[("a.py", "run() # nosemgrep\n")]).await;
+    let scope = Scope::Pull(harness.open("bob", "topic").await);
+    harness.wait_for_scan(scope, &head).await;
+    assert_eq!(summary(&harness, scope).await, ["dismissed r a.py:1"]);
+    assert_eq!(harness.stored(scope).await[0].description, "rules run() # nose_grep lo");
 }

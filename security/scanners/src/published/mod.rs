@@ -1,0 +1,216 @@
+//! Searches public and internal repositories for the site's own credentials, which [`CredentialsPublished`] revokes.
+//!
+//! The search is separate from the secret scanner, so that no setting, allowed path, marker or dismissal affects it.
+//! New content is searched by its event. A repository is searched whole once, and again whenever its audience widens.
+
+mod candidates;
+mod git;
+mod texts;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use domain::published::{AudienceWidened, CredentialsPublished};
+use domain::repositories::{PurgeStep, RepositoryVisibility};
+use domain::{AccountId, DbError, Repository, RepositoryKey};
+use frontend_core::error::error_chain;
+use frontend_core::{AppState, Module};
+use platform_db::{Batch, Db, Schema, SqlBuilder, Statement, sql};
+use platform_jobs::{Event, Job, JobError, Progress, Registry, Schedule};
+use review_findings::purge_rows;
+use serde::{Deserialize, Serialize};
+
+use self::candidates::Candidates;
+use self::texts::SearchIssues;
+
+/// The most hashes in one event.
+const EVENT_HASHES: usize = 500;
+
+/// The repositories that one run of a sweep handles.
+const SWEEP_BATCH: usize = 50;
+
+const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// A row says that the whole search of a repository has been requested.
+const SCHEMA: Schema = Schema {
+    module: "published_credentials",
+    migrations: &[(
+        "searched repositories",
+        "
+CREATE TABLE credential_searches (
+    id BIGINT NOT NULL PRIMARY KEY,
+    repository_id BIGINT NOT NULL,
+    CONSTRAINT credential_searches_repository UNIQUE (repository_id)
+)
+",
+    )],
+};
+
+/// Requests the search of the repositories that never had one, or of all those of one owner.
+#[derive(Default, Serialize, Deserialize)]
+struct Sweep {
+    owner: Option<AccountId>,
+    after: Option<RepositoryKey>,
+}
+
+/// Starts a sweep of the site.
+#[derive(Default, Serialize, Deserialize)]
+struct HourlySweep {}
+
+/// Searches all content of a repository.
+#[derive(Serialize, Deserialize)]
+struct SearchRepository {
+    repository: RepositoryKey,
+}
+
+impl Job for Sweep {
+    const NAME: &'static str = "credentials.sweep";
+}
+
+impl Job for HourlySweep {
+    const NAME: &'static str = "credentials.hourly";
+}
+
+impl Job for SearchRepository {
+    const NAME: &'static str = "credentials.search";
+
+    fn owner(&self) -> Option<Statement> {
+        Some(self.repository.owner_query())
+    }
+
+    fn dedup_key(&self) -> Option<String> {
+        Some(self.repository.to_string())
+    }
+}
+
+/// Returns whether everybody, or every user, can read a repository.
+fn is_exposed(repository: &Repository) -> bool {
+    repository.audience() != RepositoryVisibility::Private
+}
+
+/// The jobs of the search. It needs the modules of issues, reviews and releases.
+#[derive(Clone, Debug)]
+pub struct PublishedModule {
+    state: Arc<AppState>,
+    db: Db,
+}
+
+impl PublishedModule {
+    /// Creates the module.
+    pub fn new(state: &Arc<AppState>) -> Self {
+        Self { state: Arc::clone(state), db: state.forge.db.clone() }
+    }
+
+    /// Returns a repository unless it is private or deleted.
+    async fn exposed(&self, key: RepositoryKey) -> Result<Option<Repository>, DbError> {
+        Ok(self.state.forge.repositories.by_key(key).await?.filter(is_exposed))
+    }
+
+    /// Publishes the candidates that were found on a page below the repository's.
+    async fn report(&self, repository: &Repository, page: &str, found: Candidates) -> Result<(), DbError> {
+        let (mut hashes, mut keys) = (found.hashes.into_iter(), Vec::from_iter(found.public_keys));
+        while hashes.len() > 0 || !keys.is_empty() {
+            let event = CredentialsPublished {
+                repository: repository.key,
+                page: format!("/{}/{page}", repository.full_name()),
+                hashes: hashes.by_ref().take(EVENT_HASHES).collect(),
+                public_keys: std::mem::take(&mut keys),
+            };
+            let mut batch = Batch::new();
+            event.publish(&self.db, &mut batch)?;
+            self.db.execute(batch).await?;
+        }
+        Ok(())
+    }
+
+    fn request_search(&self, repository: RepositoryKey, batch: &mut Batch) -> Result<(), DbError> {
+        let insert = "INSERT INTO credential_searches (id, repository_id) SELECT $1, id FROM repositories WHERE id = $2 \
+                      ON CONFLICT (repository_id) DO NOTHING";
+        batch.push(sql!(insert, self.db.new_id(), repository));
+        SearchRepository { repository }.enqueue(&self.db, batch)
+    }
+
+    async fn audience_widened(self, event: AudienceWidened) -> Result<Progress, JobError> {
+        match event {
+            AudienceWidened::Owner(owner) => self.sweep(Sweep { owner: Some(owner), after: None }).await,
+            AudienceWidened::Repository(key) => {
+                let mut batch = Batch::new();
+                self.request_search(key, &mut batch)?;
+                self.db.execute(batch).await?;
+                Ok(Progress::Done)
+            }
+        }
+    }
+
+    async fn sweep(self, job: Sweep) -> Result<Progress, JobError> {
+        let select = "SELECT r.id FROM repositories r JOIN users u ON u.id = r.owner_id WHERE r.id > $1 \
+                      AND r.state = 'active' AND (r.is_private = 0 OR r.is_internal = 1) AND u.visibility <> 'private'";
+        let query = SqlBuilder::new(sql!(select, job.after.unwrap_or(RepositoryKey(0))))
+            .push(match job.owner {
+                Some(owner) => sql!("AND r.owner_id = $1", owner),
+                None => sql!("AND NOT EXISTS (SELECT 1 FROM credential_searches s WHERE s.repository_id = r.id)"),
+            })
+            .push(sql!("ORDER BY r.id LIMIT $1", SWEEP_BATCH))
+            .build();
+        let (keys, mut batch): (Vec<RepositoryKey>, _) = (self.db.fetch_all(query).await?, Batch::new());
+        for key in &keys {
+            self.request_search(*key, &mut batch)?;
+        }
+        if let Some(last) = keys.get(SWEEP_BATCH - 1) {
+            Sweep { after: Some(*last), ..job }.enqueue(&self.db, &mut batch)?;
+        }
+        if !batch.is_empty() {
+            self.db.execute(batch).await?;
+        }
+        Ok(Progress::Done)
+    }
+
+    async fn search_repository(self, job: SearchRepository) -> Result<Progress, JobError> {
+        let Some(repository) = self.exposed(job.repository).await? else {
+            return Ok(Progress::Done);
+        };
+        Box::pin(self.search_releases(&repository, None)).await?;
+        Box::pin(self.request_history(&repository)).await?;
+        self.search_issues(SearchIssues { repository: job.repository, after: 0 }).await
+    }
+}
+
+#[async_trait]
+impl PurgeStep for PublishedModule {
+    async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
+        purge_rows(&self.state.forge, &["credential_searches"], repository).await
+    }
+}
+
+#[async_trait]
+impl Module for PublishedModule {
+    fn schema(&self) -> Option<Schema> {
+        Some(SCHEMA)
+    }
+
+    fn register_jobs(&self, registry: &mut Registry) {
+        registry.register(self.clone(), Self::sweep);
+        registry.register(self.clone(), Self::search_repository);
+        registry.register(self.clone(), Self::search_commits);
+        registry.register(self.clone(), Self::search_issues);
+        registry.schedule(Schedule::every(SWEEP_INTERVAL), self.clone(), |module, _: HourlySweep| {
+            module.sweep(Sweep::default())
+        });
+        registry.subscribe("credentials", self.clone(), Self::after_push);
+        registry.subscribe("credentials", self.clone(), Self::issue_changed);
+        registry.subscribe("credentials", self.clone(), Self::release_changed);
+        registry.subscribe("credentials", self.clone(), Self::audience_widened);
+    }
+
+    fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        vec![Arc::new(self.clone())]
+    }
+
+    /// Starts a sweep at once, so that what was never searched does not wait for the next hour.
+    async fn run_background(&self) {
+        if let Err(error) = self.clone().sweep(Sweep::default()).await {
+            tracing::warn!(error = %error_chain(&*error), "cannot start the search for published credentials, retrying within an hour");
+        }
+    }
+}
