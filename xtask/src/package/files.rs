@@ -43,6 +43,7 @@ pub(super) fn install(source: &Path, binary: &Binary, prefix: &Path) -> Result<(
         "README.md",
         "ARCHITECTURE.md",
         "BENCHMARKS.md",
+        "CHANGELOG.md",
         "CONTRIBUTING.md",
         "LICENSE",
         "SECURITY.md",

@@ -49,6 +49,8 @@ source "$generator/rules.sh"
 source "$generator/scanning.sh"
 source "$generator/notifications.sh"
 source "$generator/github.sh"
+source "$generator/policies.sh"
+source "$generator/unsafe_defaults.sh"
 
 start() {
     DEVFLOW_ADMIN__PASSWORD=$PASSWORD "$devflow" serve --config devflow.toml --data data >>server.log 2>&1 &
@@ -78,7 +80,9 @@ run_steps accounts organization sso_link oauth_grant passkey two_factor advisori
     issues board packages image model registries package_rules \
     grants organization_policies scoped_tokens service_account scim paused_automation branch_rules checked_pull \
     stopped_pull dismissals dependency_update accepted_files subscriptions curated_remote registry_import \
-    removed_package reserved_name import_update webhook_formats issue_relations github_releases ci_rules
+    removed_package reserved_name import_update webhook_formats issue_relations github_releases ci_rules \
+    policies secret_team token_permissions app trusted_publisher renamed_branch \
+    fork_of_former_member hidden_rule published_token merged_artifact
 DEVFLOW_REVIEW__URL=$SERVICES/model DEVFLOW_REVIEW__MODEL=mock restart
 run_steps review_command
 restart
