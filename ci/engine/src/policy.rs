@@ -46,6 +46,9 @@ pub struct Policy {
     /// Whether jobs are run again after their runner was lost or shut down.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rerun_interrupted: Option<bool>,
+    /// Whether a pull mirror's runs are trusted like those of a push. By default they are restricted like a fork's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trust_mirror: Option<bool>,
 }
 
 impl Policy {
@@ -106,6 +109,7 @@ impl Engine {
             max_running_jobs: self.job_limit(&owner),
             max_storage_bytes: self.storage_limit(&owner),
             rerun_interrupted: own.rerun_interrupted.or(owner.rerun_interrupted),
+            trust_mirror: own.trust_mirror.or(owner.trust_mirror),
         })
     }
 

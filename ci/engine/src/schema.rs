@@ -23,5 +23,11 @@ pub(crate) const SCHEMA: Schema = Schema {
             "UPDATE ci_runs SET occurrence_hash = id WHERE occurrence_hash IS NULL AND completed IS NULL",
         ),
         ("only chosen APIs of jobs", crate::job_api::RESET_UNCHOSEN),
+        // They may still be queued, or be run again.
+        (
+            "restricted runs of mirrors",
+            "UPDATE ci_runs SET is_fork = 1 WHERE repository_id IN \
+             (SELECT id FROM repositories WHERE mirror_interval IS NOT NULL)",
+        ),
     ],
 };

@@ -1,6 +1,7 @@
 //! Creates runs.
 
 use ci_workflow::{Contexts, Value, Workflow};
+use domain::tokens::ACTIONS_ACCOUNT;
 use domain::{AccountId, Repository};
 use platform_db::{Batch, DbError, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::Event;
@@ -11,8 +12,8 @@ use crate::definition::{Definition, Fault, File};
 use crate::limits::{INPUT_BYTES, PAYLOAD_BYTES, message, one_line};
 use crate::run::derive_id;
 use crate::{
-    Conclusion, Engine, Error, JobApi, Json, Result, Run, RunChanged, RunId, Scope, Status,
-    WorkflowId, contexts,
+    Conclusion, Engine, Error, ForkApproval, JobApi, Json, Result, Run, RunChanged, RunId, Scope,
+    Status, WorkflowId, contexts,
 };
 
 /// A workflow that an event starts. Fields without a comment are as in [`Run`].
@@ -110,8 +111,9 @@ impl Engine {
     /// Starts a run, or returns the one that this occurrence has started. A faulty workflow gives a
     /// failed run. Returns `None` if the workflow is disabled.
     #[boxed::future]
-    pub async fn start_run(&self, repository: &Repository, new: NewRun) -> Result<Option<Run>> {
+    pub async fn start_run(&self, repository: &Repository, mut new: NewRun) -> Result<Option<Run>> {
         new.check_size()?;
+        self.restrict_mirror(repository, &mut new).await?;
         let mut row = new.to_row(repository, self.db.now());
         let occurrence = derive_id(&format!(
             "run {} {} {}",
@@ -176,6 +178,21 @@ impl Engine {
                 Err(error) => return Err(error.into()),
             }
         }
+    }
+
+    /// Restricts a pull mirror's run like a fork's, because anyone who can push to the remote wrote its workflow.
+    async fn restrict_mirror(&self, repository: &Repository, new: &mut NewRun) -> Result<()> {
+        if repository.mirror.is_none() {
+            return Ok(());
+        }
+        let policy = self.policy(repository).await?;
+        if policy.trust_mirror != Some(true) {
+            let is_chosen =
+                new.event == "workflow_dispatch" && new.actor_id != Some(ACTIONS_ACCOUNT);
+            new.is_fork = true;
+            new.needs_approval |= !is_chosen && policy.fork_approval != Some(ForkApproval::Never);
+        }
+        Ok(())
     }
 
     /// Finds the run of an event.

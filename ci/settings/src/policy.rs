@@ -26,6 +26,8 @@ pub(crate) struct Options {
     pub(crate) is_shared: Option<bool>,
     /// Whether jobs are run again after their runner was lost or shut down.
     pub(crate) rerun_interrupted: Option<bool>,
+    /// Whether a pull mirror's runs get secrets and need no approval.
+    pub(crate) trust_mirror: Option<bool>,
 }
 
 /// The part of a policy that site administrators set. A null or absent value is inherited.
@@ -75,6 +77,7 @@ fn split(policy: &Policy) -> (Options, Limits) {
             retention_days,
             is_shared,
             rerun_interrupted: policy.rerun_interrupted,
+            trust_mirror: policy.trust_mirror,
         },
         Limits {
             priority,
@@ -116,6 +119,7 @@ impl Context {
             max_running_jobs: used_minutes.map(|_| config.max_running_jobs),
             max_storage_bytes: used_minutes.map(|_| config.max_storage_bytes),
             rerun_interrupted: outer.rerun_interrupted.or(Some(false)),
+            trust_mirror: outer.trust_mirror.or(Some(false)),
         });
         Ok(ActionPolicy {
             options,
@@ -137,6 +141,7 @@ impl Context {
             retention_days,
             is_shared,
             rerun_interrupted,
+            trust_mirror,
         } = options;
         let retention_days = in_range(
             "the days of retention",
@@ -149,6 +154,7 @@ impl Context {
             retention_days,
             is_shared,
             rerun_interrupted,
+            trust_mirror,
             ..old
         })
         .await

@@ -60,12 +60,7 @@ pub(crate) fn run(arguments: &RunnerArguments) -> anyhow::Result<()> {
                 .run_until_cancelled(Runner::wait_for_directory(&config.data))
                 .await;
         }
-        let connect = Runner::connect(
-            config.runner,
-            &config.data,
-            hidden,
-            environment().collect(),
-        );
+        let connect = Runner::connect(config.runner, &config.data, hidden, environment().collect());
         let Some(runner) = shutdown
             .run_until_cancelled(Box::pin(connect))
             .await

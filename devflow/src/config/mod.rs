@@ -327,7 +327,10 @@ impl Config {
         Ok(Self {
             ignored_variables,
             given: GivenValues(figment.extract()?),
-            secret_files: layer::secret_files("", &figment.extract()?).into_iter().chain(file.map(Path::to_owned)).collect(),
+            secret_files: layer::secret_files("", &figment.extract()?)
+                .into_iter()
+                .chain(file.map(Path::to_owned))
+                .collect(),
             ..choice::extract(figment)?
         })
     }

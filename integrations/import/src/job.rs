@@ -31,7 +31,7 @@ impl Job for RunImports {
     }
 }
 
-/// The same for updates. It has a name of its own, so that earlier releases do not claim it.
+/// The same for updates.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct RunUpdates {
     owner: AccountId,

@@ -58,7 +58,7 @@ CREATE TABLE import_authors (
 CREATE INDEX import_authors_name ON import_authors (owner_id, name, id)
 ";
 
-/// An update has the id of its import, whose row stays finished, so earlier releases do not see it. When it
+/// An update has the id of its import, whose row stays finished. When it
 /// ends, its plan and checkpoint replace the import's.
 ///
 /// A record has the id of something that was imported, and its `snapshot` is JSON (`run/records.rs`).

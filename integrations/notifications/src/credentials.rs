@@ -44,17 +44,26 @@ fn thread_key(event: &CredentialRevoked) -> i64 {
 /// Notifies a user, the owners of an organisation, or for the site its administrators.
 async fn notify(tracker: Tracker, event: CredentialRevoked) -> Result<Progress, JobError> {
     let db = &tracker.db;
-    let select = "SELECT id FROM users WHERE is_active = 1 AND is_deleted = 0 AND is_organization = 0 AND";
+    let select =
+        "SELECT id FROM users WHERE is_active = 1 AND is_deleted = 0 AND is_organization = 0 AND";
     let query = match event.owner {
-        None => sql!(format!("{select} is_admin = 1 ORDER BY id LIMIT $1"), RECIPIENTS),
+        None => sql!(
+            format!("{select} is_admin = 1 ORDER BY id LIMIT $1"),
+            RECIPIENTS
+        ),
         Some(owner) => {
             let ids = "SELECT CAST($2 AS BIGINT) UNION SELECT account_id FROM organization_members \
                        WHERE organization_id = $2 AND role = 'owner'";
-            sql!(format!("{select} id IN ({ids}) ORDER BY id LIMIT $1"), RECIPIENTS, owner)
+            sql!(
+                format!("{select} id IN ({ids}) ORDER BY id LIMIT $1"),
+                RECIPIENTS,
+                owner
+            )
         }
     };
     let (accounts, mut batch): (Vec<AccountId>, _) = (db.fetch_all(query).await?, Batch::new());
-    let title = format!("Revoked because it was published: {}", event.description).replace(char::is_control, " ");
+    let title = format!("Revoked because it was published: {}", event.description)
+        .replace(char::is_control, " ");
     for &account in &accounts {
         batch.push(sql!(
             INSERT,
@@ -82,7 +91,11 @@ async fn notify(tracker: Tracker, event: CredentialRevoked) -> Result<Progress, 
 
 async fn send(tracker: Tracker, job: SendRevocation) -> Result<Progress, JobError> {
     let (state, event) = (&tracker.state, job.event);
-    let user = state.forge.accounts.by_id(job.account, ReadPoint::Linearizable).await?;
+    let user = state
+        .forge
+        .accounts
+        .by_id(job.account, ReadPoint::Linearizable)
+        .await?;
     if let Some(url) = state.site().link_url.clone()
         && let Some(user) = user.filter(|it| it.is_email_verified)
     {

@@ -156,7 +156,11 @@ impl Inbox<'_> {
         }
         if let Some(user) = privileged_user(self.viewer).filter(|it| it.job.is_none()) {
             // An alert with a subject is about the account's own credential.
-            query.push(sql!("WHEN n.reason = $1 AND n.subject IS NOT NULL THEN", Reason::SecurityAlert))
+            query
+                .push(sql!(
+                    "WHEN n.reason = $1 AND n.subject IS NOT NULL THEN",
+                    Reason::SecurityAlert
+                ))
                 .push(notifying_repositories(self.viewer, Unit::Code))
                 .push(sql!("WHEN n.reason = $1 THEN", Reason::SecurityAlert))
                 .push(notifying_repositories(self.viewer, Unit::Code))

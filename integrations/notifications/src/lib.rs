@@ -86,7 +86,7 @@ impl Module for NotificationsModule {
             cleanup::sweep,
         );
         credentials::register_jobs(tracker, registry);
-findings::register_jobs(tracker, registry);
+        findings::register_jobs(tracker, registry);
         releases::register_jobs(tracker, registry);
         if let Some(engine) = &self.engine {
             runs::register_jobs(engine, registry);

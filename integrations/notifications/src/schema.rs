@@ -36,8 +36,7 @@ CREATE TABLE notification_settings (
 )
 ";
 
-/// A notification about a run has its attempt in `entry_id`, and its negated id in `issue_id`. That
-/// keeps it unique, and hides it from older frontends, which join `issues`.
+/// A notification about a run has its attempt in `entry_id`, and its negated id in `issue_id`. That keeps it unique.
 const RUNS: &str = "
 ALTER TABLE notifications ADD COLUMN run_id BIGINT;
 ALTER TABLE notifications ADD COLUMN title TEXT

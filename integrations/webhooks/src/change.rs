@@ -168,9 +168,6 @@ impl WebhooksModule {
         let names = formats.map(Format::as_str).join(", ");
         let problem = format!("is {format:?}, but this server supports {names}");
         let (kind, holder_id) = scope.key();
-        // The programs of an upgraded site may create hooks and rely on getting every event.
-        let earlier_site = sql!("SELECT id FROM webhook_earlier_site");
-        let is_new_site = self.db.fetch_optional::<i64>(earlier_site).await?.is_none();
         let mut hook = Hook {
             id: HookId(self.db.new_short_id(ShortId::Hook, "webhooks").await?),
             scope: kind,
@@ -186,7 +183,7 @@ impl WebhooksModule {
             icon_url: String::new(),
             color: String::new(),
             is_fork_swapped: false,
-            has_push_quota: is_new_site,
+            has_push_quota: true,
             is_active: false,
             pause: None,
             installation_id: None,
@@ -354,19 +351,17 @@ impl WebhooksModule {
 
 /// Returns the statement that inserts the row which [`update`] then fills.
 fn insert(hook: &Hook, updated: Timestamp) -> Statement {
-    let service = Some(hook.format).filter(|format| format.is_service());
     sql!(
         "INSERT INTO webhooks (id, scope, holder_id, format, name, url, content_type, events, \
          branch_filter, channel, username, icon_url, color, is_active, has_secret, \
-         has_authorization, base_url, busy_until, created, updated, service) \
-         VALUES ($1, $2, $3, $4, '', '', '', '', '', '', '', '', '', 0, 0, 0, '', 0, $5, $6, $7)",
+         has_authorization, base_url, busy_until, created, updated) \
+         VALUES ($1, $2, $3, $4, '', '', '', '', '', '', '', '', '', 0, 0, 0, '', 0, $5, $6)",
         hook.id,
         hook.scope,
         hook.holder_id,
-        service.map_or(hook.format, |_| Format::Gitea),
+        hook.format,
         hook.created,
         updated,
-        service,
     )
 }
 

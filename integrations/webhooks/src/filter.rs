@@ -11,11 +11,10 @@ pub(crate) const EVERYTHING: &str = "*";
 
 const FINDINGS: &str = "security_findings";
 
-/// Returns the choices that [`EVERYTHING`] leaves out. Frontends of earlier releases cannot read their
-/// deliveries, and findings have fewer readers than other events.
+/// Returns the choices that [`EVERYTHING`] leaves out. Findings have fewer readers than other events.
 fn opt_in_choices(dialect: Dialect) -> &'static [&'static str] {
     match dialect {
-        Dialect::Gitea => &["workflow_run", "workflow_job", FINDINGS],
+        Dialect::Gitea => &[FINDINGS],
         Dialect::Github => &[
             FINDINGS,
             "code_scanning_alert",
@@ -28,7 +27,7 @@ fn opt_in_choices(dialect: Dialect) -> &'static [&'static str] {
 /// The events that a hook can choose, with their labels and descriptions.
 #[rustfmt::skip]
 const CHOICES: [(&str, &str, &str); 29] = [
-    (EVERYTHING, "Everything", "Also future kinds, but no runs, jobs or security findings"),
+    (EVERYTHING, "Everything", "Also future kinds, but no security findings"),
     ("push", "Pushes", "To a branch or tag"),
     ("create", "Branch or tag created", ""),
     ("delete", "Branch or tag deleted", ""),

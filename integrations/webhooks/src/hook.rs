@@ -81,7 +81,7 @@ impl Format {
         (Self::Telegram, "Telegram"),
     ];
 
-    /// Returns whether it is stored in the column `service`. These services accept only JSON.
+    /// Returns whether it is a chat service that accepts only JSON.
     pub(crate) fn is_service(self) -> bool {
         matches!(self, Self::Discord | Self::Teams | Self::Telegram)
     }

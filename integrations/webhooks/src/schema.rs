@@ -15,20 +15,26 @@ pub const SCHEMA: Schema = Schema {
             "hooks by scope",
             "CREATE INDEX webhooks_scope ON webhooks (scope, holder_id)",
         ),
+        ("quotas unless turned off", DEFAULT_QUOTAS),
     ],
 };
 
-/// The table has a row on a site that had repositories before pushes had a quota.
+/// Only a site with the row had hooks without a quota by default. A hook that somebody has edited may be a choice.
+const DEFAULT_QUOTAS: &str = "
+UPDATE webhooks SET has_push_quota = 1 WHERE updated <= created + 1000
+    AND EXISTS (SELECT 1 FROM webhook_earlier_site);
+DELETE FROM webhook_earlier_site
+";
+
+/// Only [`DEFAULT_QUOTAS`] reads the table.
 const EARLIER_SITE: &str = "
 CREATE TABLE webhook_earlier_site (id BIGINT NOT NULL PRIMARY KEY);
 INSERT INTO webhook_earlier_site (id) SELECT 1 WHERE EXISTS (SELECT 1 FROM repositories)
 ";
 
-/// The hooks of earlier releases got the events of every ref, and keep getting them.
 const PUSH_QUOTA: &str = "ALTER TABLE webhooks ADD COLUMN has_push_quota BIGINT NOT NULL DEFAULT 0";
 
-/// `service` takes the place of `format` for the types that earlier releases cannot decode. They
-/// read such a hook as one of Gitea's type, whose payloads can still be converted when they are sent.
+/// `service` takes the place of `format` where it is set. Only releases up to 1.1.0 set it.
 const CHAT_SERVICES: &str = "
 ALTER TABLE webhooks ADD COLUMN service TEXT;
 ALTER TABLE webhooks ADD COLUMN is_fork_swapped BIGINT NOT NULL DEFAULT 0

@@ -30,7 +30,6 @@ pub trait Event: Serialize + DeserializeOwned + Send + 'static {
     }
 
     /// Returns the subscribers that would ignore this occurrence, and therefore get no job for it.
-    /// They must still accept it, because an older frontend delivers it to all.
     fn skipped_subscribers(&self) -> Vec<&'static str> {
         Vec::new()
     }

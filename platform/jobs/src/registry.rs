@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use platform_db::{Batch, Db, DbError, sql};
+use platform_db::{Batch, Db, DbError, SqlBuilder, sql};
 use runtime::BoxFuture;
 use serde::de::DeserializeOwned;
 
@@ -15,6 +15,9 @@ use crate::{Event, Job, JobError, Progress, RelayHint, Schedule, TOPIC};
 
 /// The deduplication key of a cron job's row.
 const CRON_KEY: &str = "@cron";
+
+/// The jobs that the previous release enqueues, and that have no work left in this one.
+const RETIRED_JOBS: [&str; 2] = ["merge.recover_override", "pull.copy_lfs"];
 
 type Run = Box<dyn Fn(&str) -> BoxFuture<'static, Result<Progress, JobError>> + Send + Sync>;
 
@@ -172,9 +175,12 @@ impl Registry {
         })
     }
 
-    /// Writes the subscriptions and cron rows that are missing, and updates changed schedules.
+    /// Writes the subscriptions and cron rows that are missing, updates changed schedules, and deletes retired jobs.
     pub(crate) async fn install(&self, db: &Db) -> Result<(), DbError> {
-        let mut batch = Batch::new();
+        let delete = SqlBuilder::new(sql!("DELETE FROM jobs"))
+            .push_in("WHERE name", RETIRED_JOBS)
+            .build();
+        let mut batch = Batch::from(delete);
         for (name, handler) in &self.handlers {
             if let Some(event) = handler.event.filter(|_| !name.ends_with(BULK_SUFFIX)) {
                 batch.push(sql!(
@@ -203,10 +209,7 @@ impl Registry {
                 batch.notify(TOPIC);
             }
         }
-        if !batch.is_empty() {
-            db.execute(batch).await?;
-        }
-        Ok(())
+        db.execute(batch).await.map(drop)
     }
 }
 

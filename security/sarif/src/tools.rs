@@ -7,8 +7,8 @@ use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
-use std::sync::{Arc, LazyLock};
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -16,9 +16,9 @@ use ci_executors::Confinement;
 use git_pack::ReadError;
 use git_services::Services;
 use platform_jobs::JobError;
+use regex::bytes::{Captures, Regex};
 use review_findings::limits::{BYTES_PER_SCAN, FILES_PER_SCAN};
 use review_findings::{FileWalk, Policy, Report, Scanner, Target, read_file};
-use regex::bytes::{Captures, Regex};
 use rustix::process::{Pid, Signal, kill_process_group};
 use scan_core::{SkipReason, Skipped};
 use serde::{Deserialize, Serialize};
@@ -63,7 +63,9 @@ impl ToolConfig {
     fn paths(&self) -> impl Iterator<Item = &Path> {
         let values = self.args.iter().chain(self.env.values());
         let paths = values.filter_map(|it| it.rsplit('=').next()).map(Path::new);
-        paths.chain(self.program.as_deref()).filter(|path| path.is_absolute())
+        paths
+            .chain(self.program.as_deref())
+            .filter(|path| path.is_absolute())
     }
 }
 
@@ -118,7 +120,7 @@ pub fn scanners(config: &Config, hidden: &[PathBuf]) -> Vec<Arc<dyn Scanner>> {
             name,
             args,
             config: config.clone()?,
-hidden: hidden.to_vec(),
+            hidden: hidden.to_vec(),
         })
     });
     tools
@@ -128,19 +130,30 @@ hidden: hidden.to_vec(),
 
 /// Misspells the markers in a file, so that the tools report their lines. [`mark`] then flags those findings.
 fn disarm(content: &[u8]) -> Cow<'_, [u8]> {
-    MARKERS.replace_all(content, |marker: &Captures<'_>| [&marker[0][..marker[0].len() - 1], b"_".as_slice()].concat())
+    MARKERS.replace_all(content, |marker: &Captures<'_>| {
+        [&marker[0][..marker[0].len() - 1], b"_".as_slice()].concat()
+    })
 }
 
 /// Flags the findings that have a marker on their line, or in a comment of its own above it.
 fn mark(services: &dyn Services, target: &Target, report: &mut Report) -> Result<(), ReadError> {
     for findings in report.findings.chunk_by_mut(|a, b| a.path == b.path) {
-        let Some(Ok(file)) = read_file(services.objects(), &target.commit, &findings[0].path, FILE_BYTES)? else {
+        let Some(Ok(file)) = read_file(
+            services.objects(),
+            &target.commit,
+            &findings[0].path,
+            FILE_BYTES,
+        )?
+        else {
             continue;
         };
         for finding in findings {
             let above = file.line(finding.line.saturating_sub(1)).trim_start();
-            let is_comment = ["#", "//", "/*", "<!--"].iter().any(|it| above.starts_with(it));
-            finding.is_marked |= MARKERS.is_match(file.line(finding.line).as_bytes()) || is_comment && MARKERS.is_match(above.as_bytes());
+            let is_comment = ["#", "//", "/*", "<!--"]
+                .iter()
+                .any(|it| above.starts_with(it));
+            finding.is_marked |= MARKERS.is_match(file.line(finding.line).as_bytes())
+                || is_comment && MARKERS.is_match(above.as_bytes());
         }
     }
     Ok(())
@@ -250,7 +263,7 @@ struct Tool {
     name: &'static str,
     args: &'static str,
     config: ToolConfig,
-hidden: Vec<PathBuf>,
+    hidden: Vec<PathBuf>,
 }
 
 impl Tool {
@@ -259,13 +272,20 @@ impl Tool {
         let (name, config) = (self.name, &self.config);
         let program = config.program.as_deref().unwrap_or(Path::new(name));
         let mut places = std::env::split_paths(SYSTEM_PATH).map(|it| it.join(program));
-        let program = places.find(|it| it.is_file()).ok_or_else(|| format!("{name} is not installed on the server"))?;
+        let program = places
+            .find(|it| it.is_file())
+            .ok_or_else(|| format!("{name} is not installed on the server"))?;
         // Semgrep starts programs that are installed beside it, or beside the target of its link.
         let real = program.canonicalize()?;
         let own = [&program, &real].into_iter().filter_map(|it| it.parent());
         let path = String::from_iter(own.map(|it| format!("{}:", it.display()))) + SYSTEM_PATH;
         let directory = home.display().to_string();
-        let defaults = [("PATH", &*path), ("HOME", &*directory), ("TMPDIR", &*directory), ("LANG", "C.UTF-8")];
+        let defaults = [
+            ("PATH", &*path),
+            ("HOME", &*directory),
+            ("TMPDIR", &*directory),
+            ("LANG", "C.UTF-8"),
+        ];
         let defaults = defaults.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let confinement = Confinement {
             directory: home.to_owned(),
@@ -274,14 +294,18 @@ impl Tool {
             env: defaults.into_iter().chain(config.env.clone()).collect(),
         };
         let mut command = confinement.command()?;
-        command.arg(program).args(self.args.split(' ')).args(&config.args);
+        command
+            .arg(program)
+            .args(self.args.split(' '))
+            .args(&config.args);
         Ok(command)
     }
 
     /// Runs the tool on `source`, and returns its log, unless there was nothing to scan.
     async fn analyse(&self, home: &Path, source: &Path) -> Result<Option<Vec<u8>>, JobError> {
         let (name, config, tool, home) = (self.name, &self.config, self.clone(), home.to_owned());
-        let mut command = Command::from(tokio::task::spawn_blocking(move || tool.command(&home)).await??);
+        let mut command =
+            Command::from(tokio::task::spawn_blocking(move || tool.command(&home)).await??);
         command.arg(source);
         let limit = config.timeout.min(TOOL_TIMEOUT);
         let (status, output, messages) =
@@ -322,7 +346,10 @@ impl Scanner for Tool {
     async fn version(&self, _: &Policy) -> Result<String, JobError> {
         let config = self.config.clone();
         let version = tokio::task::spawn_blocking(move || {
-            let files = config.paths().flat_map(walkdir::WalkDir::new).take(VERSIONED_FILES);
+            let files = config
+                .paths()
+                .flat_map(walkdir::WalkDir::new)
+                .take(VERSIONED_FILES);
             let sizes = files
                 .filter_map(|entry| entry.ok()?.path().metadata().ok())
                 .filter(|it| it.is_file());
@@ -379,7 +406,7 @@ impl Scanner for Tool {
             }
             let mut report = place(services, &target, target.commit, all)?;
             mark(services, &target, &mut report)?;
-walk.finish(&target, &mut report);
+            walk.finish(&target, &mut report);
             Ok(Ok(report))
         });
         Ok(report

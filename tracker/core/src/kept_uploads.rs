@@ -24,7 +24,7 @@ pub(crate) const DRAFTS_MIGRATION: &str =
 
 const LINKS_PER_QUERY: usize = 100;
 
-/// Their issue. With `NULL`, a frontend of an earlier release would delete them as unused.
+/// Their issue. `NULL` stands for an upload that nothing uses yet.
 pub(crate) const NO_ISSUE: IssueId = IssueId(0);
 
 /// Checks that the viewer may write some text of the repository, and returns the account.

@@ -59,7 +59,7 @@ pub(super) const RULES: Rules = Rules {
         ),
         ("review/analysis", &["registry_packages"]),
         ("review/reviews", &["devflow_pr_analysis"]),
-("security/scanners", &["review_comments", "reviews"]),
+        ("security/scanners", &["review_comments", "reviews"]),
     ],
     // An import needs bulk inserts and updates with old dates and no events.
     inserts: &[("integrations/import", &["issue_attachments"])],

@@ -28,7 +28,12 @@ impl Confinement {
     /// Returns a command, in a process group of its own, to which the caller appends the program and its arguments. The
     /// sandbox ends with that group, or with the thread that starts it. It blocks.
     pub fn command(self) -> io::Result<Command> {
-        let Self { directory, readable, hidden, env } = self;
+        let Self {
+            directory,
+            readable,
+            hidden,
+            env,
+        } = self;
         let launch = Launch {
             control: directory.join(".sandbox"),
             job: JobSpec {
@@ -51,7 +56,10 @@ impl Confinement {
             command.arg("--setenv").arg(name).arg(path);
         }
         let script = r#"cd "$0" && printf %s "$1" >&2 && shift && exec "$@""#;
-        command.args(["/bin/sh", "-c", script]).arg(directory).arg(Self::READY);
+        command
+            .args(["/bin/sh", "-c", script])
+            .arg(directory)
+            .arg(Self::READY);
         Ok(command)
     }
 }

@@ -32,8 +32,12 @@ impl Launch {
     pub(super) fn run(&self, overlays: Option<Overlays>, socket: &UnixStream) -> io::Result<()> {
         let groups = self.limits.create_groups();
         let stream = || socket.try_clone().map(OwnedFd::from);
-        let mut command = self.command(overlays, &format!("{}exec 3>&1; ", groups.outer_script()))?;
-        let shell = format!("{}setsid -f true && echo ready && exec sh -s >/dev/null 2>&1", groups.inner_script());
+        let mut command =
+            self.command(overlays, &format!("{}exec 3>&1; ", groups.outer_script()))?;
+        let shell = format!(
+            "{}setsid -f true && echo ready && exec sh -s >/dev/null 2>&1",
+            groups.inner_script()
+        );
         command.args(["--info-fd", "3", "sh", "-c", &shell]);
         command.stdin(stream()?).stdout(stream()?).stderr(stream()?);
         command.status().map(drop)
@@ -41,7 +45,11 @@ impl Launch {
 
     /// Returns the command that runs the shell script `prelude`, and then bubblewrap. The caller appends further options
     /// and the program.
-    pub(super) fn command(&self, mut overlays: Option<Overlays>, prelude: &str) -> io::Result<std::process::Command> {
+    pub(super) fn command(
+        &self,
+        mut overlays: Option<Overlays>,
+        prelude: &str,
+    ) -> io::Result<std::process::Command> {
         let mounts = mounts::arguments(self, overlays.as_mut())?;
         let (user, group) = (rustix::process::geteuid(), rustix::process::getegid());
         let mut command = std::process::Command::new("/usr/bin/env");
@@ -74,14 +82,19 @@ impl Launch {
         }
         let path = toolchains::variable(&self.env, "PATH").unwrap_or_default();
         command
-            .args(["sh", "-c", &format!("{prelude}{script}cd / && exec bwrap \"$@\""), "sh"])
+            .args([
+                "sh",
+                "-c",
+                &format!("{prelude}{script}cd / && exec bwrap \"$@\""),
+                "sh",
+            ])
             .args(mounts)
             .args(options.split_whitespace())
             .env_clear()
             .env("PATH", format!("{}:{path}", toolchains::DEFAULT_PATH))
             .current_dir("/")
             .process_group(0);
-Ok(command)
+        Ok(command)
     }
 }
 

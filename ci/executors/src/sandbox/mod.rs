@@ -63,7 +63,7 @@ impl Sandbox {
             job: job.clone(),
             control: job.directory.join(".sandbox"),
             hidden: settings.hidden.clone(),
-readable: Vec::new(),
+            readable: Vec::new(),
             env: env.to_vec(),
             limits: limits::Limits::of(settings),
         };

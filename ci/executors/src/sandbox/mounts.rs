@@ -129,7 +129,8 @@ fn visible(
     let rustup = toolchains::variable(&launch.env, "RUSTUP_HOME").map(Path::new);
     for path in toolchains::paths(&launch.env, homes)
         .into_iter()
-        .chain(resolver).chain(launch.readable.iter().cloned())
+        .chain(resolver)
+        .chain(launch.readable.iter().cloned())
     {
         let Ok(real) = path.canonicalize() else {
             continue;

@@ -29,6 +29,10 @@ const RERUN: &Choices<bool> = &[
     (false, "false", "Leave them failed"),
     (true, "true", "Run them again"),
 ];
+const MIRROR: &Choices<bool> = &[
+    (false, "false", "Restricted like runs from forks"),
+    (true, "true", "Trusted with secrets"),
+];
 const APPROVAL: &Choices<ForkApproval> = &[
     (
         ForkApproval::Outsiders,
@@ -58,6 +62,7 @@ struct OptionsForm {
     retention_days: String,
     is_shared: Option<bool>,
     rerun_interrupted: Option<bool>,
+    trust_mirror: Option<bool>,
 }
 
 #[derive(Default, Deserialize)]
@@ -105,6 +110,7 @@ async fn store_options(page: &PageContext, form: &OptionsForm) -> Result<()> {
         retention_days,
         is_shared,
         rerun_interrupted: form.rerun_interrupted,
+        trust_mirror: form.trust_mirror,
     })
     .await
 }
@@ -211,6 +217,13 @@ fn options_form(
         input.rerun_interrupted,
         inherited.rerun_interrupted,
     );
+    let mirror = select(
+        "trust_mirror",
+        "Runs of pull mirrors",
+        MIRROR,
+        input.trust_mirror,
+        inherited.trust_mirror,
+    );
     let most = page.engine.config.retention_days;
     let days = Field::input(
         "number",
@@ -222,6 +235,7 @@ fn options_form(
         .edit()
         .field(token.hint("For jobs without a “permissions” key."))
         .field(approval.hint("Such a run executes its author's code on your runners."))
+        .field(mirror.hint("Anyone who can push to a mirror's remote writes its workflows."))
         .field(days.hint(format!(
             "At most {most}. Leave it empty to inherit {}.",
             text(inherited.retention_days)
@@ -314,6 +328,7 @@ async fn render(page: &PageContext, refused: Refused, errors: &Errors) -> PageRe
         retention_days,
         is_shared,
         rerun_interrupted,
+        trust_mirror,
     } = policy.options;
     let mut options = (
         OptionsForm {
@@ -322,6 +337,7 @@ async fn render(page: &PageContext, refused: Refused, errors: &Errors) -> PageRe
             retention_days: text(retention_days),
             is_shared,
             rerun_interrupted,
+            trust_mirror,
         },
         &none,
     );

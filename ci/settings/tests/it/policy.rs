@@ -24,7 +24,7 @@ async fn a_repository_inherits_and_only_administrators_set_limits() {
         PUT /admin/users/alice/actions/policy/limits {"priority":3,"monthly_minutes":1200} -> 200
         PUT /user/actions/policy/options {"token_can_write":true,"retention_days":30} -> 200 "priority":3
         GET /repos/alice/app/actions/policy -> 200 "inherited_limits":{"priority":3"#;
-    let inherited = json!({ "token_can_write": true, "fork_approval": "outsiders", "retention_days": 30, "is_shared": false, "rerun_interrupted": false });
+    let inherited = json!({ "token_can_write": true, "fork_approval": "outsiders", "retention_days": 30, "is_shared": false, "rerun_interrupted": false, "trust_mirror": false });
     assert_eq!(w.call(script).await["inherited_options"], inherited);
 
     let (limits, fields) = (format!("{PAGES}/limits"), [("priority", "-2")]);

@@ -60,9 +60,14 @@ async fn latest(
     branch: Option<String>,
     event: Option<&str>,
 ) -> Result<Option<Conclusion>> {
-    let select = "SELECT conclusion FROM ci_runs WHERE workflow_id = $1 AND is_fork = 0 \
+    let select = "SELECT conclusion FROM ci_runs WHERE workflow_id = $1 \
                   AND status = 'completed' AND conclusion IN ('success', 'failure')";
     let mut query = SqlBuilder::new(sql!(select, workflow));
+    // All runs of a mirror may be restricted like a fork's.
+    query.push(match context.repo.mirror {
+        Some(_) => sql!("AND pull_number IS NULL"),
+        None => sql!("AND is_fork = 0"),
+    });
     query.push(match event {
         Some(event) => sql!("AND event = $1", comparable(event)),
         None => sql!("AND pull_number IS NULL"),

@@ -80,8 +80,13 @@ impl Frame {
                 (Alert::warning(html! {
                     div.row {
                         div.grow {
-                            strong { "This run comes from a fork, and waits for approval." } br;
-                            "It will run the pull request’s code on this repository’s runners, so read the changes first."
+                            @if self.context.repo.mirror.is_some() {
+                                strong { "This run comes from the mirror’s remote, and waits for approval." } br;
+                                "It will run that code on this repository’s runners, without secrets."
+                            } @else {
+                                strong { "This run comes from a fork, and waits for approval." } br;
+                                "It will run the pull request’s code on this repository’s runners, so read the changes first."
+                            }
                         }
                         @if self.may_change() { (self.form("approve").inline(Button::submit("Approve and run").primary())) }
                     }

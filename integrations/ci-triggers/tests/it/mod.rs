@@ -21,6 +21,7 @@ mod approvals;
 mod automations;
 mod dispatch;
 mod job_api;
+mod mirrors;
 mod others;
 mod pulls;
 mod push;

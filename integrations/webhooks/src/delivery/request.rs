@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use http::{HeaderName, HeaderValue, Method};
 use platform_outbound::{HttpError, HttpRequest, HttpResponse, Url};
 use ring::hmac;
-use serde_json::Value;
 
-use super::{Delivery, Exchange, chat};
+use super::{Delivery, Exchange};
 use crate::WebhooksModule;
 use crate::error::HookError;
 use crate::hook::{AUTHORIZATION, ContentType, Format, Hook, SECRET};
@@ -43,25 +42,13 @@ fn sign(algorithm: hmac::Algorithm, secret: &str, message: &str) -> String {
     hex::encode(hmac::sign(&key, message.as_bytes()))
 }
 
-/// Converts a payload that a frontend of an earlier release, which takes a chat service's hook for one
-/// of Gitea's type, has stored in place of a message.
-fn convert_late(hook: &Hook, delivery: &Delivery) -> Option<String> {
-    if !hook.format.is_service() {
-        return None;
-    }
-    let body: Value = serde_json::from_str(&delivery.payload).ok()?;
-    body.get("sender")?;
-    Some(chat::message(hook, delivery.event, &body)?.to_string())
-}
-
 /// Returns the headers, other than `Authorization`, and the body.
 fn compose(
     hook: &Hook,
     delivery: &Delivery,
     secret: Option<&str>,
 ) -> (BTreeMap<String, String>, String) {
-    let converted = convert_late(hook, delivery);
-    let payload = converted.as_ref().unwrap_or(&delivery.payload);
+    let payload = &delivery.payload;
     let (content_type, body) = match hook.content_type {
         ContentType::Form if !hook.format.is_service() => {
             let field = String::from_iter(form_urlencoded::byte_serialize(payload.as_bytes()));

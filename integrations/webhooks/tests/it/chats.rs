@@ -1,6 +1,5 @@
 //! Messages for Discord, Teams and Telegram.
 
-use platform_db::sql;
 use platform_testkit::Browser;
 use serde_json::{Value, json};
 
@@ -145,31 +144,6 @@ async fn long_texts_and_lists_are_cut_to_the_limits_of_the_services() {
     assert_eq!(embed["title"], "alice pushed 12 commits to main");
     assert!(embed["description"].as_str().unwrap().contains(PAGE));
     assert_eq!(text.lines().count(), 11);
-}
-
-#[tokio::test]
-async fn earlier_releases_can_read_the_hooks_and_their_payloads_are_converted() {
-    let world = start().await;
-    // This is all that an earlier release reads of the type.
-    assert_eq!(world.count("webhooks WHERE format = 'gitea'").await, 3);
-    let db = &world.forge.forge.db;
-    let set = async |value: &str| {
-        let update = format!("UPDATE webhooks SET service = {value} WHERE url LIKE '%/discord'");
-        db.execute(sql!(update)).await.unwrap();
-    };
-    set("NULL").await;
-    world
-        .sink
-        .status
-        .store(400, std::sync::atomic::Ordering::SeqCst);
-    world
-        .send("carol", "POST /issues", json!({ "title": "Slow" }), 201)
-        .await;
-    assert_eq!(world.take().await[0].json()["issue"]["title"], "Slow");
-
-    set("'discord'").await;
-    world.clock.advance(std::time::Duration::from_secs(2));
-    assert_eq!(take(&world).await.0["title"], "carol opened issue #1 Slow");
 }
 
 #[tokio::test]

@@ -43,12 +43,8 @@ async fn runs_and_jobs_are_reported_in_each_state_and_chats_get_their_results() 
     let h = Harness::start(|_| {}, |it| modules(&it.state, "127.0.0.1/32")).await;
     let sink = Sink::start().await;
     for (format, path, events) in [
-        (
-            "gitea",
-            "/gitea",
-            json!(["*", "workflow_run", "workflow_job"]),
-        ),
-        ("gitea", "/everything", json!(["*"])),
+        ("gitea", "/gitea", json!(["*"])),
+        ("gitea", "/issues", json!(["issues"])),
         ("github", "/github", json!(["*"])),
         ("discord", "/discord", json!(["workflow_run"])),
     ] {
@@ -61,7 +57,7 @@ async fn runs_and_jobs_are_reported_in_each_state_and_chats_get_their_results() 
     wait_for_deliveries(&h).await;
 
     let received = sink.received.lock().unwrap().clone();
-    assert_eq!(events(&received, "/everything").0, [""; 0]);
+    assert_eq!(events(&received, "/issues").0, [""; 0]);
     for (path, version) in [("/gitea", 1), ("/github", 3)] {
         let (names, bodies) = events(&received, path);
         let expected = [

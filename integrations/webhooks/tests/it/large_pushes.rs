@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use platform_db::sql;
 use platform_testkit::Browser;
 use serde_json::json;
 
@@ -72,11 +71,10 @@ async fn a_push_of_many_tags_sends_a_bounded_number_and_logs_the_rest() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_hook_of_an_upgraded_site_gets_every_tag_in_few_jobs() {
+async fn a_hook_without_the_limit_gets_every_tag_in_few_jobs() {
     let world = World::start().await;
-    let as_migrated = sql!("INSERT INTO webhook_earlier_site (id) VALUES (1)");
-    world.forge.forge.db.execute(as_migrated).await.unwrap();
-    let hook = world.hook(HOOKS, "/", json!({ "events": ["push"] })).await;
+    let options = json!({ "events": ["push"], "limit_large_pushes": false });
+    let hook = world.hook(HOOKS, "/", options).await;
     let edit = json!({ "name": "edited" });
     world.api(&format!("PATCH {hook}"), edit, 200).await;
     push_refs(&world, "refs/tags/v", 300).await;

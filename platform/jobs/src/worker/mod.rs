@@ -56,7 +56,7 @@ pub enum Role {
 /// An error from [`Worker::install`].
 #[derive(Debug, thiserror::Error)]
 pub enum InstallError {
-    /// The tables could not be created, for example during a rolling upgrade.
+    /// The tables could not be created.
     #[error("create the job tables")]
     Migrate(#[from] MigrateError),
     /// The database failed.

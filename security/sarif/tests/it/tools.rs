@@ -80,7 +80,8 @@ async fn a_failed_tool_gives_a_failed_scan_and_leaves_no_process() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name| directory.path().join(name);
     let flood = format!(
-        "sh -c 'sleep 3600; :' {} & head -c 70000000 /dev/zero; wait", path("child").display()
+        "sh -c 'sleep 3600; :' {} & head -c 70000000 /dev/zero; wait",
+        path("child").display()
     );
     let slow = script(&path("slow"), "sleep 3600");
     let config = Config {
@@ -118,7 +119,8 @@ async fn a_failed_tool_gives_a_failed_scan_and_leaves_no_process() {
     let child = path("child").display().to_string();
     for _ in 0..6000 {
         let processes = std::fs::read_dir("/proc").unwrap().flatten();
-        let mut commands = processes.filter_map(|it| std::fs::read_to_string(it.path().join("cmdline")).ok());
+        let mut commands =
+            processes.filter_map(|it| std::fs::read_to_string(it.path().join("cmdline")).ok());
         if !commands.any(|it| it.contains(&child)) {
             return;
         }
@@ -145,10 +147,19 @@ async fn a_tool_gets_no_private_file_or_network_and_reports_marked_lines() {
         args: vec![format!("--config={}", rules.display())],
         ..tool
     });
-    let harness = start(Config { semgrep, ..Config::default() }).await;
-    let head = harness.commit("topic", &[("a.py", "run() # nosemgrep\n")]).await;
+    let harness = start(Config {
+        semgrep,
+        ..Config::default()
+    })
+    .await;
+    let head = harness
+        .commit("topic", &[("a.py", "run() # nosemgrep\n")])
+        .await;
     let scope = Scope::Pull(harness.open("bob", "topic").await);
     harness.wait_for_scan(scope, &head).await;
     assert_eq!(summary(&harness, scope).await, ["dismissed r a.py:1"]);
-    assert_eq!(harness.stored(scope).await[0].description, "rules run() # nose_grep lo");
+    assert_eq!(
+        harness.stored(scope).await[0].description,
+        "rules run() # nose_grep lo"
+    );
 }

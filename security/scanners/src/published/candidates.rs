@@ -44,14 +44,17 @@ static ENCODED: LazyLock<[(Regex, usize); 3]> = LazyLock::new(|| {
     .map(|(pattern, skipped)| (compile(pattern), skipped))
 });
 
-static KEY: LazyLock<Regex> = LazyLock::new(|| compile(r"-----BEGIN (?:RSA )?PRIVATE KEY-----([^-]+)-----END"));
+static KEY: LazyLock<Regex> =
+    LazyLock::new(|| compile(r"-----BEGIN (?:RSA )?PRIVATE KEY-----([^-]+)-----END"));
 
 fn compile(pattern: &str) -> Regex {
     Regex::new(&format!("(?-u){pattern}")).expect("the pattern is valid")
 }
 
 fn groups<'a>(regex: &'a Regex, text: &'a [u8]) -> impl Iterator<Item = &'a [u8]> {
-    regex.captures_iter(text).filter_map(|it| Some(it.get(1)?.as_bytes()))
+    regex
+        .captures_iter(text)
+        .filter_map(|it| Some(it.get(1)?.as_bytes()))
 }
 
 /// What may be credentials of this site.
@@ -92,7 +95,8 @@ impl Candidates {
         }
         let room = MAX_KEYS.saturating_sub(self.public_keys.len());
         let bodies = groups(&KEY, text).filter(|it| it.len() <= KEY_BYTES);
-        self.public_keys.extend(bodies.take(room).filter_map(public_key));
+        self.public_keys
+            .extend(bodies.take(room).filter_map(public_key));
     }
 
     fn add(&mut self, secret: &[u8]) {
@@ -104,7 +108,9 @@ impl Candidates {
 
 /// Returns the public half of an RSA key, whose body may be quoted or have escaped line breaks.
 fn public_key(body: &[u8]) -> Option<String> {
-    let mut body = String::from_utf8_lossy(body).replace("\\n", "").replace("\\r", "");
+    let mut body = String::from_utf8_lossy(body)
+        .replace("\\n", "")
+        .replace("\\r", "");
     body.retain(|it| it.is_ascii_alphanumeric() || "+/=".contains(it));
     let der = STANDARD.decode(body).ok()?;
     let key = RsaPrivateKey::from_pkcs1_der(&der).ok();

@@ -60,7 +60,11 @@ struct Round<'a> {
 
 impl Round<'_> {
     /// Searches the newest commits of a range, and returns the tips of the others.
-    fn range(&mut self, range: &Range, (commits, bytes): (usize, u64)) -> Result<Vec<ObjectId>, ReadError> {
+    fn range(
+        &mut self,
+        range: &Range,
+        (commits, bytes): (usize, u64),
+    ) -> Result<Vec<ObjectId>, ReadError> {
         let mut found = Candidates::default();
         for tip in &range.tips {
             self.tip(*tip, &mut found)?;
@@ -77,7 +81,11 @@ impl Round<'_> {
             }
             let mut found = Candidates::default();
             self.object(id, &mut found)?;
-            let before = parents.first().map(|it| self.objects.commit(it)).transpose()?.flatten();
+            let before = parents
+                .first()
+                .map(|it| self.objects.commit(it))
+                .transpose()?
+                .flatten();
             if let Some(commit) = self.objects.commit(id)? {
                 self.files(before.map(|it| it.tree), commit.tree, &mut found)?;
             }
@@ -101,9 +109,23 @@ impl Round<'_> {
         }
     }
 
-    fn files(&mut self, before: Option<ObjectId>, after: ObjectId, found: &mut Candidates) -> Result<(), ReadError> {
-        let options = DiffOptions { renames: false, ..DiffOptions::default() };
-        let changes = diff_trees(self.objects, before.as_ref(), Some(&after), &options, self.cancel)?;
+    fn files(
+        &mut self,
+        before: Option<ObjectId>,
+        after: ObjectId,
+        found: &mut Candidates,
+    ) -> Result<(), ReadError> {
+        let options = DiffOptions {
+            renames: false,
+            ..DiffOptions::default()
+        };
+        let changes = diff_trees(
+            self.objects,
+            before.as_ref(),
+            Some(&after),
+            &options,
+            self.cancel,
+        )?;
         for side in changes.into_iter().filter_map(|it| it.after) {
             found.search(&side.path);
             self.object(&side.id, found)?;
@@ -117,7 +139,10 @@ impl Round<'_> {
         }
         // The commit of a submodule has no header here.
         if self.seen.insert(*id)
-            && self.objects.header(id)?.is_some_and(|it| it.size <= OBJECT_BYTES)
+            && self
+                .objects
+                .header(id)?
+                .is_some_and(|it| it.size <= OBJECT_BYTES)
             && let Some(object) = self.objects.read(id)?
         {
             self.bytes += object.data.len() as u64;
@@ -162,7 +187,9 @@ impl PublishedModule {
     }
 
     async fn request_range(&self, part: &Repository, range: &Range) -> Result<(), JobError> {
-        let text = |ids: &[ObjectId]| Vec::from_iter(ids.iter().take(JOB_COMMITS).map(ObjectId::to_string));
+        let text = |ids: &[ObjectId]| {
+            Vec::from_iter(ids.iter().take(JOB_COMMITS).map(ObjectId::to_string))
+        };
         for tips in range.tips.chunks(JOB_COMMITS) {
             let job = SearchCommits {
                 repository: part.key,
@@ -215,11 +242,18 @@ impl PublishedModule {
         let Some(repository) = self.exposed(job.repository).await? else {
             return Ok(Progress::Done);
         };
-        let part = if job.is_wiki { repository.wiki() } else { repository.clone() };
+        let part = if job.is_wiki {
+            repository.wiki()
+        } else {
+            repository.clone()
+        };
         let Some(view) = self.open(&part).await? else {
             return Ok(Progress::Done);
         };
-        let range = Range { tips: parse(&job.tips), known: parse(&job.known) };
+        let range = Range {
+            tips: parse(&job.tips),
+            known: parse(&job.known),
+        };
         Box::pin(self.round(&repository, (&part, view), range, ROUND)).await
     }
 
@@ -237,15 +271,27 @@ impl PublishedModule {
         let Some(part) = part.filter(super::is_exposed) else {
             return Ok(Progress::Done);
         };
-        let (Some(repository), Some(view)) = (self.exposed(part.key).await?, self.open(&part).await?) else {
+        let (Some(repository), Some(view)) =
+            (self.exposed(part.key).await?, self.open(&part).await?)
+        else {
             return Ok(Progress::Done);
         };
         let mut known = parse(push.updates.iter().filter_map(|it| it.old.as_ref()));
         let default = view.refs().head_target().map(|name| name.as_str());
         // The default branch is searched by its own pushes.
-        if push.updates.iter().all(|it| Some(it.name.as_str()) != default) {
+        if push
+            .updates
+            .iter()
+            .all(|it| Some(it.name.as_str()) != default)
+        {
             known.extend(view.refs().head_id());
         }
-        Box::pin(self.round(&repository, (&part, view), Range { tips, known }, PUSH_ROUND)).await
+        Box::pin(self.round(
+            &repository,
+            (&part, view),
+            Range { tips, known },
+            PUSH_ROUND,
+        ))
+        .await
     }
 }

@@ -99,16 +99,30 @@ pub struct PublishedModule {
 impl PublishedModule {
     /// Creates the module.
     pub fn new(state: &Arc<AppState>) -> Self {
-        Self { state: Arc::clone(state), db: state.forge.db.clone() }
+        Self {
+            state: Arc::clone(state),
+            db: state.forge.db.clone(),
+        }
     }
 
     /// Returns a repository unless it is private or deleted.
     async fn exposed(&self, key: RepositoryKey) -> Result<Option<Repository>, DbError> {
-        Ok(self.state.forge.repositories.by_key(key).await?.filter(is_exposed))
+        Ok(self
+            .state
+            .forge
+            .repositories
+            .by_key(key)
+            .await?
+            .filter(is_exposed))
     }
 
     /// Publishes the candidates that were found on a page below the repository's.
-    async fn report(&self, repository: &Repository, page: &str, found: Candidates) -> Result<(), DbError> {
+    async fn report(
+        &self,
+        repository: &Repository,
+        page: &str,
+        found: Candidates,
+    ) -> Result<(), DbError> {
         let (mut hashes, mut keys) = (found.hashes.into_iter(), Vec::from_iter(found.public_keys));
         while hashes.len() > 0 || !keys.is_empty() {
             let event = CredentialsPublished {
@@ -133,7 +147,13 @@ impl PublishedModule {
 
     async fn audience_widened(self, event: AudienceWidened) -> Result<Progress, JobError> {
         match event {
-            AudienceWidened::Owner(owner) => self.sweep(Sweep { owner: Some(owner), after: None }).await,
+            AudienceWidened::Owner(owner) => {
+                self.sweep(Sweep {
+                    owner: Some(owner),
+                    after: None,
+                })
+                .await
+            }
             AudienceWidened::Repository(key) => {
                 let mut batch = Batch::new();
                 self.request_search(key, &mut batch)?;
@@ -153,12 +173,17 @@ impl PublishedModule {
             })
             .push(sql!("ORDER BY r.id LIMIT $1", SWEEP_BATCH))
             .build();
-        let (keys, mut batch): (Vec<RepositoryKey>, _) = (self.db.fetch_all(query).await?, Batch::new());
+        let (keys, mut batch): (Vec<RepositoryKey>, _) =
+            (self.db.fetch_all(query).await?, Batch::new());
         for key in &keys {
             self.request_search(*key, &mut batch)?;
         }
         if let Some(last) = keys.get(SWEEP_BATCH - 1) {
-            Sweep { after: Some(*last), ..job }.enqueue(&self.db, &mut batch)?;
+            Sweep {
+                after: Some(*last),
+                ..job
+            }
+            .enqueue(&self.db, &mut batch)?;
         }
         if !batch.is_empty() {
             self.db.execute(batch).await?;
@@ -172,7 +197,11 @@ impl PublishedModule {
         };
         Box::pin(self.search_releases(&repository, None)).await?;
         Box::pin(self.request_history(&repository)).await?;
-        self.search_issues(SearchIssues { repository: job.repository, after: 0 }).await
+        self.search_issues(SearchIssues {
+            repository: job.repository,
+            after: 0,
+        })
+        .await
     }
 }
 
@@ -194,9 +223,11 @@ impl Module for PublishedModule {
         registry.register(self.clone(), Self::search_repository);
         registry.register(self.clone(), Self::search_commits);
         registry.register(self.clone(), Self::search_issues);
-        registry.schedule(Schedule::every(SWEEP_INTERVAL), self.clone(), |module, _: HourlySweep| {
-            module.sweep(Sweep::default())
-        });
+        registry.schedule(
+            Schedule::every(SWEEP_INTERVAL),
+            self.clone(),
+            |module, _: HourlySweep| module.sweep(Sweep::default()),
+        );
         registry.subscribe("credentials", self.clone(), Self::after_push);
         registry.subscribe("credentials", self.clone(), Self::issue_changed);
         registry.subscribe("credentials", self.clone(), Self::release_changed);

@@ -70,11 +70,20 @@ fn union(sources: &[&str], conditions: &[Statement]) -> Statement {
 
 impl PublishedModule {
     /// Searches the texts that a query selects. `extra` counts as a part of the first one.
-    async fn search_texts(&self, repository: &Repository, texts: Statement, mut extra: String) -> Result<(), JobError> {
+    async fn search_texts(
+        &self,
+        repository: &Repository,
+        texts: Statement,
+        mut extra: String,
+    ) -> Result<(), JobError> {
         for offset in (0_u64..).step_by(TEXTS_PER_QUERY) {
             let query = SqlBuilder::new(sql!("SELECT number, body FROM"))
                 .push_subquery(texts.clone())
-                .push(sql!("texts ORDER BY number, id LIMIT $1 OFFSET $2", TEXTS_PER_QUERY, offset))
+                .push(sql!(
+                    "texts ORDER BY number, id LIMIT $1 OFFSET $2",
+                    TEXTS_PER_QUERY,
+                    offset
+                ))
                 .build();
             let mut rows: Vec<(u64, String)> = self.db.fetch_all(query).await?;
             let is_last = rows.len() < TEXTS_PER_QUERY;
@@ -86,7 +95,9 @@ impl PublishedModule {
                 }
                 found
             };
-            for (number, candidates) in run_blocking(&*self.db.runtime().tasks, "search texts", search).await? {
+            for (number, candidates) in
+                run_blocking(&*self.db.runtime().tasks, "search texts", search).await?
+            {
                 let page = match number {
                     0 => "releases".to_owned(),
                     number => format!("issues/{number}"),
@@ -100,7 +111,11 @@ impl PublishedModule {
         Ok(())
     }
 
-    pub(super) async fn search_releases(&self, repository: &Repository, id: Option<i64>) -> Result<(), JobError> {
+    pub(super) async fn search_releases(
+        &self,
+        repository: &Repository,
+        id: Option<i64>,
+    ) -> Result<(), JobError> {
         let texts = match id {
             Some(id) => sql!(format!("{RELEASES} AND id = $2"), repository.key, id),
             None => sql!(RELEASES, repository.key),
@@ -110,7 +125,8 @@ impl PublishedModule {
 
     pub(super) async fn release_changed(self, event: ReleaseChanged) -> Result<Progress, JobError> {
         if let Some(repository) = self.exposed(event.repository).await? {
-            self.search_releases(&repository, Some(event.release_id())).await?;
+            self.search_releases(&repository, Some(event.release_id()))
+                .await?;
         }
         Ok(Progress::Done)
     }
@@ -120,7 +136,10 @@ impl PublishedModule {
             return Ok(Progress::Done);
         };
         let select = "SELECT number FROM issues WHERE repository_id = $1 AND number > $2 ORDER BY number LIMIT $3";
-        let numbers: Vec<u64> = self.db.fetch_all(sql!(select, job.repository, job.after, ISSUES_PER_JOB)).await?;
+        let numbers: Vec<u64> = self
+            .db
+            .fetch_all(sql!(select, job.repository, job.after, ISSUES_PER_JOB))
+            .await?;
         if let Some(&last) = numbers.last() {
             let among = "AND i.repository_id = $1 AND i.number > $2 AND i.number <= $3";
             let texts = union(&ALL_TEXTS, &[sql!(among, job.repository, job.after, last)]);
@@ -137,7 +156,11 @@ impl PublishedModule {
         let Some(repository) = self.exposed(event.repository).await? else {
             return Ok(Progress::Done);
         };
-        let issue = sql!("AND i.id = $1 AND i.repository_id = $2", event.issue, event.repository);
+        let issue = sql!(
+            "AND i.id = $1 AND i.repository_id = $2",
+            event.issue,
+            event.repository
+        );
         let (sources, part): (&[&str], Statement) = match &event.change {
             Change::Opened | Change::BodyEdited { .. } => (&[POSTS], sql!("AND t.id = i.id")),
             Change::Commented => (&[POSTS], sql!("AND t.id = $1", event.entry)),
@@ -145,7 +168,9 @@ impl PublishedModule {
             Change::ReviewSubmitted { review, .. } | Change::ReviewEdited { review, .. } => {
                 (&[REVIEWS, REVIEW_COMMENTS], sql!("AND r.id = $1", review))
             }
-            Change::ReviewCommentEdited { comment, .. } => (&[REVIEW_COMMENTS], sql!("AND t.id = $1", comment)),
+            Change::ReviewCommentEdited { comment, .. } => {
+                (&[REVIEW_COMMENTS], sql!("AND t.id = $1", comment))
+            }
             Change::Transferred { .. } => (&ALL_TEXTS, sql!("")),
             _ => (&[TITLES], sql!("")),
         };
