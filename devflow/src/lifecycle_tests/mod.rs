@@ -5,6 +5,7 @@
 //! that has not arrived never will.
 
 mod columns;
+mod defaults;
 mod failed_queries;
 mod forms;
 mod fuzz;

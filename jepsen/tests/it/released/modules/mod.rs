@@ -10,6 +10,7 @@ mod packages;
 mod probes;
 mod proxy;
 mod recorded;
+mod safe_defaults;
 mod sign_in;
 
 use std::fs;
@@ -44,6 +45,26 @@ fn the_restored_backup_of_19b227c2_keeps_its_content() {
     let directory = unpack("19b227c2.tar.xz");
     let forge = restore(directory.path());
     recorded::check(&forge);
+    one_repository::check(&forge);
+}
+
+#[test]
+fn the_data_directory_of_73f38917_keeps_its_content_and_gets_the_safe_defaults() {
+    let directory = unpack("73f38917.tar.xz");
+    safe_defaults::check_doctor(directory.path());
+    let forge = Forge::start(directory.path(), "data");
+    recorded::check(&forge);
+    probes::check(&forge);
+    sign_in::check(&forge);
+    safe_defaults::check(&forge);
+}
+
+#[test]
+fn the_restored_backup_of_73f38917_keeps_its_content_and_gets_the_safe_defaults() {
+    let directory = unpack("73f38917.tar.xz");
+    let forge = restore(directory.path());
+    recorded::check(&forge);
+    safe_defaults::check(&forge);
     one_repository::check(&forge);
 }
 
