@@ -165,7 +165,7 @@ impl ProviderConfig {
         const IDENTIFIED: &[ProviderType] = &[Oidc, Saml, Ldap];
         let (method, parameters) = (&self.client_auth_method, &self.authorization_parameters);
         let encryption = self.require_encryption;
-        let settings: [(&str, bool, &[ProviderType]); 25] = [
+        let settings: [(&str, bool, &[ProviderType]); 24] = [
             ("id_attribute", self.id_attribute.is_some(), IDENTIFIED),
             ("login_attribute", self.login_attribute.is_some(), MAPPED),
             ("email_attribute", self.email_attribute.is_some(), MAPPED),

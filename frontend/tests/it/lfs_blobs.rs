@@ -5,7 +5,7 @@ use platform_blobs::Expected;
 
 use crate::clone_and_push::create;
 use crate::forge::TestForge;
-use crate::http::{Request, Response};
+use crate::http::Request;
 use crate::lfs::{bytes, oid};
 use crate::resumable::{offset, patch};
 use crate::site;
@@ -15,12 +15,6 @@ fn paths(content: &[u8]) -> (String, String) {
     let download = format!("/alice/project.git/info/lfs/objects/{}", oid(content));
     let upload = format!("{download}/{}", content.len());
     (download, upload)
-}
-
-async fn put(forge: &TestForge, path: &str, content: &[u8]) -> Response {
-    let request = Request::new("PUT", path).by("alice");
-    let request = request.body("application/octet-stream", content);
-    forge.send(request).await
 }
 
 async fn fetched_bytes(forge: &TestForge) -> usize {

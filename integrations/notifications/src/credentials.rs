@@ -83,7 +83,7 @@ async fn notify(tracker: Tracker, event: CredentialRevoked) -> Result<Progress, 
         }
     }
     if !accounts.is_empty() {
-        Topic::touch_all(db, &mut batch, accounts.iter().map(|it| Topic::Inbox(it.0)));
+        Topic::touch_all(db, &mut batch, accounts.iter().map(|it| Topic::Inbox(*it)));
         db.execute(batch).await?;
     }
     Ok(Progress::Done)

@@ -83,7 +83,7 @@ impl WebhooksModule {
 
 impl Module for WebhooksModule {
     fn schema(&self) -> Option<Schema> {
-        Some(schema::SCHEMA)
+        Some(SCHEMA)
     }
 
     fn api_routes(&self) -> ApiRouter {

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde_json::json;
-use storage_node_api::map::OLDEST_PEER_VERSION;
 
 use super::field::{Needs, variables};
 use super::images::FRONTEND_SETTINGS;
@@ -21,6 +20,9 @@ use super::{Options as Chaos, Report};
 use crate::checkers::{Porcupine, Verdict, check_progress};
 use crate::harness::{ADMINISTRATOR, Cluster, Git, Http, Layout, Process, Status};
 use crate::history::{Event, Recorder};
+
+/// The machine version of 1.1.0, the oldest release that runs beside this one.
+const OLDEST_PEER_VERSION: u32 = 17;
 
 /// The cluster.
 const NODES: usize = 3;

@@ -136,6 +136,24 @@ impl ImageScanner {
     }
 }
 
+fn refuse_vulnerable(
+    owner: &str,
+    lowest: Severity,
+    found: &[ImageVulnerability],
+    page: &str,
+) -> Refusal {
+    let named = found.iter().take(NAMED).map(|it| {
+        let note = if it.unrated { " (unrated)" } else { "" };
+        format!("{}{note} in {}", it.id, it.package.escape_debug())
+    });
+    let (named, count) = (Vec::from_iter(named).join(", "), found.len());
+    let such_as = if count > NAMED { ", such as" } else { ":" };
+    Refusal::Denied(format!(
+        "{owner} refuses pulls of images with vulnerabilities of {lowest} severity or above, and this one \
+         has {count}{such_as} {named}. Use an updated image, or ask {owner} to accept the advisories. See {page}"
+    ))
+}
+
 #[async_trait]
 impl ImageSecurity for ImageScanner {
     async fn is_gated(&self, owner: &str) -> Result<bool, RegistryError> {
@@ -234,16 +252,7 @@ impl ImageSecurity for ImageScanner {
         };
         let mut found: Vec<ImageVulnerability> = self.document(version.id, VULNERABILITIES).await?;
         found.retain(|it| policy.refuses(it));
-        let named = found.iter().take(NAMED).map(|it| {
-            let note = if it.unrated { " (unrated)" } else { "" };
-            format!("{}{note} in {}", it.id, it.package.escape_debug())
-        });
-        let (named, count) = (Vec::from_iter(named).join(", "), found.len());
-        let such_as = if count > NAMED { ", such as" } else { ":" };
-        Ok((count > 0).then(|| { Refusal::Denied(format!(
-                "{owner} refuses pulls of images with vulnerabilities of {lowest} severity or above, and this one \
-                 has {count}{such_as} {named}. Use an updated image, or ask {owner} to accept the advisories. See {page}"))
-        }))
+        Ok((!found.is_empty()).then(|| refuse_vulnerable(&owner, lowest, &found, &page)))
     }
 
     async fn section(

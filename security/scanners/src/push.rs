@@ -126,15 +126,7 @@ impl SecretCheck {
             .is_partial()
             .then(|| warn_of_excess(push, limits, time, is_searched_later));
         let mut secrets = undismissed(db, push, outcome.secrets).await?;
-        if may_dismiss(push.actor, push.repository) {
-            let marked = Vec::from_iter(secrets.extract_if(.., |it| it.0.is_marked));
-            let blocking = marked
-                .iter()
-                .filter(|it| is_blocking && it.0.severity >= Severity::High);
-            for secret in blocking.take(LISTED_SECRETS) {
-                record_bypass(push, &rules, &describe(secret), "a comment in the code");
-            }
-        }
+        accept_marked(push, &rules, is_blocking, &mut secrets);
         list(push, &secrets);
         let worst = secrets.first().filter(|it| it.0.severity >= Severity::High);
         let (problem, cause, remedy) = match (worst.map(describe), excess) {
@@ -200,6 +192,25 @@ fn warn_of_excess(
         );
     }
     excess
+}
+
+/// Removes the marked secrets of a pusher who may dismiss them, and records those that would block as bypasses.
+fn accept_marked(
+    push: &IncomingPush<'_>,
+    rules: &CustomRules,
+    is_blocking: bool,
+    secrets: &mut Vec<(Finding, ObjectId)>,
+) {
+    if !may_dismiss(push.actor, push.repository) {
+        return;
+    }
+    let marked = Vec::from_iter(secrets.extract_if(.., |it| it.0.is_marked));
+    let blocking = marked
+        .iter()
+        .filter(|it| is_blocking && it.0.severity >= Severity::High);
+    for secret in blocking.take(LISTED_SECRETS) {
+        record_bypass(push, rules, &describe(secret), "a comment in the code");
+    }
 }
 
 fn record_bypass(push: &IncomingPush<'_>, rules: &CustomRules, cause: &str, reason: &str) {

@@ -40,7 +40,9 @@ async fn is_upstream(module: &ActionsModule, owner: &str, repository: &str) -> R
         Some((SourceState::PinnedUpstream, _)) => true,
         Some((SourceState::Local | SourceState::PinnedLocal, _)) => false,
         _ => {
-            binding::find(&upstream.db, &name).await?.is_none() && accounts.by_name_even_disabled(owner).await?.is_none()
+            let bound = binding::key(&name).find(&upstream.db).await?;
+            bound.is_none_or(|it| it.is_free)
+                && accounts.by_name_even_disabled(owner).await?.is_none()
                 && accounts.reserved_name(owner).await?.is_none()
                 // An owner's former name still leads to its repositories.
                 && repositories.find(owner, repository).await?.is_none()

@@ -10,7 +10,7 @@ use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Query, SiteAdmin};
 use http::StatusCode;
 use serde::{Deserialize, Serialize};
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 /// A name that no other source may serve.
 #[derive(Debug, Serialize, ToSchema)]
@@ -31,7 +31,7 @@ pub(super) struct BoundName {
     is_refused: bool,
 }
 
-#[derive(Debug, Deserialize, IntoParams)]
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct BoundNameQuery {
     /// Text that the name contains.

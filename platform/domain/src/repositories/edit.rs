@@ -1,5 +1,5 @@
 use git_id::{RefName, RefNameError};
-use platform_db::{Batch, DbError, Guard, sql};
+use platform_db::{Batch, DbError, Guard, Statement, sql};
 use platform_jobs::Event as _;
 use serde_json::json;
 use storage_node_api::order::Command;
@@ -398,18 +398,8 @@ impl Repositories {
         overridden: Option<Event>,
     ) -> Result<(), EditRepositoryError> {
         let mut batch = Batch::new();
-        let origin_allows = edit.visibility.map(|visibility| {
-            let widened = format!(
-                "(SELECT f.fork_of FROM repositories f WHERE f.id = $1 AND $2 < {})",
-                rank_of("f")
-            );
-            let origin = sql!(
-                format!("{} AND {IS_SHARED}", narrower_origin(&widened, "$2")),
-                repository.key,
-                visibility.rank()
-            );
-            batch.push(origin.guarded(Guard::Rows(0)))
-        });
+        let origin_allows =
+            (edit.visibility).map(|it| batch.push(require_wide_origin(repository, it)));
         if let Some(name) = &name {
             batch.push(subjects::keep_repository(repository));
             batch.push(remember_name(repository.key));
@@ -472,6 +462,16 @@ impl Repositories {
     }
 }
 
+/// Returns a guard that fails if a fork would become more visible than its origin allows.
+fn require_wide_origin(repository: &Repository, visibility: RepositoryVisibility) -> Statement {
+    let widened = format!(
+        "(SELECT f.fork_of FROM repositories f WHERE f.id = $1 AND $2 < {})",
+        rank_of("f")
+    );
+    let origin = format!("{} AND {IS_SHARED}", narrower_origin(&widened, "$2"));
+    sql!(origin, repository.key, visibility.rank()).guarded(Guard::Rows(0))
+}
+
 /// Returns whether text is empty or safe to link to.
 pub fn is_website(text: &str) -> bool {
     let is_address = text.split_once("://").is_some_and(|(scheme, rest)| {
@@ -481,7 +481,7 @@ pub fn is_website(text: &str) -> bool {
     text.is_empty() || (is_address && is_clean && text.len() <= WEBSITE)
 }
 
-fn update_mirror(repository: &Repository, edit: &Edit<'_>) -> platform_db::Statement {
+fn update_mirror(repository: &Repository, edit: &Edit<'_>) -> Statement {
     sql!(
         "UPDATE repositories SET mirror_interval = COALESCE($1, mirror_interval), \
                  mirror_prunes = COALESCE($2, mirror_prunes) \

@@ -123,11 +123,10 @@ impl Repositories {
                 self.db.now(),
             )
         };
-        let record = self.record(from).await?;
         let row = Row {
             repository: fork,
             state: State::Creating,
-            initial_head: record.head,
+            initial_head: self.record(from).await?.head,
         };
         let exists = "SELECT id FROM repositories WHERE id = $1 AND state = 'active'";
         let mut statements = insert(&self.db, &row, creator);
