@@ -91,6 +91,7 @@ fn a_forge_is_checked_running_and_stopped_and_its_faults_are_found() {
         .passes()
         .has("ok directory", "`devflow serve`, which is running")
         .has("ok configuration", "")
+        .has("ok upgrade", "no break")
         .has("ok key", "is present");
     server.stop().unwrap();
     let before = snapshot(&data);

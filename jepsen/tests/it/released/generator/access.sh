@@ -22,7 +22,7 @@ add_grants() {
     AS='admin' api PATCH /admin/users/writer '{"login_name": "writer-login"}'
     record /orgs/works/{teams,memberships/billing} "$SERVICE"/collaborators/{writer,reader,manager}/permission
     AS=writer record /user /user/settings
-    AS='admin' record /admin/{membership-policy,api-policy}
+    AS='admin' record /admin/membership-policy
 
     AS=writer probe_api 201 POST "$SERVICE/branches" '{"new_branch_name": "by-writer"}'
     AS=writer probe_api 403 PATCH "$SERVICE" '{"description": "Changed"}'

@@ -7,6 +7,15 @@ use super::client::Client;
 use super::forge::Forge;
 use super::recorded::compare;
 
+/// The paths and branches of commits that a release accepted and that are refused on purpose.
+const REFUSED_COMMITS: &[(&str, &str)] = &[
+    // The rule for `release/*` applies besides the branch's own.
+    (
+        "/api/v1/repos/works/service/contents/new.txt",
+        "release/open",
+    ),
+];
+
 /// A request with the response that the release gave. `generator/probe.sh` writes them.
 #[derive(Deserialize)]
 struct Probe {
@@ -26,7 +35,11 @@ struct Probe {
 pub(super) fn check(forge: &Forge) {
     let probes: Vec<Probe> = serde_json::from_slice(&forge.read("probes.json")).unwrap();
     assert!(!probes.is_empty());
-    for probe in probes {
+    for mut probe in probes {
+        let branch = probe.body.as_ref().and_then(|it| it["branch"].as_str());
+        if branch.is_some_and(|branch| REFUSED_COMMITS.contains(&(&probe.path, branch))) {
+            probe.status = 403;
+        }
         let name = format!("{} {} as {}", probe.method, probe.path, probe.user);
         if probe.polls {
             forge.wait_for(&name, || probe.send(forge).is_empty().then_some(()));

@@ -8,6 +8,9 @@ use super::forge::Forge;
 /// Fields that do not come from stored data, and may differ.
 const CHANGING_FIELDS: &[&str] = &["ssh_url"];
 
+/// Routes that were removed on purpose.
+const REMOVED_PATHS: &[&str] = &["/api/v1/admin/api-policy"];
+
 pub(super) fn check(forge: &Forge) {
     check_records(forge, |_| true);
 }
@@ -26,6 +29,9 @@ fn check_records(forge: &Forge, filter: fn(&&Value) -> bool) {
     let mut differences = Vec::new();
     for record in records {
         let [user, path, kind] = ["user", "path", "kind"].map(|key| record[key].as_str().unwrap());
+        if REMOVED_PATHS.contains(&path) {
+            continue;
+        }
         let response = match kind {
             "page" => browser.get(path),
             _ => forge.user(user).get(path),
