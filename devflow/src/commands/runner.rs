@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{block_on, stop_signal};
 use crate::cli::RunnerArguments;
-use crate::config::{Config, config_file, environment, read_text_or_stdin};
+use crate::config::{Config, environment, read_text_or_stdin};
 use crate::telemetry;
 
 /// How often the autoscaler reads the queue.

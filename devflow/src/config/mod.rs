@@ -114,7 +114,7 @@ pub(crate) struct Config {
     /// Variables that are not settings, but seem to be meant as such.
     #[serde(skip)]
     pub(crate) ignored_variables: Vec<String>,
-    backup: integrations_backups::Config,
+    pub(crate) backup: integrations_backups::Config,
     /// The values of the file and the variables, without defaults.
     #[serde(skip)]
     pub(crate) given: GivenValues,
