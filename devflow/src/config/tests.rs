@@ -192,8 +192,11 @@ fn choices_take_any_letter_case_and_other_text_keeps_its_own() {
         ("DEVFLOW_SSO__CORP__CLIENT_ID", "OIDC"),
         ("DEVFLOW_SSO__OTHER__TYPE", "GitLab"),
     ];
-    let config = load(&file, &variables).unwrap();
-    let lower = load(&file.to_lowercase(), &variables).unwrap();
+    // Each is loaded from a file of its own, which it lists.
+    let [config, lower] = [&file, &file.to_lowercase()].map(|text| Config {
+        secret_files: Vec::new(),
+        ..load(text, &variables).unwrap()
+    });
     assert_eq!(format!("{config:?}"), format!("{lower:?}"));
     assert_eq!(config.sso["corp"].client_id.as_deref(), Some("OIDC"));
     let error = load(&file.replace("QUIC", "UDP"), &[]).unwrap_err();

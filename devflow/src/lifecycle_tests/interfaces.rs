@@ -58,9 +58,7 @@ impl Walk<'_> {
     async fn snapshot(&self) -> Snapshot {
         let (site, mut rows) = (&self.interpreter.site, Snapshot::new());
         site.settle().await;
-        let forge = &site.forge.frontend().state().forge;
-        forge.audit.flush().await;
-        forge.tokens.flush_last_used().await.unwrap();
+        site.forge.frontend().state().forge.audit.flush().await;
         let mut dump = site.forge.storage.dump().await.unwrap();
         while let Some(page) = dump.next().await.unwrap() {
             if !self.table.volatile_tables.contains(&page.table) {

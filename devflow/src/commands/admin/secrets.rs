@@ -102,8 +102,8 @@ pub(crate) async fn encrypt_standalone(forge: &Forge, config: &Config) -> anyhow
     Ok(())
 }
 
-/// Returns whether a frontend has applied the migration that creates the table of the key's id.
-async fn has_key_table(database: &dyn Metadata) -> Result<bool, QueryError> {
+/// Returns whether a frontend has applied the migration that creates one of the domain's tables.
+pub(crate) async fn has_table(database: &dyn Metadata, table: &str) -> Result<bool, QueryError> {
     let applied = Statement::new(APPLIED, []);
     let count = database
         .query(ReadPoint::Linearizable, applied)
@@ -111,14 +111,18 @@ async fn has_key_table(database: &dyn Metadata) -> Result<bool, QueryError> {
         .rows
         .len();
     let mut applied = domain::migrations().into_iter().take(count);
-    Ok(applied.any(|it| it.sql.contains("current_encryption_key")))
+    Ok(applied.any(|it| it.sql.contains(table)))
 }
 
 /// Returns the id of the current key, also from a database that has yet to be migrated.
 pub(crate) async fn current_key(database: &dyn Metadata) -> anyhow::Result<Option<String>> {
     let select = Statement::new("SELECT key_id FROM current_encryption_key", []);
     let rows = match database.query(ReadPoint::Linearizable, select).await {
-        Err(QueryError::BadStatement { .. }) if !has_key_table(database).await? => return Ok(None),
+        Err(QueryError::BadStatement { .. })
+            if !has_table(database, "current_encryption_key").await? =>
+        {
+            return Ok(None);
+        }
         result => result.context("read the current key's id")?.rows,
     };
     let id = rows.first().and_then(|row| row.first()?.as_text());

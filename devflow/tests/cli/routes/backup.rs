@@ -151,6 +151,11 @@ async fn an_encrypted_backup_restores_every_module_and_the_encryption_key() {
     let restored = start(&sandbox, "restored");
     assert_eq!(host_key(&restored), key);
     fixture.address = http_address(&restored);
+    let resume = "POST /admin/automations/resume";
+    assert_eq!(
+        fixture.call(&token, resume, json!({})).await["remaining"],
+        0
+    );
     let after = read_all(&fixture, &token).await;
     let ssh = |server: &Process| {
         server

@@ -27,7 +27,7 @@ async fn keys_of_an_account_are_managed_as_with_gitea() {
     assert_eq!(key["url"], url);
     let text = file.public();
     let line = text.trim().rsplit_once(' ').unwrap().0;
-    assert_eq!(key["key"], line);
+    assert_eq!(key["key"], text.trim());
     let fingerprint = key["fingerprint"].as_str().unwrap();
     assert!(fingerprint.starts_with("SHA256:"));
     let again = forge.send(post("/api/v1/user/keys", "bob", &asked)).await;
@@ -40,6 +40,7 @@ async fn keys_of_an_account_are_managed_as_with_gitea() {
     let public = forge.get("/api/v1/users/alice/keys").await;
     assert_eq!(public.header("x-total-count"), Some("1"));
     assert_eq!(public.json()[0]["id"], id);
+    assert_eq!(public.json()[0]["key"], line);
     let path = format!(
         "/api/v1/user/keys?fingerprint={}",
         fingerprint.replace('+', "%2B")

@@ -251,7 +251,11 @@ async fn a_denial_means_missing_only_while_the_remote_has_access() {
         ..RemoteSettings::default()
     };
     let checked = Scene::start(settings, Some("token")).await;
-    let older = Scene::start(serde_json::from_str("{}").unwrap(), None).await;
+    let settings = RemoteSettings {
+        denied_means_missing: false,
+        ..RemoteSettings::default()
+    };
+    let strict = Scene::start(settings, None).await;
     let cases = [
         (&anonymous, vec![denied], "missing"),
         (&anonymous, vec![challenge, ok], "missing"),
@@ -265,7 +269,7 @@ async fn a_denial_means_missing_only_while_the_remote_has_access() {
             vec![("", "403 No\nx-ratelimit-remaining: 0", "")],
             "403",
         ),
-        (&older, vec![denied], "403"),
+        (&strict, vec![denied], "403"),
         (&signed_in, vec![denied], "renew"),
         (
             &checked,

@@ -26,7 +26,8 @@ async fn a_pending_review_exists_only_for_its_author() {
     let review = format!("/pulls/1/reviews/{}", pending["id"]);
     let id = &h.get(&format!("{review}/comments")).await[0]["id"];
     for user in ["bob", ""] {
-        assert_eq!(h.listed(user, "/pulls/1/reviews", &["id"]).await, "");
+        let states = h.listed(user, "/pulls/1/reviews", &["state"]).await;
+        assert_eq!(states, "REQUEST_REVIEW");
         assert_eq!(h.listed(user, "/pulls/1/comments", &["id"]).await, "");
         for path in [
             review.clone(),

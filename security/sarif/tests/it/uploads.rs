@@ -151,14 +151,14 @@ async fn the_report_has_open_and_dismissed_findings() {
             .status,
         403
     );
-    // Read again, the report has the same findings, apart from the dismissed one.
+    // Read again, the report has the same findings, including the dismissed one.
     upload(&harness, &commit, BRANCH, report).await;
     let counts = harness
         .stored(MAIN)
         .await
         .into_iter()
         .map(|it| it.sources.len());
-    assert_eq!(Vec::from_iter(counts), [1, 2, 2, 2, 2, 2]);
+    assert_eq!(Vec::from_iter(counts), [2; 6]);
 }
 
 #[tokio::test]

@@ -21,12 +21,12 @@ pub(super) const BREAKS: &[Break] = &[
             LEFT JOIN organizations o ON o.id = r.owner_id WHERE r.is_template = 1 AND r.is_private = 1 \
             AND r.forbids_forks + coalesce(o.forbid_private_forks, 0) > 0",
     },
-    // A site that has the migration is upgraded or new, and its switches are on without a row.
-    Break {
-        effect: "the upgrade turns on these switches, unless an administrator has turned them off",
-        step: "have new members accept their invitation, pin mirrored actions, and adapt scripts to Gitea's responses",
-        query: "SELECT name FROM (SELECT 'require_invitations' AS name UNION SELECT 'check_action_upstream' \
-            UNION SELECT 'gitea_responses') switches WHERE name NOT IN (SELECT name FROM site_policies) \
-            AND NOT EXISTS (SELECT 1 FROM _devflow_module_migrations WHERE module = 'published_credentials')",
-    },
 ];
+
+/// It applies only before the upgrade. Afterwards, as on a new site, the switches are on without a row.
+pub(super) const SWITCHES: &Break = &Break {
+    effect: "the upgrade turns on these switches, unless an administrator has turned them off",
+    step: "have new members accept their invitation, pin mirrored actions, and adapt scripts to Gitea's responses",
+    query: "SELECT name FROM (SELECT 'require_invitations' AS name UNION SELECT 'check_action_upstream' \
+        UNION SELECT 'gitea_responses') switches WHERE name NOT IN (SELECT name FROM site_policies)",
+};

@@ -16,6 +16,7 @@ use storage_node_api::{Metadata, ReadPoint};
 
 use super::Subject;
 use super::report::{Check, Report};
+use crate::commands::admin::secrets::has_table;
 
 /// The most objects that are named for one break.
 const MAX_NAMED: usize = 1000;
@@ -70,7 +71,9 @@ pub(super) async fn check(subject: &Subject, database: Option<&dyn Metadata>, re
         return report.skip(Check::Upgrade, "there is no database to read");
     };
     let mut is_unaffected = true;
-    for change in Break::all() {
+    let is_upgraded = subject.in_time(has_table(database, "name_bindings")).await;
+    let switches = (!matches!(is_upgraded, Ok(true))).then_some(access::SWITCHES);
+    for change in Break::all().chain(switches) {
         let query = database.query(ReadPoint::Linearizable, change.statement());
         match subject.in_time(query).await {
             Ok(result) if result.rows.is_empty() => continue,

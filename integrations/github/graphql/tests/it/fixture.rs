@@ -80,6 +80,7 @@ impl Fixture {
                     HttpClient::new(&Default::default()).unwrap(),
                 )),
                 Box::new(checks),
+                Box::new(platform_testkit::Tables(integrations_webhooks::SCHEMA)),
                 Box::new(github_settings::GithubSettingsModule),
                 Box::new(GithubModule::new(state, routes)),
             ]

@@ -5,8 +5,8 @@ use sha2::{Digest, Sha256};
 
 use super::forge::Forge;
 
-/// Fields that do not come from stored data, and may differ.
-const CHANGING_FIELDS: &[&str] = &["ssh_url"];
+/// The ends of the paths of fields that do not come from stored data, and may differ.
+const CHANGING_FIELDS: &[&str] = &[".ssh_url", ".owner.email"];
 
 /// Routes that were removed on purpose.
 const REMOVED_PATHS: &[&str] = &["/api/v1/admin/api-policy"];
@@ -55,7 +55,7 @@ pub(super) fn compare(actual: &Value, expected: &Value, path: &str, differences:
                 let path = format!("{path}.{name}");
                 match actual.get(name) {
                     None => differences.push(format!("{path} is missing")),
-                    Some(_) if CHANGING_FIELDS.contains(&name.as_str()) => {}
+                    Some(_) if CHANGING_FIELDS.iter().any(|it| path.ends_with(it)) => {}
                     // Reading files raises their download counts.
                     Some(actual)
                         if name.contains("download") && actual.as_u64() > expected.as_u64() => {}

@@ -33,6 +33,7 @@ impl Disk {
     async fn open(&self, runtime: &Runtime) -> ChunkStore {
         let config = Config {
             reserve_bytes: 0,
+            compression_level: 0,
             ..Config::default()
         };
         let identity = Identity {

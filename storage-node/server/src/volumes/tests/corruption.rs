@@ -6,6 +6,7 @@ use storage_node_api::Generation;
 
 use super::watched::Watch;
 use super::world::{DOMAIN, NOW, World, all, chunk, config, run, served};
+use crate::volumes::Config;
 use crate::volumes::record::{BLOCK, HEADER_BYTES};
 
 const HEADER: u64 = HEADER_BYTES as u64;
@@ -207,7 +208,12 @@ fn a_chunk_that_looks_like_records_is_only_a_chunk() {
         let id = chunking::ChunkId::of(&bytes);
         let bytes = bytes.into();
         let copy = Chunk { id, bytes };
-        let store = world.open().await;
+        let uncompressed = Config {
+            compression_level: 0,
+            ..config()
+        };
+        let opened = world.open_on(Arc::new(world.files.clone()), uncompressed);
+        let store = opened.await.unwrap();
         store.put(NOW, DOMAIN, vec![copy.clone()]).await.unwrap();
         store.put(NOW, DOMAIN, vec![chunk(50, 50)]).await.unwrap();
         drop(store);
