@@ -151,12 +151,16 @@ async fn an_encrypted_backup_restores_every_module_and_the_encryption_key() {
     let restored = start(&sandbox, "restored");
     assert_eq!(host_key(&restored), key);
     fixture.address = http_address(&restored);
+    // Resuming the automations adds to the audit log.
+    let mut audit = read_all(&fixture, &token).await;
+    audit.retain(|url, _| url.contains("/audit"));
     let resume = "POST /admin/automations/resume";
     assert_eq!(
         fixture.call(&token, resume, json!({})).await["remaining"],
         0
     );
-    let after = read_all(&fixture, &token).await;
+    let mut after = read_all(&fixture, &token).await;
+    after.extend(audit);
     let ssh = |server: &Process| {
         server
             .listener("ssh")

@@ -44,6 +44,11 @@ pub(super) const BREAKS: &[Break] = &[
             AND e.action = 'ci.policy.edit' AND e.details LIKE '%job_api%')",
     },
     Break {
+        effect: "jobs that use these actions of this server fail if the upstream has the same name",
+        step: "pin the mirrored ones at /-/admin/action-sources",
+        query: "SELECT name FROM ci_action_sources WHERE state = 'unchecked'",
+    },
+    Break {
         effect: "can_admins_bypass: true, which Terraform sends by default, lets administrators review in these environments",
         step: "send can_admins_bypass: false where only the reviewers may approve",
         query: "SELECT o.name || '/' || r.name || ' (environment ' || e.name || ')' AS name \

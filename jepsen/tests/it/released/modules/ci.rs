@@ -16,6 +16,9 @@ const VALUES: &str = "owner-secret repository-secret staging-secret runtime-secr
 
 pub(super) fn check(forge: &Forge) {
     let owner = forge.user("owner");
+    // The upgrade step for an action that the upstream has too.
+    let pin = "PUT /admin/actions/sources/owner/action";
+    forge.user("admin").write(pin, json!({"source": "local"}));
     let url = format!("http://{}", forge.address());
     // A runner uses its credentials only at the address that is stored with them.
     let mut credentials = forge.read_json(CREDENTIALS);
