@@ -8,7 +8,7 @@ pub(super) const BREAKS: &[Break] = &[
         step: "replace those that programs still use",
         query: "SELECT u.name || '/' || r.name AS name FROM security_findings f \
             JOIN repositories r ON r.id = f.repository_id JOIN users u ON u.id = r.owner_id \
-            WHERE f.rule LIKE 'devflow%' AND (r.is_private = 0 OR r.is_internal = 1) AND u.visibility <> 'private'",
+            WHERE f.rule = 'secret/devflow-token' AND (r.is_private = 0 OR r.is_internal = 1) AND u.visibility <> 'private'",
     },
     Break {
         effect: "the image policies of these owners refuse an image until its scan has succeeded",

@@ -16,7 +16,9 @@ const VALUES: &str = "owner-secret repository-secret staging-secret runtime-secr
 
 pub(super) fn check(forge: &Forge) {
     let owner = forge.user("owner");
-    // The upgrade step for an action that the upstream has too.
+    // The upgrade steps for stale advisories behind a gate, and for an action that the upstream has too.
+    let settings = "PATCH /repos/acme/app/security/settings";
+    owner.write(settings, json!({"unchecked_files": "allow"}));
     let pin = "PUT /admin/actions/sources/owner/action";
     forge.user("admin").write(pin, json!({"source": "local"}));
     let url = format!("http://{}", forge.address());
