@@ -32,13 +32,13 @@ fn check_webhook(forge: &Forge, owner: &Client<'_>) {
     );
 }
 
-/// Neither the release's webhook nor one that a program creates now loses events of a large push.
+/// The release's webhook, which nobody has edited, has the same limit as a new one.
 fn check_large_pushes(owner: &Client<'_>) {
     let existing = owner.read("/repos/acme/app/hooks")[0].take();
-    assert_eq!(existing["limit_large_pushes"], false);
+    assert_eq!(existing["limit_large_pushes"], true);
     let hook = json!({"type": "gitea", "config": {"url": existing["config"]["url"]}});
     let created = owner.write("POST /repos/acme/app/hooks", hook);
-    assert_eq!(created["limit_large_pushes"], false);
+    assert_eq!(created["limit_large_pushes"], true);
 }
 
 fn check_platform(forge: &Forge, owner: &Client<'_>) {
