@@ -13,6 +13,7 @@ use ci_runs::LogDownloads;
 use ci_settings::Settings;
 use ci_triggers::Triggers;
 use ci_web::RunsModule;
+use domain::automations::{Automations, Place};
 use frontend::{AppState, Module};
 use frontend_accounts::{AccountsModule, JobsModule};
 use frontend_admin::{AdminModule, RepositoryPolicies, SiteCheck};
@@ -197,6 +198,26 @@ impl SiteCheck for BackupCheck {
 
     async fn warning(&self) -> Result<Option<String>, domain::DbError> {
         self.0.warning().await
+    }
+}
+
+/// The warning of the administration's overview about what a restore has paused.
+#[derive(Debug)]
+struct RestoreCheck(Automations);
+
+#[async_trait::async_trait]
+impl SiteCheck for RestoreCheck {
+    fn link(&self) -> (&'static str, &'static str) {
+        ("Show automations", "/-/admin/automations?paused=true")
+    }
+
+    async fn warning(&self) -> Result<Option<String>, domain::DbError> {
+        let first = domain::Slice {
+            limit: 1,
+            offset: 0,
+        };
+        let paused = self.0.list_restored(Place::Site, first).await?.total;
+        Ok((paused > 0).then(|| format!("Automations that a restore has paused: {paused}.")))
     }
 }
 
@@ -417,6 +438,7 @@ fn admin(
     };
     let admin = AdminModule::new(state)
         .with_warnings(&config.warnings)
+        .with_check(Arc::new(RestoreCheck(state.forge.automations.clone())))
         .with_check(Arc::new(BackupCheck(backups.clone())))
         .with_check(Arc::new(AdvisoryCheck(advisories)))
         .with_checklist(Arc::new(site.clone()))

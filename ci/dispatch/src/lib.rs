@@ -126,7 +126,6 @@ impl Module for Dispatch {
         if let Err(error) = self.runners.flush().await {
             tracing::warn!(%error, "cannot store the last contacts of runners");
         }
-        // A cluster upgrade delays the tables.
         if let Err(error) = self.update_gauges().await {
             tracing::debug!(%error, "cannot count CI jobs and runners");
         }

@@ -89,7 +89,13 @@ async fn a_schedule_without_a_choice_about_the_key_takes_backups_and_reports_tha
     assert!(!overview(&server).await.contains("Show backups"));
 
     sandbox.run("admin restore @/encrypted --config @/site.toml --data @/restored");
-    assert_eq!(host_key(&start(&sandbox, "restored")), host_key(&server));
+    let restored = start(&sandbox, "restored");
+    assert_eq!(host_key(&restored), host_key(&server));
+    assert!(
+        overview(&restored)
+            .await
+            .contains("a restore has paused: 1")
+    );
 }
 
 #[tokio::test]

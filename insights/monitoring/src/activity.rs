@@ -63,7 +63,6 @@ impl Activity {
     #[boxed::future]
     pub async fn run(self) {
         loop {
-            // A cluster upgrade delays the tables of modules.
             if let Err(error) = self.refresh().await {
                 tracing::debug!(%error, "cannot refresh the activity gauges");
             }

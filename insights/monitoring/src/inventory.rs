@@ -86,7 +86,6 @@ impl Inventory {
             let pause = match self.refresh().await {
                 Ok(()) => clock.monotonic().saturating_sub(started) * PAUSE_FACTOR,
                 Err(error) => {
-                    // A cluster upgrade delays the tables of modules.
                     tracing::debug!(%error, "cannot refresh the inventory gauges");
                     MIN_PAUSE
                 }

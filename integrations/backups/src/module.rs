@@ -125,11 +125,12 @@ impl BackupsModule {
         })))
     }
 
-    /// Returns whether this frontend schedules backups, and a recent one exists.
+    /// Returns whether this frontend schedules backups, and a recent one exists that can be restored.
     #[boxed::future]
     pub async fn is_current(&self) -> Result<bool, DbError> {
         let runs = self.0.runs().await?;
         Ok(self.0.location.is_some()
+            && !self.0.config.lacks_key_choice()
             && history::last_success(&runs).is_some()
             && !self.0.is_overdue(&runs))
     }

@@ -97,7 +97,7 @@ impl ObjectChanged {
         }
     }
 
-    /// Adds it to the batch of the change, unless it has no subscriber or an upgrade delays the job tables.
+    /// Adds it to the batch of the change, unless it has no subscriber.
     #[boxed::future]
     pub async fn add_to(self, db: &Db, batch: &mut Batch) -> Result<(), DbError> {
         let query = sql!(
@@ -110,7 +110,7 @@ impl ObjectChanged {
         }
     }
 
-    /// Adds it to a batch of a module, whose tables are no older than the job tables.
+    /// Adds it to a batch without the query for subscribers.
     pub fn add_unchecked(self, db: &Db, batch: &mut Batch) -> Result<(), DbError> {
         Self {
             id: db.new_id(),

@@ -18,7 +18,7 @@ pub(super) async fn choose(call: &Invocation<'_>, options: &mut Options<'_>) -> 
         call.server_url, options.repository
     );
     let request = || call.http.get(&url).bearer_auth(&call.runtime_token);
-    // An older server lacks the route. Without an answer, nothing comes from the upstream.
+    // Without an answer, nothing comes from the upstream.
     let sources = Service(call).json(request).await.unwrap_or_default();
     if named.is_empty() {
         if let Some(upstream) = sources["upstream"].as_str() {

@@ -44,7 +44,7 @@ impl Warnings {
     async fn render(&self) -> Markup {
         let mut found = Vec::new();
         for check in &self.checks {
-            // The overview must open while a cluster upgrade delays a module's tables.
+            // The overview must open even if a check fails.
             let warning = check
                 .warning()
                 .await

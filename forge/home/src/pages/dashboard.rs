@@ -35,7 +35,7 @@ pub(super) async fn show(
                 Some(Extension(render)) => render(visitor.clone()).await,
                 None => Ok(html! {}),
             };
-            // The rest must work while an upgrade delays the tables of modules.
+            // The rest must work even if this list fails.
             let failure = "Your pull requests and issues cannot be listed right now.";
             let work = work.unwrap_or_else(|_| html! { (Alert::warning(failure)) });
             let dashboard = Box::pin(dashboard(&visitor, user, work)).await?;

@@ -74,7 +74,7 @@ impl RepositoryDeleted {
 
 impl Repositories {
     /// Returns a batch of the statements followed by the event. The event is left out if it has no
-    /// subscriber, or while an upgrade delays the job tables.
+    /// subscriber.
     pub(super) async fn with_event<E: Event>(
         &self,
         statements: Vec<Statement>,
