@@ -168,6 +168,11 @@ impl Inbox<'_> {
                 .push(granted_repositories(user.id, Rights::to_write(Unit::Code)));
         }
         query.push(sql!("END)"));
+        Self::narrow(query, filter)
+    }
+
+    /// Adds the conditions of a filter.
+    fn narrow(mut query: SqlBuilder, filter: &Filter) -> SqlBuilder {
         if let Some(ids) = &filter.ids {
             query.push_in("AND n.id", ids);
         }

@@ -87,6 +87,31 @@ async fn two_frontends_generate_one_key_and_store_it_encrypted() {
     assert!(secrets.load(KEY_KIND, 0).await.unwrap().is_some());
 }
 
+/// Checks that the claims have the id of an account whose name was another's, and then frees the name.
+async fn check_name_of_a_former_account(h: &Harness, job: &Job) {
+    let name = Name::of_site(Kind::IdToken, "alice");
+    let former = Source {
+        id: 7,
+        owner: AccountId(7),
+        description: String::new(),
+    };
+    h.engine.db.execute(name.bind(&former)).await.unwrap();
+    let token = claims(h, job, "").await;
+    for name in [
+        "sub",
+        "repository",
+        "repository_owner",
+        "workflow_ref",
+        "job_workflow_ref",
+    ] {
+        assert_contains(
+            token[name].as_str().unwrap(),
+            &format!("alice@{}", h.alice.id),
+        );
+    }
+    h.engine.db.execute(name.release()).await.unwrap();
+}
+
 #[tokio::test]
 async fn a_job_with_the_permission_gets_a_token_that_the_published_key_verifies() {
     if !is_installed("openssl") {
@@ -134,27 +159,7 @@ async fn a_job_with_the_permission_gets_a_token_that_the_published_key_verifies(
         "repo:alice/app:pull_request"
     );
 
-    let name = Name::of_site(Kind::IdToken, "alice");
-    let former = Source {
-        id: 7,
-        owner: AccountId(7),
-        description: String::new(),
-    };
-    h.engine.db.execute(name.bind(&former)).await.unwrap();
-    let token = claims(&h, &job, "").await;
-    for name in [
-        "sub",
-        "repository",
-        "repository_owner",
-        "workflow_ref",
-        "job_workflow_ref",
-    ] {
-        assert_contains(
-            token[name].as_str().unwrap(),
-            &format!("alice@{}", h.alice.id),
-        );
-    }
-    h.engine.db.execute(name.release()).await.unwrap();
+    check_name_of_a_former_account(&h, &job).await;
     assert_eq!(claims(&h, &job, "").await["sub"], expected["sub"]);
 
     let save = RuleChange::SubjectIds(Some(true)).save(h.alice.id.0);

@@ -110,6 +110,17 @@ impl Migration {
             .map(|mut it| it["node_id"].take())
     }
 
+    /// Notes the settings of a branch rule that its copy lacks.
+    fn note_losses(&mut self, rule: &Value, name: &str) {
+        let checks = items(&rule["requiredStatusChecks"]);
+        let has_app = checks.iter().any(|it| it["app"].is_object());
+        let lost = (LOST.split(' ').filter(|it| rule[it] == true))
+            .chain(has_app.then_some(CHECK_SOURCE))
+            .chain((rule["isAdminEnforced"] != true).then_some("the administrators' exemption"));
+        self.notes
+            .extend(lost.map(|it| format!("not carried over: {it} of {name}")));
+    }
+
     pub(super) async fn copy_protection(&mut self, repository: &Pair) -> Result<()> {
         const CREATE: &str = "mutation($input: CreateBranchProtectionRuleInput!) { createBranchProtectionRule(input: $input) { clientMutationId } }";
         let (there, here) = (
@@ -129,24 +140,11 @@ impl Migration {
                 .all(|had| had["rule_name"] != it["pattern"])
         }) {
             let name = format!("{} {}", repository.to, rule["pattern"]);
-            self.notes.extend(
-                LOST.split(' ')
-                    .filter(|it| rule[it] == true)
-                    .map(|it| format!("not carried over: {it} of {name}")),
-            );
-            let has_app = items(&rule["requiredStatusChecks"])
-                .iter()
-                .any(|it| it["app"].is_object());
-            self.notes
-                .extend(has_app.then(|| format!("not carried over: {CHECK_SOURCE} of {name}")));
+            self.note_losses(rule, &name);
             let mut input = Value::from_iter(COPIED.split(' ').map(|it| (it, rule[it].clone())));
             input["repositoryId"] = here["id"].clone();
             // GitHub exempts administrators by default, so its `false` is nobody's choice.
             input["isAdminEnforced"] = json!(true);
-            self.notes.extend(
-                (rule["isAdminEnforced"] != true)
-                    .then(|| format!("not carried over: the administrators' exemption of {name}")),
-            );
             // A locked branch becomes one that nobody may change.
             input["restrictsPushes"] =
                 json!(rule["restrictsPushes"] == true || rule["lockBranch"] == true);
