@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn stored_form_is_the_bare_bytes() {
         let id = ChunkId::of(b"x");
-        let stored = postcard::to_stdvec(&id).unwrap();
+        let stored = postcard::to_vec(&id).unwrap();
         assert_eq!(stored, id.as_bytes());
         assert_eq!(postcard::from_bytes::<ChunkId>(&stored).unwrap(), id);
         assert_eq!(ChunkId::from_bytes(*id.as_bytes()), id);

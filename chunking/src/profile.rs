@@ -125,7 +125,7 @@ mod tests {
             "never change a number: it is in stored manifests"
         );
         for profile in Profile::ALL {
-            let stored = postcard::to_stdvec(&profile).unwrap();
+            let stored = postcard::to_vec(&profile).unwrap();
             assert_eq!(stored, [profile.number()]);
             assert_eq!(postcard::from_bytes::<Profile>(&stored).unwrap(), profile);
         }

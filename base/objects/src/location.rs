@@ -179,8 +179,7 @@ impl Location {
                 bucket,
                 prefix,
             } => {
-                // Somebody else in the process may have chosen already.
-                drop(rustls::crypto::ring::default_provider().install_default());
+                tls_provider::install();
                 let bad = |_| LocationError::Prefix(prefix.clone());
                 let prefix = Path::parse(prefix).map_err(bad)?;
                 let store = client(*provider, bucket, options, patience)?;

@@ -44,26 +44,24 @@ impl<S: Shell> Server<S> {
         if host_keys.is_empty() {
             return Err(ServerError::NoHostKey);
         }
-        let config = russh::server::Config {
-            server_id: SshId::Standard(Cow::Borrowed("SSH-2.0-DevFlow")),
-            methods: MethodSet::from(&[MethodKind::PublicKey][..]),
-            // Whether a key is known is told by the answer, not by its time.
-            auth_rejection_time: Duration::ZERO,
-            auth_rejection_time_initial: Some(Duration::ZERO),
-            keys: host_keys.into_iter().map(|key| key.0).collect(),
-            limits: Limits::new(REKEY_BYTES, REKEY_BYTES, REKEY_AFTER),
-            window_size: WINDOW_BYTES,
-            maximum_packet_size: PACKET_BYTES,
-            channel_buffer_size: WAITING_PACKETS,
-            event_buffer_size: UNSENT_PACKETS,
-            preferred: offered(),
-            max_auth_attempts: KEY_TRIES,
-            // What a connection may take is limited by what it does.
-            inactivity_timeout: None,
-            keepalive_interval: Some(KEEPALIVE),
-            keepalive_max: KEEPALIVES,
-            ..russh::server::Config::default()
-        };
+        let mut config = russh::server::Config::default();
+        config.server_id = SshId::Standard(Cow::Borrowed("SSH-2.0-DevFlow"));
+        config.methods = MethodSet::from(&[MethodKind::PublicKey][..]);
+        // Whether a key is known is told by the answer, not by its time.
+        config.auth_rejection_time = Duration::ZERO;
+        config.auth_rejection_time_initial = Some(Duration::ZERO);
+        config.keys = host_keys.into_iter().map(|key| key.0).collect();
+        config.limits = Limits::new(REKEY_BYTES, REKEY_BYTES, REKEY_AFTER);
+        config.window_size = WINDOW_BYTES;
+        config.maximum_packet_size = PACKET_BYTES;
+        config.channel_buffer_size = WAITING_PACKETS;
+        config.event_buffer_size = UNSENT_PACKETS;
+        config.preferred = offered();
+        config.max_auth_attempts = KEY_TRIES;
+        // What a connection may take is limited by what it does.
+        config.inactivity_timeout = None;
+        config.keepalive_interval = Some(KEEPALIVE);
+        config.keepalive_max = KEEPALIVES;
         Ok(Self(Arc::new(Inner {
             shell,
             config: Arc::new(config),

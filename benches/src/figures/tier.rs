@@ -182,7 +182,7 @@ impl Branch {
         let mut branch = Self::new(self.repository, "main")?;
         branch.at = Some(tier.object()?);
         let request = tier.request(branch.next(tier)?.1);
-        Ok(postcard::to_allocvec(&request)?.len())
+        Ok(postcard::to_vec(&request)?.len())
     }
 
     fn next(&self, tier: &Tier) -> anyhow::Result<(ObjectId, Command)> {

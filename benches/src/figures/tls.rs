@@ -35,7 +35,7 @@ pub(crate) fn send(arguments: &SendArguments) -> anyhow::Result<()> {
     let certificate = made.cert.der().clone();
     let key = PrivateKeyDer::try_from(made.signing_key.serialize_der())
         .map_err(|reason| anyhow::anyhow!("make a key: {reason}"))?;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = tls_provider::get();
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
@@ -92,7 +92,7 @@ impl Sender {
         let certificate: Result<Vec<u8>, _> = (0..hex.len()).step_by(2).map(byte).collect();
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from(certificate?))?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = tls_provider::get();
         let config = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
             .with_root_certificates(roots)

@@ -22,7 +22,7 @@ impl Certificate {
         fs::write(&key, made.signing_key.serialize_pem())?;
         let mut roots = RootCertStore::empty();
         roots.add(made.cert.der().clone())?;
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = tls_provider::get();
         let client = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
             .with_root_certificates(roots)

@@ -131,7 +131,7 @@ fn the_digest_is_that_of_the_documented_encoding() {
 #[test]
 fn the_stored_form_reads_back() {
     let original = manifest(&[max(), 7]);
-    let stored = postcard::to_stdvec(&original).unwrap();
+    let stored = postcard::to_vec(&original).unwrap();
     assert_eq!(stored[0], PROFILE.number());
     assert_eq!(postcard::from_bytes::<Manifest>(&stored).unwrap(), original);
 }

@@ -50,7 +50,7 @@ impl SealingKey {
         let (sender, content) = sealed.split_first_chunk::<32>()?;
         let nonce = Blake2b::<U24>::digest([*sender, self.secret.public_key().to_bytes()].concat());
         let cipher = SalsaBox::new(&PublicKey::from_bytes(*sender), &self.secret);
-        cipher.decrypt(&nonce, content).ok()
+        cipher.decrypt(&nonce.0.into(), content).ok()
     }
 
     /// Decrypts a box in Base64 that was sealed for the key with this id.

@@ -122,7 +122,7 @@ impl IdTokenSigner {
 }
 
 fn new_key() -> Result<String, IdTokenError> {
-    let key = rsa::RsaPrivateKey::new(&mut rsa_rand::rngs::OsRng, KEY_BITS).map_err(key_error)?;
+    let key = rsa::PrivateKey::new(&mut rand::rng(), KEY_BITS).map_err(key_error)?;
     let encoded = key.to_pkcs8_der().map_err(key_error)?;
     Ok(BASE64.encode(encoded.as_bytes()))
 }

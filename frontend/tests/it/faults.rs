@@ -80,7 +80,7 @@ impl Content for Troubled {
         self.puts.fetch_add(1, Ordering::Relaxed);
         let fails = self
             .failing_puts
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
                 left.checked_sub(1)
             });
         match fails {

@@ -222,7 +222,7 @@ mod tests {
             let id = ObjectId::from_bytes(&bytes[..length]).unwrap();
             assert_eq!(id.to_string().parse(), Ok(id));
             assert_eq!(id.to_string().len(), id.kind().len_hex());
-            let stored = postcard::to_allocvec(&id).unwrap();
+            let stored = postcard::to_vec(&id).unwrap();
             assert_eq!(stored.len(), length + 1);
             assert_eq!(postcard::from_bytes::<ObjectId>(&stored).unwrap(), id);
         }

@@ -79,7 +79,7 @@ impl Held {
         for update in &self.updates {
             hash.update(update.fingerprint());
         }
-        format!("{:.32x}", hash.finalize())
+        hex::encode(&hash.finalize()[..16])
     }
 }
 

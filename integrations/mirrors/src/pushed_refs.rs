@@ -17,7 +17,7 @@ use crate::{MirrorError, MirrorsModule};
 
 /// Returns the stored form of a ref's name and value.
 pub(crate) fn fingerprint(name: &str, value: &str) -> String {
-    format!("{:.32x}", Sha256::digest(format!("{value} {name}")))
+    hex::encode(&Sha256::digest(format!("{value} {name}"))[..16])
 }
 
 /// The recorded refs of a mirror's code or wiki.

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use rand::Rng;
+use rand::RngExt;
 use serde_json::{Value, json};
 
 use super::background::{ensure_none, lock, repeat_during, require, retry, use_token};

@@ -129,7 +129,7 @@ impl Git {
         }
         Ok(Summary {
             refs,
-            objects: format!("{:x}", hash.finalize()),
+            objects: hex::encode(hash.finalize()),
         })
     }
 

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::ops::Range;
 
 use anyhow::Context;
-use rand::Rng;
+use rand::RngExt;
 
 /// These lie below the ports that the system gives to outgoing connections and to listeners on port 0.
 const PORTS: Range<u16> = 11_000..15_500;

@@ -40,7 +40,8 @@ pub fn devflow() -> anyhow::Result<PathBuf> {
         return Ok(path.into());
     }
     let own = std::env::current_exe()?;
-    let directories = own.ancestors().skip(1).take(2);
+    // A test is in `build/PACKAGE/HASH/out` below the programs.
+    let directories = own.ancestors().skip(1).take(5);
     directories
         .map(|directory| directory.join("devflow"))
         .find(|path| path.is_file())

@@ -8,7 +8,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::ensure;
-use rand::RngCore;
+use rand::Rng;
 
 use super::{ADMINISTRATOR, Cluster, Layout, PASSWORD, Postgres};
 use crate::network::{Link, Network};

@@ -5,7 +5,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rand::Rng;
+use rand::RngExt;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::queue::{Queue, write};

@@ -60,7 +60,9 @@ impl Shim {
         let library = directory.join("shim.so");
         fs::write(&source, include_str!("shim.c"))?;
         let output = Command::new("cc")
-            .args(["-shared", "-fPIC", "-O2", "-Wall", "-Werror", "-o"])
+            .args([
+                "-std=c23", "-shared", "-fPIC", "-O2", "-Wall", "-Werror", "-o",
+            ])
             .args([&library, &source])
             .args(["-ldl", "-lpthread"])
             .output()

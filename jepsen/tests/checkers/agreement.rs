@@ -3,7 +3,7 @@
 use jepsen::checkers::register::{ABSENT, Call, Effect, Judgement, judge};
 use jepsen::checkers::{Porcupine, Registers};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 
 /// The register as stateright wants it.

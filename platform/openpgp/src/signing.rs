@@ -50,7 +50,7 @@ impl SigningKey {
             .created_at(timestamp(created))
             .build()
             .map_err(|error| SigningError(error.to_string()))?;
-        Ok(Self(parameters.generate(pgp_rand::rngs::OsRng)?))
+        Ok(Self(parameters.generate(&mut rand::rng())?))
     }
 
     /// Reads the result of [`secret_text`](Self::secret_text).

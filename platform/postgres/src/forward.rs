@@ -73,7 +73,7 @@ impl Forwarder {
         if self.region.location() != Location::Remote {
             return None;
         }
-        let encoded = hex::encode(postcard::to_extend(batch, Vec::new()).ok()?);
+        let encoded = hex::encode(postcard::to_vec(batch).ok()?);
         let (id, wake) = (
             self.runtime.random.u64() >> 1,
             watch::payload(watch::FORWARDED, 0),
@@ -193,10 +193,8 @@ impl Relay {
         let claimed = run(&self.pool, &[claim], &mut false).await?;
         let commits = claimed.iter().map(|(id, batch)| async move {
             let outcome = match postcard::from_bytes(batch.as_deref().unwrap_or_default()) {
-                Ok(batch) => {
-                    postcard::to_extend(&writer::commit(&self.writer, batch).await, Vec::new())
-                }
-                Err(error) => Err(error),
+                Ok(batch) => postcard::to_vec(&writer::commit(&self.writer, batch).await).ok(),
+                Err(_) => None,
             };
             // An empty outcome returns the batch to its sender.
             let outcome = hex::encode(outcome.unwrap_or_default());

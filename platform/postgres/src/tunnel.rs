@@ -75,7 +75,7 @@ async fn handshake(options: &PgConnectOptions) -> io::Result<TlsStream<TcpStream
 }
 
 fn client_config(options: &PgConnectOptions) -> io::Result<ClientConfig> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = tls_provider::get();
     let certificates = read_certificates(options, "sslrootcert")?;
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(certificates.iter().cloned());

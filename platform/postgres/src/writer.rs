@@ -215,7 +215,7 @@ async fn run_batches(
             connection.execute("ROLLBACK TO batch").await?;
         }
         let outcome = results.map(|results| executed(sequence, results));
-        let bytes = postcard::to_extend(&outcome, vec![OUTCOME_VERSION]);
+        let bytes = postcard::serialize_with_flavor(&outcome, vec![OUTCOME_VERSION]);
         encoded.push(bytes.map_err(|error| sqlx::Error::Encode(error.into()))?);
         known.insert(batch.id.0, outcome);
     }

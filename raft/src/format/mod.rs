@@ -49,7 +49,8 @@ pub(crate) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 pub(crate) fn encode_as<T: Serialize>(version: u8, value: &T) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(USUAL_BYTES);
     bytes.push(version);
-    postcard::to_extend(value, bytes).expect("our types serialise into memory without fail")
+    postcard::serialize_with_flavor(value, bytes)
+        .expect("our types serialise into memory without fail")
 }
 
 /// Reads what [`encode`] wrote; every byte must belong to it.

@@ -10,7 +10,6 @@ use ring::signature;
 use rsa::pkcs1::DecodeRsaPublicKey;
 use rsa::pkcs8::{DecodePublicKey, EncodePrivateKey, EncodePublicKey};
 use rsa::traits::PublicKeyParts;
-use rsa::{RsaPrivateKey, RsaPublicKey};
 
 use crate::server::Weighed;
 use crate::{Context, Error, KeyKind, Result};
@@ -53,7 +52,7 @@ impl Weighed for RsaSigner {
 impl RsaSigner {
     /// Returns the secret of a new key, as PKCS #8 in base64.
     pub(crate) fn generate() -> Result<String> {
-        let key = RsaPrivateKey::new(&mut rsa_rand::rngs::OsRng, KEY_BITS);
+        let key = rsa::PrivateKey::new(&mut rand::rng(), KEY_BITS);
         let der = key.map_err(Error::internal)?.to_pkcs8_der();
         Ok(STANDARD.encode(der.map_err(Error::internal)?.as_bytes()))
     }
@@ -61,7 +60,7 @@ impl RsaSigner {
     pub(crate) fn parse(secret: &str, next: Option<&str>) -> Result<Self> {
         let der = STANDARD.decode(secret).map_err(Error::internal)?;
         let pair = KeyPair::from_pkcs8(&der).map_err(Error::internal)?;
-        let public = RsaPublicKey::from_pkcs1_der(pair.public().as_ref());
+        let public = rsa::PublicKey::from_pkcs1_der(pair.public().as_ref());
         let public = public.map_err(Error::internal)?.to_public_key_der();
         let public = public.map_err(Error::internal)?.into_vec();
         let next = next.map(|it| Self::parse(it, None)).transpose()?;
@@ -146,13 +145,13 @@ fn parse_block(block: &str) -> Option<PublicKeyComponents<Vec<u8>>> {
     let digits = String::from_iter(rest.split_once("-----END ")?.0.split_whitespace());
     let der = STANDARD.decode(digits).ok()?;
     let key = match label {
-        "PUBLIC KEY" => RsaPublicKey::from_public_key_der(&der).ok()?,
-        "RSA PUBLIC KEY" => RsaPublicKey::from_pkcs1_der(&der).ok()?,
+        "PUBLIC KEY" => rsa::PublicKey::from_public_key_der(&der).ok()?,
+        "RSA PUBLIC KEY" => rsa::PublicKey::from_pkcs1_der(&der).ok()?,
         _ => return None,
     };
-    (key.n().bits() >= KEY_BITS).then(|| PublicKeyComponents {
-        n: key.n().to_bytes_be(),
-        e: key.e().to_bytes_be(),
+    (key.n().bit_width() as usize >= KEY_BITS).then(|| PublicKeyComponents {
+        n: key.n_bytes().into(),
+        e: key.e_bytes().into(),
     })
 }
 

@@ -198,13 +198,10 @@ impl TrustModule {
             ),
         };
         // The signature is left out, because ECDSA has two valid ones for each message.
-        let hash = format!(
-            "{:x}",
-            Sha256::digest(format!(
-                "{} {purpose}",
-                token.rsplit_once('.').unwrap_or_default().0
-            ))
-        );
+        let hash = hex::encode(Sha256::digest(format!(
+            "{} {purpose}",
+            token.rsplit_once('.').unwrap_or_default().0
+        )));
         for publisher in &mut rules {
             publisher.rule.pin(claims);
             let update = "UPDATE trusted_publishers SET last_used = $2, rule = $3 WHERE id = $1";

@@ -178,7 +178,7 @@ impl<'a> SkippedFiles<'a> {
                 let entry = objects.entry_at_path(&tree, file.path.as_bytes())?;
                 hash.update(format!("{file}\0{}\0", entry.map_or(commit, |it| it.id)));
             }
-            Ok(format!("{:x}", hash.finalize()))
+            Ok(hex::encode(hash.finalize()))
         });
         hash.await
     }

@@ -91,7 +91,7 @@ async fn run_now(
 }
 
 fn short_hash(text: &str) -> String {
-    format!("{:.8x}", Sha256::digest(text))
+    hex::encode(&Sha256::digest(text)[..4])
 }
 
 impl Proposals {

@@ -104,7 +104,7 @@ impl Report {
         loop {
             *line = file.line_at(reader.buffer_position() as usize);
             match reader.read_event().map_err(|error| error.to_string())? {
-                Event::DocType(text) if text.contains(&b'[') => {
+                Event::DocType(text) if text.contains('[') => {
                     return Err("a DOCTYPE must not declare entities".into());
                 }
                 Event::Start(_) if depth == MAX_DEPTH => {
@@ -113,16 +113,16 @@ impl Report {
                 Event::Start(element) => {
                     depth += 1;
                     match element.name().as_ref() {
-                        b"coverage" => {}
+                        "coverage" => {}
                         _ if depth == 1 => {
                             return Err("expected Cobertura's <coverage> element".into());
                         }
-                        b"class" => self.start(&attribute(&element, "filename")?)?,
-                        b"line" => self.record(
+                        "class" => self.start(&attribute(&element, "filename")?)?,
+                        "line" => self.record(
                             &attribute(&element, "number")?,
                             &attribute(&element, "hits")?,
                         )?,
-                        b"source" if self.roots.len() < MAX_FILES => {
+                        "source" if self.roots.len() < MAX_FILES => {
                             let rest = file
                                 .text()
                                 .get(reader.buffer_position() as usize..)
@@ -137,7 +137,7 @@ impl Report {
                 }
                 Event::End(element) => {
                     depth = depth.saturating_sub(1);
-                    if element.name().as_ref() == b"class" {
+                    if element.name().as_ref() == "class" {
                         self.finish();
                     }
                 }

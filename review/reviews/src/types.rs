@@ -208,7 +208,7 @@ pub struct ReviewComment {
 impl ReviewComment {
     /// Returns a hash of its text, by which a request names the text that its sender saw.
     pub fn version(&self) -> String {
-        format!("{:x}", Sha256::digest(&self.body))
+        hex::encode(Sha256::digest(&self.body))
     }
 
     /// Returns the id of its element on a page.

@@ -41,7 +41,7 @@ pub fn file_version(change: &FileChange) -> String {
 
 /// Paths can be longer than PostgreSQL's index entries.
 fn path_hash(path: &str) -> String {
-    format!("{:x}", Sha256::digest(path))
+    hex::encode(Sha256::digest(path))
 }
 
 impl Reviews {

@@ -119,7 +119,7 @@ fn to_rows(json: &str) -> Result<Rows, String> {
         ecosystems: ecosystems.map(str::to_owned).collect(),
         id: record.id,
         modified: record.modified,
-        digest: format!("{:.16x}", hash.finalize()),
+        digest: hex::encode(&hash.finalize()[..8]),
         bytes,
         packages,
         ratings: record.ratings,

@@ -77,10 +77,7 @@ impl Source {
 impl Address {
     /// Returns the name of its [`Source`], which does not reveal a token in the query.
     pub(crate) fn source(&self) -> String {
-        format!(
-            "{:.32x}",
-            <sha2::Sha256 as sha2::Digest>::digest(self.0.as_str())
-        )
+        hex::encode(&<sha2::Sha256 as sha2::Digest>::digest(self.0.as_str())[..16])
     }
 }
 

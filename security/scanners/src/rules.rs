@@ -16,8 +16,8 @@ pub(crate) fn version(policy: &Policy) -> String {
     }
     let settings = serde_json::json!([policy.secret_patterns, policy.secret_allowed_paths]);
     format!(
-        "{} {:x}",
+        "{} {}",
         scan_secrets::VERSION,
-        Sha256::digest(settings.to_string())
+        hex::encode(Sha256::digest(settings.to_string()))
     )
 }

@@ -394,7 +394,7 @@ impl Rows {
     pub fn digest(&self) -> i64 {
         let mut rows = Vec::from_iter(&self.rows);
         rows.sort_unstable();
-        let bytes = postcard::to_extend(&rows, Vec::new()).expect("postcard can write every value");
+        let bytes = postcard::to_vec(&rows).expect("postcard can write every value");
         let mut digest = [0; 8];
         digest.copy_from_slice(&blake3::hash(&bytes).as_bytes()[..8]);
         i64::from_le_bytes(digest)

@@ -213,7 +213,7 @@ mod tests {
             .changed(&MembersChange::Recovered(crate::NodeId(1)))
             .unwrap();
         let decoded: ClusterMap =
-            postcard::from_bytes(&postcard::to_allocvec(&recovered).unwrap()).unwrap();
+            postcard::from_bytes(&postcard::to_vec(&recovered).unwrap()).unwrap();
         assert_eq!(decoded.members.trust, map.members.trust);
         assert_eq!(decoded.members.residency, map.members.residency);
     }

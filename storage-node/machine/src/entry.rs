@@ -27,7 +27,7 @@ pub struct EntryTooLarge {
 
 /// The entry that proposes a request.
 pub fn encode_request(request: &Request) -> Result<Bytes, EntryTooLarge> {
-    let entry = postcard::to_extend(request, begun())
+    let entry = postcard::serialize_with_flavor(request, begun())
         .expect("a request consists of what postcard encodes, into a vector that grows");
     let limit = match request.command {
         Command::Restore(_) | Command::Import(_) => MAX_BROUGHT_BYTES,
@@ -43,19 +43,19 @@ pub fn encode_request(request: &Request) -> Result<Bytes, EntryTooLarge> {
 
 /// The request that an entry proposes. A fault if this release does not know it.
 pub fn decode_request(entry: &[u8]) -> Result<Request, Fault> {
-    postcard::from_bytes(versioned(entry)?).map_err(Fault::Entry)
+    postcard::from_bytes(versioned(entry)?).map_err(|error| Fault::Entry(error.into()))
 }
 
 /// The stored and transmitted form of a reply.
 pub fn encode_reply(reply: &Reply) -> Bytes {
-    postcard::to_extend(reply, begun())
+    postcard::serialize_with_flavor(reply, begun())
         .expect("a reply consists of what postcard encodes, into a vector that grows")
         .into()
 }
 
 /// The reply of its encoded form.
 pub fn decode_reply(bytes: &[u8]) -> Result<Reply, Fault> {
-    postcard::from_bytes(versioned(bytes)?).map_err(Fault::Entry)
+    postcard::from_bytes(versioned(bytes)?).map_err(|error| Fault::Entry(error.into()))
 }
 
 fn begun() -> Vec<u8> {

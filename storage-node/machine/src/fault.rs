@@ -19,7 +19,7 @@ pub enum Fault {
     },
     /// An entry that is damaged, or of a kind that this release does not know.
     #[error("apply entry: it cannot be decoded")]
-    Entry(#[source] postcard::Error),
+    Entry(#[source] Box<dyn Error + Send + Sync>),
     /// A stored value of a format that this release does not know.
     #[error(
         "read a value of family {family:#04x}: its format {found} is not known to this release"
@@ -37,7 +37,7 @@ pub enum Fault {
         family: u8,
         /// What is wrong.
         #[source]
-        source: postcard::Error,
+        source: Box<dyn Error + Send + Sync>,
     },
     /// A stored key that is damaged.
     #[error("read a key of family {family:#04x}: it cannot be decoded")]

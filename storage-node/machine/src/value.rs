@@ -16,18 +16,22 @@ pub(crate) fn encode<K: Key>(value: &K::Value) -> Result<Bytes, Fault> {
     let family = K::FAMILY as u8;
     let mut bytes = Vec::with_capacity(USUAL_BYTES);
     bytes.push(V1);
-    postcard::to_extend(value, bytes)
+    postcard::serialize_with_flavor(value, bytes)
         .map(Bytes::from)
-        .map_err(|source| Fault::Value { family, source })
+        .map_err(|source| Fault::Value {
+            family,
+            source: source.into(),
+        })
 }
 
 /// The value of its stored form.
 pub(crate) fn decode<K: Key>(bytes: &[u8]) -> Result<K::Value, Fault> {
     let family = K::FAMILY as u8;
     match bytes.split_first() {
-        Some((&V1, rest)) => {
-            postcard::from_bytes(rest).map_err(|source| Fault::Value { family, source })
-        }
+        Some((&V1, rest)) => postcard::from_bytes(rest).map_err(|source| Fault::Value {
+            family,
+            source: source.into(),
+        }),
         other => Err(Fault::ValueVersion {
             family,
             found: other.map_or(0, |(version, _)| *version),

@@ -92,7 +92,7 @@ impl Command {
             },
         };
         let entry = (machine_version, batch.topics, command);
-        let bytes = postcard::to_extend(&entry, vec![Self::VERSION]);
+        let bytes = postcard::serialize_with_flavor(&entry, vec![Self::VERSION]);
         let bytes = bytes.expect("a command has no type that postcard cannot write");
         if bytes.len() > rules.entry_bytes {
             return Err(ExecuteError::TooLarge);

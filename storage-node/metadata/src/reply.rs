@@ -54,7 +54,7 @@ impl Reply {
     pub const VERSION: u8 = 1;
 
     pub(crate) fn encode(&self) -> Bytes {
-        postcard::to_extend(self, vec![Self::VERSION])
+        postcard::serialize_with_flavor(self, vec![Self::VERSION])
             .expect("a reply has no type that postcard cannot write")
             .into()
     }

@@ -163,20 +163,25 @@ pub(crate) fn exec(program: &Path, first: &[&str], rest: &[String]) -> Result<()
     Err(failed("run", program)(error))
 }
 
-/// Deletes the programs in `directory` that are neither `current` nor linked from elsewhere.
+/// Deletes the other builds of the `current` test binaries, unless they are linked from elsewhere.
 ///
-/// A changed dependency gives a test binary a new name, and cargo keeps the old file, about 200 MB each time.
-pub(crate) fn remove_other_programs(
-    directory: &Path,
-    current: &BTreeSet<&Path>,
-) -> Result<(), String> {
-    for entry in fs::read_dir(directory).map_err(failed("list", directory))? {
-        let path = entry.map_err(failed("list", directory))?.path();
-        if path.extension().is_none()
-            && !current.contains(path.as_path())
-            && fs::metadata(&path).is_ok_and(|it| it.is_file() && it.nlink() == 1)
-        {
-            fs::remove_file(&path).map_err(failed("delete", &path))?;
+/// Each is `PACKAGE/HASH/out/TARGET-HASH`. A changed dependency changes the hash, and cargo keeps the old file, about
+/// 200 MB each time.
+pub(crate) fn remove_other_programs(current: &BTreeSet<&Path>) -> Result<(), String> {
+    for program in current {
+        let name = program.file_name().unwrap_or_default().to_string_lossy();
+        let Some((package, (target, _))) = program.ancestors().nth(3).zip(name.rsplit_once('-'))
+        else {
+            continue;
+        };
+        for unit in fs::read_dir(package).map_err(failed("list", package))? {
+            let hash = unit.map_err(failed("list", package))?.file_name();
+            let path = package.join(format!("{0}/out/{target}-{0}", hash.display()));
+            if !current.contains(path.as_path())
+                && fs::metadata(&path).is_ok_and(|it| it.nlink() == 1)
+            {
+                fs::remove_file(&path).map_err(failed("delete", &path))?;
+            }
         }
     }
     Ok(())

@@ -101,11 +101,14 @@ fn another_checkout_waits_for_every_command_of_the_first() {
 #[test]
 fn only_outdated_programs_are_deleted() {
     let scratch = Scratch::new("outdated");
-    let paths = ["it-old", "it-new", "server-1", "libold.rlib"].map(|name| {
-        scratch.write(&format!("deps/{name}"), "");
-        scratch.0.join("deps").join(name)
-    });
-    fs::hard_link(&paths[2], scratch.0.join("server")).unwrap();
-    remove_other_programs(&scratch.0.join("deps"), &[paths[1].as_path()].into()).unwrap();
+    let paths = [
+        "1/out/it-1",
+        "2/out/it-2",
+        "3/out/it-3",
+        "4/out/build_script_build-4",
+    ]
+    .map(|name| scratch.write(&format!("package/{name}"), ""));
+    fs::hard_link(&paths[2], scratch.0.join("it")).unwrap();
+    remove_other_programs(&[paths[1].as_path()].into()).unwrap();
     assert_eq!(paths.map(|it| it.exists()), [false, true, true, true]);
 }

@@ -20,7 +20,7 @@ const NARROWER: &[(&str, &str)] = &[
     // It is deterministic, so it has no clock and no I/O.
     ("storage-node/machine", "chunking git/id storage-node/api"),
     // A runner knows nothing of the server but its protocol.
-    (RUNNER, "base/boxed base/runtime ci/builtins ci/executors ci/protocol ci/workflow"),
+    (RUNNER, "base/boxed base/runtime base/tls-provider ci/builtins ci/executors ci/protocol ci/workflow"),
 ];
 const RUNNER: &str = "ci/builtins ci/executors ci/protocol ci/runner ci/workflow";
 

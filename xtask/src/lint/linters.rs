@@ -29,7 +29,7 @@ pub(super) const LINTERS: [Linter; 4] = [
     },
     Linter {
         name: "go vet",
-        needs: "Go 1.26",
+        needs: "Go 1.27",
         probe: "cd e2e/sdk && go list -m all",
         command: "cd e2e/sdk && ! gofmt -l . | grep . && go vet",
     },
@@ -38,7 +38,7 @@ pub(super) const LINTERS: [Linter; 4] = [
         needs: "Python 3 with venv",
         probe: "python3 -c 'import ensurepip'",
         command: r#"venv="${CARGO_TARGET_DIR:-target}/ruff" && python3 -m venv "$venv" &&
-            "$venv/bin/pip" install --quiet ruff==0.17.8 && "$venv/bin/ruff" check --no-cache --quiet"#,
+            "$venv/bin/pip" install --quiet ruff==0.17.9 && "$venv/bin/ruff" check --no-cache --quiet"#,
     },
 ];
 

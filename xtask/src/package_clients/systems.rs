@@ -70,6 +70,6 @@ pub(super) const TYPES: &[Clients] = &[
         names: &["winget"],
         debian: &[tools::VENV],
         conda: &["powershell=7.6.6"],
-        python: &["jsonschema==4.26.0", "PyYAML==6.0.3"],
+        python: &["jsonschema==4.26.0", "PyYAML==6.0.5"],
     },
 ];

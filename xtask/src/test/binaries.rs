@@ -40,8 +40,7 @@ impl TestBinary {
 pub(crate) fn build_workspace() -> Result<Vec<TestBinary>, String> {
     let binaries = build(&Cost::TESTS, &["--workspace", "--tests"], &tidy::members()?)?;
     let current = binaries.iter().map(|it| it.program.as_path()).collect();
-    let directory = cargo::target_directory()?.join("debug/deps");
-    build::remove_other_programs(&directory, &current)?;
+    build::remove_other_programs(&current)?;
     Ok(binaries)
 }
 

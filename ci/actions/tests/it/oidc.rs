@@ -9,7 +9,7 @@ use ci_testkit::{Harness, SHA};
 use domain::AccountId;
 use domain::name_bindings::{Kind, Name, Source};
 use platform_testkit::Request;
-use rsa::{BigUint, Pkcs1v15Sign, RsaPublicKey};
+use rsa::{BoxedUint, Pkcs1v15Sign};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -53,9 +53,10 @@ async fn claims(h: &Harness, job: &Job, query: &str) -> Value {
         [&discovery["issuer"], &key["kid"], &key["alg"]],
         [&claims["iss"], &head["kid"], &head["alg"]]
     );
-    let number =
-        |name: &str| BigUint::from_bytes_be(&BASE64.decode(key[name].as_str().unwrap()).unwrap());
-    let key = RsaPublicKey::new(number("n"), number("e")).unwrap();
+    let number = |name: &str| {
+        BoxedUint::from_be_slice_vartime(&BASE64.decode(key[name].as_str().unwrap()).unwrap())
+    };
+    let key = rsa::PublicKey::new(number("n"), number("e")).unwrap();
     key.verify(
         Pkcs1v15Sign::new::<Sha256>(),
         &Sha256::digest(signed),

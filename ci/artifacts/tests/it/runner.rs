@@ -119,7 +119,7 @@ impl<'a> Runner<'a> {
         inputs: &str,
         main: Option<&Outcome>,
     ) -> Outcome {
-        let _installed = rustls::crypto::ring::default_provider().install_default();
+        tls_provider::install();
         let (step, server_url) = (
             Recorder::default(),
             format!("http://{}", self.job.h.forge.address),

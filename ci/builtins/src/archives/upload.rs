@@ -6,6 +6,7 @@ use std::io::{self, BufWriter, Read, Seek};
 use std::path::{Path, PathBuf};
 
 use async_trait::async_trait;
+use digest_io::IoWrapper;
 use reqwest::StatusCode;
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -70,9 +71,9 @@ impl Builtin for UploadArtifact {
                 true => write_zip(&scratch, &dir, &root, &files, level as i64, stop)?,
                 false => dir.open(&files[0].0).map_err(at(&files[0].0))?,
             };
-            let mut digest = Sha256::new();
+            let mut digest = IoWrapper(Sha256::new());
             let size = io::copy(&mut Guarded::new(&file, stop), &mut digest)?;
-            Ok((file, size, hex::encode(digest.finalize())))
+            Ok((file, size, hex::encode(digest.0.finalize())))
         })
         .await?;
         source.close().await;

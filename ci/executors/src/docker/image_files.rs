@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 
 use bollard::errors::Error::DockerResponseServerError;
-use bollard::query_parameters::DownloadFromContainerOptions;
+use bollard::query_parameters::{DownloadFromContainerOptions, InspectImageOptions};
 use futures_util::StreamExt;
 use tar::EntryType;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
@@ -70,7 +70,11 @@ impl Containers {
         cache: &Path,
         output: &Output,
     ) -> Result<PathBuf, Failure> {
-        let details = self.docker().await?.inspect_image(image).await?;
+        let details = self
+            .docker()
+            .await?
+            .inspect_image(image, None::<InspectImageOptions>)
+            .await?;
         let id = details.id.ok_or("it has no id")?;
         let copy = cache.join(id.trim_start_matches("sha256:"));
         DirBuilder::new()
@@ -175,7 +179,7 @@ impl Containers {
             let id = format!("sha256:{}", entry.file_name().display());
             if let Err(DockerResponseServerError {
                 status_code: 404, ..
-            }) = docker.inspect_image(&id).await
+            }) = docker.inspect_image(&id, None::<InspectImageOptions>).await
             {
                 // After a crash, no job must find a part of a directory.
                 let removed = tempfile::tempdir_in(entry.path())?;

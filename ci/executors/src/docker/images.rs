@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 
 use bollard::auth::DockerCredentials;
-use bollard::query_parameters::{BuildImageOptions, CreateImageOptions};
+use bollard::query_parameters::{BuildImageOptions, CreateImageOptions, InspectImageOptions};
 use futures_util::StreamExt;
 use rustix::fs::{Mode, OFlags};
 use tokio_util::sync::CancellationToken;
@@ -33,7 +33,12 @@ impl Containers {
         stop: &CancellationToken,
     ) -> Result<(), Error> {
         let (docker, image) = (self.docker().await?, &container.image);
-        if container.credentials.is_none() && docker.inspect_image(image).await.is_ok() {
+        if container.credentials.is_none()
+            && docker
+                .inspect_image(image, None::<InspectImageOptions>)
+                .await
+                .is_ok()
+        {
             return Ok(());
         }
         output.send(format!("Pulling {image}")).await.ok();
@@ -76,11 +81,10 @@ impl Containers {
             self.name.to_lowercase(),
             self.next_number()
         );
-        // The client library cannot express more than 2 GiB.
         let memory = self
             .settings
             .memory
-            .map(|it| i32::try_from(it).unwrap_or(i32::MAX));
+            .map(|it| i64::try_from(it).unwrap_or(i64::MAX));
         let options = BuildImageOptions {
             dockerfile: dockerfile
                 .file_name()
@@ -94,11 +98,11 @@ impl Containers {
             forcerm: true,
             memory,
             memswap: memory,
-            cpuperiod: self.settings.cpus.map(|_| CPU_PERIOD),
+            cpuperiod: self.settings.cpus.map(|_| CPU_PERIOD.into()),
             cpuquota: self
                 .settings
                 .cpus
-                .map(|it| (it * f64::from(CPU_PERIOD)) as i32),
+                .map(|it| (it * f64::from(CPU_PERIOD)) as i64),
             ..BuildImageOptions::default()
         };
         let shared = Vec::from_iter(self.mounts.iter().map(|it| it.source.clone()));

@@ -281,8 +281,7 @@ fn read(path: &std::path::Path) -> Result<String, Error> {
 }
 
 fn client(ca_file: Option<&std::path::Path>) -> Result<Client, Error> {
-    // This fails only if a provider is installed already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    tls_provider::install();
     let builder = || {
         Client::builder()
             .no_proxy()

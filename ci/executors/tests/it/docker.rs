@@ -90,7 +90,7 @@ async fn registry(root: &Path, busybox: &Path) -> Fallible<String> {
     layer.follow_symlinks(false);
     layer.append_dir_all("bin", bin)?;
     let layer = layer.into_inner()?;
-    let digest = |bytes: &[u8]| format!("sha256:{:x}", Sha256::digest(bytes));
+    let digest = |bytes: &[u8]| format!("sha256:{}", hex::encode(Sha256::digest(bytes)));
     let config = json!({
         "os": "linux", "architecture": std::env::consts::ARCH.replace("x86_64", "amd64").replace("aarch64", "arm64"),
         "config": {"Env": ["PATH=/bin", "FROM_IMAGE=1"], "Cmd": ["echo", "default"]},
@@ -138,8 +138,10 @@ async fn add_tls(root: &Path, plain: std::net::SocketAddr) -> Fallible<String> {
         vec![identity.cert.der().clone()],
         identity.signing_key.serialize_der(),
     );
-    drop(rustls::crypto::ring::default_provider().install_default());
-    let config = rustls::ServerConfig::builder().with_no_client_auth();
+    let config = rustls::ServerConfig::builder_with_provider(tls_provider::get())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth();
     let tls =
         tokio_rustls::TlsAcceptor::from(Arc::new(config.with_single_cert(chain, key.try_into()?)?));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;

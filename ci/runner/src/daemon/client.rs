@@ -46,8 +46,7 @@ pub(super) fn http_client(ca_file: Option<&Path>) -> Result<reqwest::Client, Err
         .map_err(|error| invalid(&error))?;
     let roots =
         Certificate::from_pem_bundle(&pem.unwrap_or_default()).map_err(|error| invalid(&error))?;
-    // This fails only if a provider is installed already.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    tls_provider::install();
     let builder = || {
         let builder = reqwest::Client::builder()
             .no_proxy()

@@ -70,9 +70,7 @@ impl Site {
         );
         let port = uri.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
         let tls = is_secure.then(|| {
-            let builder = ClientConfig::builder_with_provider(Arc::new(
-                rustls::crypto::ring::default_provider(),
-            ));
+            let builder = ClientConfig::builder_with_provider(tls_provider::get());
             let config = builder
                 .with_safe_default_protocol_versions()?
                 .with_platform_verifier()?

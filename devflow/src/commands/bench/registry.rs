@@ -176,7 +176,7 @@ async fn push_blob(
     media_type: &str,
     content: Vec<u8>,
 ) -> anyhow::Result<Value> {
-    let digest = format!("sha256:{:x}", Sha256::digest(&content));
+    let digest = format!("sha256:{}", hex::encode(Sha256::digest(&content)));
     let path = format!("{repository}/blobs/uploads/?digest={digest}");
     let descriptor = json!({"mediaType": media_type, "digest": digest, "size": content.len()});
     let bytes = "application/octet-stream";

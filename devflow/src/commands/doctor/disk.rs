@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use domain::quotas::format_size;
 use walkdir::WalkDir;
+use walkdir::os::unix::MetadataExt as _;
 
 use super::report::{Check, Report};
 use super::{Role, Subject};

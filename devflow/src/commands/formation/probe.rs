@@ -8,7 +8,6 @@ use anyhow::Context;
 use futures_util::future::join_all;
 use runtime::Runtime;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 use storage_node_api::ClusterId;
@@ -128,7 +127,7 @@ fn has_other_key(error: &io::Error) -> bool {
 /// Returns the cluster that a node's certificate names, without verifying it.
 async fn read_cluster(address: &str) -> anyhow::Result<ClusterId> {
     let reader = Arc::new(CertificateReader::default());
-    let config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+    let config = ClientConfig::builder_with_provider(tls_provider::get())
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .dangerous()
         .with_custom_certificate_verifier(reader.clone())
@@ -179,7 +178,7 @@ impl ServerCertVerifier for CertificateReader {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        let algorithms = default_provider().signature_verification_algorithms;
+        let algorithms = tls_provider::get().signature_verification_algorithms;
         algorithms.supported_schemes()
     }
 }

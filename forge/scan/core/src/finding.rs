@@ -102,7 +102,7 @@ impl Finding {
                 .map(String::as_str)
                 .join("\0"),
         );
-        format!("{hash:x}")[..32].to_owned()
+        hex::encode(&hash[..16])
     }
 }
 

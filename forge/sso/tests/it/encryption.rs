@@ -8,9 +8,8 @@ use base64::engine::general_purpose::STANDARD;
 use frontend_sso::ProviderConfig;
 use futures_util::future::join_all;
 use platform_outbound::Password;
+use rsa::Oaep;
 use rsa::pkcs8::DecodePrivateKey;
-use rsa::{Oaep, RsaPrivateKey};
-use rsa_rand::rngs::OsRng;
 use tokio::time::Instant;
 
 use crate::frontend_sso::saml::{self, ACS, Attempt, FORGE, PROVIDER, Signer, assertion, between};
@@ -59,11 +58,11 @@ fn encrypted_data(cipher: &str, layout: Layout, key: &[u8], content: &[u8]) -> S
 
 /// Returns an `EncryptedAssertion` in AES-CBC, after `alter` has changed its key and its content.
 fn seal(text: &str, layout: Layout, to: &Signer, alter: fn(&mut [u8], &mut [u8])) -> String {
-    let (recipient, key) = (RsaPrivateKey::from_pkcs8_pem(&to.0).unwrap(), [7; 32]);
+    let (recipient, key) = (rsa::PrivateKey::from_pkcs8_pem(&to.0).unwrap(), [7; 32]);
     let cipher = bergshamra_crypto::cipher::from_uri(CBC).unwrap();
     let mut content = cipher.encrypt(&key, text.as_bytes()).unwrap();
-    let (recipient, padding) = (recipient.to_public_key(), Oaep::new::<sha1::Sha1>());
-    let mut key = recipient.encrypt(&mut OsRng, padding, &key).unwrap();
+    let (recipient, padding) = (recipient.to_public_key(), Oaep::<sha1::Sha1>::new());
+    let mut key = recipient.encrypt(&mut rand::rng(), padding, &key).unwrap();
     alter(&mut key, &mut content);
     let data = encrypted_data(CBC, layout, &key, &content);
     format!("<a:EncryptedAssertion>{data}</a:EncryptedAssertion>")

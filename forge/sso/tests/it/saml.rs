@@ -29,7 +29,7 @@ pub(crate) static FORGE: LazyLock<Signer> = LazyLock::new(Signer::new);
 
 impl Signer {
     fn new() -> Self {
-        let key = rsa::RsaPrivateKey::new(&mut rsa_rand::rngs::OsRng, 2048).unwrap();
+        let key = rsa::PrivateKey::new(&mut rand::rng(), 2048).unwrap();
         let key = rcgen::KeyPair::try_from(key.to_pkcs8_der().unwrap().as_bytes()).unwrap();
         let certificate = rcgen::CertificateParams::default()
             .self_signed(&key)

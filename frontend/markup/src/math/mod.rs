@@ -63,7 +63,7 @@ impl Typesetter {
                 allow_unreliable_rendering: true,
                 ..MathCoreConfig::default()
             };
-            LatexToMathML::new(config).unwrap_or_default()
+            LatexToMathML::new(config, Vec::new()).unwrap_or_default()
         });
         let convert = || match converter.convert_with_global_state(&latex, display) {
             Ok(converted) => Ok(converted.mathml),

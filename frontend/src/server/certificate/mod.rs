@@ -4,7 +4,6 @@ use std::time::{Duration, SystemTime};
 use std::{fmt, fs, io};
 
 use runtime::Timestamp;
-use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::server::{ClientHello, ResolvesServerCert};
@@ -111,7 +110,7 @@ impl ServerCertificate {
             key,
             pair,
         });
-        let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let config = ServerConfig::builder_with_provider(tls_provider::get())
             .with_safe_default_protocol_versions()
             .map_err(|error| unusable(&current.certificate, &error))?;
         let resolver = Arc::clone(&current) as Arc<dyn ResolvesServerCert>;
@@ -186,7 +185,7 @@ fn read(certificate: &Path, key: &Path, now: Timestamp) -> Result<Pair, Certific
     let until = validity(certificate, first, now)?;
     let private = PrivateKeyDer::from_pem_slice(&content(key)?)
         .map_err(|_| CertificateError::NoKey(key.to_owned()))?;
-    let certified = CertifiedKey::from_der(chain, private, &ring::default_provider());
+    let certified = CertifiedKey::from_der(chain, private, &tls_provider::get());
     let certified = certified.map_err(|error| match error {
         rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
             CertificateError::Mismatch {

@@ -252,7 +252,7 @@ impl<'a> Differ<'a> {
         let take = |room: usize| Some(room.saturating_sub(listed));
         let left = self
             .room
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take);
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, take);
         // Others may have listed more meanwhile.
         self.is_partial |= left.is_ok_and(|left| left < listed);
         Ok(Block {

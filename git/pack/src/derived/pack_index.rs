@@ -66,7 +66,7 @@ mod tests {
         let index =
             gix_pack::index::File::from_data(bytes, "x.idx".into(), gix_hash::Kind::Sha1).unwrap();
         let offsets: Vec<_> = (0..4)
-            .map(|position| index.pack_offset_at_index(position))
+            .map(|position| index.pack_offset_at_index(position).unwrap())
             .collect();
         assert_eq!(offsets, [12, (1 << 31) - 1, 1 << 31, 1 << 40]);
         assert_eq!(

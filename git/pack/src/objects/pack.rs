@@ -186,8 +186,11 @@ impl Pack {
         from_gix(self.index.oid_at_index(position))
     }
 
+    /// Returns where an entry begins. A damaged index gives an offset at which every read fails.
     pub(crate) fn offset(&self, position: u32) -> u64 {
-        self.index.pack_offset_at_index(position)
+        self.index
+            .pack_offset_at_index(position)
+            .unwrap_or(u64::MAX)
     }
 
     /// The CRC-32 of the entry; `None` where the index keeps none.

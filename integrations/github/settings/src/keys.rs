@@ -15,7 +15,7 @@ const KEY_BITS: usize = 2048;
 
 /// Returns the private half in PEM, the public half and its fingerprint.
 fn generate() -> Option<[String; 3]> {
-    let private = rsa::RsaPrivateKey::new(&mut rsa_rand::rngs::OsRng, KEY_BITS).ok()?;
+    let private = rsa::PrivateKey::new(&mut rand::rng(), KEY_BITS).ok()?;
     let public = private.to_public_key();
     let digest = Sha256::digest(public.to_public_key_der().ok()?);
     Some([

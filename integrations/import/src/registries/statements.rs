@@ -212,7 +212,7 @@ impl Copier<'_> {
         let (state, fingerprint) = match state {
             "yanked" => (
                 VersionState::Yanked,
-                format!("yanked {:x}", Sha256::digest(reason)),
+                format!("yanked {}", hex::encode(Sha256::digest(reason))),
             ),
             "deprecated" => (
                 VersionState::Deprecated,

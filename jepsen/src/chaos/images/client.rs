@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::Context;
-use rand::Rng;
+use rand::RngExt;
 
 use super::image::{Image, MANIFEST_TYPE, digest};
 use crate::chaos::background::{require, use_token};

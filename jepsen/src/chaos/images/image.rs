@@ -1,7 +1,7 @@
 //! Generates small images whose layers are partly shared.
 
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -55,7 +55,7 @@ impl Image {
 }
 
 pub(super) fn digest(content: &[u8]) -> String {
-    format!("sha256:{:x}", Sha256::digest(content))
+    format!("sha256:{}", hex::encode(Sha256::digest(content)))
 }
 
 fn descriptor(media_type: &str, content: &[u8]) -> Value {

@@ -9,7 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
-use rand::Rng;
+use rand::RngExt;
 use serde_json::{Value, json};
 
 use self::ledger::{Delivery, Observed, Requests};

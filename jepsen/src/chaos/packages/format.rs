@@ -161,7 +161,7 @@ impl Package {
     pub(super) fn checksum(&self, file: &[u8]) -> String {
         match self.format {
             Format::Npm => format!("sha512-{}", STANDARD.encode(Sha512::digest(file))),
-            _ => format!("{:x}", Sha256::digest(file)),
+            _ => hex::encode(Sha256::digest(file)),
         }
     }
 

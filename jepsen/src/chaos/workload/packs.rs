@@ -4,7 +4,7 @@ use std::process::Output;
 use std::sync::PoisonError;
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use super::{Shared, UNKNOWN_OUTCOME};
 use crate::harness::Git;

@@ -3,7 +3,7 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use super::door::{Answer, Door};
 use super::{Shared, UNKNOWN_OUTCOME, wire};

@@ -93,7 +93,7 @@ impl Porcupine {
 fn is_proxy_reachable() -> anyhow::Result<bool> {
     let directory = tempfile::tempdir()?;
     let output = Command::new("go")
-        .args(["list", "-m", "github.com/anishathalye/porcupine@v1.0.3"])
+        .args(["list", "-m", "github.com/anishathalye/porcupine@v1.3.1"])
         .env("GOMODCACHE", directory.path().join("cache"))
         .current_dir(directory.path())
         .output()?;

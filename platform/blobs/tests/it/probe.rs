@@ -95,7 +95,7 @@ impl Content for Probe {
     async fn put(&self, session: &Session, chunks: Vec<Chunk>) -> Result<Vec<Held>, PutError> {
         let expiring = self
             .expiring_puts
-            .fetch_update(SeqCst, SeqCst, |bits| Some(bits >> 1));
+            .try_update(SeqCst, SeqCst, |bits| Some(bits >> 1));
         if expiring.unwrap() & 1 == 1 {
             return Err(PutError::SessionExpired);
         }

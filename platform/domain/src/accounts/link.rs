@@ -30,7 +30,7 @@ impl LinkSecret {
     }
 
     pub(super) fn hash(&self) -> String {
-        format!("{:x}", Sha256::digest(&self.0))
+        hex::encode(Sha256::digest(&self.0))
     }
 }
 

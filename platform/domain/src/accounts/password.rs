@@ -3,8 +3,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use argon2::password_hash::{PasswordHash, PasswordHasher, PasswordVerifier, SaltString};
-use argon2::{Algorithm, Argon2, Params, Version};
+use argon2::{Algorithm, Argon2, Params, PasswordHash, PasswordHasher, PasswordVerifier, Version};
 use runtime::{Runtime, run_blocking};
 use sha2::{Digest, Sha256};
 use tokio::sync::{OnceCell, Semaphore};
@@ -175,8 +174,9 @@ impl Passwords {
         self.inner.runtime.random.fill(&mut salt);
         let cost = self.inner.cost;
         self.run(move || {
-            let salt = SaltString::encode_b64(&salt).map_err(|_| PasswordError::Failed)?;
-            let hash = cost.argon2().hash_password(password.as_bytes(), &salt);
+            let hash = cost
+                .argon2()
+                .hash_password_with_salt(password.as_bytes(), &salt);
             hash.map(|hash| hash.to_string())
                 .map_err(|_| PasswordError::Failed)
         })

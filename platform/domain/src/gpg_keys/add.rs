@@ -144,7 +144,7 @@ impl GpgKeys {
     fn earlier_token(&self, user: &User, periods: u64) -> String {
         let period = (self.db.now().seconds() / GPG_TOKEN_PERIOD.as_secs()).saturating_sub(periods);
         let text = format!("GPG key of {} {} {period}", user.id, user.created.millis());
-        format!("{:x}", Sha256::digest(text))
+        hex::encode(Sha256::digest(text))
     }
 
     /// Accepts a signature of the current or the previous token, as any shell's `echo` prints it.

@@ -87,5 +87,5 @@ pub(super) fn normalize(code: &str) -> String {
 }
 
 fn hash(account: AccountId, code: &str) -> String {
-    format!("{:x}", Sha256::digest(format!("{account} {code}")))
+    hex::encode(Sha256::digest(format!("{account} {code}")))
 }

@@ -179,15 +179,10 @@ async fn handshake(
     let stream = client.connect(&target.host, target.port).await;
     let stream = stream.map_err(|error| HandshakeError::Failed(error.into()))?;
     drop(stream.set_nodelay(true));
-    let config = Config {
-        preferred: Preferred {
-            key: Cow::Owned(kinds),
-            ..Preferred::DEFAULT
-        },
-        // Ends the connection's task if a stalled handshake was abandoned.
-        inactivity_timeout: Some(2 * IDLE_TIMEOUT),
-        ..Config::default()
-    };
+    let mut config = Config::default();
+    config.preferred.key = Cow::Owned(kinds);
+    // Ends the connection's task if a stalled handshake was abandoned.
+    config.inactivity_timeout = Some(2 * IDLE_TIMEOUT);
     let check = HostKeyCheck(trusted.clone());
     let connecting = russh::client::connect_stream(Arc::new(config), stream, check);
     let connected = tokio::time::timeout(IDLE_TIMEOUT, Box::pin(connecting)).await;

@@ -149,8 +149,7 @@ impl HttpClient {
         if config.timeout.is_zero() || config.timeout > MAX_TIMEOUT {
             return Err(OutboundConfigError::Timeout);
         }
-        // This fails only if a provider is installed already.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        tls_provider::install();
         let roots = read_authorities(config).map_err(OutboundConfigError::Authorities)?;
         let build = |route: &dyn Fn(ClientBuilder) -> ClientBuilder| {
             let builder = || {

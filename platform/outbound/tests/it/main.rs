@@ -190,8 +190,10 @@ async fn a_proxy_needs_no_permission_but_its_targets_do() {
 async fn a_private_authority_is_trusted_only_with_its_file() {
     let issued = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     let key = issued.signing_key.serialize_der().try_into().unwrap();
-    drop(rustls::crypto::ring::default_provider().install_default());
-    let tls = rustls::ServerConfig::builder().with_no_client_auth();
+    let tls = rustls::ServerConfig::builder_with_provider(tls_provider::get())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth();
     let tls = tls
         .with_single_cert(vec![issued.cert.der().clone()], key)
         .unwrap();

@@ -158,7 +158,7 @@ async fn checksums(database: &dyn Metadata) -> Result<BTreeMap<String, (u64, u12
     while let Some(page) = dump.next().await? {
         let (count, sum) = tables.entry(page.table).or_default();
         for row in &page.rows {
-            let bytes = postcard::to_allocvec(&(&page.columns, row));
+            let bytes = postcard::to_vec(&(&page.columns, row));
             let bytes = bytes.expect("postcard can write strings and values");
             let mut hash = [0; 16];
             hash.copy_from_slice(&blake3::hash(&bytes).as_bytes()[..16]);

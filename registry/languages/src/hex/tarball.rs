@@ -2,6 +2,7 @@
 
 use std::io::{self, BufRead, Read};
 
+use digest_io::IoWrapper;
 use registry_common::file_names::is_plain;
 use registry_common::parse::{Links, decode, read_tar, to_metadata, unpack_limit};
 use registry_protocol::{
@@ -27,10 +28,10 @@ pub(super) fn read(upload: Upload) -> Result<Publication> {
     if small(&format)? != b"3" {
         return Err(Error::invalid("the tarball's VERSION must be 3"));
     }
-    let mut hasher = Sha256::new();
+    let mut hasher = IoWrapper(Sha256::new());
     let mut hashed = (format.reader().chain(config.reader())).chain(contents.reader());
     io::copy(&mut hashed, &mut hasher).map_err(Error::internal)?;
-    let inner_checksum = hex::encode(hasher.finalize());
+    let inner_checksum = hex::encode(hasher.0.finalize());
     if !small(&checksum)?.eq_ignore_ascii_case(inner_checksum.as_bytes()) {
         return Err(Error::invalid(
             "the tarball's files do not match its checksum",

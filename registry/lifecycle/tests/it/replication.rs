@@ -47,7 +47,7 @@ impl Link {
             while let Ok(length @ 1..) = from_client.read(&mut buffer).await {
                 let take = |left: u64| left.checked_sub(length as u64);
                 let is_up = allowance
-                    .fetch_update(Ordering::SeqCst, Ordering::SeqCst, take)
+                    .try_update(Ordering::SeqCst, Ordering::SeqCst, take)
                     .is_ok();
                 if !is_up || to_server.write_all(&buffer[..length]).await.is_err() {
                     break;

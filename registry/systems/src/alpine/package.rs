@@ -4,6 +4,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use digest_io::IoWrapper;
 use registry_common::distro::Parsed;
 use registry_common::parse::from_metadata;
 use registry_common::parse::{MAX_MANIFEST_BYTES, to_metadata};
@@ -63,19 +64,23 @@ pub(super) fn read(upload: Upload, branch: &str) -> Result<Parsed> {
             _ => {}
         }
     }
-    let (mut input, mut identity, mut data) = (upload.reader(), Sha1::new(), Sha256::new());
+    let (mut input, mut identity, mut data) = (
+        upload.reader(),
+        IoWrapper(Sha1::new()),
+        IoWrapper(Sha256::new()),
+    );
     let (start, end) = (control.range.start, control.range.end);
     (input.seek(SeekFrom::Start(start)))
         .and_then(|_| io::copy(&mut input.by_ref().take(end - start), &mut identity))
         .and_then(|_| io::copy(&mut input, &mut data))
         .map_err(Error::internal)?;
-    fields.insert('C', format!("Q1{}", STANDARD.encode(identity.finalize())));
+    fields.insert('C', format!("Q1{}", STANDARD.encode(identity.0.finalize())));
     fields.insert('S', upload.size().to_string());
     index::check(&fields)?;
     let dependencies = field(&fields, 'D').split_whitespace().map(dependency);
     let dependencies = dependencies.collect::<Result<_>>()?;
     let data_hash = data_hash.or_invalid(".PKGINFO has no datahash")?;
-    if !data_hash.eq_ignore_ascii_case(&hex::encode(data.finalize())) {
+    if !data_hash.eq_ignore_ascii_case(&hex::encode(data.0.finalize())) {
         return Err(Error::invalid(
             "the package's data does not match the checksum in .PKGINFO",
         ));

@@ -2,6 +2,7 @@
 
 use std::io::{self, Read, Seek};
 
+use digest_io::IoWrapper;
 use registry_protocol::{Error, OrInvalid, Result, Upload};
 use rpm::{IndexSignatureTag, IndexTag, PackageMetadata};
 use sha2::{Digest, Sha256};
@@ -40,9 +41,9 @@ pub(super) fn read_headers(upload: &Upload) -> Result<PackageMetadata> {
         return Err(Error::invalid(DAMAGED));
     }
     if let Ok(stated) = (package.header).get_entry_data_as_string(IndexTag::RPMTAG_PAYLOADSHA256) {
-        let mut hasher = Sha256::new();
+        let mut hasher = IoWrapper(Sha256::new());
         io::copy(&mut input, &mut hasher).map_err(Error::internal)?;
-        if !stated.eq_ignore_ascii_case(&hex::encode(hasher.finalize())) {
+        if !stated.eq_ignore_ascii_case(&hex::encode(hasher.0.finalize())) {
             return Err(Error::invalid("the payload does not match its checksum"));
         }
     }

@@ -20,20 +20,16 @@ pub(super) struct Element {
     attributes: Vec<(String, String)>,
 }
 
-fn lossy(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
-
 impl Element {
     fn new(start: &BytesStart<'_>) -> Self {
         let mut attributes = start.attributes();
         attributes.with_checks(false);
         let attributes = attributes.map_while(Result::ok).filter_map(|it| {
-            let value = unescape(&lossy(&it.value)).ok()?.into_owned();
-            Some((lossy(it.key.as_ref()), value))
+            let value = unescape(&it.value).ok()?.into_owned();
+            Some((it.key.as_ref().to_owned(), value))
         });
         Self {
-            name: lossy(start.local_name().as_ref()),
+            name: start.local_name().as_ref().to_owned(),
             text: String::new(),
             attributes: attributes.collect(),
         }
@@ -78,10 +74,10 @@ pub(super) fn scan(
                     reader.get_mut().set_limit(MAX_CHILD_BYTES);
                 }
             }
-            Event::Text(part) => text = lossy(&part),
-            Event::CData(part) => text = lossy(&part),
+            Event::Text(part) => text.push_str(&part),
+            Event::CData(part) => text.push_str(&part),
             Event::GeneralRef(name) => {
-                let reference = format!("&{};", lossy(&name));
+                let reference = format!("&{};", &*name);
                 text = unescape(&reference).unwrap_or_default().into_owned();
             }
             Event::Start(_) | Event::DocType(_) | Event::Eof => {

@@ -134,5 +134,5 @@ pub(super) fn hash(file: &ChangedFile) -> String {
             .lines()
             .for_each(|line| hash.update(format!("\n{line}+{}", new.line(line))));
     }
-    format!("{:x}", hash.finalize())[..32].to_owned()
+    hex::encode(hash.finalize())[..32].to_owned()
 }

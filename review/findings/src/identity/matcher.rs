@@ -307,7 +307,7 @@ impl Matcher<'_> {
                 let derive = |from: &str| {
                     let hash =
                         Sha256::digest(format!("{from}\0{}\0{}", self.target.commit, finding.line));
-                    format!("{hash:x}")[..key.len()].to_owned()
+                    hex::encode(hash)[..key.len()].to_owned()
                 };
                 let mut fingerprint = match is_taken || is_on_line && avoids_keys {
                     true => derive(key),

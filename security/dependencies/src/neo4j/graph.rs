@@ -61,5 +61,5 @@ pub(super) fn nodes(repository: RepositoryKey, items: &[Item]) -> Vec<Node> {
 
 /// Returns 128 bits of a hash in hexadecimal.
 pub(super) fn hash(bytes: impl AsRef<[u8]>) -> String {
-    format!("{:.32x}", Sha256::digest(bytes))
+    hex::encode(&Sha256::digest(bytes)[..16])
 }

@@ -38,10 +38,10 @@ impl Candidate {
 
     pub(super) fn branch(&self, to: &str) -> String {
         let (ecosystem, name) = self.package.key();
-        let hash = format!(
-            "{:x}",
-            Sha256::digest(format!("{ecosystem} {name} {} {to}", self.package.version))
-        );
+        let hash = hex::encode(Sha256::digest(format!(
+            "{ecosystem} {name} {} {to}",
+            self.package.version
+        )));
         let mut slug = format!("{name}-{to}").replace(|c: char| !c.is_ascii_alphanumeric(), "-");
         slug.truncate(BRANCH_CHARS);
         format!(

@@ -70,7 +70,7 @@ async fn assert_only_good_is_copied(t: &Test, reason: &str) {
         refusals.extend((status == 403).then(|| response.text()));
     }
     for (version, statuses) in [("1", [403, 202]), ("2", [200, 201])] {
-        let digest = format!("sha256:{:x}", Sha256::digest(debian(version)));
+        let digest = format!("sha256:{}", hex::encode(Sha256::digest(debian(version))));
         let get = Request::get(&format!("/v2/alice/app/blobs/{digest}"));
         let mount = format!("/v2/promoted/other/blobs/uploads/?from=alice/app&mount={digest}");
         for (request, status) in [get, Request::new("POST", &mount)]

@@ -138,14 +138,14 @@ fn offer_archives(upstream: &Upstream) {
         "c-1.0.0/Cargo.toml",
         "[package]\nlicense = 'GPL-3.0+'",
     )]));
-    let hash = format!("{:x}", Sha256::digest(&archive));
+    let hash = hex::encode(Sha256::digest(&archive));
     upstream.json("/config.json", &json!({"dl": "~/dl"}));
     upstream.json("/1/c", &json!({"name": "c", "vers": "1.0.0", "deps": [], "features": {}, "cksum": hash, "yanked": false}));
     upstream.put("/dl/c/1.0.0/download", archive);
     let gem = layer(&[("metadata.gz", gzip(b"name: r\nlicenses: [GPL-3.0]\n"))]);
     upstream.put(
         "/info/r",
-        format!("---\n1.0 |checksum:{:x}\n", Sha256::digest(&gem)),
+        format!("---\n1.0 |checksum:{}\n", hex::encode(Sha256::digest(&gem))),
     );
     upstream.put("/gems/r-1.0.gem", gem);
 }

@@ -250,8 +250,8 @@ async fn a_severity_serves_no_image_before_its_scan_has_succeeded() {
         "{refusals:?}"
     );
     let blob = format!(
-        "/v2/alice/app/blobs/sha256:{:x}",
-        Sha256::digest(&layers[0])
+        "/v2/alice/app/blobs/sha256:{}",
+        hex::encode(Sha256::digest(&layers[0]))
     );
     let response = t.h.forge.send(Request::get(&blob).by("alice")).await;
     assert_eq!(response.status, 503, "{}", response.text());

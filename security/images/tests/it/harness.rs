@@ -141,7 +141,7 @@ impl Test {
         content: &[u8],
         tag: Option<&str>,
     ) -> Value {
-        let digest = format!("sha256:{:x}", Sha256::digest(content));
+        let digest = format!("sha256:{}", hex::encode(Sha256::digest(content)));
         let request = match tag {
             Some(tag) => Request::new("PUT", &format!("/v2/alice/app/manifests/{tag}")),
             None => Request::new(

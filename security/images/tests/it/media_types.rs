@@ -17,7 +17,7 @@ const FIREWALL: &str = "PUT /registry/registries/alice/container/firewall";
 /// Pushes a manifest at a tag like a signature's, and returns that tag and the digest.
 async fn push(t: &Test, manifest: &Value) -> [String; 2] {
     let content = manifest.to_string();
-    let tag = format!("sha256-{:.64x}.att", Sha512::digest(&content));
+    let tag = format!("sha256-{:.64}.att", hex::encode(Sha512::digest(&content)));
     let pushed = t.upload(MANIFEST, content.as_bytes(), Some(&tag)).await;
     [tag, pushed["digest"].as_str().unwrap().to_owned()]
 }
@@ -31,7 +31,7 @@ async fn push_relabelled(t: &Test, config: &Value) -> Vec<String> {
     foreign["mediaType"] = json!("application/vnd.oci.image.layer.nondistributable.v1.tar");
     foreign["urls"] = json!(["https://example.invalid/layer"]);
     let content = image.to_string();
-    let digest = format!("sha512:{:x}", Sha512::digest(&content));
+    let digest = format!("sha512:{}", hex::encode(Sha512::digest(&content)));
     t.upload(MANIFEST, content.as_bytes(), Some(&digest)).await;
     let mut references = vec![digest];
     for (field, value) in [

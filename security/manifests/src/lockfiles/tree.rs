@@ -161,7 +161,7 @@ pub(super) fn jsonc(file: &TextFile) -> Parsed<Node> {
 
 /// Reads TOML. Values other than strings are empty.
 pub(super) fn toml(file: &TextFile) -> Parsed<Node> {
-    use toml_edit::{ImDocument, Item, Value};
+    use toml_edit::{Document, Item, Value};
     fn add(tree: &mut Builder, file: &TextFile, item: Item) -> Parsed<()> {
         let line = file.line_at(item.span().map_or(0, |it| it.start));
         tree.open(line, false)?.text = item.as_str().unwrap_or_default().to_owned();
@@ -183,7 +183,7 @@ pub(super) fn toml(file: &TextFile) -> Parsed<Node> {
         tree.close();
         Ok(())
     }
-    let document = ImDocument::parse(file.text()).map_err(|error| {
+    let document = Document::parse(file.text()).map_err(|error| {
         let line = file.line_at(error.span().map_or(0, |span| span.start));
         format!("line {line}: {}", error.message())
     })?;
@@ -214,7 +214,6 @@ pub(super) fn yaml(file: &TextFile) -> Parsed<Node> {
 pub(super) fn xml(file: &TextFile) -> Parsed<Node> {
     let (mut reader, mut tree) = (quick_xml::Reader::from_str(file.text()), Builder::default());
     reader.config_mut().expand_empty_elements = true;
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     loop {
         let line = file.line_at(reader.buffer_position() as usize);
         match reader
@@ -222,21 +221,21 @@ pub(super) fn xml(file: &TextFile) -> Parsed<Node> {
             .map_err(|error| format!("line {line}: {error}"))?
         {
             Xml::Start(element) => {
-                tree.open(line, false)?.key = text(element.local_name().as_ref());
+                tree.open(line, false)?.key = element.local_name().as_ref().to_owned();
                 for attribute in element.attributes().with_checks(false) {
                     let attribute = attribute?;
-                    tree.key = Some(text(attribute.key.as_ref()));
-                    tree.scalar(line, &text(&attribute.value))?;
+                    tree.key = Some(attribute.key.as_ref().to_owned());
+                    tree.scalar(line, &attribute.value)?;
                 }
             }
             Xml::Text(content) => {
                 if let Some((node, _)) = tree.open.last_mut() {
-                    node.text.push_str(&text(&content));
+                    node.text.push_str(&content);
                 }
             }
             Xml::CData(content) => {
                 if let Some((node, _)) = tree.open.last_mut() {
-                    node.text.push_str(&text(&content));
+                    node.text.push_str(&content);
                 }
             }
             Xml::End(_) => tree.close(),

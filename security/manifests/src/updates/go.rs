@@ -84,7 +84,7 @@ fn read_archive(bytes: &[u8], root: &str) -> Option<(String, Imports)> {
                     .map(|it| (directory.to_owned(), it.to_owned())),
             );
         }
-        files.insert(name, format!("{:x}", Sha256::digest(content)));
+        files.insert(name, hex::encode(Sha256::digest(content)));
     }
     Some((hash(files), imports))
 }
@@ -141,7 +141,7 @@ pub(super) fn plan(update: Update<'_>) -> Result<Edits> {
     } else if old_imports != new_imports {
         return update.needs_resolver("the packages that it imports");
     }
-    let digest = format!("{:x}", Sha256::digest(manifest(&to)?));
+    let digest = hex::encode(Sha256::digest(manifest(&to)?));
     let manifest_line = format!(
         "{name} {to}/go.mod {}",
         hash([("go.mod".to_owned(), digest)].into())

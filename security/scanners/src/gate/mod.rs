@@ -113,7 +113,7 @@ impl GateModule {
             let version = version.map_err(|error| DbError::Encode(error.to_string()))?;
             hash.update(format!("{} {version}\n", scanner.source()));
         }
-        Ok(format!("{:x}", hash.finalize()))
+        Ok(hex::encode(hash.finalize()))
     }
 
     async fn stored(

@@ -6,7 +6,6 @@ use std::sync::LazyLock;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use regex::bytes::Regex;
-use rsa::RsaPrivateKey;
 use rsa::pkcs1::{DecodeRsaPrivateKey, EncodeRsaPublicKey};
 use rsa::pkcs8::DecodePrivateKey;
 use sha2::{Digest, Sha256};
@@ -101,7 +100,7 @@ impl Candidates {
 
     fn add(&mut self, secret: &[u8]) {
         if self.hashes.len() < MAX_HASHES {
-            self.hashes.insert(format!("{:x}", Sha256::digest(secret)));
+            self.hashes.insert(hex::encode(Sha256::digest(secret)));
         }
     }
 }
@@ -113,7 +112,7 @@ fn public_key(body: &[u8]) -> Option<String> {
         .replace("\\r", "");
     body.retain(|it| it.is_ascii_alphanumeric() || "+/=".contains(it));
     let der = STANDARD.decode(body).ok()?;
-    let key = RsaPrivateKey::from_pkcs1_der(&der).ok();
-    let key = key.or_else(|| RsaPrivateKey::from_pkcs8_der(&der).ok())?;
+    let key = rsa::PrivateKey::from_pkcs1_der(&der).ok();
+    let key = key.or_else(|| rsa::PrivateKey::from_pkcs8_der(&der).ok())?;
     Some(STANDARD.encode(key.to_public_key().to_pkcs1_der().ok()?))
 }

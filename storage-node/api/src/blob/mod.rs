@@ -162,7 +162,7 @@ mod tests {
         let staged: Vec<(u32, usize, Vec<Run>)> = parts
             .into_iter()
             .map(|command| {
-                assert!(postcard::to_allocvec(&command).unwrap().len() < MAX_COMMAND_BYTES);
+                assert!(postcard::to_vec(&command).unwrap().len() < MAX_COMMAND_BYTES);
                 match command {
                     Command::Stage {
                         part,

@@ -134,7 +134,7 @@ mod tests {
             Enforcement::NamedRegions,
         ] {
             rules.set_enforcement(level);
-            rules = postcard::from_bytes(&postcard::to_allocvec(&rules).unwrap()).unwrap();
+            rules = postcard::from_bytes(&postcard::to_vec(&rules).unwrap()).unwrap();
             assert_eq!(rules.enforcement(), level);
             assert!(!rules.has_routes() && !rules.is_enforced_by_default());
         }

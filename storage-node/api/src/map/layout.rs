@@ -275,24 +275,24 @@ mod tests {
     fn a_map_of_either_version_comes_back() {
         let mut map = map("a1 a2 b1");
         map.machine_version = 1;
-        let first = postcard::to_allocvec(&map).unwrap();
+        let first = postcard::to_vec(&map).unwrap();
         assert_eq!(postcard::from_bytes::<ClusterMap>(&first).unwrap(), map);
         map.policies.default.copies = regions("a2 b1");
-        assert!(postcard::to_allocvec(&map).is_err());
+        assert!(postcard::to_vec(&map).is_err());
         map.machine_version = POLICIES_VERSION;
         map.nodes[1].draining = true;
-        let bytes = postcard::to_allocvec(&map).unwrap();
+        let bytes = postcard::to_vec(&map).unwrap();
         assert_eq!(postcard::from_bytes::<ClusterMap>(&bytes).unwrap(), map);
         map.members.leaving = vec![NodeId(2)];
         map.members.next_node = 4;
-        assert!(postcard::to_allocvec(&map).is_err());
+        assert!(postcard::to_vec(&map).is_err());
         map.machine_version = MEMBERS_VERSION;
-        let bytes = postcard::to_allocvec(&map).unwrap();
+        let bytes = postcard::to_vec(&map).unwrap();
         assert_eq!(postcard::from_bytes::<ClusterMap>(&bytes).unwrap(), map);
         map = map.moved(&SlotsChange::Divide(2)).unwrap();
-        assert!(postcard::to_allocvec(&map).is_err());
+        assert!(postcard::to_vec(&map).is_err());
         map.machine_version = SLOTS_VERSION;
-        let bytes = postcard::to_allocvec(&map).unwrap();
+        let bytes = postcard::to_vec(&map).unwrap();
         assert_eq!(postcard::from_bytes::<ClusterMap>(&bytes).unwrap(), map);
         for length in 0..bytes.len() {
             assert!(postcard::from_bytes::<ClusterMap>(&bytes[..length]).is_err());

@@ -170,14 +170,14 @@ mod tests {
     fn they_are_written_at_the_end_of_a_map_and_in_none_of_an_earlier_version() {
         let mut map = given();
         map.machine_version = DOMAIN_ORDERS_VERSION;
-        let bytes = postcard::to_allocvec(&map).unwrap();
+        let bytes = postcard::to_vec(&map).unwrap();
         let orders = [1, 7, 1, 17, 1, 1, 1, b'b', 3, 0, 1, 1, b'b'];
         assert!(bytes.ends_with(&orders), "{bytes:?}");
         assert_eq!(postcard::from_bytes::<ClusterMap>(&bytes).unwrap(), map);
         map.machine_version -= 1;
-        assert!(postcard::to_allocvec(&map).is_err());
+        assert!(postcard::to_vec(&map).is_err());
         map.members.domains.clear();
-        let earlier = postcard::to_allocvec(&map).unwrap();
+        let earlier = postcard::to_vec(&map).unwrap();
         assert_eq!(earlier.len(), bytes.len() - orders.len());
     }
 }

@@ -86,7 +86,7 @@ pub(crate) trait Sealed: Serialize + DeserializeOwned {
 pub(crate) fn seal<T: Sealed>(value: &T) -> Vec<u8> {
     let mut bytes = T::MAGIC.to_vec();
     bytes.push(value.version());
-    let mut bytes = postcard::to_extend(value, bytes)
+    let mut bytes = postcard::serialize_with_flavor(value, bytes)
         .expect("a sealed object consists of what postcard encodes, into a vector that grows");
     let hash = blake3::hash(&bytes);
     bytes.extend(hash.as_bytes());

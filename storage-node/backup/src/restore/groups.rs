@@ -175,7 +175,7 @@ impl Restoring<'_> {
         if feeds.contains(&slot) {
             return Ok(());
         }
-        let size = |event: &Event| postcard::experimental::serialized_size(event).unwrap_or(0);
+        let size = |event: &Event| postcard::serialized_size(event).unwrap_or(0);
         for events in parts(events, size) {
             self.part(slot, Restore::Events(events)).await?;
         }

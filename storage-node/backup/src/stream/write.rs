@@ -31,7 +31,7 @@ impl StreamWriter {
     ) -> Result<(), ObjectError> {
         let start = self.piece.len();
         self.piece.extend([0; 4]);
-        self.piece = postcard::to_extend(record, std::mem::take(&mut self.piece))
+        self.piece = postcard::serialize_with_flavor(record, std::mem::take(&mut self.piece))
             .expect("a record consists of what postcard encodes, into a vector that grows");
         let length = u32::try_from(self.piece.len() - start - 4).expect("a record is short");
         self.piece[start..start + 4].copy_from_slice(&length.to_le_bytes());

@@ -48,7 +48,7 @@ impl Stalling {
         let take = |left: u64| left.checked_sub(1);
         if self
             .left
-            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, take)
+            .try_update(Ordering::SeqCst, Ordering::SeqCst, take)
             .is_err()
         {
             self.stalled.notify_one();

@@ -61,7 +61,7 @@ pub(super) struct Malformed;
 
 /// The message's bytes.
 pub(super) fn encode<T: Serialize>(number: u64, message: &T) -> Result<Bytes, Malformed> {
-    let bytes = postcard::to_extend(message, number.to_le_bytes().to_vec());
+    let bytes = postcard::serialize_with_flavor(message, number.to_le_bytes().to_vec());
     bytes.map(Bytes::from).map_err(|_| Malformed)
 }
 

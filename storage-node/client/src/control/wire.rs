@@ -200,7 +200,7 @@ impl<E: std::error::Error + 'static> From<Failure<E>> for NodeFailure<E> {
 pub(crate) fn encode<T: Serialize>(message: &T) -> Result<Bytes, WireError> {
     let mut bytes = Vec::with_capacity(USUAL_BYTES);
     bytes.push(VERSION);
-    let bytes = postcard::to_extend(message, bytes);
+    let bytes = postcard::serialize_with_flavor(message, bytes);
     bytes.map(Bytes::from).map_err(|_| WireError::Malformed)
 }
 

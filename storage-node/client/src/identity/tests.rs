@@ -134,7 +134,7 @@ async fn without_a_certificate_there_is_no_connection() {
     roots
         .add(super::party::certificate_in(node.authority_pem()).unwrap())
         .unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = tls_provider::get();
     let config = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()

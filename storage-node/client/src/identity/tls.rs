@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use runtime::Clock;
 use rustls::client::Resumption;
-use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::ServerName;
 use rustls::version::TLS13;
 use rustls::{ClientConfig, ServerConfig};
@@ -154,7 +153,7 @@ pub(super) fn server_config(
     protocol: Protocol,
     clock: Arc<dyn Clock>,
 ) -> Result<ServerConfig, IdentityError> {
-    let mut config = ServerConfig::builder_with_details(provider(), Arc::new(Time(clock)))
+    let mut config = ServerConfig::builder_with_details(tls_provider::get(), Arc::new(Time(clock)))
         .with_protocol_versions(&[&TLS13])
         .map_err(IdentityError::Tls)?
         .with_client_cert_verifier(identity.trust())
@@ -171,7 +170,7 @@ pub(super) fn client_config(
     protocol: Protocol,
     clock: Arc<dyn Clock>,
 ) -> Result<ClientConfig, IdentityError> {
-    let mut config = ClientConfig::builder_with_details(provider(), Arc::new(Time(clock)))
+    let mut config = ClientConfig::builder_with_details(tls_provider::get(), Arc::new(Time(clock)))
         .with_protocol_versions(&[&TLS13])
         .map_err(IdentityError::Tls)?
         .dangerous()
@@ -186,10 +185,6 @@ pub(super) fn client_config(
 /// The name that every node of the cluster has in its certificate.
 pub(super) fn node_name(identity: &Identity) -> String {
     Role::Node.dns_name(identity.cluster())
-}
-
-pub(super) fn provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
 }
 
 fn admit(

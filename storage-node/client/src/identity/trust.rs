@@ -21,7 +21,6 @@ use super::error::IdentityError;
 use super::files::{self, Readers};
 use super::names::{Peer, peer_of};
 use super::party::certificate_in;
-use super::tls::provider;
 
 const LIST_FILE: &str = "trust.json";
 /// Holds the id of the process's own authority once a list has lacked it.
@@ -83,8 +82,10 @@ impl Root {
             .map_err(IdentityError::Tls)?;
         let store = Arc::new(store);
         let of_clients =
-            WebPkiClientVerifier::builder_with_provider(Arc::clone(&store), provider()).build();
-        let of_servers = WebPkiServerVerifier::builder_with_provider(store, provider()).build();
+            WebPkiClientVerifier::builder_with_provider(Arc::clone(&store), tls_provider::get())
+                .build();
+        let of_servers =
+            WebPkiServerVerifier::builder_with_provider(store, tls_provider::get()).build();
         Ok(Self {
             id: authority_id(pem)?,
             of_clients: of_clients.map_err(|_| IdentityError::Certificate)?,

@@ -67,7 +67,7 @@ impl Sealed {
 }
 
 fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    let body = postcard::to_allocvec(value).expect("numbers and texts always encode");
+    let body = postcard::to_vec(value).expect("numbers and texts always encode");
     let mut bytes = vec![VERSION];
     bytes.extend_from_slice(&crc32fast::hash(&body).to_le_bytes());
     bytes.extend_from_slice(&body);

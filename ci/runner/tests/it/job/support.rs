@@ -131,7 +131,7 @@ impl Job {
 
     /// Runs the job, and reads no further event until `on_line` has returned.
     pub(super) async fn run_with(mut self, mut on_line: impl AsyncFnMut(&str)) -> Run {
-        drop(rustls::crypto::ring::default_provider().install_default());
+        tls_provider::install();
         let parent = tempfile::tempdir().unwrap();
         let directory = parent.path().join("job");
         if self.host_paths.is_none() {

@@ -69,7 +69,7 @@ fn in_tar(bytes: &[u8], random: &SeededRandom) -> Option<Vec<u8>> {
     let mut builder = tar::Builder::new(Vec::new());
     for (mut header, mut content) in entries {
         if is_named(&header, "CHECKSUM") {
-            content = format!("{:X}", hex_checksum.clone().finalize()).into_bytes();
+            content = hex::encode_upper(hex_checksum.clone().finalize()).into_bytes();
         }
         header.set_size(content.len() as u64);
         header.set_cksum();

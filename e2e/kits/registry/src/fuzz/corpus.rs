@@ -42,11 +42,7 @@ impl Seed {
         let rest = self.path().strip_prefix(OWNER)?;
         let (directory, bytes) = (directory(rest.split(['/', '?']).next()?)?, self.to_bytes());
         fs::create_dir_all(&directory).unwrap();
-        fs::write(
-            directory.join(format!("{:x}", Sha256::digest(&bytes))),
-            bytes,
-        )
-        .unwrap();
+        fs::write(directory.join(hex::encode(Sha256::digest(&bytes))), bytes).unwrap();
         Some(())
     }
 

@@ -6,16 +6,17 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bergshamra_crypto::cipher::{self, CipherAlgorithm};
+use rand::Rng;
+use rsa::Oaep;
 use rsa::pkcs1::DecodeRsaPrivateKey;
 use rsa::pkcs8::DecodePrivateKey;
-use rsa::{Oaep, RsaPrivateKey};
-use rsa_rand::RngCore;
-use rsa_rand::rngs::OsRng;
 use rustls::pki_types::PrivateKeyDer;
 use rustls::pki_types::pem::PemObject;
 use saml_rs::binding::xml_escape;
 use saml_rs::xml::dom::Node;
-use sha2::digest::DynDigest;
+use sha1::Sha1;
+use sha2::digest::FixedOutputReset;
+use sha2::{Digest, Sha256, Sha384, Sha512};
 
 use crate::limits::ENCRYPTED_KEYS;
 use crate::protocols::saml::xml::{self, child, descendants};
@@ -26,10 +27,10 @@ const OAEP: [&str; 2] = [
 ];
 
 /// Reads an RSA key in PEM.
-pub(super) fn parse_key(pem: &str) -> Option<RsaPrivateKey> {
+pub(super) fn parse_key(pem: &str) -> Option<rsa::PrivateKey> {
     match PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()? {
-        PrivateKeyDer::Pkcs1(key) => RsaPrivateKey::from_pkcs1_der(key.secret_pkcs1_der()).ok(),
-        other => RsaPrivateKey::from_pkcs8_der(other.secret_der()).ok(),
+        PrivateKeyDer::Pkcs1(key) => rsa::PrivateKey::from_pkcs1_der(key.secret_pkcs1_der()).ok(),
+        other => rsa::PrivateKey::from_pkcs8_der(other.secret_der()).ok(),
     }
 }
 
@@ -38,7 +39,7 @@ pub(super) struct EncryptedAssertion {
     cipher: Box<dyn CipherAlgorithm>,
     content: Vec<u8>,
     /// The content's key, encrypted for each recipient.
-    keys: Vec<(Oaep, Vec<u8>)>,
+    keys: Vec<(Padding, Vec<u8>)>,
     /// The prefixes and URIs of the namespaces that the assertion inherits.
     namespaces: Vec<(Option<String>, String)>,
 }
@@ -73,12 +74,12 @@ impl EncryptedAssertion {
     }
 
     /// Returns the assertion, or nothing, whichever step failed.
-    pub(super) fn decrypt(self, private_key: &RsaPrivateKey) -> Option<String> {
+    pub(super) fn decrypt(self, private_key: &rsa::PrivateKey) -> Option<String> {
         // A key that does not decrypt is replaced by a random one, and fails like wrong content.
         let mut key = vec![0; self.cipher.key_size()];
-        OsRng.fill_bytes(&mut key);
+        rand::rng().fill_bytes(&mut key);
         for (padding, encrypted) in self.keys {
-            let decrypted = private_key.decrypt_blinded(&mut OsRng, padding, &encrypted);
+            let decrypted = padding.decrypt(private_key, &encrypted);
             if let Some(decrypted) = decrypted.ok().filter(|it| it.len() == key.len()) {
                 key = decrypted;
             }
@@ -118,26 +119,74 @@ fn cipher_value(parent: &Node) -> Result<Vec<u8>, String> {
 }
 
 /// Returns the padding of an `EncryptedKey`. PKCS #1 v1.5 is refused: it cannot be made safe.
-fn padding(key: &Node) -> Result<Oaep, String> {
+fn padding(key: &Node) -> Result<Padding, String> {
     let name = algorithm(key, "EncryptionMethod").unwrap_or_default();
     let method = child(key, "EncryptionMethod").filter(|_| OAEP.contains(&name));
     let method = method.ok_or_else(|| format!("its key uses {name:?}: choose RSA-OAEP"))?;
     let label = child(method, "OAEPparams").and_then(decode);
-    Ok(Oaep {
-        digest: digest(algorithm(method, "DigestMethod"))?,
-        mgf_digest: digest(algorithm(method, "MGF"))?,
-        label: label.and_then(|label| String::from_utf8(label).ok()),
+    Ok(Padding {
+        digest: Hash::of(algorithm(method, "DigestMethod"))?,
+        mask: Hash::of(algorithm(method, "MGF"))?,
+        label: label.unwrap_or_default(),
     })
 }
 
-/// Returns the hash function that a digest's or a mask's URI names. Both default to SHA-1.
-fn digest(uri: Option<&str>) -> Result<Box<dyn DynDigest + Send + Sync>, String> {
-    let name = uri.and_then(|uri| uri.rsplit('#').next()).unwrap_or("sha1");
-    Ok(match name.trim_start_matches("mgf1") {
-        "sha1" => Box::new(sha1::Sha1::default()),
-        "sha256" => Box::new(sha2::Sha256::default()),
-        "sha384" => Box::new(sha2::Sha384::default()),
-        "sha512" => Box::new(sha2::Sha512::default()),
-        _ => return Err(format!("its key uses the unsupported hash {name:?}")),
-    })
+enum Hash {
+    Sha1,
+    Sha256,
+    Sha384,
+    Sha512,
+}
+
+impl Hash {
+    /// Returns the hash function that a digest's or a mask's URI names. Both default to SHA-1.
+    fn of(uri: Option<&str>) -> Result<Self, String> {
+        let name = uri.and_then(|uri| uri.rsplit('#').next()).unwrap_or("sha1");
+        Ok(match name.trim_start_matches("mgf1") {
+            "sha1" => Self::Sha1,
+            "sha256" => Self::Sha256,
+            "sha384" => Self::Sha384,
+            "sha512" => Self::Sha512,
+            _ => return Err(format!("its key uses the unsupported hash {name:?}")),
+        })
+    }
+}
+
+/// The parameters of OAEP, which the library takes as types.
+struct Padding {
+    digest: Hash,
+    mask: Hash,
+    label: Vec<u8>,
+}
+
+impl Padding {
+    fn decrypt(self, key: &rsa::PrivateKey, data: &[u8]) -> rsa::Result<Vec<u8>> {
+        match self.digest {
+            Hash::Sha1 => self.with_digest::<Sha1>(key, data),
+            Hash::Sha256 => self.with_digest::<Sha256>(key, data),
+            Hash::Sha384 => self.with_digest::<Sha384>(key, data),
+            Hash::Sha512 => self.with_digest::<Sha512>(key, data),
+        }
+    }
+
+    fn with_digest<D>(self, key: &rsa::PrivateKey, data: &[u8]) -> rsa::Result<Vec<u8>>
+    where
+        D: Digest + FixedOutputReset,
+    {
+        match self.mask {
+            Hash::Sha1 => self.with_hashes::<D, Sha1>(key, data),
+            Hash::Sha256 => self.with_hashes::<D, Sha256>(key, data),
+            Hash::Sha384 => self.with_hashes::<D, Sha384>(key, data),
+            Hash::Sha512 => self.with_hashes::<D, Sha512>(key, data),
+        }
+    }
+
+    fn with_hashes<D, M>(self, key: &rsa::PrivateKey, data: &[u8]) -> rsa::Result<Vec<u8>>
+    where
+        D: Digest + FixedOutputReset,
+        M: Digest + FixedOutputReset,
+    {
+        let padding = Oaep::<D, M>::new_with_mgf_hash_and_label(self.label);
+        key.decrypt_blinded(&mut rand::rng(), padding, data)
+    }
 }

@@ -7,7 +7,6 @@ mod response;
 mod xml;
 
 use platform_outbound::Url;
-use rsa::RsaPrivateKey;
 use saml_rs::{
     AcsEndpoint, AudienceValidationPolicy, AuthnRequestSigningPolicy, CertificatePem, Credentials,
     EntityId, NameIdCreationPolicy, NameIdFormat, PrivateKeyPem, SamlError, Sp, SpConfig,
@@ -40,7 +39,7 @@ pub(crate) struct Saml {
     consumer: AcsEndpoint,
     /// The address of the page that posts a request.
     form_url: String,
-    decryption_key: Option<RsaPrivateKey>,
+    decryption_key: Option<rsa::PrivateKey>,
 }
 
 impl Saml {

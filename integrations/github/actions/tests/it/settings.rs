@@ -29,7 +29,7 @@ async fn seal(client: &Client, value: &[u8]) -> Value {
     let mut sealed = sender.public_key().to_bytes().to_vec();
     let nonce = Blake2b::<U24>::digest([&sealed[..], &bytes].concat());
     let cipher = SalsaBox::new(&PublicKey::from_slice(&bytes).unwrap(), &sender);
-    sealed.extend(cipher.encrypt(&nonce, value).unwrap());
+    sealed.extend(cipher.encrypt(&nonce.0.into(), value).unwrap());
     json!({ "key_id": key["key_id"], "encrypted_value": STANDARD.encode(sealed), "visibility": "private" })
 }
 

@@ -40,9 +40,6 @@ pub(super) fn check(forge: &Forge) {
     let log = format!("/api/v1{ACTIONS}/jobs/{}/logs", read("jobs")["id"]);
     let log = owner.get(&log).text();
     assert_eq!(run["conclusion"], "success", "{log}");
-    assert!(
-        log.contains(&format!("{:x}", Sha256::digest(VALUES))),
-        "{log}"
-    );
+    assert!(log.contains(&hex::encode(Sha256::digest(VALUES))), "{log}");
     assert_eq!(read("artifacts")["name"], "values");
 }

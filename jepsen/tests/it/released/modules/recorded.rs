@@ -39,7 +39,7 @@ fn check_records(forge: &Forge, filter: fn(&&Value) -> bool) {
         let expected = &record["value"];
         let actual = match kind {
             "json" => response.json(),
-            "sha256" => json!(format!("{:x}", Sha256::digest(&response.body))),
+            "sha256" => json!(hex::encode(Sha256::digest(&response.body))),
             _ => json!(response.text().matches(expected.as_str().unwrap()).next()),
         };
         compare(&actual, expected, path, &mut differences);

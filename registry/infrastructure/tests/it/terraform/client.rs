@@ -28,7 +28,7 @@ pub(super) async fn start_shell(h: &Harness) -> Option<(Shell, String)> {
     shell.set("CHECKPOINT_DISABLE", "1");
     shell.set("DEVFLOW_TOKEN", &h.token);
 
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = tls_provider::get();
     let config = rustls::ServerConfig::builder_with_provider(provider);
     let config = config
         .with_safe_default_protocol_versions()

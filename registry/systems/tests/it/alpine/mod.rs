@@ -25,7 +25,10 @@ fn stream(entries: &[(&str, &[u8])]) -> Vec<u8> {
 
 /// Builds the PAX header with a file's hash, without which apk does not unpack the file.
 fn checksum_header(content: &str) -> Vec<u8> {
-    let record = format!("68 APK-TOOLS.checksum.SHA1={:x}\n", Sha1::digest(content));
+    let record = format!(
+        "68 APK-TOOLS.checksum.SHA1={}\n",
+        hex::encode(Sha1::digest(content))
+    );
     let (mut archive, mut header) = (tar::Builder::new(Vec::new()), tar::Header::new_ustar());
     header.set_entry_type(tar::EntryType::XHeader);
     header.set_size(record.len() as u64);
