@@ -1,9 +1,10 @@
 //! Settings that take one of several words, in any letter case.
 
-use figment::Figment;
+use anyhow::anyhow;
 use figment::error::Kind;
 use figment::providers::Serialized;
 use figment::value::{Dict, Value};
+use figment::{Figment, Profile};
 
 use super::Config;
 
@@ -24,7 +25,22 @@ pub(super) fn extract(mut figment: Figment) -> anyhow::Result<Config> {
                 .and_then(|word| correct(&settings, &error.path, given, word)),
             _ => None,
         };
-        figment = figment.merge(Serialized::defaults(corrected.ok_or(error)?));
+        figment = figment.merge(Serialized::defaults(
+            corrected.ok_or_else(|| describe(&error))?,
+        ));
+    }
+}
+
+/// Describes an error on one line, with the key as its source spells it.
+fn describe(error: &figment::Error) -> anyhow::Error {
+    let kind = &error.kind;
+    match error.origins() {
+        _ if error.path.is_empty() => anyhow!("{kind}"),
+        [origin] => {
+            let key = origin.metadata.interpolate(&Profile::Default, &error.path);
+            anyhow!("{kind} for key {key:?} in {}", origin.metadata.name)
+        }
+        _ => anyhow!("{kind} for key {:?}", error.path.join(".")),
     }
 }
 

@@ -22,6 +22,7 @@ mod directory;
 mod document;
 mod download;
 mod error;
+mod error_response;
 mod file_signature;
 mod foreign;
 mod format;

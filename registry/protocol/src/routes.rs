@@ -1,4 +1,4 @@
-//! The addresses of registries, authentication, and the responses to errors.
+//! The addresses of registries, and authentication.
 
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -6,18 +6,16 @@ use async_trait::async_trait;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{from_fn, from_fn_with_state, map_request, map_request_with_state};
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use domain::Viewer;
 use domain::audit::Actor;
 use frontend_core::admission::Cost;
-use frontend_core::error::set_retry_after;
 use frontend_core::request::{
     Area, BaseUrl, Peer, drain_body, observe, security_headers, set_file_policies,
 };
 use frontend_core::routing::any;
 use frontend_core::{AppState, Overlay};
-use http::{HeaderValue, StatusCode, header};
-use hyper::ext::ReasonPhrase;
+use http::{HeaderValue, header};
 use percent_encoding::percent_decode_str;
 use registry_core::Owners;
 use registry_upstream::{NamedRegistry, Policy, Settings};
@@ -25,10 +23,8 @@ use registry_upstream::{NamedRegistry, Policy, Settings};
 use crate::aliases;
 use crate::context::Source;
 use crate::credentials::{PathToken, hide_path_token};
+use crate::error_response::error_response;
 use crate::{Context, Error, Format, PackageServer, Result, Site, encode_segment};
-
-/// The longest reason phrase.
-const MAX_REASON_CHARS: usize = 300;
 
 /// The end of a host route that serves an owner's registry.
 const OWNER: &str = "/{owner}";
@@ -193,7 +189,11 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
             let is_hidden = is_anonymous
                 && error.is_not_found()
                 && path.get(1).is_some_and(|it| it == "registries");
-            return error_response(None, &if is_hidden { Error::sign_in() } else { error });
+            return error_response(
+                &parts.headers,
+                None,
+                &if is_hidden { Error::sign_in() } else { error },
+            );
         }
     };
     let (format, is_personal) = (address.format, address.is_personal());
@@ -224,7 +224,8 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
         Err(error) => Err(error),
     };
     drain_body(&context.parts.headers, context.take_body(), runtime).await;
-    let mut response = result.unwrap_or_else(|error| error_response(Some(format), &error));
+    let mut response =
+        result.unwrap_or_else(|error| error_response(&context.parts.headers, Some(format), &error));
     set_policies(&mut response, is_personal);
     let elapsed = runtime.clock.monotonic().saturating_sub(started);
     server
@@ -433,41 +434,4 @@ fn adds_jobs(context: &Context, length: Option<u64>) -> bool {
         && length.is_some_and(|length| length <= 4096)
         && !content_type.is_some_and(|it| it.as_bytes().starts_with(b"multipart/"));
     !context.is_anonymous() && !is_query && registry_core::Migration::current().is_none()
-}
-
-fn error_response(format: Option<&dyn Format>, error: &Error) -> Response {
-    let mut response = match format {
-        Some(format) => format.error_response(error),
-        None => (error.status, format!("{error}\n")).into_response(),
-    };
-    set_retry_after(&mut response);
-    if let Some(backpressure) = error.backpressure {
-        backpressure.apply(&mut response);
-    }
-    match response.status() {
-        StatusCode::UNAUTHORIZED => {
-            let challenge = HeaderValue::from_static("Basic realm=\"DevFlow Code\"");
-            response
-                .headers_mut()
-                .entry(header::WWW_AUTHENTICATE)
-                .or_insert(challenge);
-        }
-        StatusCode::NOT_FOUND => {}
-        // Maven, NuGet and twine print the reason phrase and not the body.
-        _ => {
-            let printable = |c: char| {
-                if c == ' ' || c.is_ascii_graphic() {
-                    c
-                } else {
-                    '?'
-                }
-            };
-            let text =
-                String::from_iter(error.message.chars().take(MAX_REASON_CHARS).map(printable));
-            if let Ok(phrase) = ReasonPhrase::try_from(text) {
-                response.extensions_mut().insert(phrase);
-            }
-        }
-    }
-    response
 }

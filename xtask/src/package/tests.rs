@@ -39,7 +39,8 @@ fn the_packages_hold_a_binary_that_serves_with_the_sample_configuration() {
 /// Packs the program `devflow` that a script makes in a directory beside the quick binary.
 fn check_packages(name: &str, make_program: &str) {
     let this = std::env::current_exe().unwrap();
-    let profile = this.ancestors().nth(2).unwrap();
+    // This test is in `build/xtask/HASH/out`.
+    let profile = this.ancestors().nth(5).unwrap();
     if Command::new("dpkg-shlibdeps")
         .arg("--version")
         .output()

@@ -19,11 +19,12 @@ pub(super) fn visit<'a>(walker: &mut Walker<'a>, node: Node<'_>, scope: Scope<'a
             }
             return walker.enter_field(node, "body", inner);
         }
-        "global_statement" | "preproc_if" | "preproc_elif" | "preproc_else" => {
+        "file_scoped_namespace_declaration" => {
+            walker.named(node, Kind::Module, scope);
             return walker.enter(node, scope);
         }
+        "global_statement" => return walker.enter(node, scope),
         "field_declaration" | "event_field_declaration" => return fields(walker, node, scope),
-        "file_scoped_namespace_declaration" => Kind::Module,
         "method_declaration" => Kind::Method,
         "local_function_statement" => scope.function_kind(),
         "constructor_declaration" => Kind::Constructor,
