@@ -493,7 +493,7 @@ impl Repository {
 /// that follows the end cuts the file off at that share of its length.
 fn edited(file: &[u8], edits: &[u8]) -> Vec<u8> {
     let mut file = file[..file.len() - 20].to_vec();
-    for edit in edits.chunks_exact(3) {
+    for edit in edits.as_chunks::<3>().0 {
         let places = file.len() + file.len() / 8 + 1;
         let at = usize::from(u16::from_be_bytes([edit[0], edit[1]])) % places;
         match file.get_mut(at) {

@@ -25,7 +25,12 @@ pub(super) fn write(model: &Path, directory: &Path) -> anyhow::Result<Vec<PathBu
                 .get_mut(range.clone())
                 .context("the file is cut short")?;
             let noise = Content::random(tensor.len() / 2)?.bytes;
-            for (weight, noise) in tensor.chunks_exact_mut(4).zip(noise.chunks_exact(2)) {
+            for (weight, noise) in tensor
+                .as_chunks_mut::<4>()
+                .0
+                .iter_mut()
+                .zip(noise.as_chunks::<2>().0)
+            {
                 weight[..2].copy_from_slice(noise);
             }
         }

@@ -73,6 +73,6 @@ fn guess_delimiter(text: &str) -> u8 {
         let unquoted = first.split('"').step_by(2).flat_map(str::bytes);
         unquoted.filter(|byte| byte == delimiter).count()
     };
-    let candidates = [b'|', b'\t', b';', b','];
+    let candidates = *b"|\t;,";
     candidates.into_iter().max_by_key(count).unwrap_or(b',')
 }

@@ -99,7 +99,7 @@ impl ObjectId {
             length => return Err(ParseObjectIdError::Length { length }),
         };
         let mut bytes = [0; 32];
-        for (target, pair) in bytes.iter_mut().zip(hex.chunks_exact(2)) {
+        for (target, pair) in bytes.iter_mut().zip(hex.as_chunks::<2>().0) {
             let digit = |c: u8| {
                 (c as char)
                     .to_digit(16)
@@ -118,7 +118,12 @@ impl ObjectId {
     /// The hexadecimal digits, written into a buffer: for who writes very many ids.
     pub fn hex<'a>(&self, buffer: &'a mut [u8; 64]) -> &'a [u8] {
         const DIGITS: &[u8; 16] = b"0123456789abcdef";
-        for (pair, byte) in buffer.chunks_exact_mut(2).zip(self.as_bytes()) {
+        for (pair, byte) in buffer
+            .as_chunks_mut::<2>()
+            .0
+            .iter_mut()
+            .zip(self.as_bytes())
+        {
             pair[0] = DIGITS[usize::from(byte >> 4)];
             pair[1] = DIGITS[usize::from(byte & 15)];
         }

@@ -44,8 +44,8 @@ pub(crate) struct IdHasher {
 
 impl Hasher for IdHasher {
     fn write(&mut self, bytes: &[u8]) {
-        for word in bytes.chunks_exact(8).take(2) {
-            let word = u64::from_le_bytes(word.try_into().expect("eight bytes"));
+        for word in bytes.as_chunks::<8>().0.iter().take(2) {
+            let word = u64::from_le_bytes(*word);
             let product = u128::from(self.state ^ word) * u128::from(MULTIPLIER);
             self.state = (product >> 64) as u64 ^ product as u64;
         }

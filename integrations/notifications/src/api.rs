@@ -287,7 +287,7 @@ async fn list(
         SubjectType::Commit => None,
     };
     let filter = Filter {
-        statuses: Some(statuses).filter(|_| query.all != Some(true)),
+        statuses: (query.all != Some(true)).then_some(statuses),
         kinds: query
             .subjects
             .map(|all| all.into_iter().filter_map(is_pull).collect()),
@@ -316,7 +316,7 @@ async fn mark(
     let statuses = query.statuses.unwrap_or_else(|| vec![Status::Unread]);
     let before = parse_time("last_read_at", query.last_read_at.as_deref(), 999)?;
     let filter = Filter {
-        statuses: Some(statuses).filter(|_| query.all != Some(true)),
+        statuses: (query.all != Some(true)).then_some(statuses),
         repository: cx.repository,
         updated: Period {
             since: None,

@@ -42,7 +42,7 @@ pub(crate) async fn hide_path_token(
     };
     let found = server.formats.iter().find_map(|format| {
         let position = start + format.token_segment(path.get(start..)?)?;
-        Some((format.name(), position)).filter(|_| position < path.len())
+        (position < path.len()).then_some((format.name(), position))
     });
     if let Some((format, position)) = found {
         let text = std::mem::replace(&mut path[position], "secret").to_owned();

@@ -108,7 +108,7 @@ impl Read {
         let (size, hashes) = tokio::select! {
             biased;
             never = storing.clone().then(|_| std::future::pending()) => never,
-            hashed = Box::pin(self.hash(start, Some(&mut body).filter(|_| !is_all), is_file, fill)) => hashed?,
+            hashed = Box::pin(self.hash(start, (!is_all).then_some(&mut body), is_file, fill)) => hashed?,
         };
         let scope = &self.remote.scope;
         let blob = Blob::new(

@@ -281,7 +281,7 @@ impl Frame {
                 " proposed to merge ",
             ),
         };
-        let base = Some(page.repo()).filter(|_| pull.has_base_branch);
+        let base = pull.has_base_branch.then_some(page.repo());
         let head = self
             .branch
             .repository

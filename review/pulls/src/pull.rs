@@ -258,7 +258,7 @@ impl Pull {
 
     /// Returns a statement that stores what synchronizing changes, to which conditions can be added.
     pub(crate) fn save(&self) -> Result<SqlBuilder, DbError> {
-        let base = Some(self.analysis.base).filter(|_| self.has_base_branch);
+        let base = self.has_base_branch.then_some(self.analysis.base);
         Ok(SqlBuilder::new(sql!(
             "UPDATE pulls SET has_head_branch = $1, head_commit = $2, base_commit = $3, \
              analysis = $4, owners_head = $5, requested_owners = $6, refused_head = $7, \

@@ -385,7 +385,7 @@ impl<'a> Site<'a> {
     /// Returns the line of a node with the node replaced, unless it has several lines.
     fn replace(&self, node: Node<'_>, text: &str) -> Option<String> {
         let (start, end) = (node.start_position(), node.end_position());
-        let old = Some(self.source.file.line(line(node))).filter(|_| start.row == end.row)?;
+        let old = (start.row == end.row).then_some(self.source.file.line(line(node)))?;
         Some([old.get(..start.column)?, text, old.get(end.column..)?].concat())
     }
 }

@@ -230,7 +230,7 @@ impl Reviews {
         if body == comment.body {
             return Ok(());
         }
-        let edited = Some(self.db().now()).filter(|_| !comment.is_pending);
+        let edited = (!comment.is_pending).then_some(self.db().now());
         let update =
             "UPDATE review_comments SET body = $2, body_size = $3, edited = $4 WHERE id = $1";
         let mut batch =

@@ -351,14 +351,14 @@ impl Contents {
         let mut block = Vec::new();
         input.by_ref().take(16).read_to_end(&mut block)?;
         let is_elf = block.starts_with(b"\x7fELF");
-        let is_header = |it: &[u8]| {
+        let is_header = |it: &[u8; 16]| {
             it[0] == 0xff && it[1..14] == *b" Go buildinf:" && matches!(it[14..], [4 | 8, 2 | 3])
         };
         let start = loop {
             block.clear();
             if !is_elf || input.by_ref().take(1 << 16).read_to_end(&mut block)? == 0 {
                 return Ok(());
-            } else if let Some(index) = block.chunks_exact(16).position(is_header) {
+            } else if let Some(index) = block.as_chunks::<16>().0.iter().position(is_header) {
                 break index * 16 + 32;
             }
         };

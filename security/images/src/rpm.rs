@@ -58,7 +58,11 @@ fn find(header: &[u8], tag: u32) -> Option<(&[u8], usize)> {
     let (index, data) = header
         .get(8..)?
         .split_at_checked(entries.checked_mul(16)?)?;
-    let entry = (index.chunks_exact(16)).find(|it| it[..4] == tag.to_be_bytes())?;
+    let entry = index
+        .as_chunks::<16>()
+        .0
+        .iter()
+        .find(|it| it[..4] == tag.to_be_bytes())?;
     let mut place = numbers(&entry[8..]).map(|it| it as usize);
     Some((data.get(place.next()?..)?, place.next()?))
 }

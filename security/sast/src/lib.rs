@@ -64,7 +64,7 @@ pub fn scan(file: &TextFile) -> Result<Vec<Finding>, Skipped> {
     if applies_to(&file.path) && !is_automation(&file.path) {
         file.require_handwritten()?;
     }
-    scan_lines(file, &LineSet::from_iter([1..=u32::MAX]))
+    scan_lines(file, &LineSet::from_iter(Some(1..=u32::MAX)))
 }
 
 /// Returns the weaknesses on some lines of a file. If one of them passes request data to a function whose

@@ -199,8 +199,7 @@ impl<N: Need> FromRequestParts<Arc<AppState>> for Target<N> {
     async fn from_request_parts(parts: &mut Parts, state: &Arc<AppState>) -> ApiResult<Self> {
         let names: Names = path_parameters(parts).await?;
         let is_remote_write = !parts.method.is_safe() && state.reads.is_remote();
-        let caller =
-            Some(Caller::from_request_parts(parts, state).await?).filter(|_| is_remote_write);
+        let caller = is_remote_write.then_some(Caller::from_request_parts(parts, state).await?);
         let (context, prefetched) = join(
             Context::<N>::from_request_parts(parts, state),
             prefetch_issue(caller, &names),

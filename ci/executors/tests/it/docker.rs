@@ -139,8 +139,7 @@ async fn add_tls(root: &Path, plain: std::net::SocketAddr) -> Fallible<String> {
         identity.signing_key.serialize_der(),
     );
     let config = rustls::ServerConfig::builder_with_provider(tls_provider::get())
-        .with_safe_default_protocol_versions()
-        .unwrap()
+        .with_safe_default_protocol_versions()?
         .with_no_client_auth();
     let tls =
         tokio_rustls::TlsAcceptor::from(Arc::new(config.with_single_cert(chain, key.try_into()?)?));

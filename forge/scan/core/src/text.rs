@@ -270,7 +270,7 @@ impl ChangedFile {
                 let diff =
                     git_services::diff_text(old.text.as_bytes(), new.text.as_bytes(), &options);
                 let lines = |range: &std::ops::Range<u32>| range.start + 1..=range.end;
-                let whole = |file: &TextFile| LineSet::from_iter([1..=file.line_count()]);
+                let whole = |file: &TextFile| LineSet::from_iter(Some(1..=file.line_count()));
                 match diff.is_binary || diff.is_long {
                     true => (whole(new), whole(old)),
                     false => (

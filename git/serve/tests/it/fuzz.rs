@@ -16,7 +16,7 @@ fn varied(corpus: &[Vec<u8>], edits: &[u8]) -> Vec<u8> {
         return edits.to_vec();
     };
     let mut input = corpus[usize::from(*which) % corpus.len()].clone();
-    for edit in edits.chunks_exact(3) {
+    for edit in edits.as_chunks::<3>().0 {
         let at = usize::from(u16::from_be_bytes([edit[0], edit[1]])) % (input.len() + 1);
         let line = input[at..]
             .iter()

@@ -314,8 +314,8 @@ pub(super) async fn start(
                         name => name.to_owned(),
                     },
                     description: String::new(),
-                    is_private: Some(input.visibility != "public")
-                        .filter(|_| !input.visibility.is_empty()),
+                    is_private: (!input.visibility.is_empty())
+                        .then_some(input.visibility != "public"),
                     options: input.options(started.is_empty()),
                     updates: input.update.is_some(),
                 };

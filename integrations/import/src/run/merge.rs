@@ -283,7 +283,7 @@ impl Run<'_> {
         merge.sets(rows.sets, &self.mapped_accounts(&before).await?);
         for (id, issue, stamp) in rows.stamps {
             if let Some(record) = merge.records.get_mut(&id) {
-                record.stamp = Some(stamp).filter(|_| !merge.reported.contains(&issue));
+                record.stamp = (!merge.reported.contains(&issue)).then_some(stamp);
             }
         }
         let issues = Vec::from_iter(rows.issues.into_iter().map(IssueId));

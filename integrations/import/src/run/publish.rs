@@ -44,7 +44,7 @@ impl Run<'_> {
                 .await?;
         }
         let (view, now) = (self.view().await?, db.now());
-        let pushed = Some(now).filter(|_| !view.refs().refs().is_empty());
+        let pushed = (!view.refs().refs().is_empty()).then_some(now);
         let mut batch = Batch::from(vec![
             module.state.forge.repositories.publish_import(key),
             Repositories::record_import(key, self.remote()?.address(), pushed),

@@ -192,7 +192,7 @@ impl Run<'_> {
         let is_detached =
             pull.is_from_fork || (issue.closed.is_none() && !compared.has_head_branch);
         let key = format!("{own}:{head_branch}:{base_branch}");
-        self.add_issue(issue, Some(key).filter(|_| !is_detached))?;
+        self.add_issue(issue, (!is_detached).then_some(key))?;
         let reason = match compared.diff {
             Diff::Empty => Some(
                 "The source no longer has the commits of these pull requests, so their diff is empty.",
@@ -209,9 +209,11 @@ impl Run<'_> {
             self.omit_in(number, reason, 1);
         }
         let (id, head) = (self.issue_id(number), analysis.head.to_string());
-        let base = Some(analysis.base.to_string()).filter(|_| compared.has_base_branch);
+        let base = compared
+            .has_base_branch
+            .then_some(analysis.base.to_string());
         let merge_commit = compared.merge_commit.unwrap_or(analysis.head).to_string();
-        let merge_commit = Some(merge_commit).filter(|_| pull.is_merged);
+        let merge_commit = pull.is_merged.then_some(merge_commit);
         let merger = pull
             .is_merged
             .then(|| self.authors.get(issue.closed_by.as_ref()));

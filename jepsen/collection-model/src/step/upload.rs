@@ -2,7 +2,7 @@
 
 use crate::model::Collection;
 use crate::rule::Rule;
-use crate::state::{Chunks, NODES, Order, Session, State};
+use crate::state::{Chunks, Order, Session, State};
 
 impl Collection {
     pub(crate) fn begin(&self, state: &mut State, session: usize) -> Option<()> {
@@ -64,14 +64,14 @@ impl Collection {
         if session.generation < group.generation && self.keeps(Rule::BarrierRefusesOldSessions) {
             return None;
         }
-        for node in 0..NODES {
-            if session.receipts[node].is_empty() {
+        for (node, receipts) in session.receipts.iter().enumerate() {
+            if receipts.is_empty() {
                 continue;
             }
             if !self.bounds.has(node, group.epoch) && self.keeps(Rule::GroupsRefuseRemovedNodes) {
                 return None;
             }
-            for chunk in session.receipts[node].iter() {
+            for chunk in receipts.iter() {
                 state.history.named_droppable |= endangered(state, node, chunk, repository);
             }
         }

@@ -65,7 +65,7 @@ fn parse_provider(entry: &Value) -> Option<ReleaseFile> {
     };
     let url = entry["url"].as_str().filter(|it| it.starts_with("http"))?;
     let text = |key: &str| entry[key].as_str().unwrap_or_default().to_ascii_lowercase();
-    let sum = |kind| Some(text("checksum")).filter(|_| text("checksum_type") == kind);
+    let sum = |kind| (text("checksum_type") == kind).then_some(text("checksum"));
     let [sha512, sha256, sha1, md5] =
         ["sha512", "sha256", "sha1", "md5"].map(|kind| sum(kind).unwrap_or_default());
     Some(ReleaseFile {

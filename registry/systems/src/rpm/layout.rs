@@ -65,7 +65,7 @@ fn check_header(input: &mut impl Read) -> Result<usize> {
     let mut bytes = vec![0; 16 * tags + size];
     input.read_exact(&mut bytes).or_invalid(DAMAGED)?;
     let ((entries, store), mut left) = (bytes.split_at(16 * tags), size);
-    for entry in entries.chunks_exact(16) {
+    for entry in entries.as_chunks::<16>().0 {
         let (values, count) = (store.get(number(entry, 2)..), number(entry, 3));
         let values = values.filter(|_| count > 0).or_invalid(DAMAGED)?;
         let length = match number(entry, 1) {

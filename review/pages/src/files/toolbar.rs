@@ -185,7 +185,7 @@ impl FilesTab<'_> {
                     @if let Some(value) = visitor.query(name) { input type="hidden" name=(name) value=(value); }
                 }
                 (select("from", "Changes after", "The base", request.since.map(|since| since.head)))
-                (select("to", "Up to and including", "The last commit", Some(request.span.head).filter(|_| request.span != request.whole)))
+                (select("to", "Up to and including", "The last commit", (request.span != request.whole).then_some(request.span.head)))
                 div { (Button::submit("Show changes").small()) }
             }
         };

@@ -156,7 +156,7 @@ fn complexity_counts_decisions_in_every_language() {
         ("A.java", "class A { A() {\n do try { a = b || c ? 1 : 2; } catch (E e) {} while (a); } }"),
     ] {
         assert_eq!(run(&[change(path, "", text)]).complexity_score, 5, "{path}");
-        assert_eq!(function_ranges(&TextFile::new(path, text)), [1..=2], "{path}");
+        assert_eq!(function_ranges(&TextFile::new(path, text)), Some(1..=2).as_slice(), "{path}");
     }
 }
 

@@ -53,7 +53,13 @@ fn read_line<'a>(file: File<'a>, line: &'a str, all: &mut Declarations<'a>) {
     };
     let pieces = Vec::from_iter(line.split(['"', '\'']));
     // Each string, with the name before it.
-    let strings = Vec::from_iter(pieces.chunks_exact(2).map(|it| (last_name(it[0]), it[1])));
+    let strings = Vec::from_iter(
+        pieces
+            .as_chunks::<2>()
+            .0
+            .iter()
+            .map(|it| (last_name(it[0]), it[1])),
+    );
     let get = |keys: &[&str]| {
         strings
             .iter()

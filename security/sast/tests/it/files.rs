@@ -48,7 +48,11 @@ fn comments_mark_findings() {
         [(1, true), (2, false), (4, true), (5, true), (6, false)]
     );
     // A change that adds only the comment reports the line below it.
-    let found = scan_lines(&TextFile::new("a.py", &text), &LineSet::from_iter([3..=3])).unwrap();
+    let found = scan_lines(
+        &TextFile::new("a.py", &text),
+        &LineSet::from_iter(Some(3..=3)),
+    )
+    .unwrap();
     assert_eq!(Vec::from_iter(found.iter().map(|it| it.line)), [4]);
 }
 
@@ -136,7 +140,11 @@ fn deep_and_self_referring_code_is_scanned() {
 fn a_new_call_of_an_old_sink_is_reported_on_the_call() {
     let text = "def run(x):\n    eval(x)\nrun(request.data)\nrun(request.data) # nosec\n";
     assert_eq!(lines("a.py", text), [2]);
-    let found = scan_lines(&TextFile::new("a.py", text), &LineSet::from_iter([3..=4])).unwrap();
+    let found = scan_lines(
+        &TextFile::new("a.py", text),
+        &LineSet::from_iter(Some(3..=4)),
+    )
+    .unwrap();
     assert_eq!(
         Vec::from_iter(found.iter().map(|it| (it.line, it.is_marked))),
         [(3, false), (4, true)]
