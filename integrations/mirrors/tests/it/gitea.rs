@@ -88,7 +88,9 @@ async fn round_trip(gitea: &Gitea, name: &str, over_ssh: bool) {
         world
             .api("POST /repos/alice/copy/mirror-sync", json!({}), 200)
             .await;
-        assert_eq!(world.synced(PULL).await["last_warning"], "");
+        // The second round follows a rewritten commit and a deleted tag.
+        let warning = world.synced(PULL).await["last_warning"].take();
+        assert_eq!(warning == "", round == 0, "{warning}");
         assert!(world.are_same("source", "copy").await);
         let clone = world.forge.path(&round.to_string());
         git(
