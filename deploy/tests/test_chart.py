@@ -168,8 +168,7 @@ class Installation(unittest.TestCase):
         self.assertEqual(install("frontend.ephemeralStorage=40Gi", "runner.pullSecrets[0].name=own"), ("40Gi", 35))
         self.assertEqual(pull_secret(), "own")
         self.assertEqual(install("config=frontend.cache_bytes = 1000000"), (None, 0))
-        # A release without a request keeps its caches.
-        self.assertEqual(install(), (None, 0))
+        self.assertEqual(install(), ("8Gi", 7))
 
     def temporary_directory(self, pod):
         """Returns the host's path of a Pod's /tmp."""
