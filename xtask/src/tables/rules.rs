@@ -34,6 +34,7 @@ pub(super) const RULES: Rules = Rules {
         "xtask",
     ],
     reads: &[
+        ("ci/checks", &["ci_annotations"]),
         ("ci/web", &["pulls"]),
         ("forge/site", &["sso_grants"]),
         ("integrations/github/graphql", &["notifications"]),
@@ -43,6 +44,10 @@ pub(super) const RULES: Rules = Rules {
         ),
         ("integrations/github/ci-models", &["issues", "pulls"]),
         ("integrations/github/core", &["webhooks"]),
+        (
+            "integrations/notifications",
+            &["review_comments", "review_threads", "reviews"],
+        ),
         ("registry/upstream", &["ci_jobs", "ci_runs"]),
         (
             "insights/charts",
