@@ -89,7 +89,10 @@ fn three_nodes_are_restored_into_five_with_all_their_copies() {
     let policies = cluster.operator().cluster(&["policy", "show"]).unwrap();
     assert!(policies.contains("everywhere"), "{policies}");
     cluster.wait_until_verified(PATIENCE).unwrap();
-    assert_eq!(rows(&mut cluster, 4), rows_before);
+    let mut rows_after = rows(&mut cluster, 4);
+    // The restore records itself.
+    rows_after.retain(|it| it.table != "restores");
+    assert_eq!(rows_after, rows_before);
     cluster.add_frontend().unwrap();
     cluster.nodes[3].kill().unwrap();
     assert_eq!(everything(&cluster, new.path()), before);
