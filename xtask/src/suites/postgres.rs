@@ -14,8 +14,8 @@ use crate::tables;
 /// The suite that runs all crates on PostgreSQL.
 pub(super) const SUITE: &str = "postgres";
 const RECORDS: &str = "sql";
-/// The latest commit at which the SQL of every crate has passed. CI compares with it where it has no recorded result.
-pub(super) const LAST_FULL_PASS: &str = "d46a8452";
+/// The latest commit whose SQL has passed that suite. CI compares with it where it has no recorded result.
+pub(super) const LAST_FULL_PASS: &str = "05395e5b";
 
 /// The crate that translates every statement, so that all of its code counts as SQL.
 const TRANSLATOR: &str = "platform-postgres";
