@@ -94,6 +94,15 @@ pub const MAX_STATEMENTS: usize = 256;
 /// The most bytes of one encoded metadata batch.
 pub const MAX_BATCH_BYTES: usize = 1 << 20;
 
+/// How far ahead a sender sets the deadline of a metadata batch.
+pub const BATCH_LIFETIME: std::time::Duration = std::time::Duration::from_secs(60);
+
+/// How far ahead of the database's clock a deadline may be. It bounds how long an id is kept.
+pub const MAX_BATCH_LIFETIME: std::time::Duration = std::time::Duration::from_secs(120);
+
+/// How long after its deadline the id and the result of a metadata batch are kept.
+pub const BATCH_RETENTION: std::time::Duration = std::time::Duration::from_secs(120);
+
 /// The most topics that one metadata batch names.
 pub const MAX_TOPICS: usize = 64;
 

@@ -12,8 +12,8 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use crate::dump::Dump;
-use crate::limits::{MAX_MODULE_BYTES, MAX_TOPIC_BYTES, MAX_TOPICS};
-use crate::{Effect, ReadPoint, RequestId, Retry, Token, migrations};
+use crate::limits::{MAX_BATCH_LIFETIME, MAX_MODULE_BYTES, MAX_TOPIC_BYTES, MAX_TOPICS};
+use crate::{Effect, ReadPoint, RequestId, Retry, Timestamp, Token, migrations};
 
 /// The facts.
 #[async_trait]
@@ -23,7 +23,8 @@ pub trait Metadata: Debug + Send + Sync {
     async fn query(&self, point: ReadPoint, statement: Statement) -> Result<Rows, QueryError>;
 
     /// Runs all statements in one transaction, or none of them. A retry with
-    /// the same [`Batch::id`] answers the first result without running again.
+    /// the same [`Batch::id`] answers the first result without running again,
+    /// or is refused for its [`Batch::deadline`].
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError>;
 
     /// Begins to read all facts at one point, at least as new as everything
@@ -115,6 +116,33 @@ pub struct Batch {
     pub module: Option<String>,
     /// The topics whose watchers wake when the batch commits. See [`Metadata::watch`].
     pub topics: Vec<String>,
+    /// The time on the database's clock after which the batch does not run. A migration ignores it.
+    ///
+    /// A database keeps these rules, so that no batch runs twice at any rate or with any clock:
+    ///
+    /// 1. If it remembers the id, it returns the first result, whatever the deadline is.
+    /// 2. Otherwise it applies [`check_deadline`], and does not remember that refusal.
+    /// 3. It keeps an id for [`BATCH_RETENTION`](crate::limits::BATCH_RETENTION) after the deadline.
+    /// 4. Its clock never returns to the deadline of a forgotten id, even if the machine's clock does.
+    ///
+    /// The sender's clock need not agree: a refusal tells the database's time. The sender may then set a new
+    /// deadline under the same id, but only if no earlier attempt can have run.
+    ///
+    /// A batch without a deadline is never refused for it. Its id is kept as if the deadline were
+    /// [`BATCH_LIFETIME`](crate::limits::BATCH_LIFETIME) after it ran.
+    ///
+    /// The field is not serialized, because 1.1.0 reads the encoding of a batch: send it beside the batch.
+    #[serde(skip)]
+    pub deadline: Option<Timestamp>,
+}
+
+/// Refuses a deadline that is before `now`, the database's time, or more than [`MAX_BATCH_LIFETIME`] after it.
+pub fn check_deadline(deadline: Timestamp, now: Timestamp) -> Result<(), ExecuteError> {
+    if (now..=now.plus(MAX_BATCH_LIFETIME)).contains(&deadline) {
+        return Ok(());
+    }
+    let effect = Effect::None;
+    Err(ExecuteError::Deadline { now, effect })
 }
 
 /// What a statement returned.
@@ -219,6 +247,21 @@ pub enum ExecuteError {
     /// The disk is nearly full: only reads are served.
     #[error("commit metadata: the storage is full; free disk space or add nodes")]
     Full,
+    /// The [deadline](Batch::deadline) has passed or is too far ahead, so this attempt did not run.
+    #[error("commit metadata: the write missed its deadline{}", advice(.effect))]
+    Deadline {
+        /// The time on the database's clock.
+        now: Timestamp,
+        /// The effect of earlier attempts. A database cannot know it: see [`ExecuteError::after_unknown`].
+        effect: Effect,
+    },
+}
+
+fn advice(effect: &Effect) -> &'static str {
+    match effect {
+        Effect::None => "; try again",
+        Effect::Unknown => ", and an earlier attempt may have happened",
+    }
 }
 
 impl ExecuteError {
@@ -226,7 +269,22 @@ impl ExecuteError {
     pub fn effect(&self) -> Effect {
         match self {
             Self::Interrupted => Effect::Unknown,
+            Self::Deadline { effect, .. } => *effect,
             _ => Effect::None,
+        }
+    }
+
+    /// Returns the error to report if an earlier attempt may have been applied. Whatever repeats a batch must
+    /// call this.
+    #[must_use]
+    pub fn after_unknown(self) -> Self {
+        match self {
+            Self::Deadline { now, .. } => Self::Deadline {
+                now,
+                effect: Effect::Unknown,
+            },
+            _ if self.is_answer() => self,
+            _ => Self::Interrupted,
         }
     }
 
@@ -303,7 +361,15 @@ impl Batch {
             migration: None,
             module: None,
             topics: Vec::new(),
+            deadline: None,
         }
+    }
+
+    /// Sets the [deadline](Self::deadline).
+    #[must_use]
+    pub fn with_deadline(mut self, deadline: Timestamp) -> Self {
+        self.deadline = Some(deadline);
+        self
     }
 
     /// Adds topics, skipping duplicates. A batch may have [`MAX_TOPICS`].

@@ -8,6 +8,7 @@
 
 mod batches;
 mod concurrency;
+mod deadlines;
 mod migrations;
 mod modules;
 mod queries;
@@ -70,6 +71,7 @@ pub async fn cases(metadata: Arc<dyn Metadata>, runtime: &Runtime) {
     must(facts.metadata.migrate(&[schema]).await, "make the tables");
     queries::run(&facts).await;
     batches::run(&facts).await;
+    deadlines::run(&facts).await;
     refusals::run(&facts).await;
     concurrency::run(&facts).await;
     sizes::run(&facts).await;
