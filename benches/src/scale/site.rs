@@ -11,7 +11,7 @@ use jepsen::harness::{
     ADMINISTRATOR, Cluster, Git, Layout, PASSWORD, Postgres, devflow, free_address,
 };
 use platform_db::{Db, sql};
-use platform_postgres::{DatabaseUrl, ForgeStorage};
+use platform_postgres::{Connections, DatabaseUrl, ForgeStorage};
 use serde_json::json;
 use tokio::runtime::Runtime;
 
@@ -46,7 +46,11 @@ async fn open_database(tier: &Tier, server: Option<&Postgres>) -> Result<Db> {
         return Ok(Db::new(storage, runtime));
     };
     let url: DatabaseUrl = server.url().parse()?;
-    let connect = platform_postgres::Postgres::connect(&url, 1, runtime.clone());
+    let connections = Connections {
+        reads: 1,
+        writes: 1,
+    };
+    let connect = platform_postgres::Postgres::connect(&url, connections, runtime.clone());
     let postgres = Box::pin(connect).await?;
     let open = ForgeStorage::open(storage, Some(postgres), runtime.clone());
     Ok(Db::new(Arc::new(Box::pin(open).await?), runtime))

@@ -19,7 +19,7 @@ pub(super) async fn connect(
     let Some(url) = config.database.read_url()? else {
         return Ok(None);
     };
-    let connect = Postgres::connect(&url, config.database.read_connections, runtime.clone());
+    let connect = Postgres::connect(&url, config.database.connections(), runtime.clone());
     Ok(Some(Box::pin(connect).await?))
 }
 

@@ -73,6 +73,7 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
     let Some(storage) = shutdown.run_until_cancelled(open).await.transpose()? else {
         return Ok(());
     };
+    storage.register_metrics(&mut registry);
     config.frontend.cache_directory = directory.below("cache")?;
     let (data, clock) = (config.data.clone(), runtime.clock.clone());
     let known: Arc<dyn Storage> = storage.clone();

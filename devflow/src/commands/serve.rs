@@ -38,6 +38,7 @@ async fn serve(mut config: Config, is_attached: bool) -> anyhow::Result<()> {
     let startup = Startup::new(&runtime);
     let alone = Alone::start_waiting(&config, &directory, &startup, &mut registry).await?;
     watch_node(&alone.node, &config, &runtime, &mut registry);
+    alone.storage.register_metrics(&mut registry);
     let orders = socket::listen(directory.path())?;
     let tier = socket::Tier {
         domains: config.frontend.domains.clone(),

@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
-use platform_postgres::{DEFAULT_READ_CONNECTIONS, DatabaseUrl};
+use platform_postgres::{Connections, DatabaseUrl};
 use serde::Deserialize;
 
 use super::{Config, read_text};
@@ -28,6 +28,8 @@ pub(crate) struct DatabaseConfig {
     standby_url_file: Option<PathBuf>,
     /// The most queries that run at a time.
     pub(crate) read_connections: u32,
+    /// The most batches that run at a time.
+    write_connections: u32,
 }
 
 impl SecretUrl {
@@ -50,22 +52,35 @@ impl fmt::Debug for SecretUrl {
 
 impl Default for DatabaseConfig {
     fn default() -> Self {
+        let Connections { reads, writes } = Connections::default();
         Self {
             url: None,
             url_file: None,
             standby_url: None,
             standby_url_file: None,
-            read_connections: DEFAULT_READ_CONNECTIONS,
+            read_connections: reads,
+            write_connections: writes,
         }
     }
 }
 
 impl DatabaseConfig {
+    pub(crate) fn connections(&self) -> Connections {
+        Connections {
+            reads: self.read_connections,
+            writes: self.write_connections,
+        }
+    }
+
     /// Returns the URL, if one is configured. An empty one is an error, not SQLite.
     pub(crate) fn read_url(&self) -> anyhow::Result<Option<DatabaseUrl>> {
         ensure!(
             self.read_connections > 0,
             "database.read_connections must be at least 1"
+        );
+        ensure!(
+            self.write_connections > 0,
+            "database.write_connections must be at least 1"
         );
         read_setting("database.url", self.url.as_ref(), self.url_file.as_deref())
     }

@@ -20,8 +20,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use platform_postgres::Postgres;
 use platform_postgres::testing::TestServer;
+use platform_postgres::{Connections, Postgres};
 use platform_testkit::TestForge;
 use platform_testkit::forge::Builder;
 use runtime::Runtime;
@@ -152,7 +152,9 @@ async fn the_table_holds_on_postgres() {
     };
     check_table(async || {
         let url = server.url(&server.create_database("")).parse().unwrap();
-        let database = Postgres::connect(&url, 4, Runtime::real()).await.unwrap();
+        let database = Postgres::connect(&url, Connections::default(), Runtime::real())
+            .await
+            .unwrap();
         TestForge::builder().storage(Arc::new(MemoryStorage::with_metadata(Arc::new(database))))
     })
     .await;

@@ -124,6 +124,9 @@ impl Postgres {
         let log = File::options().create(true).append(true).open(&self.log)?;
         let mut server = self.command("postgres");
         server.args(["-Ddata", "--unix-socket-directories="]);
+        if let Some(rate) = std::env::var_os("TEST_CONFLICT_RATE") {
+            server.arg(format!("--devflow.test_conflict_rate={}", rate.display()));
+        }
         server.args(&address).stdout(Stdio::null()).stderr(log);
         self.child = Some(server.spawn().context("start PostgreSQL")?);
         let start = Instant::now();

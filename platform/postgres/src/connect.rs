@@ -14,14 +14,17 @@ use sqlx::postgres::{PgConnectOptions, PgRow};
 use sqlx::{AssertSqlSafe, Connection as _, Executor, PgConnection, Row};
 
 use crate::DatabaseUrl;
-use crate::limits::{MIN_SERVER_VERSION, STATEMENT_TIMEOUT};
+use crate::limits::{MIN_SERVER_VERSION, STALLED_WRITER_TIMEOUT, STATEMENT_TIMEOUT};
 use crate::url::PoolMode;
 
-/// The mode of a write transaction. Each statement gets a new snapshot, and so sees everything that
-/// earlier holders of the write lock committed.
+/// The mode of a transaction that is no batch or query. Each statement gets a new snapshot, and so sees everything
+/// that earlier holders of the write lock committed.
 pub(crate) const READ_COMMITTED: &str = "ISOLATION LEVEL READ COMMITTED";
 
-/// Takes the lock that orders all writes. The first key is `devf` in ASCII.
+/// The keys of the write lock, which batches share. The first is `devf` in ASCII.
+pub(crate) const WRITE_LOCK: &str = "1684371046, 1";
+
+/// Takes the write lock exclusively, as a frontend of 1.1.0 does for every batch.
 pub(crate) const LOCK_WRITES: &str = "SELECT pg_advisory_xact_lock(1684371046, 1)";
 
 /// Takes the lock that a transfer holds, in a transaction that stays open.
@@ -149,7 +152,9 @@ pub(crate) enum Purpose {
     Standby,
     /// Single read-only statements with a time limit.
     Queries,
-    /// Transactions, which set their own time limits.
+    /// Batches and migrations.
+    Batches,
+    /// Other transactions, which set their own time limits.
     Transactions,
 }
 
@@ -202,6 +207,8 @@ impl Server {
     /// or lose acknowledged writes.
     fn settings(&self, purpose: Purpose, is_local: bool) -> String {
         let timeout = format!("statement_timeout = {}", STATEMENT_TIMEOUT.as_millis());
+        let stalled = STALLED_WRITER_TIMEOUT.as_millis();
+        let stalled = format!("idle_in_transaction_session_timeout = {stalled}");
         let mut settings = vec![
             "search_path = devflow",
             "standard_conforming_strings = on",
@@ -218,13 +225,15 @@ impl Server {
             Purpose::Queries => settings.extend([
                 timeout.as_str(),
                 "default_transaction_read_only = on",
-                "default_transaction_isolation = 'read committed'",
+                "default_transaction_isolation = 'serializable'",
             ]),
-            Purpose::Transactions => {
-                settings.push("statement_timeout = 0");
+            Purpose::Batches => {
+                // A sequential scan conflicts with every write to its table, however small that is.
+                settings.extend([timeout.as_str(), stalled.as_str(), "enable_seqscan = off"]);
                 // LZ4 is faster than the default, and lets more long values fit into an index entry.
                 settings.extend(self.has_lz4.then_some("default_toast_compression = lz4"));
             }
+            Purpose::Transactions => settings.push("statement_timeout = 0"),
         }
         let set = if is_local { "SET LOCAL" } else { "SET" };
         format!(
@@ -252,18 +261,28 @@ impl Connection {
 
     /// Begins a transaction in this mode, and runs `first` in the same round trip.
     pub(crate) async fn begin(&mut self, mode: &str, first: &str) -> sqlx::Result<()> {
-        self.begin_with_row(mode, first).await.map(drop)
+        let begin = AssertSqlSafe(self.begin_script(mode, first));
+        self.raw.execute(begin).await.map(drop)
     }
 
-    /// Like [`begin`](Self::begin), and returns the last row of `first`.
-    pub(crate) async fn begin_with_row(
+    /// Like [`begin`](Self::begin), after a transaction that runs `before`, so that the snapshot is taken after that.
+    /// Both `before` and `first` must select one row, which it returns.
+    pub(crate) async fn begin_after(
         &mut self,
+        before: &str,
         mode: &str,
         first: &str,
-    ) -> sqlx::Result<Option<PgRow>> {
+    ) -> sqlx::Result<(PgRow, PgRow)> {
+        let begin = self.begin_script(mode, first);
+        let script = format!("BEGIN {READ_COMMITTED}; {before}; COMMIT; {begin}");
+        let mut rows = self.raw.fetch_all(AssertSqlSafe(script)).await?.into_iter();
+        let rows = rows.next().zip(rows.next_back());
+        rows.ok_or(sqlx::Error::RowNotFound)
+    }
+
+    fn begin_script(&self, mode: &str, first: &str) -> String {
         let settings = self.local_settings.as_deref().unwrap_or_default();
-        let begin = AssertSqlSafe(format!("BEGIN {mode}; {settings}; {first}"));
-        Ok(self.raw.fetch_all(begin).await?.pop())
+        format!("BEGIN {mode}; {settings}; {first}")
     }
 
     pub(crate) async fn commit(&mut self) -> sqlx::Result<()> {

@@ -12,6 +12,8 @@ pub(crate) enum Failure {
     Constraint {
         kind: Constraint,
         what: String,
+        /// For a unique or foreign key, the server's description with the key's values.
+        violation: Option<String>,
     },
     BadStatement(String),
     TooManyRows,
@@ -23,7 +25,7 @@ impl Failure {
     /// Returns the refusal of a batch whose statement at this index failed, or the server's error.
     pub(crate) fn into_refusal(self, statement: usize) -> sqlx::Result<ExecuteError> {
         Ok(match self {
-            Self::Constraint { kind, what } => ExecuteError::Constraint {
+            Self::Constraint { kind, what, .. } => ExecuteError::Constraint {
                 statement,
                 kind,
                 what,
@@ -40,16 +42,37 @@ impl Failure {
 
 impl From<sqlx::Error> for Failure {
     fn from(error: sqlx::Error) -> Self {
-        let reported = error.as_database_error();
-        let reported = reported.and_then(|error| error.try_downcast_ref::<PgDatabaseError>());
-        reported.and_then(classify).unwrap_or(Self::Server(error))
+        let failure = reported(&error).and_then(classify);
+        failure.unwrap_or(Self::Server(error))
     }
+}
+
+/// Returns the error if it comes from the server.
+pub(crate) fn reported(error: &sqlx::Error) -> Option<&PgDatabaseError> {
+    error.as_database_error()?.try_downcast_ref()
+}
+
+/// Returns whether concurrent transactions made this one fail: it has no place in a serial order, it is in a deadlock,
+/// or the server has no memory left to track what they read.
+pub(crate) fn is_conflict(error: &sqlx::Error) -> bool {
+    reported(error).is_some_and(|error| matches!(error.code(), "40001" | "40P01" | "53200"))
+}
+
+/// Returns whether a lock was not granted in time.
+pub(crate) fn is_lock_timeout(error: &sqlx::Error) -> bool {
+    reported(error).is_some_and(|error| {
+        // A time-out that fires just as the lock is granted can be reported as a cancellation.
+        error.code() == "55P03" || error.code() == "57014" && is_cancellation(error)
+    })
+}
+
+fn is_cancellation(error: &PgDatabaseError) -> bool {
+    error.message().contains("user request")
 }
 
 /// Returns whether the server's disk is full.
 pub(crate) fn is_disk_full(error: &sqlx::Error) -> bool {
-    let code = error.as_database_error().and_then(|error| error.code());
-    code.as_deref() == Some("53100")
+    reported(error).is_some_and(|error| error.code() == "53100")
 }
 
 fn classify(error: &PgDatabaseError) -> Option<Failure> {
@@ -64,6 +87,7 @@ fn classify(error: &PgDatabaseError) -> Option<Failure> {
         "23503" | "23001" => (Constraint::ForeignKey, None),
         "23514" if name == ROW_SIZE_CONSTRAINT => return bad("the row is too large"),
         "23514" => (Constraint::Check, None),
+        "57014" if is_cancellation(error) => return None,
         "57014" => return bad("the statement takes too long"),
         // A migration has changed the result type of a prepared statement.
         "0A000" if error.routine() == Some("RevalidateCachedQuery") => return None,
@@ -74,7 +98,13 @@ fn classify(error: &PgDatabaseError) -> Option<Failure> {
         }
     };
     let what = what.unwrap_or_else(|| name.to_owned());
-    Some(Failure::Constraint { kind, what })
+    let violation = matches!(kind, Constraint::Unique | Constraint::ForeignKey)
+        .then(|| format!("{name} {}", error.detail().unwrap_or_default()));
+    Some(Failure::Constraint {
+        kind,
+        what,
+        violation,
+    })
 }
 
 /// Turns `Key (a, b)=(1, 2) already exists` into SQLite's `table.a, table.b`.

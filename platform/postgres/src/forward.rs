@@ -1,4 +1,4 @@
-//! Lets a frontend near the database commit the batches of a remote one, so that the write lock never spans the link.
+//! Lets a frontend near the database commit the batches of a remote one, so that no transaction spans the link.
 //!
 //! The database carries them, so frontends need not reach each other. In one round trip, the remote frontend adds the
 //! batch to a table and waits for its outcome there. A batch that no frontend claims is committed directly.
@@ -7,23 +7,27 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use runtime::{Runtime, TaskHandle};
 use sqlx::{AssertSqlSafe, Executor, Row};
+use storage_node_api::Timestamp;
 use storage_node_api::metadata::{Batch, ExecuteError};
 use storage_node_api::scope::{Location, Readers};
-use tokio::sync::mpsc;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout_at};
 
 use crate::connect::{Connector, Purpose, READ_COMMITTED, within};
-use crate::limits::{BATCHES_PER_TRANSACTION, RECONNECT_DELAY, RESPONSE_TIMEOUT, WATCH_POLL};
+use crate::limits::{MAX_BACKOFF, RECONNECT_DELAY, REPEAT_TIMEOUT, RESPONSE_TIMEOUT, WATCH_POLL};
 use crate::pool::Pool;
 use crate::watch::{self, Topics};
-use crate::writer::{self, Outcome, Request};
+use crate::writer::{IfBlocked, Outcome, Writer, back_off};
 
-/// The version of the postcard encodings of batches and outcomes in the table.
-const VERSION: i32 = 1;
+/// The version of the postcard encodings of batches and outcomes in the table. Version 1 belongs to 1.1.0, which keeps
+/// outcomes elsewhere: a batch that both releases attempted could apply twice.
+const VERSION: i32 = 2;
 /// The batches that a process forwards at a time. Each needs a connection.
 const CONNECTIONS: u32 = 16;
+/// The forwarded batches that a process commits at a time.
+const CLAIMS: usize = 32;
 /// The time in which a batch must be claimed, and the same after one was not.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(3);
 const SHORT_CLAIM_TIMEOUT: Duration = Duration::from_millis(300);
@@ -36,6 +40,8 @@ pub(crate) struct Forwarder {
     region: Arc<dyn Readers>,
     pool: Pool,
     runtime: Runtime,
+    /// The connections that batches may use which have come back because their rows stay locked.
+    blocked: Semaphore,
     was_unclaimed: AtomicBool,
     relay: TaskHandle,
 }
@@ -44,7 +50,7 @@ impl Forwarder {
     pub(crate) fn start(
         region: Arc<dyn Readers>,
         connector: &Connector,
-        writer: mpsc::Sender<Request>,
+        writer: Arc<Writer>,
         topics: &Topics,
         runtime: &Runtime,
     ) -> Self {
@@ -57,57 +63,73 @@ impl Forwarder {
         let relay = Relay {
             pool: pool.clone(),
             writer,
+            runtime: runtime.clone(),
         };
         let relay = relay.run(Arc::clone(&region), connector.clone(), topics.clone());
         Self {
             region,
             pool,
             runtime: runtime.clone(),
+            blocked: Semaphore::new(CONNECTIONS as usize / 4),
             was_unclaimed: AtomicBool::new(false),
             relay: runtime.tasks.spawn("database relay", Box::pin(relay)),
         }
     }
 
-    /// Returns the outcome of a batch, or `None` if this process must commit it.
-    pub(crate) async fn forward(&self, batch: &Batch) -> Option<Outcome> {
+    /// Returns the outcome of a batch, or `None` if this process must commit it. With `wants_position`, it also
+    /// returns a position of the primary that includes the batch.
+    pub(crate) async fn forward(
+        &self,
+        batch: &Batch,
+        wants_position: bool,
+    ) -> Option<(Outcome, Option<u64>)> {
         if self.region.location() != Location::Remote {
             return None;
         }
-        let encoded = hex::encode(postcard::to_vec(batch).ok()?);
-        let (id, wake) = (
-            self.runtime.random.u64() >> 1,
-            watch::payload(watch::FORWARDED, 0),
-        );
+        let encoded = hex::encode(postcard::to_vec(&(batch, batch.deadline)).ok()?);
+        let until = Instant::now() + REPEAT_TIMEOUT;
+        let mut result = self.attempt(&encoded, wants_position).await?;
+        while result.0 == Err(ExecuteError::NoLeader) {
+            back_off(&*self.runtime.random, MAX_BACKOFF, 1).await;
+            let turn = timeout_at(until, self.blocked.acquire()).await;
+            if turn.is_err() || Instant::now() >= until {
+                break;
+            }
+            result = self.attempt(&encoded, wants_position).await?;
+        }
+        Some(result)
+    }
+
+    async fn attempt(&self, encoded: &str, wants_position: bool) -> Option<(Outcome, Option<u64>)> {
+        let id = self.runtime.random.u64() >> 1;
         let was_unclaimed = self.was_unclaimed.load(Ordering::Relaxed);
         let claim = if was_unclaimed {
             SHORT_CLAIM_TIMEOUT
         } else {
             CLAIM_TIMEOUT
         };
-        let (claim, finish, channel) = (
-            claim.as_millis(),
-            FINISH_TIMEOUT.as_millis(),
-            watch::CHANNEL,
-        );
-        let transactions = [
+        let (claim, finish) = (claim.as_millis(), FINISH_TIMEOUT.as_millis());
+        let mut transactions = vec![
             format!(
                 "INSERT INTO _devflow_forwarded (id, version, batch) \
-                 VALUES ({id}, {VERSION}, decode('{encoded}', 'hex')); NOTIFY {channel}, '{wake}'"
+                 VALUES ({id}, {VERSION}, decode('{encoded}', 'hex')); {}",
+                watch::notify(watch::FORWARDED, 0)
             ),
             format!("SELECT {id}::bigint, _devflow_await({id}, '{claim} ms', '{finish} ms')"),
         ];
+        transactions
+            .extend(wants_position.then(|| "SELECT _devflow_position(), NULL::bytea".to_owned()));
         let mut was_sent = false;
-        let outcome = match run(&self.pool, &transactions, &mut was_sent).await {
-            Ok(mut rows) => rows.pop().and_then(|(_, outcome)| outcome),
-            Err(error) => {
-                tracing::warn!(%error, "cannot forward a database write");
-                None
-            }
-        };
+        let rows = run(&self.pool, &transactions, &mut was_sent).await;
+        let rows =
+            rows.inspect_err(|error| tracing::warn!(%error, "cannot forward a database write"));
+        let mut rows = rows.into_iter().flatten();
+        let outcome = rows.next().and_then(|(_, outcome)| outcome);
+        let position = rows.next().map(|(position, _)| position.cast_unsigned());
         let is_unclaimed = outcome.as_ref().is_some_and(Vec::is_empty);
         if !self.was_unclaimed.swap(is_unclaimed, Ordering::Relaxed) && is_unclaimed {
             tracing::warn!(
-                "no frontend in the home region takes this one's writes, so they hold the write lock across the link"
+                "no frontend in the home region takes this one's writes, so each of their statements crosses the link"
             );
         }
         let failure = if was_sent {
@@ -116,7 +138,7 @@ impl Forwarder {
             ExecuteError::NoLeader
         };
         let outcome = outcome.and_then(|bytes| postcard::from_bytes(&bytes).ok());
-        (!is_unclaimed).then(|| outcome.unwrap_or(Err(failure)))
+        (!is_unclaimed).then(|| (outcome.unwrap_or(Err(failure)), position))
     }
 }
 
@@ -154,14 +176,17 @@ async fn run(
 }
 
 /// The end that commits forwarded batches.
+#[derive(Clone)]
 struct Relay {
     pool: Pool,
-    writer: mpsc::Sender<Request>,
+    writer: Arc<Writer>,
+    runtime: Runtime,
 }
 
 impl Relay {
     async fn run(self, region: Arc<dyn Readers>, connector: Connector, topics: Topics) {
         let mut notifications = topics.sender(watch::FORWARDED).subscribe();
+        let room = Arc::new(Semaphore::new(CLAIMS));
         loop {
             // A pooler delivers no notifications, and a listener misses some while it reconnects.
             let poll = if connector.session_options().is_some() {
@@ -171,8 +196,8 @@ impl Relay {
             };
             drop(tokio::time::timeout(poll, notifications.changed()).await);
             while region.location() == Location::Home {
-                let committed = self.commit_waiting().await;
-                let count = committed.inspect_err(
+                let claimed = self.claim(&room).await;
+                let count = claimed.inspect_err(
                     |error| tracing::debug!(%error, "cannot relay forwarded database writes"),
                 );
                 if count.unwrap_or(0) == 0 {
@@ -182,30 +207,46 @@ impl Relay {
         }
     }
 
-    /// Claims and commits waiting batches, and returns their number.
-    async fn commit_waiting(&self) -> sqlx::Result<usize> {
+    /// Claims as many waiting batches as there is room for, starts a task for each, and returns their number.
+    async fn claim(&self, room: &Arc<Semaphore>) -> sqlx::Result<usize> {
+        // Only this task takes permits, so those that are available stay so.
+        drop(room.acquire().await);
         let claim = format!(
-            "UPDATE _devflow_forwarded SET is_claimed = true WHERE id IN (SELECT id FROM _devflow_forwarded \
+            "UPDATE _devflow_forwarded SET is_claimed = true WHERE id = ANY (ARRAY(SELECT id FROM _devflow_forwarded \
              WHERE NOT is_claimed AND version = {VERSION} AND queued > now() - interval '{} ms' \
-             ORDER BY queued LIMIT {BATCHES_PER_TRANSACTION} FOR UPDATE SKIP LOCKED) RETURNING id, batch",
-            FINISH_TIMEOUT.as_millis()
+             ORDER BY queued LIMIT {} FOR UPDATE SKIP LOCKED)) RETURNING id, batch",
+            FINISH_TIMEOUT.as_millis(),
+            room.available_permits()
         );
         let claimed = run(&self.pool, &[claim], &mut false).await?;
-        let commits = claimed.iter().map(|(id, batch)| async move {
-            let outcome = match postcard::from_bytes(batch.as_deref().unwrap_or_default()) {
-                Ok(batch) => postcard::to_vec(&writer::commit(&self.writer, batch).await).ok(),
-                Err(_) => None,
+        let count = claimed.len();
+        for (id, batch) in claimed {
+            let (relay, permit) = (self.clone(), Arc::clone(room).acquire_owned().await);
+            let task = async move {
+                if let Err(error) = relay.commit(id, &batch.unwrap_or_default()).await {
+                    tracing::debug!(%error, "cannot return the outcome of a forwarded database write");
+                }
+                drop(permit);
             };
-            // An empty outcome returns the batch to its sender.
-            let outcome = hex::encode(outcome.unwrap_or_default());
-            format!(
-                "UPDATE _devflow_forwarded SET outcome = decode('{outcome}', 'hex') WHERE id = {id}"
-            )
-        });
-        let updates = join_all(commits).await;
-        if !updates.is_empty() {
-            run(&self.pool, &updates, &mut false).await?;
+            let tasks = &self.runtime.tasks;
+            tasks.spawn("forwarded database write", Box::pin(task));
         }
-        Ok(claimed.len())
+        Ok(count)
+    }
+
+    async fn commit(&self, id: i64, encoded: &[u8]) -> sqlx::Result<()> {
+        let outcome = match postcard::from_bytes::<(Batch, Option<Timestamp>)>(encoded) {
+            Ok((batch, deadline)) => {
+                let batch = Batch { deadline, ..batch };
+                postcard::to_vec(&self.writer.commit(batch, IfBlocked::Fail).await).ok()
+            }
+            Err(_) => None,
+        };
+        // An empty outcome returns the batch to its sender.
+        let outcome = hex::encode(outcome.unwrap_or_default());
+        let update = format!(
+            "UPDATE _devflow_forwarded SET outcome = decode('{outcome}', 'hex') WHERE id = {id}"
+        );
+        run(&self.pool, &[update], &mut false).await.map(drop)
     }
 }

@@ -2,11 +2,11 @@
 //!
 //! [`Postgres`] implements `Metadata` with the semantics of the replicated SQLite:
 //!
-//! * Batches run one after another, under one advisory lock that all processes share. A guard
-//!   therefore holds until its batch commits, and no batch fails with a serialisation error. Each
-//!   process commits its waiting batches in one transaction.
-//! * A batch's result is stored with its changes, so a retry returns the first result.
-//! * A query is one prepared statement on the primary, and is always linearizable.
+//! * Batches run concurrently, as serializable transactions that are repeated after a conflict (module `writer`).
+//!   No caller sees a serialisation error.
+//! * A batch's result is stored with its changes until after its deadline, so a retry returns the first result.
+//! * A query is one prepared statement on the primary. It is serializable too, so it never sees a batch without
+//!   those that must come before it.
 //! * A frontend in another region forwards its batches (module `forward`), and can read from a standby (module `standby`).
 //! * The URL may name several hosts, or a pooler in session or transaction mode (module `connect`).
 //! * Statements are translated where the two databases differ (module `sql`).
@@ -24,6 +24,7 @@ mod forge;
 mod forward;
 mod limits;
 mod metadata;
+mod metrics;
 mod migrate;
 mod pool;
 mod setup;
@@ -38,6 +39,5 @@ mod writer;
 
 pub use connect::ConnectError;
 pub use forge::{ForgeStorage, OpenError, Transfer, TransferError};
-pub use limits::DEFAULT_READ_CONNECTIONS;
-pub use metadata::Postgres;
+pub use metadata::{Connections, Postgres};
 pub use url::{DatabaseUrl, UrlError};

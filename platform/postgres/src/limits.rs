@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
-/// The default number of connections for queries. A process opens two more, to write and to listen.
-pub const DEFAULT_READ_CONNECTIONS: u32 = 10;
+/// The default number of connections for queries.
+pub(crate) const DEFAULT_READ_CONNECTIONS: u32 = 10;
+
+/// The default number of connections for batches.
+pub(crate) const DEFAULT_WRITE_CONNECTIONS: u32 = 8;
 
 /// The oldest supported major version of the server.
 pub(crate) const MIN_SERVER_VERSION: i32 = 13;
@@ -23,11 +26,20 @@ pub(crate) const MAX_IDLE_TIME: Duration = Duration::from_secs(3 * 60);
 /// The further attempts at a query whose connection failed.
 pub(crate) const QUERY_RETRIES: u32 = 2;
 
+/// The further attempts at a query that conflicted with a batch.
+pub(crate) const QUERY_CONFLICTS: u32 = 10;
+
 /// The interval at which a process behind a pooler looks for new batches.
 pub(crate) const WATCH_POLL: Duration = Duration::from_millis(100);
 
-/// The most batches that one such poll reads.
-pub(crate) const WATCH_POLL_ROWS: usize = 5000;
+/// The pause in which the next notifications gather.
+pub(crate) const NOTIFY_PAUSE: Duration = Duration::from_millis(2);
+
+/// The interval at which a process that writes deletes old outcomes.
+pub(crate) const FORGET_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The most outcomes that it deletes at a time. Notifications wait meanwhile.
+pub(crate) const FORGET_ROWS: i64 = 2000;
 
 /// The time after which the server cancels a statement.
 pub(crate) const STATEMENT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -35,10 +47,37 @@ pub(crate) const STATEMENT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time after which a silent server counts as unreachable.
 pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(45);
 
-/// The time that a batch waits for the write lock before the caller has to retry.
+/// The time that an attempt at a batch waits for the shared write lock.
 pub(crate) const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The time after which the server disconnects a stalled process that holds the write lock. It is
+/// The time that an attempt waits for the exclusive write lock. All later batches wait behind it.
+pub(crate) const EXCLUSIVE_LOCK_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// The time after such a wait has failed in which the process does not try again.
+pub(crate) const EXCLUSIVE_PAUSE: Duration = Duration::from_secs(1);
+
+/// The conflicts after which a batch takes the write lock exclusively.
+pub(crate) const CONFLICTS_BEFORE_EXCLUSIVE: u32 = 5;
+
+/// The time that an attempt waits for a row. Waiting gains little, because it conflicts if the holder commits a change.
+pub(crate) const ROW_LOCK_TIMEOUT: Duration = Duration::from_millis(10);
+
+/// The number of such waits after which a batch counts as blocked.
+pub(crate) const WAITS_BEFORE_BLOCKED: u32 = 2;
+
+/// The time that a blocked batch waits for a row.
+pub(crate) const BLOCKED_ROW_LOCK_TIMEOUT: Duration = Duration::from_millis(30);
+
+/// The longest pause between two attempts at a batch.
+pub(crate) const MAX_BACKOFF: Duration = Duration::from_millis(500);
+
+/// The time for which a batch is attempted before the caller has to retry.
+pub(crate) const REPEAT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The largest outcome that is sent in the text of the commit, which saves a round trip.
+pub(crate) const MAX_INLINE_OUTCOME_BYTES: usize = 4 << 10;
+
+/// The time after which the server disconnects a process that stalls in a batch. It is
 /// shorter than [`LOCK_TIMEOUT`], so that losing a frontend does not fail the writes of the others.
 pub(crate) const STALLED_WRITER_TIMEOUT: Duration = Duration::from_secs(4);
 
@@ -50,12 +89,6 @@ pub(crate) const MIGRATION_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// The pause before another attempt to connect.
 pub(crate) const RECONNECT_DELAY: Duration = Duration::from_millis(500);
-
-/// The batches that may wait for the writer. Further callers wait to enqueue theirs.
-pub(crate) const QUEUED_BATCHES: usize = 256;
-
-/// The most batches in one transaction. PostgreSQL slows down above 64 savepoints.
-pub(crate) const BATCHES_PER_TRANSACTION: usize = 32;
 
 /// The rows that a dump fetches at a time.
 pub(crate) const FETCH_ROWS: usize = 200;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use prometheus_client::registry::Registry;
 use runtime::{Runtime, TaskHandle};
 use storage_node_api::dump::Dump;
 use storage_node_api::metadata::{
@@ -15,19 +16,40 @@ use storage_node_api::scope::Readers;
 use storage_node_api::{Metadata, ReadPoint};
 use storage_node_metadata::Command;
 use storage_node_metadata::limits::MAX_QUERY_RESULT_BYTES;
-use tokio::sync::mpsc;
 
 use crate::catalog::{Catalog, SharedCatalog};
 use crate::connect::{ConnectError, Connection, Connector, Purpose, READ_COMMITTED, within};
 use crate::dump::Snapshot;
-use crate::failure::Failure;
+use crate::failure::{Failure, is_conflict};
 use crate::forward::Forwarder;
-use crate::limits::{QUERY_RETRIES, QUEUED_BATCHES, RESPONSE_TIMEOUT};
+use crate::limits::{
+    DEFAULT_READ_CONNECTIONS, DEFAULT_WRITE_CONNECTIONS, QUERY_CONFLICTS, QUERY_RETRIES,
+    RESPONSE_TIMEOUT,
+};
+use crate::metrics::Metrics;
 use crate::pool::Pool;
 use crate::sql::{self, Mode, Translated};
 use crate::watch::{Subscription, Topics};
-use crate::writer::{self, Request, Writer};
+use crate::writer::{IfBlocked, Outcome, Writer};
 use crate::{DatabaseUrl, setup, statement};
+
+/// The most connections of each kind. A process opens two more, to notify and to listen.
+#[derive(Clone, Copy, Debug)]
+pub struct Connections {
+    /// The queries that run at a time.
+    pub reads: u32,
+    /// The batches that run at a time.
+    pub writes: u32,
+}
+
+impl Default for Connections {
+    fn default() -> Self {
+        Self {
+            reads: DEFAULT_READ_CONNECTIONS,
+            writes: DEFAULT_WRITE_CONNECTIONS,
+        }
+    }
+}
 
 /// The metadata in a PostgreSQL database. It reconnects by itself.
 #[derive(Debug)]
@@ -35,7 +57,8 @@ pub struct Postgres {
     pub(crate) connector: Connector,
     pub(crate) readers: Pool,
     forwarder: Option<Forwarder>,
-    writer: mpsc::Sender<Request>,
+    writer: Arc<Writer>,
+    metrics: Metrics,
     pub(crate) catalog: SharedCatalog,
     topics: Topics,
     listener: Option<TaskHandle>,
@@ -43,11 +66,11 @@ pub struct Postgres {
 }
 
 impl Postgres {
-    /// Connects and checks the database. At most `read_connections` queries run at a time.
+    /// Connects and checks the database.
     #[boxed::future]
     pub async fn connect(
         url: &DatabaseUrl,
-        read_connections: u32,
+        connections: Connections,
         runtime: Runtime,
     ) -> Result<Self, ConnectError> {
         if let Some(warning) = url.warning() {
@@ -58,7 +81,7 @@ impl Postgres {
         setup::prepare(&mut connection, url).await?;
         let subscription = Box::pin(Subscription::open(&connector)).await;
         let subscription = subscription.map_err(|error| ConnectError::failed(url, &error))?;
-        let start = Self::start(connector.clone(), connection, read_connections, runtime);
+        let start = Self::start(connector.clone(), connection, connections, runtime);
         let mut postgres = Box::pin(start).await?;
         let follow = Box::pin(postgres.topics.clone().follow(subscription, connector));
         postgres.listener = Some(postgres.runtime.tasks.spawn("database listener", follow));
@@ -71,13 +94,17 @@ impl Postgres {
     pub async fn inspect(url: &DatabaseUrl, runtime: Runtime) -> Result<Self, ConnectError> {
         let connector = Connector::new(url);
         let connection = connector.open(Purpose::Transactions).await?;
-        Box::pin(Self::start(connector, connection, 1, runtime)).await
+        let connections = Connections {
+            reads: 1,
+            writes: 1,
+        };
+        Box::pin(Self::start(connector, connection, connections, runtime)).await
     }
 
     async fn start(
         connector: Connector,
         mut connection: Connection,
-        read_connections: u32,
+        connections: Connections,
         runtime: Runtime,
     ) -> Result<Self, ConnectError> {
         let catalog = SharedCatalog::default();
@@ -89,24 +116,26 @@ impl Postgres {
         load.await
             .map_err(|error| ConnectError::failed(&connector.url, &error))?;
 
-        let (sender, requests) = mpsc::channel(QUEUED_BATCHES);
-        let writer = Writer {
-            connector: connector.clone(),
-            catalog: catalog.clone(),
-            connection: Some(connection),
-        };
-        let tasks = runtime.tasks.clone();
-        tasks.spawn("database writer", Box::pin(writer.run(requests)));
+        let (metrics, tasks) = (Metrics::new(), runtime.tasks.clone());
+        let writer = Writer::start(
+            &connector,
+            connection,
+            connections.writes.max(1),
+            catalog.clone(),
+            metrics.clone(),
+            &runtime,
+        );
         Ok(Self {
             forwarder: None,
             readers: Pool::new(
                 connector.clone(),
                 Purpose::Queries,
-                read_connections.max(1),
+                connections.reads.max(1),
                 tasks,
             ),
             connector,
-            writer: sender,
+            writer,
+            metrics,
             catalog,
             topics: Topics::default(),
             listener: None,
@@ -119,10 +148,15 @@ impl Postgres {
         self.forwarder = Some(Forwarder::start(
             region,
             &self.connector,
-            self.writer.clone(),
+            Arc::clone(&self.writer),
             &self.topics,
             &self.runtime,
         ));
+    }
+
+    /// Registers the counters of repeated transactions.
+    pub fn register_metrics(&self, registry: &mut Registry) {
+        self.metrics.register(registry);
     }
 
     /// Returns the address of the database.
@@ -135,8 +169,29 @@ impl Postgres {
         self.connector.session_options().is_none()
     }
 
+    /// Commits a batch. With `wants_position`, a forwarded one also returns a position of the primary that includes it.
+    pub(crate) async fn commit(
+        &self,
+        batch: Batch,
+        wants_position: bool,
+    ) -> (Outcome, Option<u64>) {
+        // Both databases accept exactly the batches that fit into a Raft entry.
+        if let Err(error) = Command::encode(batch.clone()) {
+            return (Err(error), None);
+        }
+        if let Some(forwarder) = &self.forwarder
+            && let Some(forwarded) = Box::pin(forwarder.forward(&batch, wants_position)).await
+        {
+            return forwarded;
+        }
+        (
+            Box::pin(self.writer.commit(batch, IfBlocked::Repeat)).await,
+            None,
+        )
+    }
+
     async fn read(&self, sql: &Translated, params: &[Value]) -> Result<Rows, Failure> {
-        let mut retries = QUERY_RETRIES;
+        let (mut retries, mut conflicts) = (QUERY_RETRIES, QUERY_CONFLICTS);
         loop {
             let mut lease = self.readers.acquire().await.map_err(Failure::Server)?;
             let mut bytes_left = MAX_QUERY_RESULT_BYTES;
@@ -147,6 +202,11 @@ impl Postgres {
             let result = within(RESPONSE_TIMEOUT, run).await;
             match &result {
                 Ok(_) => lease.finish(),
+                Err(Failure::Server(error)) if is_conflict(error) && conflicts > 0 => {
+                    self.metrics.queries.inc();
+                    conflicts -= 1;
+                    continue;
+                }
                 Err(Failure::Server(_)) => {
                     self.readers.close_idle();
                     lease.discard();
@@ -217,14 +277,7 @@ impl Metadata for Postgres {
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
-        // Both databases accept exactly the batches that fit into a Raft entry.
-        Command::encode(batch.clone())?;
-        if let Some(forwarder) = &self.forwarder
-            && let Some(outcome) = forwarder.forward(&batch).await
-        {
-            return outcome;
-        }
-        writer::commit(&self.writer, batch).await
+        self.commit(batch, false).await.0
     }
 
     async fn dump(&self) -> Result<Box<dyn Dump>, QueryError> {

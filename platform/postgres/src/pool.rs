@@ -1,4 +1,4 @@
-//! The connections for queries and for forwarded writes.
+//! A pool of connections.
 //!
 //! sqlx's pool knows one address, and cannot end a transaction that a cancelled caller left open.
 
@@ -16,7 +16,7 @@ use crate::limits::{
 
 /// The mode of a query's transaction, which its settings then make read-only. A standby refuses it,
 /// so a pooler cannot move a connection to one unnoticed.
-const ON_PRIMARY: &str = "ISOLATION LEVEL READ COMMITTED READ WRITE";
+const ON_PRIMARY: &str = "ISOLATION LEVEL SERIALIZABLE READ WRITE";
 
 /// Connections of one purpose, which are opened on demand. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -39,7 +39,18 @@ struct Entry {
     used: Instant,
 }
 
-/// The use of a connection for one query. Dropping it at any point is safe.
+impl Entry {
+    fn new(connection: Connection) -> Self {
+        let now = Instant::now();
+        Self {
+            connection,
+            opened: now,
+            used: now,
+        }
+    }
+}
+
+/// The use of a connection for one query or transaction. Dropping it at any point is safe.
 pub(crate) struct Lease {
     pool: Pool,
     /// `None` once the connection was returned or closed.
@@ -62,26 +73,25 @@ impl Pool {
         }))
     }
 
-    /// Waits for a connection, also through a short restart or failover of the server.
+    /// Gives an unused pool its first connection.
+    pub(crate) fn add(&self, connection: Connection) {
+        self.idle().push(Entry::new(connection));
+    }
+
+    /// Waits for a connection. Except for a standby or a batch, it also waits through a short restart or failover.
     pub(crate) async fn acquire(&self) -> sqlx::Result<Lease> {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         let permit = timeout_at(deadline, Arc::clone(&self.0.permits).acquire_owned()).await;
         let permit = permit.ok().and_then(Result::ok);
         let permit = permit.ok_or(sqlx::Error::PoolTimedOut)?;
+        let fails_at_once = matches!(self.0.purpose, Purpose::Standby | Purpose::Batches);
         let entry = loop {
             if let Some(entry) = self.take_idle() {
                 break entry;
             }
             match self.0.connector.open(self.0.purpose).await {
-                Ok(connection) => {
-                    let now = Instant::now();
-                    break Entry {
-                        connection,
-                        opened: now,
-                        used: now,
-                    };
-                }
-                Err(error) if self.0.purpose == Purpose::Standby || Instant::now() >= deadline => {
+                Ok(connection) => break Entry::new(connection),
+                Err(error) if fails_at_once || Instant::now() >= deadline => {
                     return Err(error.into());
                 }
                 Err(_) => sleep(RECONNECT_DELAY).await,
@@ -184,8 +194,10 @@ impl Drop for Lease {
 }
 
 async fn reset(connection: &mut Connection, purpose: Purpose) -> sqlx::Result<()> {
-    match connection.is_pooled() || purpose != Purpose::Queries {
-        true => connection.raw.execute("ROLLBACK").await.map(drop),
-        false => connection.raw.ping().await,
+    match purpose {
+        // After a rollback, the server would no longer hold concurrent batches to what the query has seen.
+        Purpose::Queries if connection.is_pooled() => connection.commit().await,
+        Purpose::Queries => connection.raw.ping().await,
+        _ => connection.raw.execute("ROLLBACK").await.map(drop),
     }
 }

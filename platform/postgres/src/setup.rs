@@ -6,15 +6,11 @@ use crate::DatabaseUrl;
 use crate::connect::{ConnectError, Connection, LOCK_WRITES, READ_COMMITTED};
 
 const CONTENTS: &str = "SELECT count(n.oid) > 0, count(c.oid) > 0, \
-    count(*) FILTER (WHERE c.relname = '_devflow_requests') > 0, count(a.attname) > 0, \
+    count(*) FILTER (WHERE c.relname = '_devflow_requests') > 0, \
+    count(*) FILTER (WHERE c.relname = '_devflow_outcomes') > 0, \
     count(*) FILTER (WHERE c.relname = '_devflow_forwarded') > 0 \
     FROM pg_namespace n LEFT JOIN pg_class c ON c.relnamespace = n.oid \
-    LEFT JOIN pg_attribute a \
-        ON c.relname = '_devflow_requests' AND a.attrelid = c.oid AND a.attname = 'topics' \
     WHERE n.nspname = 'devflow'";
-
-/// Adds the column that watchers poll behind a pooler. Earlier releases leave it NULL.
-const ADD_TOPICS: &str = "ALTER TABLE _devflow_requests ADD COLUMN topics TEXT";
 
 /// Creates what is missing of the internal tables.
 pub(crate) async fn prepare(
@@ -37,8 +33,13 @@ async fn create_schema(connection: &mut Connection) -> sqlx::Result<bool> {
     }
     connection.begin(READ_COMMITTED, LOCK_WRITES).await?;
     let raw = &mut connection.raw;
-    let (has_schema, has_tables, is_ours, has_topics, can_forward): (bool, bool, bool, bool, bool) =
-        sqlx::query_as(CONTENTS).fetch_one(&mut *raw).await?;
+    let (has_schema, has_tables, is_ours, has_outcomes, can_forward): (
+        bool,
+        bool,
+        bool,
+        bool,
+        bool,
+    ) = sqlx::query_as(CONTENTS).fetch_one(&mut *raw).await?;
     let is_usable = is_ours || !has_tables;
     if !has_schema {
         raw.execute("CREATE SCHEMA devflow").await?;
@@ -46,8 +47,8 @@ async fn create_schema(connection: &mut Connection) -> sqlx::Result<bool> {
     if !has_tables {
         raw.execute(include_str!("setup.sql")).await?;
     }
-    if is_usable && !has_topics {
-        raw.execute(ADD_TOPICS).await?;
+    if is_usable && !has_outcomes {
+        raw.execute(include_str!("batches.sql")).await?;
     }
     if is_usable && !can_forward {
         raw.execute(include_str!("forward.sql")).await?;

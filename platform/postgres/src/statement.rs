@@ -1,8 +1,9 @@
 //! Runs one statement and decodes its rows.
 
 use futures_util::TryStreamExt;
-use sqlx::postgres::{PgRow, PgValueRef};
-use sqlx::{AssertSqlSafe, Either, Executor, PgConnection, Row, ValueRef};
+use sqlx::postgres::{PgArguments, PgRow, PgValueRef};
+use sqlx::query::Query;
+use sqlx::{AssertSqlSafe, Either, Executor, PgConnection, Postgres, Row, ValueRef};
 use storage_node_api::limits::MAX_ROWS;
 use storage_node_api::metadata::{Rows, Value};
 
@@ -19,7 +20,19 @@ pub(crate) async fn run(
     params: &[Value],
     bytes_left: &mut usize,
 ) -> Result<Rows, Failure> {
-    let mut query = sqlx::query(AssertSqlSafe(statement.sql.as_str()));
+    let skipped = statement.skipped_rows.as_ref();
+    if let Some(skipped) = skipped.filter(|it| it.offered.is_none()) {
+        connection.execute(bind(&skipped.sql, params)).await?;
+    }
+    let rows = fetch(connection, statement, params, bytes_left).await?;
+    if let Some(skipped) = skipped.filter(|it| it.offered > Some(rows.changed)) {
+        connection.execute(bind(&skipped.sql, params)).await?;
+    }
+    Ok(rows)
+}
+
+fn bind<'q>(sql: &str, params: &'q [Value]) -> Query<'q, Postgres, PgArguments> {
+    let mut query = sqlx::query(AssertSqlSafe(sql));
     for param in params {
         query = match param {
             // The translation has no placeholder for it, so its type does not matter.
@@ -29,8 +42,17 @@ pub(crate) async fn run(
             Value::Blob(bytes) => query.bind(bytes.as_slice()),
         };
     }
+    query
+}
+
+async fn fetch(
+    connection: &mut PgConnection,
+    statement: &Translated,
+    params: &[Value],
+    bytes_left: &mut usize,
+) -> Result<Rows, Failure> {
     let mut result = Rows::default();
-    let mut stream = connection.fetch_many(query);
+    let mut stream = connection.fetch_many(bind(&statement.sql, params));
     while let Some(item) = stream.try_next().await? {
         match item {
             Either::Left(done) if statement.writes => result.changed = done.rows_affected(),

@@ -1,7 +1,9 @@
 //! Wakes the watchers of topics.
 //!
-//! Each batch announces its topics in two ways: by `NOTIFY`, and in its row of `_devflow_requests`.
+//! A batch's topics are announced in two ways: by `NOTIFY` after its commit, and in its row of `_devflow_outcomes`.
 //! `LISTEN` needs a session, so a process behind a pooler polls that table.
+//!
+//! Batches do not commit in the order of their tokens, so a cursor has a meaning only in its own process.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,13 +13,11 @@ use sqlx::{AssertSqlSafe, Executor, Row};
 use storage_node_api::metadata::WatchCursor;
 use tokio::sync::watch;
 
-use crate::connect::{Connection, Connector, Purpose, within};
-use crate::limits::{
-    CONNECT_TIMEOUT, RECONNECT_DELAY, RESPONSE_TIMEOUT, WATCH_POLL, WATCH_POLL_ROWS,
-};
+use crate::connect::{Connection, Connector, Purpose, READ_COMMITTED, within};
+use crate::limits::{CONNECT_TIMEOUT, RECONNECT_DELAY, RESPONSE_TIMEOUT, WATCH_POLL};
 
 /// The one channel that carries all topics.
-pub(crate) const CHANNEL: &str = "devflow";
+const CHANNEL: &str = "devflow";
 
 /// Topics are hashed into this many buckets, which bounds memory. Topics in one bucket wake each
 /// other's watchers.
@@ -26,18 +26,13 @@ const BUCKETS: u16 = 4096;
 /// The bucket, of no topic, that announces a forwarded batch.
 pub(crate) const FORWARDED: u16 = BUCKETS;
 
-/// The sequence number of the last batch that named a topic of each bucket.
+/// The cursor of each bucket.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Topics(Arc<Mutex<HashMap<u16, watch::Sender<WatchCursor>>>>);
 
-/// Returns the notification that the batch with this sequence number named a topic of the bucket.
-pub(crate) fn payload(bucket: u16, sequence: u64) -> String {
-    format!("{bucket} {sequence}")
-}
-
-/// Returns the value of the column `topics`.
-pub(crate) fn stored(buckets: impl Iterator<Item = u16>) -> String {
-    Vec::from_iter(buckets.map(|bucket| bucket.to_string())).join(" ")
+/// Returns the statement that announces a batch with this token and a topic in the bucket.
+pub(crate) fn notify(bucket: u16, token: u64) -> String {
+    format!("NOTIFY {CHANNEL}, '{bucket} {token}'")
 }
 
 pub(crate) fn bucket(topic: &str) -> u16 {
@@ -48,8 +43,8 @@ pub(crate) fn bucket(topic: &str) -> u16 {
 /// A connection that learns of the batches committed after it was opened.
 pub(crate) enum Subscription {
     Listening(Box<PgListener>),
-    /// With the sequence number of the last batch that was seen.
-    Polling(Connection, i64),
+    /// With the snapshot of the last poll.
+    Polling(Connection, String),
 }
 
 impl Subscription {
@@ -57,9 +52,8 @@ impl Subscription {
     pub(crate) async fn open(connector: &Connector) -> sqlx::Result<Self> {
         let Some(options) = connector.session_options() else {
             let mut connection = connector.open(Purpose::Queries).await?;
-            let last = batches_from(&mut connection, i64::MAX).await?.pop();
-            let last = last.map_or(0, |(sequence, _)| sequence);
-            return Ok(Self::Polling(connection, last));
+            let (snapshot, _) = committed_since(&mut connection, None).await?;
+            return Ok(Self::Polling(connection, snapshot));
         };
         let prepare = async { Ok::<_, sqlx::Error>(crate::tunnel::prepare(options).await?) };
         let options = within(connector.url.connect_timeout, prepare).await?;
@@ -75,22 +69,35 @@ impl Subscription {
     }
 }
 
-/// Returns the sequence numbers and topics of the batches from `first` on. If there are none, as
-/// after a failover to a standby that was behind, it returns the last batch.
-async fn batches_from(
+/// Returns the current snapshot, and the highest token of each bucket among the batches that the earlier one lacks.
+async fn committed_since(
     connection: &mut Connection,
-    first: i64,
-) -> sqlx::Result<Vec<(i64, Option<String>)>> {
-    // Without parameters it is one message, and needs neither a transaction nor settings.
+    earlier: Option<&str>,
+) -> sqlx::Result<(String, Vec<(i16, i64)>)> {
+    // A snapshot is `first:next:running,…`. Without one, no batch is new.
+    let parts = earlier.and_then(|text| text.split_once(':')?.1.split_once(':'));
+    let is_new = parts.map_or("false".to_owned(), |(next, running)| {
+        // After a move to another server, old rows can have tokens of the future.
+        format!(
+            "(token >= {next} AND token < (SELECT pg_snapshot_xmax(pg_current_snapshot())::text::bigint) \
+             OR token = ANY ('{{{running}}}'))"
+        )
+    });
+    // Without parameters it is one message.
     let select = AssertSqlSafe(format!(
-        "SELECT sequence, topics FROM devflow._devflow_requests \
-         WHERE sequence >= least({first}, (SELECT max(sequence) FROM devflow._devflow_requests)) \
-         ORDER BY sequence LIMIT {WATCH_POLL_ROWS}"
+        "BEGIN {READ_COMMITTED}; SET LOCAL enable_seqscan = off; SET LOCAL jit = off; \
+         SELECT NULL::smallint, NULL::bigint, pg_current_snapshot()::text UNION ALL \
+         SELECT bucket, max(token), NULL FROM devflow._devflow_outcomes, unnest(buckets) AS bucket \
+         WHERE buckets IS NOT NULL AND {is_new} GROUP BY bucket; COMMIT"
     ));
-    let rows = within(RESPONSE_TIMEOUT, connection.raw.fetch_all(select)).await?;
-    rows.iter()
-        .map(|row| Ok((row.try_get(0)?, row.try_get(1)?)))
-        .collect()
+    let (mut snapshot, mut buckets) = (String::new(), Vec::new());
+    for row in within(RESPONSE_TIMEOUT, connection.raw.fetch_all(select)).await? {
+        match row.try_get::<Option<String>, _>(2)? {
+            Some(current) => snapshot = current,
+            None => buckets.push((row.try_get(0)?, row.try_get(1)?)),
+        }
+    }
+    Ok((snapshot, buckets))
 }
 
 impl Topics {
@@ -106,8 +113,8 @@ impl Topics {
         loop {
             let ended = match subscription {
                 Subscription::Listening(mut listener) => self.receive(&mut listener).await,
-                Subscription::Polling(connection, last) => {
-                    self.poll(connection, last, &connector).await
+                Subscription::Polling(connection, snapshot) => {
+                    self.poll(connection, snapshot, &connector).await
                 }
             };
             if let Err(error) = ended {
@@ -128,20 +135,16 @@ impl Topics {
     async fn poll(
         &self,
         mut connection: Connection,
-        mut last: i64,
+        mut snapshot: String,
         connector: &Connector,
     ) -> sqlx::Result<()> {
         while connector.is_current(&connection) {
             tokio::time::sleep(WATCH_POLL).await;
-            let batches = batches_from(&mut connection, last).await?;
-            for (sequence, topics) in batches.iter().filter(|(sequence, _)| *sequence > last) {
-                let buckets = topics.as_deref().unwrap_or_default().split(' ');
-                for bucket in buckets.filter_map(|bucket| bucket.parse().ok()) {
-                    let cursor = WatchCursor(sequence.cast_unsigned());
-                    self.sender(bucket).send_replace(cursor);
-                }
+            let (current, buckets) = committed_since(&mut connection, Some(&snapshot)).await?;
+            for (bucket, token) in buckets {
+                self.wake(bucket.cast_unsigned(), token.cast_unsigned());
             }
-            last = batches.last().map_or(0, |(sequence, _)| *sequence);
+            snapshot = current;
         }
         Ok(())
     }
@@ -158,12 +161,18 @@ impl Topics {
             let Some(notification) = received? else {
                 return Ok(());
             };
-            if let Some((bucket, sequence)) = notification.payload().split_once(' ')
-                && let (Ok(bucket), Ok(sequence)) = (bucket.parse(), sequence.parse())
+            if let Some((bucket, token)) = notification.payload().split_once(' ')
+                && let (Ok(bucket), Ok(token)) = (bucket.parse(), token.parse())
             {
-                self.sender(bucket).send_replace(WatchCursor(sequence));
+                self.wake(bucket, token);
             }
         }
+    }
+
+    /// Advances a bucket's cursor, also for a batch that commits after one with a higher token.
+    fn wake(&self, bucket: u16, token: u64) {
+        let advance = |cursor: &mut WatchCursor| cursor.0 = token.max(cursor.0.saturating_add(1));
+        self.sender(bucket).send_modify(advance);
     }
 
     pub(crate) fn sender(&self, bucket: u16) -> watch::Sender<WatchCursor> {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkRef};
+use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::content::{BeginError, GetError, Held, Lease, PutError, Session};
 use storage_node_api::dump::{AppliedMigration, Dump, TableRows};
@@ -77,6 +78,13 @@ impl ForgeStorage {
         self.postgres.is_some()
     }
 
+    /// Registers the metrics of PostgreSQL, if the metadata is there.
+    pub fn register_metrics(&self, registry: &mut Registry) {
+        if let Some((postgres, _)) = &self.postgres {
+            postgres.register_metrics(registry);
+        }
+    }
+
     /// Reads from a standby of the PostgreSQL database. From then on, every scope must come from the returned readers.
     pub fn use_standby(
         &self,
@@ -125,6 +133,18 @@ impl ForgeStorage {
         }
     }
 
+    /// Commits a batch so that this process's later reads on a standby see it.
+    async fn commit(&self, batch: Batch) -> Result<Executed, ExecuteError> {
+        let Some((standby, (postgres, _))) = self.standby.get().zip(self.postgres.as_ref()) else {
+            return self.database.execute(batch).await;
+        };
+        let (outcome, position) = postgres.commit(batch, true).await;
+        if outcome.is_ok() && !Box::pin(standby.record_write(position)).await {
+            return Err(ExecuteError::Interrupted);
+        }
+        outcome
+    }
+
     async fn fence_holds(&self, point: ReadPoint) -> Result<bool, QueryError> {
         let select = Statement::new(&self.fence.sql, self.fence.params.clone());
         let rows = self.database.query(point, select).await?;
@@ -165,12 +185,9 @@ impl Metadata for ForgeStorage {
         } else if self.fence_holds(ReadPoint::Linearizable).await != Ok(true) {
             return Err(ExecuteError::NoLeader);
         }
-        match self.database.execute(batch).await {
+        match self.commit(batch).await {
             Ok(mut executed) => {
                 executed.results.truncate(count);
-                if let Some(standby) = self.standby.get() {
-                    standby.record_write(executed.token.index);
-                }
                 Ok(executed)
             }
             Err(ExecuteError::Guard { statement, .. }) if statement == count => {

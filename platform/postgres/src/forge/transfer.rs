@@ -18,6 +18,7 @@ use super::open::stored_state;
 use super::record::{self, Record, State};
 use crate::catalog::Catalog;
 use crate::connect::{Connection, LOCK_TRANSFER, LOCK_WRITES, Purpose, READ_COMMITTED};
+use crate::failure::is_lock_timeout;
 use crate::limits::LOCK_TIMEOUT;
 use crate::sql::quote;
 use crate::{ConnectError, Postgres};
@@ -163,6 +164,7 @@ impl Transfer<'_> {
         self.commit(sqlite, record.set(State::Returning)).await?;
         let moved = async {
             self.commit(postgres, record.set(State::Retired)).await?;
+            wait_for_batches(postgres).await?;
             let target = self.target(sqlite, &record, State::Returning);
             target.clear().await?;
             let rows = self.copy(postgres, &target).await?;
@@ -253,11 +255,20 @@ async fn lock(postgres: &Postgres) -> Result<Connection, TransferError> {
     );
     match connection.begin(READ_COMMITTED, &lock).await {
         Ok(()) => Ok(connection),
-        Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some("55P03") => {
-            Err(TransferError::Running)
-        }
+        Err(error) if is_lock_timeout(&error) => Err(TransferError::Running),
         Err(error) => Err(failed(error).into()),
     }
+}
+
+/// Waits for the batches that are running. They may have passed the fence before it closed, and can still commit.
+async fn wait_for_batches(postgres: &Postgres) -> Result<(), ConnectError> {
+    let mut connection = postgres.connector.open(Purpose::Transactions).await?;
+    let wait = async {
+        connection.begin(READ_COMMITTED, LOCK_WRITES).await?;
+        connection.commit().await
+    };
+    wait.await
+        .map_err(|error| ConnectError::failed(postgres.url(), &error))
 }
 
 /// Returns the database to its state after the first connection.
@@ -269,7 +280,7 @@ async fn drop_tables(lock: &mut Connection, postgres: &Postgres) -> Result<(), C
             let statement = format!("DROP TABLE {} CASCADE", quote(&table.name));
             connection.raw.execute(AssertSqlSafe(statement)).await?;
         }
-        let forget = "TRUNCATE _devflow_migrations, _devflow_module_migrations, _devflow_requests";
+        let forget = "TRUNCATE _devflow_migrations, _devflow_module_migrations, _devflow_outcomes";
         connection.raw.execute(forget).await?;
         // If the lock was lost, the tables may be those of another transfer.
         lock.raw.execute("SELECT 1").await?;

@@ -12,6 +12,7 @@
 //! | the rows of `IN (SELECT ALL …)` are looked up in an index, also beside `OR` | `= ANY (ARRAY (…))` |
 //! | `CROSS JOIN t a ON a.x = b.y` looks up a row of `t` for each row before it | a lateral subquery |
 //! | a list of parameters is evaluated once | an array in a subquery |
+//! | a row that `ON CONFLICT` leaves stays until the batch commits | a second statement that reads it |
 //!
 //! This works on tokens and does not parse: PostgreSQL reports syntax errors.
 
@@ -19,12 +20,14 @@ mod cache;
 mod check;
 mod lexer;
 mod ordering;
+mod skipped;
 
 use std::borrow::Cow;
 
 use storage_node_api::metadata::{Statement, Value};
 
 use self::lexer::{Kind, Token, is_at, is_before, skip, tokenize};
+use self::skipped::SkippedRows;
 use crate::catalog::Catalog;
 use crate::failure::Failure;
 
@@ -44,6 +47,7 @@ pub(crate) struct Translated {
     /// The text differs for parameters of different types, so it can key a prepared statement.
     pub(crate) sql: String,
     pub(crate) writes: bool,
+    pub(crate) skipped_rows: Option<SkippedRows>,
 }
 
 /// Checks and translates a single statement.
@@ -60,8 +64,10 @@ pub(crate) fn translate(
     }
     check::statement(tokens, mode).map_err(Failure::BadStatement)?;
     check::parameters(tokens, &statement.params).map_err(Failure::BadStatement)?;
+    let output = rewrite(tokens, &statement.params, catalog);
     Ok(Translated {
-        sql: rewrite(tokens, &statement.params, catalog),
+        sql: output.join(" "),
+        skipped_rows: skipped::query(tokens, &output, catalog),
         writes: check::writes(tokens),
     })
 }
@@ -92,7 +98,8 @@ fn statements<'t, 'a>(tokens: &'t [Token<'a>]) -> impl Iterator<Item = &'t [Toke
     statements.filter(|statement| !statement.is_empty())
 }
 
-fn rewrite(tokens: &[Token<'_>], params: &[Value], catalog: &Catalog) -> String {
+/// Returns the translation of each token.
+fn rewrite<'a>(tokens: &[Token<'a>], params: &[Value], catalog: &Catalog) -> Vec<Cow<'a, str>> {
     let mut output: Vec<Cow<'_, str>> = (0..tokens.len())
         .map(|index| rewrite_token(tokens, index, params))
         .collect();
@@ -129,7 +136,7 @@ fn rewrite(tokens: &[Token<'_>], params: &[Value], catalog: &Catalog) -> String 
     for (index, clause) in ordering::null_clauses(tokens, catalog) {
         output[index].to_mut().push_str(clause);
     }
-    output.join(" ")
+    output
 }
 
 fn rewrite_token<'a>(tokens: &[Token<'a>], index: usize, params: &[Value]) -> Cow<'a, str> {

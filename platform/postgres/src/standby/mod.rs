@@ -1,7 +1,10 @@
 //! [Read scopes](storage_node_api::scope) on a streaming standby.
 //!
-//! The write lock orders the sequence numbers of batches, so they serve as the index. A confirmation reads the highest
-//! on the primary, and each query reads the standby's in its own snapshot. The primary serves what the standby cannot.
+//! Positions in the write-ahead log serve as the index. A confirmation reads the one that the primary has flushed, which
+//! is after every acknowledged commit, and each query reads the one that the standby has replayed. The primary serves
+//! what the standby cannot.
+//!
+//! A position begins with its timeline, so a standby that has not followed a failover reaches no later one.
 
 mod changes;
 mod reader;
@@ -11,14 +14,15 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use runtime::{Runtime, Timestamp};
-use sqlx::{Executor, Row};
+use sqlx::postgres::PgRow;
+use sqlx::{AssertSqlSafe, Executor, Row};
 use storage_node_api::metadata::{Rows, Statement};
 use storage_node_metadata::limits::MAX_QUERY_RESULT_BYTES;
 use tokio::sync::{Semaphore, watch};
 
 use self::changes::Changes;
 pub(crate) use self::reader::StandbyReaders;
-use crate::connect::{Connector, Purpose, within};
+use crate::connect::{Connector, Purpose, READ_COMMITTED, within};
 use crate::failure::Failure;
 use crate::limits::{CONNECT_TIMEOUT, RESPONSE_TIMEOUT};
 use crate::pool::{Lease, Pool};
@@ -26,8 +30,10 @@ use crate::sql::{self, Mode};
 use crate::{DatabaseUrl, Postgres, statement};
 
 /// Selects a server's position, its role and the identity of its forge.
-const POSITION: &str = "SELECT (SELECT coalesce(max(sequence), 0) FROM devflow._devflow_requests), \
+const POSITION: &str = "SELECT devflow._devflow_position(), \
     pg_is_in_recovery(), (SELECT token FROM devflow.database_state)";
+/// The bits of a position below its timeline.
+const TIMELINE_SHIFT: u32 = 51;
 const SNAPSHOT: &str = "ISOLATION LEVEL REPEATABLE READ READ ONLY";
 /// The confirmations that run at a time. Further requests share the next one.
 const CONCURRENT_CONFIRMATIONS: usize = 4;
@@ -37,13 +43,22 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(400);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 const CATCH_UP_POLL: Duration = Duration::from_millis(4);
 
-/// A sequence number that includes every batch acknowledged before some time.
+/// A position that includes every batch acknowledged before some time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Confirmation {
     /// That time on the monotonic clock and on the wall clock.
     began: Duration,
     wall_time: Timestamp,
-    sequence: u64,
+    position: u64,
+}
+
+/// What is known of the position of a snapshot, during whose taking the standby goes on replaying.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Bounds {
+    /// The snapshot includes all commits up to here.
+    lower: u64,
+    /// It includes at most one commit after this.
+    upper: u64,
 }
 
 /// A standby of a forge's database.
@@ -57,7 +72,7 @@ pub(crate) struct Standby {
     is_usable: watch::Sender<bool>,
     confirmed: Mutex<Option<Confirmation>>,
     confirming: Semaphore,
-    /// The sequence number of this process's last batch.
+    /// A position that includes this process's last batch.
     written: AtomicU64,
     pub(crate) changes: Changes,
 }
@@ -103,26 +118,50 @@ impl Standby {
         standby
     }
 
-    pub(crate) fn record_write(&self, sequence: u64) {
-        self.written.fetch_max(sequence, Ordering::Relaxed);
+    /// Makes later reads see a batch that has committed. Without a position that includes it, it asks the primary for
+    /// one, and returns false if that fails.
+    pub(crate) async fn record_write(&self, mut position: Option<u64>) -> bool {
+        if position.is_none() {
+            let confirmed = self.confirm_after(self.runtime.clock.monotonic()).await;
+            position = confirmed.map(|it| it.position);
+        }
+        self.written
+            .fetch_max(position.unwrap_or(0), Ordering::Relaxed);
+        position.is_some()
+    }
+
+    /// Stores the primary's timeline where its standbys read it.
+    async fn record_timeline(&self, timeline: u64) -> sqlx::Result<()> {
+        let update = AssertSqlSafe(format!(
+            "BEGIN {READ_COMMITTED} READ WRITE; \
+             UPDATE devflow._devflow_timeline SET timeline = {timeline} WHERE timeline <> {timeline}; COMMIT"
+        ));
+        let mut lease = self.primary.readers.acquire().await?;
+        let result = within(CONNECT_TIMEOUT, lease.connection()?.raw.execute(update)).await;
+        lease.end(result).map(drop)
     }
 
     /// Takes the standby out of service while it fails or lags. Its own pool keeps a busy one in service.
     async fn monitor(standby: Weak<Self>, pool: Pool) {
+        let mut recorded = None;
         while let Some(standby) = standby.upgrade() {
             let written = standby.written.load(Ordering::Relaxed);
-            if let Some(Confirmation { sequence, .. }) = standby
+            if let Some(Confirmation { position, .. }) = standby
                 .confirm_after(standby.runtime.clock.monotonic())
                 .await
             {
-                if sequence < written {
+                let timeline = position >> TIMELINE_SHIFT;
+                if recorded != Some(timeline) && standby.record_timeline(timeline).await.is_ok() {
+                    recorded = Some(timeline);
+                }
+                if position < written {
                     // A failover has lost commits, so no standby would reach this process's last one.
                     standby
                         .written
-                        .compare_exchange(written, sequence, Ordering::Relaxed, Ordering::Relaxed)
+                        .compare_exchange(written, position, Ordering::Relaxed, Ordering::Relaxed)
                         .ok();
                 }
-                let checked = within(2 * CATCH_UP_TIMEOUT, standby.snapshot(&pool, sequence)).await;
+                let checked = within(2 * CATCH_UP_TIMEOUT, standby.snapshot(&pool, position)).await;
                 match (standby.is_usable.send_replace(checked.is_ok()), checked) {
                     (true, Err(error)) => {
                         tracing::warn!(%error, "cannot use the database standby, reading from the primary")
@@ -175,11 +214,12 @@ impl Standby {
             lease.connection().ok()?.raw.fetch_all(POSITION),
         )
         .await;
-        let position = rows.and_then(|mut rows| self.position(rows.pop(), false));
+        let position = rows
+            .and_then(|rows| self.position(rows.last().ok_or(sqlx::Error::RowNotFound)?, false));
         let new = Confirmation {
             began,
             wall_time,
-            sequence: lease.end(position).ok()?,
+            position: lease.end(position).ok()?,
         };
         let mut latest = self
             .confirmed
@@ -189,9 +229,8 @@ impl Standby {
         Some(new)
     }
 
-    /// Returns the sequence number in the result of [`POSITION`], if the server is the expected one.
-    fn position(&self, row: Option<sqlx::postgres::PgRow>, is_standby: bool) -> sqlx::Result<u64> {
-        let row = row.ok_or(sqlx::Error::RowNotFound)?;
+    /// Returns the position in the result of [`POSITION`], if the server is the expected one.
+    fn position(&self, row: &PgRow, is_standby: bool) -> sqlx::Result<u64> {
         if row.try_get::<bool, _>(1)? != is_standby {
             Err(unusable("the server has changed its role"))
         } else if row.try_get::<Option<&str>, _>(2)? != Some(&self.token) {
@@ -201,16 +240,19 @@ impl Standby {
         }
     }
 
-    /// Opens a snapshot that includes the batch `least`, and returns its position.
-    async fn snapshot(&self, pool: &Pool, least: u64) -> sqlx::Result<(Lease, u64)> {
+    /// Opens a snapshot that includes the position `least`.
+    async fn snapshot(&self, pool: &Pool, least: u64) -> sqlx::Result<(Lease, Bounds)> {
         let mut lease = pool.acquire().await?;
         let deadline = tokio::time::Instant::now() + CATCH_UP_TIMEOUT;
         loop {
             let connection = lease.connection()?;
-            let position =
-                self.position(connection.begin_with_row(SNAPSHOT, POSITION).await?, true)?;
-            if position >= least {
-                return Ok((lease, position));
+            let (before, after) = connection.begin_after(POSITION, SNAPSHOT, POSITION).await?;
+            let (lower, upper) = (self.position(&before, true)?, self.position(&after, true)?);
+            // A database that was moved to another server names its former timeline at first.
+            let is_foreign =
+                |it: Confirmation| lower >> TIMELINE_SHIFT > it.position >> TIMELINE_SHIFT;
+            if lower >= least && !self.latest().is_some_and(is_foreign) {
+                return Ok((lease, Bounds { lower, upper }));
             } else if tokio::time::Instant::now() >= deadline {
                 return Err(unusable("it lags behind the primary"));
             }
@@ -219,11 +261,11 @@ impl Standby {
         }
     }
 
-    /// Runs a query at or after the batch `least`, and returns its position. With `None`, the primary must run it.
-    pub(crate) async fn query(&self, statement: &Statement, least: u64) -> Option<(Rows, u64)> {
+    /// Runs a query at or after the position `least`. With `None`, the primary must run it.
+    pub(crate) async fn query(&self, statement: &Statement, least: u64) -> Option<(Rows, Bounds)> {
         let run = async {
             let sql = sql::translate_cached(statement, Mode::Query, &self.primary.catalog.get())?;
-            let (mut lease, position) = self.snapshot(&self.pool, least).await?;
+            let (mut lease, bounds) = self.snapshot(&self.pool, least).await?;
             let mut bytes_left = MAX_QUERY_RESULT_BYTES;
             let rows = statement::run(
                 &mut lease.connection()?.raw,
@@ -236,7 +278,7 @@ impl Standby {
                 // A migration may have outdated its prepared statements.
                 lease.discard();
             }
-            Ok::<_, Failure>((rows?, position))
+            Ok::<_, Failure>((rows?, bounds))
         };
         let mut is_usable = self.is_usable.subscribe();
         tokio::select! {

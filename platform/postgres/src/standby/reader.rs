@@ -13,7 +13,7 @@ use storage_node_api::scope::{
 };
 use storage_node_api::{Metadata, ReadPoint, Slot};
 
-use super::Standby;
+use super::{Bounds, Standby};
 
 /// The position of a read on the primary. No standby reaches it, so the scope's later reads do not go backwards.
 const PRIMARY: u64 = u64::MAX;
@@ -83,18 +83,22 @@ impl StandbyReader {
             return;
         }
         self.tier.prepare();
-        let sequence = self
+        let position = self
             .standby
             .confirm(max_age)
             .await
-            .map_or(PRIMARY, |it| it.sequence);
+            .map_or(PRIMARY, |it| it.position);
         let mut state = self.state();
         state.confirmed = Some((max_age, clock.monotonic() + CONFIRMATION_LIFE));
-        state.floor = state.floor.max(sequence);
+        state.floor = state.floor.max(position);
         state.rounds += 1;
     }
 
-    async fn query_at(&self, statement: &Statement, least: u64) -> Result<(Rows, u64), QueryError> {
+    async fn query_at(
+        &self,
+        statement: &Statement,
+        least: u64,
+    ) -> Result<(Rows, Bounds), QueryError> {
         if least != PRIMARY
             && let Some(found) = self.standby.query(statement, least).await
         {
@@ -106,7 +110,10 @@ impl StandbyReader {
                 .primary
                 .query(ReadPoint::Linearizable, statement.clone())
                 .await?,
-            PRIMARY,
+            Bounds {
+                lower: PRIMARY,
+                upper: PRIMARY,
+            },
         ))
     }
 }
@@ -120,14 +127,16 @@ impl Reader for StandbyReader {
             .state()
             .floor
             .max(self.standby.written.load(Ordering::Relaxed));
-        if let ReadPoint::AtLeast(token) = point {
-            least = least.max(token.index);
+        if matches!(point, ReadPoint::AtLeast(_)) {
+            // A token is no position, but its batch was acknowledged before now.
+            let confirmed = self.standby.confirm(Duration::ZERO).await;
+            least = least.max(confirmed.map_or(PRIMARY, |it| it.position));
         }
-        let (rows, position) = self.query_at(&statement, least).await?;
+        let (rows, Bounds { lower, upper }) = self.query_at(&statement, least).await?;
         let mut state = self.state();
-        state.floor = state.floor.max(position);
-        if !max_age.is_zero() && position != PRIMARY {
-            self.stale.record(statement, &rows, position);
+        state.floor = state.floor.max(upper);
+        if !max_age.is_zero() && lower != PRIMARY {
+            self.stale.record(statement, &rows, lower);
         }
         Ok(rows)
     }
@@ -167,7 +176,7 @@ impl Reader for StandbyReader {
                 self.standby
                     .confirm_after(time)
                     .await
-                    .map_or(PRIMARY, |it| it.sequence),
+                    .map_or(PRIMARY, |it| it.position),
             );
         }
         let repeat =

@@ -18,7 +18,7 @@ use storage_node_memory::MemoryStorage;
 use tokio::sync::OnceCell;
 
 pub use self::server::{PASSWORD, TestServer};
-use crate::Postgres;
+use crate::{Connections, Postgres};
 
 /// Returns an empty storage tier in memory. With `TEST_DATABASE=postgres` in the environment, its
 /// metadata is in a new database of the [shared server](TestServer::shared).
@@ -91,7 +91,11 @@ impl TestDatabase {
     async fn postgres(&self) -> &Postgres {
         let connect = async || {
             let url = self.server.url(self.name()).parse().unwrap();
-            Postgres::connect(&url, 4, self.runtime.clone())
+            let connections = Connections {
+                reads: 4,
+                writes: 4,
+            };
+            Postgres::connect(&url, connections, self.runtime.clone())
                 .await
                 .unwrap()
         };

@@ -23,6 +23,8 @@ const ACCESS: &str = "local all postgres trust\nlocal all all password\n\
 const WATCHDOG: &str = r#"read -r _; "$0" stop -D "$1/data" -m immediate; rm -rf "$1""#;
 
 /// A running server. It listens on a Unix socket in its own directory.
+///
+/// With `TEST_CONFLICT_RATE=0.3` in the environment, that share of all attempts at a batch ends in a conflict.
 #[derive(Debug)]
 pub struct TestServer {
     programs: PathBuf,
@@ -112,6 +114,10 @@ impl TestServer {
         );
         let socket = server.directory.display();
         let mut settings = format!("{SETTINGS}unix_socket_directories = '{socket}'\n");
+        if let Some(rate) = std::env::var_os("TEST_CONFLICT_RATE") {
+            let rate = rate.display();
+            settings.push_str(&format!("devflow.test_conflict_rate = '{rate}'\n"));
+        }
         if let Some((certificate, key)) = tls {
             server.write("server.crt", certificate);
             server.write("server.key", key);

@@ -15,7 +15,7 @@ use crate::{batch, connect, read, schema, write};
 const ITEMS: &str = "SELECT id FROM items ORDER BY id";
 
 /// Joins URLs that differ only in their sockets.
-fn join(database: &str, urls: [String; 2]) -> String {
+pub(crate) fn join(database: &str, urls: [String; 2]) -> String {
     let [(first_port, first), (second_port, second)] = urls.each_ref().map(|url| {
         let (_, port) = url.split_once("localhost:").unwrap();
         (

@@ -2,26 +2,33 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
+mod concurrency;
 mod connections;
 mod failover;
 mod pgbouncer;
 mod poolers;
 mod regions;
 mod semantics;
+mod session;
 mod stalls;
 mod transfers;
+mod upgrade;
 
 use std::sync::Arc;
 
 use platform_postgres::testing::TestServer;
-use platform_postgres::{ConnectError, Postgres};
+use platform_postgres::{ConnectError, Connections, Postgres};
 use runtime::Runtime;
 use storage_node_api::metadata::{Batch, ExecuteError, Migration, Statement, Value};
 use storage_node_api::{Metadata, ReadPoint, RequestId};
 use storage_node_metadata::suite;
 
 async fn connect(url: &str) -> Result<Postgres, ConnectError> {
-    Postgres::connect(&url.parse().unwrap(), 4, Runtime::real()).await
+    let connections = Connections {
+        reads: 4,
+        writes: 4,
+    };
+    Postgres::connect(&url.parse().unwrap(), connections, Runtime::real()).await
 }
 
 /// Creates a database and returns its URL.

@@ -30,9 +30,9 @@ fn start(settings: &str) -> Option<(&'static TestServer, Pooler)> {
 
 async fn assert_wakes(writer: &Postgres, watcher: &Postgres, topic: &str) {
     let executed = writer.execute(batch(Vec::new()).with_topics([topic]));
-    let sequence = executed.await.unwrap().token.index;
+    let token = executed.await.unwrap().token.index;
     let woken = watcher.watch(topic, WatchCursor(0), Duration::from_secs(120));
-    assert_eq!(woken.await, WatchCursor(sequence));
+    assert_eq!(woken.await, WatchCursor(token));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -101,6 +101,7 @@ async fn nothing_is_left_in_a_shared_session() {
 
     let state = "SELECT (SELECT count(*) FROM pg_prepared_statements), \
         (SELECT count(*) FROM pg_listening_channels()), \
+        (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()), \
         (SELECT count(*) FROM pg_settings WHERE source = 'session' \
          AND name NOT IN ('application_name', 'client_encoding', 'DateStyle', 'TimeZone'))";
     let mut psql = tokio::process::Command::from(server.command("psql"));
@@ -109,7 +110,7 @@ async fn nothing_is_left_in_a_shared_session() {
         .output()
         .await
         .unwrap();
-    assert_eq!(output.stdout, b"0|0|0\n", "{output:?}");
+    assert_eq!(output.stdout, b"0|0|0|0\n", "{output:?}");
 }
 
 #[tokio::test]
@@ -126,18 +127,4 @@ async fn a_pooler_that_cannot_work_is_refused_with_the_fix() {
         let error = connect(&url).await.unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
-}
-
-#[tokio::test]
-async fn a_database_of_an_earlier_release_gets_the_column_that_is_polled() {
-    let Some((server, pooler)) = start(FORGETFUL) else {
-        return;
-    };
-    let name = server.create_database("");
-    let direct = connect(&server.url(&name)).await.unwrap();
-    direct.execute(batch(Vec::new())).await.unwrap();
-    drop(direct);
-    server.sql(&name, "ALTER TABLE devflow._devflow_requests DROP topics");
-    let pooled = connect(&pooler.url(&name)).await.unwrap();
-    assert_wakes(&pooled, &pooled, "items").await;
 }

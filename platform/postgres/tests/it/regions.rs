@@ -15,8 +15,10 @@ use storage_node_api::{DedupDomain, Metadata, Order, ReadPoint, RepositoryId, Re
 use storage_node_memory::MemoryStorage;
 use storage_node_metadata::suite;
 
+use crate::failover::join;
 use crate::pgbouncer::Pooler;
 use crate::poolers::FORGETFUL;
+use crate::session::eventually;
 use crate::{connect, new_url, read, schema, write};
 
 const TABLE: &str = "CREATE TABLE grants (id BIGINT NOT NULL PRIMARY KEY)";
@@ -66,7 +68,7 @@ impl Reader for Tier {
     }
 }
 
-async fn connect_at(url: &str, location: Location) -> Postgres {
+pub(crate) async fn connect_at(url: &str, location: Location) -> Postgres {
     let mut postgres = connect(url).await.unwrap();
     postgres.forward_writes(Arc::new(Tier(location)));
     postgres
@@ -121,6 +123,12 @@ async fn a_remote_frontend_commits_by_itself_only_without_one_at_home() {
     );
 }
 
+async fn count_grants(storage: &ForgeStorage, reader: &Arc<dyn Reader>) -> i64 {
+    let scope = Scope::until_first_write(Arc::clone(reader));
+    let values: Vec<Value> = scope::enter(Some(scope), Box::pin(read(storage, GRANTS))).await;
+    values[0].as_integer().unwrap()
+}
+
 struct Site {
     home: ForgeStorage,
     remote: ForgeStorage,
@@ -137,16 +145,16 @@ impl Site {
             primary.create_database(""),
             Arc::new(MemoryStorage::new(Runtime::real())),
         );
-        let open = async || {
+        let open = async |location| {
             ForgeStorage::open(
                 tier.clone(),
-                Some(connect(&primary.url(&name)).await.unwrap()),
+                Some(connect_at(&primary.url(&name), location).await),
                 Runtime::real(),
             )
             .await
             .unwrap()
         };
-        let (home, remote) = (open().await, open().await);
+        let (home, remote) = (open(Location::Home).await, open(Location::Remote).await);
         home.migrate(&schema(TABLE)).await.unwrap();
         write(&home, "INSERT INTO grants VALUES (1)").await.unwrap();
         let standby = primary.start_standby();
@@ -173,10 +181,7 @@ impl Site {
     }
 
     async fn grants(&self, reader: &Arc<dyn Reader>) -> i64 {
-        let scope = Scope::until_first_write(Arc::clone(reader));
-        let values: Vec<Value> =
-            scope::enter(Some(scope), Box::pin(read(&self.remote, GRANTS))).await;
-        values[0].as_integer().unwrap()
+        count_grants(&self.remote, reader).await
     }
 
     fn pause_replay(&self) {
@@ -284,4 +289,52 @@ async fn the_primary_serves_while_the_standby_is_behind_down_or_promoted() {
     site.standby.promote();
     site.standby.sql(&site.name, "DELETE FROM devflow.grants");
     assert_eq!(read().await, (2, 2));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_standby_that_has_followed_a_failover_is_used_after_it() {
+    let Some(primary) = TestServer::start_own() else {
+        return;
+    };
+    let (name, runtime) = (primary.create_database(""), Runtime::real());
+    let tier = Arc::new(MemoryStorage::new(runtime.clone()));
+    let open = async |url: &str| {
+        let postgres = connect(url).await.unwrap();
+        let storage = ForgeStorage::open(tier.clone(), Some(postgres), runtime.clone());
+        storage.await.unwrap()
+    };
+    let home = open(&primary.url(&name)).await;
+    home.migrate(&schema(TABLE)).await.unwrap();
+    let successor = primary.start_standby();
+    successor.crash();
+    // The regional standby gets further in the log than the successor will.
+    primary.sql(
+        "postgres",
+        "CREATE TABLE filler AS SELECT generate_series(1, 10000)",
+    );
+    let stranded = primary.start_standby();
+    let remote = open(&join(&name, [primary.url(&name), successor.url(&name)])).await;
+    let use_standby = |storage: &ForgeStorage, standby: &TestServer| {
+        let url = standby.url(&name).parse().unwrap();
+        storage.use_standby(&url, 2, Arc::new(Tier(Location::Remote)))
+    };
+    let read = async |storage: &ForgeStorage, readers: &dyn Readers| {
+        let reader = readers.reader(Options::default());
+        (count_grants(storage, &reader).await, reader.rounds())
+    };
+    let readers = use_standby(&remote, &stranded);
+    eventually(async || read(&remote, &*readers).await == (0, 1)).await;
+
+    primary.crash();
+    successor.start();
+    successor.promote();
+    let home = open(&successor.url(&name)).await;
+    write(&home, "INSERT INTO grants VALUES (1)").await.unwrap();
+    for _ in 0..2 {
+        assert_eq!(read(&remote, &*readers).await, (1, 2));
+    }
+
+    let follower = successor.start_standby();
+    let readers = use_standby(&home, &follower);
+    eventually(async || read(&home, &*readers).await == (1, 1)).await;
 }

@@ -5,11 +5,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use platform_postgres::testing::TestServer;
 use runtime::Runtime;
-use storage_node_api::limits::REMEMBERED_REQUESTS;
+use storage_node_api::limits::{BATCH_LIFETIME, BATCH_RETENTION};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement, Value, WatchCursor};
-use storage_node_api::{Metadata, ReadPoint};
+use storage_node_api::{Metadata, ReadPoint, Timestamp};
 use storage_node_metadata::MemoryMetadata;
 
+use crate::session::{Session, eventually};
 use crate::{batch, connect, new_url, read, schema, write};
 
 const TABLES: &str = "
@@ -171,25 +172,43 @@ async fn several_processes_share_migrations_guards_retries_and_notifications() {
 }
 
 #[tokio::test]
-async fn only_the_newest_request_ids_are_kept() {
+async fn outcomes_are_kept_by_time_and_the_clock_never_returns_to_a_forgotten_deadline() {
+    const COUNT: &str = "SELECT count(*) FROM _devflow_outcomes";
     let Some(server) = TestServer::shared() else {
         return;
     };
-    let name = server.create_database("");
-    let postgres = connect(&server.url(&name)).await.unwrap();
+    let url = new_url(server);
+    let (postgres, mut session) = (connect(&url).await.unwrap(), Session::open(&url).await);
+    let deadline = Runtime::real().clock.now().plus(BATCH_LIFETIME);
+    let timely = batch(Vec::new()).with_deadline(deadline);
+    let first = postgres.execute(timely.clone()).await.unwrap();
+
+    // Many later outcomes displace none. Those whose retention has ended go.
+    let ended = format!("_devflow_now() - {}", BATCH_RETENTION.as_millis() + 1);
     let fill = format!(
-        "INSERT INTO devflow._devflow_requests \
-         SELECT n, int4send(n), '' FROM generate_series(1, {REMEMBERED_REQUESTS}) n"
+        "INSERT INTO _devflow_outcomes SELECT int4send(n), 0, \
+         CASE WHEN n <= 20000 THEN _devflow_now() ELSE {ended} END, NULL, '' FROM generate_series(1, 23000) n"
     );
-    server.sql(&name, &fill);
-    for result in join_all((0..3).map(|_| write(&postgres, "SELECT 1"))).await {
-        result.unwrap();
-    }
-    let kept = server.sql(
-        &name,
-        "SELECT min(sequence), count(*) FROM devflow._devflow_requests",
+    session.run(&fill).await;
+    let other = connect(&url).await.unwrap();
+    eventually(async || {
+        write(&other, "SELECT 1").await.unwrap();
+        session.integer(COUNT).await.unwrap() < 21_000
+    })
+    .await;
+    let kept = format!("{COUNT} WHERE token = 0");
+    assert_eq!(session.integer(&kept).await.unwrap(), 20_000);
+    assert_eq!(postgres.execute(timely.clone()).await, Ok(first));
+
+    // The server's clock is an hour ahead for one deletion.
+    let forget = "SELECT _devflow_forget(-3600000, 100000)";
+    eventually(async || session.integer(forget).await.unwrap() > 0).await;
+    let refusal = postgres.execute(timely).await;
+    let is_later = |now: &Timestamp| *now > deadline;
+    assert!(
+        matches!(&refusal, Err(ExecuteError::Deadline { now, .. }) if is_later(now)),
+        "{refusal:?}"
     );
-    assert_eq!(kept, format!("4|{REMEMBERED_REQUESTS}"));
 }
 
 #[tokio::test]
