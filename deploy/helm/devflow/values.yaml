@@ -83,6 +83,7 @@ ingress:
 
 postgresql:
   # A Secret that holds postgres://USER:PASSWORD@HOST/NAME. Default: the built-in replicated SQLite.
+  # Each frontend opens up to 20 connections. Allow for one more frontend during an upgrade.
   existingSecret: ""
   key: url
 
