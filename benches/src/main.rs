@@ -30,6 +30,7 @@ mod storm;
 mod tags;
 mod team;
 mod web;
+mod writers;
 
 use std::process::ExitCode;
 
@@ -80,6 +81,8 @@ enum Command {
     Team(team::Options),
     /// Many CI jobs that clone and pull what was just pushed, beside git and docker-registry.
     Storm(storm::Options),
+    /// One writer against several on PostgreSQL.
+    Writers(writers::Options),
     /// Draws the bold ratios of BENCHMARKS.md as a chart.
     Chart,
     /// The storage tier beside other stores and the bare disk.
@@ -112,6 +115,7 @@ fn main() -> ExitCode {
         Command::Users(options) => scale::users::run(&options),
         Command::Team(options) => team::run(&options),
         Command::Storm(options) => storm::run(&options),
+        Command::Writers(options) => writers::run(&options),
         Command::Chart => chart::run(),
         Command::Figures(options) => figures::run(&options),
         Command::Synchronise(arguments) => figures::synchronise(&arguments),

@@ -95,6 +95,7 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
         Some((first, rest))
             if [
                 "ci-start", "regions", "requests", "review", "scale", "mixed", "storm", "tags",
+                "writers",
             ]
             .contains(&first.as_str()) =>
         {
