@@ -37,8 +37,8 @@ pub const MAX_STAGED_UPLOADS: u64 = 1024;
 /// push id.
 pub const EVENT_CHANGES: usize = 128;
 
-/// How many request ids a group remembers. A retry that comes later than this
-/// many requests is refused by its expected old values, not by its id.
+/// How many request ids a group remembers at least. A later retry is refused for its
+/// [`Window`](crate::order::Window), or on the metadata group for its deadline.
 pub const REMEMBERED_REQUESTS: u64 = 16_384;
 
 /// The most packs in one repository's pack list.
@@ -141,7 +141,7 @@ pub const MAX_NAME_BYTES: usize = 64;
 pub const SLOT_PAGE_BYTES: usize = 40 << 10;
 
 /// How many remembered answers go with slots that move. A retry that comes later than this many requests
-/// of the giving group is refused by its expected old values, not by its id.
+/// of the giving group is refused for its [`Window`](crate::order::Window).
 pub const CARRIED_REPLIES: u64 = 4096;
 
 /// The most keys that one entry forgets of slots that have gone to another group.

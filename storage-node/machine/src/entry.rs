@@ -15,6 +15,9 @@ const USUAL_BYTES: usize = 256;
 /// The most bytes that a stamp adds to an entry.
 const STAMP_BYTES: usize = 16;
 
+/// The most bytes that a window adds to an entry.
+const WINDOW_BYTES: usize = 24;
+
 /// A request that is larger than an entry may be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("encode entry: it has {bytes} bytes, the limit is {limit}")]
@@ -29,16 +32,20 @@ pub struct EntryTooLarge {
 pub fn encode_request(request: &Request) -> Result<Bytes, EntryTooLarge> {
     let entry = postcard::serialize_with_flavor(request, begun())
         .expect("a request consists of what postcard encodes, into a vector that grows");
-    let limit = match request.command {
-        Command::Restore(_) | Command::Import(_) => MAX_BROUGHT_BYTES,
-        Command::Stamped { .. } => MAX_COMMAND_BYTES + STAMP_BYTES,
-        _ => MAX_COMMAND_BYTES,
-    };
-    let bytes = entry.len();
+    let (bytes, limit) = (entry.len(), max_bytes(&request.command));
     if bytes > limit {
         return Err(EntryTooLarge { bytes, limit });
     }
     Ok(entry.into())
+}
+
+fn max_bytes(command: &Command) -> usize {
+    match command {
+        Command::Restore(_) | Command::Import(_) => MAX_BROUGHT_BYTES,
+        Command::Stamped { .. } => MAX_COMMAND_BYTES + STAMP_BYTES,
+        Command::Windowed { command, .. } => max_bytes(command) + WINDOW_BYTES,
+        _ => MAX_COMMAND_BYTES,
+    }
 }
 
 /// The request that an entry proposes. A fault if this release does not know it.

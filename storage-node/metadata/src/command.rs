@@ -1,10 +1,10 @@
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use storage_node_api::RequestId;
 use storage_node_api::limits::MAX_STATEMENTS;
-use storage_node_api::map::MACHINE_VERSION;
+use storage_node_api::map::{DEADLINE_VERSION, MACHINE_VERSION};
 use storage_node_api::metadata::{Batch, ExecuteError, Migration, ModuleMigration, Statement};
+use storage_node_api::{RequestId, Timestamp};
 
 use crate::rules::Rules;
 
@@ -57,26 +57,40 @@ pub enum CommandError {
 pub(crate) struct Entry {
     /// The rules of the machine version under which it was proposed.
     pub(crate) rules: &'static Rules,
+    /// `None` below [`DEADLINE_VERSION`].
+    pub(crate) timing: Option<Timing>,
     pub(crate) topics: Vec<String>,
     pub(crate) command: Command,
 }
 
+/// The times in an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Timing {
+    /// The wall clock of the leader that proposed it.
+    pub(crate) proposed: Timestamp,
+    pub(crate) deadline: Option<Timestamp>,
+}
+
 impl Command {
     /// The first byte of an entry since machine version 14. The machine version, the topics and
-    /// the command follow.
+    /// the command follow, and since version 18 the leader's time and the deadline.
     pub const VERSION: u8 = 2;
 
     /// The first byte of an entry up to machine version 13. Only the command follows.
     const VERSION_1: u8 = 1;
 
-    /// Encodes a batch for a cluster at this release's machine version.
+    /// Encodes a batch for a cluster at this release's machine version, with a clock that stands still.
     pub fn encode(batch: Batch) -> Result<Bytes, ExecuteError> {
-        Self::encode_at(batch, MACHINE_VERSION)
+        Self::encode_at(batch, MACHINE_VERSION, Timestamp(0))
     }
 
-    /// Encodes a batch for a cluster at `machine_version`. Refuses what is invalid or over that
-    /// version's limits.
-    pub fn encode_at(batch: Batch, machine_version: u32) -> Result<Bytes, ExecuteError> {
+    /// Encodes a batch for a cluster at `machine_version`, whose leader's clock shows `now`. Refuses what is
+    /// invalid or over that version's limits.
+    pub fn encode_at(
+        batch: Batch,
+        machine_version: u32,
+        now: Timestamp,
+    ) -> Result<Bytes, ExecuteError> {
         batch.validate()?;
         // A node of a later version has to take this batch.
         let rules = Rules::of(machine_version).ok_or(ExecuteError::NoLeader)?;
@@ -92,7 +106,14 @@ impl Command {
             },
         };
         let entry = (machine_version, batch.topics, command);
-        let bytes = postcard::serialize_with_flavor(&entry, vec![Self::VERSION]);
+        let timing = Timing {
+            proposed: now,
+            deadline: batch.deadline,
+        };
+        let bytes = match machine_version {
+            ..DEADLINE_VERSION => postcard::serialize_with_flavor(&entry, vec![Self::VERSION]),
+            _ => postcard::serialize_with_flavor(&(entry, timing), vec![Self::VERSION]),
+        };
         let bytes = bytes.expect("a command has no type that postcard cannot write");
         if bytes.len() > rules.entry_bytes {
             return Err(ExecuteError::TooLarge);
@@ -104,23 +125,28 @@ impl Command {
 impl Entry {
     /// Decodes the result of [`Command::encode_at`].
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, CommandError> {
-        let (rules, topics, command) = match bytes.split_first() {
+        let (rules, (topics, command), timing) = match bytes.split_first() {
             Some((&Command::VERSION_1, body)) => match decode_all(body)? {
                 Command::MigrateModule(_) => return Err(CommandError::Malformed),
-                command => (&Rules::V13, Vec::new(), command),
+                command => (&Rules::V13, (Vec::new(), command), None),
             },
             Some((&Command::VERSION, body)) => {
                 let (found, rest) =
                     postcard::take_from_bytes(body).map_err(|_| CommandError::Malformed)?;
                 let rules = Rules::of(found).ok_or(CommandError::MachineVersion { found })?;
-                let (topics, command) = decode_all(rest)?;
-                (rules, topics, command)
+                if found < DEADLINE_VERSION {
+                    (rules, decode_all(rest)?, None)
+                } else {
+                    let (body, timing) = decode_all(rest)?;
+                    (rules, body, Some(timing))
+                }
             }
             Some((&found, _)) => return Err(CommandError::Version { found }),
             None => return Err(CommandError::Malformed),
         };
         Ok(Self {
             rules,
+            timing,
             topics,
             command,
         })
@@ -136,9 +162,11 @@ fn decode_all<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CommandError> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Command, CommandError, Entry, ModuleMigration, Rules};
-    use storage_node_api::RequestId;
+    use super::{Command, CommandError, Entry, ModuleMigration, Rules, Timing};
     use storage_node_api::metadata::{Batch, ExecuteError, Guard, Migration, Statement, Value};
+    use storage_node_api::{RequestId, Timestamp};
+
+    const NOW: Timestamp = Timestamp(300);
 
     fn batch() -> Batch {
         let params = [
@@ -162,7 +190,7 @@ mod tests {
         assert_eq!(first.rules, &Rules::V13);
         assert_eq!(first.command, Command::Execute { id, statements });
         golden.splice(..1, *b"\x02\x0e\x01\x01q");
-        assert_eq!(Command::encode_at(with_topic, 14).unwrap(), golden);
+        assert_eq!(Command::encode_at(with_topic, 14, NOW).unwrap(), golden);
         let entry = Entry::decode(&golden).unwrap();
         assert_eq!(
             (Some(entry.rules), entry.topics),
@@ -177,8 +205,27 @@ mod tests {
         assert_eq!(first.command, Command::Migrate(migration.clone()));
         let module = "m".to_owned();
         let batch = ModuleMigration { module, migration }.into_batch();
-        let bytes = Command::encode_at(batch, 14).unwrap();
+        let bytes = Command::encode_at(batch, 14, NOW).unwrap();
         assert_eq!(bytes.as_ref(), b"\x02\x0e\x00\x02\x01m\x02\x01n\x01M");
+    }
+
+    #[test]
+    fn entries_have_times_from_version_18_on() {
+        let deadline = Timestamp(7);
+        let batch = Batch::new(RequestId([9; 16]), Vec::new()).with_deadline(deadline);
+        let timing = Timing {
+            proposed: NOW,
+            deadline: Some(deadline),
+        };
+        for (version, times, timing) in [
+            (17, &[][..], None),
+            (18, &[0xac, 2, 1, 7][..], Some(timing)),
+        ] {
+            let golden = [&[2, version, 0, 0][..], &[9; 16], &[0], times].concat();
+            let bytes = Command::encode_at(batch.clone(), version.into(), NOW);
+            assert_eq!(bytes.unwrap(), golden);
+            assert_eq!(Entry::decode(&golden).unwrap().timing, timing);
+        }
     }
 
     #[test]
@@ -210,11 +257,14 @@ mod tests {
         let large = vec![Statement::new("S", [vec![0_u8; 1 << 16].into()])];
         for statements in [many, large] {
             let batch = Batch::new(RequestId([0; 16]), statements);
-            assert_eq!(Command::encode_at(batch, 13), Err(ExecuteError::TooLarge));
+            assert_eq!(
+                Command::encode_at(batch, 13, NOW),
+                Err(ExecuteError::TooLarge)
+            );
         }
         let of = |bytes| {
             let statement = Statement::new("S", [vec![0_u8; bytes].into()]);
-            Command::encode_at(Batch::new(RequestId([0; 16]), vec![statement]), 14)
+            Command::encode_at(Batch::new(RequestId([0; 16]), vec![statement]), 14, NOW)
         };
         assert_eq!(of((1 << 20) - 29).unwrap().len(), 1 << 20);
         assert_eq!(of((1 << 20) - 28), Err(ExecuteError::TooLarge));

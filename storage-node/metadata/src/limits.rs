@@ -22,6 +22,19 @@ pub(crate) const OPS_PER_TICK: u16 = 1000;
 /// retry.
 pub const MAX_BATCH_RESULT_BYTES: usize = 1 << 20;
 
+/// The most bytes of remembered replies, unless the last
+/// [`REMEMBERED_REQUESTS`](storage_node_api::limits::REMEMBERED_REQUESTS) alone take more.
+pub(crate) const MAX_REPLY_BYTES: u64 = 256 << 20;
+
+/// What a remembered reply counts for beside its bytes.
+pub(crate) const REPLY_OVERHEAD_BYTES: u64 = 64;
+
+/// The most expired replies that one entry deletes.
+pub(crate) const EXPIRED_PER_ENTRY: u64 = 16;
+
+/// How far the time of an entry may lie behind the database's clock before it counts as a jump.
+pub(crate) const CLOCK_TOLERANCE: std::time::Duration = std::time::Duration::from_secs(5);
+
 /// The most bytes of rows of which a guard takes a digest.
 pub const MAX_DIGESTED_BYTES: usize = 16 << 20;
 

@@ -122,7 +122,7 @@ impl Metadata for MemoryMetadata {
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
-        let command = Command::encode_at(batch, self.machine_version)?;
+        let command = Command::encode_at(batch, self.machine_version, self.runtime.clock.now())?;
         let this = self.clone();
         let apply = move || this.apply(command);
         match run_blocking(&*self.runtime.tasks, "metadata batch", apply).await {

@@ -1,7 +1,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use storage_node_api::metadata::{Constraint, ExecuteError, Executed, Rows};
-use storage_node_api::{GroupId, Token};
+use storage_node_api::{Effect, GroupId, Timestamp, Token};
 
 /// What an applied command answers, equal on every replica.
 ///
@@ -41,6 +41,11 @@ pub enum Refusal {
         statement: u32,
         /// What is wrong with it.
         message: String,
+    },
+    /// The deadline has passed or is too far ahead. This refusal is not remembered.
+    Deadline {
+        /// The time on the database's clock.
+        now: Timestamp,
     },
 }
 
@@ -100,6 +105,10 @@ impl From<Refusal> for ExecuteError {
             Refusal::Statement { statement, message } => Self::BadStatement {
                 statement: position(statement),
                 message,
+            },
+            Refusal::Deadline { now } => Self::Deadline {
+                now,
+                effect: Effect::None,
             },
         }
     }

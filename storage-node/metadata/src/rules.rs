@@ -135,6 +135,7 @@ mod tests {
             (15, "3.50.2", functions, (1_048_576, 1_032_192, false)),
             (16, "3.50.2", functions, (1_048_576, 1_032_192, false)),
             (17, "3.50.2", functions, (1_048_576, 1_032_192, false)),
+            (18, "3.50.2", functions, (1_048_576, 1_032_192, false)),
         ];
         for (version, sqlite, functions, limits) in released {
             let rules = Rules::of(version).unwrap();
@@ -166,6 +167,21 @@ mod tests {
         assert_eq!(
             (MAX_ROWS, MAX_STATEMENTS, REMEMBERED_REQUESTS),
             (10_000, 256, 16_384)
+        );
+        let times = [
+            storage_node_api::limits::BATCH_LIFETIME,
+            storage_node_api::limits::MAX_BATCH_LIFETIME,
+            storage_node_api::limits::BATCH_RETENTION,
+            limits::CLOCK_TOLERANCE,
+        ];
+        assert_eq!(times.map(|it| it.as_secs()), [60, 120, 120, 5]);
+        assert_eq!(
+            [
+                limits::MAX_REPLY_BYTES,
+                limits::REPLY_OVERHEAD_BYTES,
+                limits::EXPIRED_PER_ENTRY
+            ],
+            [256 << 20, 64, 16]
         );
         assert_eq!((limits::OPS_PER_TICK, limits::MAX_PARAMETERS), (1000, 2000));
         assert_eq!(

@@ -139,6 +139,10 @@ impl Node for Remote {
             request.id = self.fresh_id();
         }
         let command = match &mut request.command {
+            Command::Windowed { command, .. } => &mut **command,
+            command => command,
+        };
+        let command = match command {
             Command::Stamped { command, .. } => command,
             command => command,
         };

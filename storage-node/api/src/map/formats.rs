@@ -1,7 +1,7 @@
 //! The machine versions at which stored formats changed.
 //!
-//! They serve only to read maps and backups, and to replay a log as the release that wrote it did. Other code assumes
-//! [`OLDEST_PEER_VERSION`](super::OLDEST_PEER_VERSION).
+//! Those up to [`OLDEST_PEER_VERSION`](super::OLDEST_PEER_VERSION) serve only to read maps and backups, and to replay a
+//! log as the release that wrote it did. Other code assumes them.
 
 /// A map has policies by region and nodes that are drained.
 pub const POLICIES_VERSION: u32 = 2;
@@ -32,3 +32,6 @@ pub const MODULES_VERSION: u32 = 14;
 
 /// A map has a [`TrustList`](super::TrustList) and [`ResidencyRules`](super::ResidencyRules).
 pub const ACCESS_VERSION: u32 = 17;
+
+/// SQL entries carry the leader's time and a deadline, and other commands a [`Window`](crate::order::Window).
+pub const DEADLINE_VERSION: u32 = 18;

@@ -34,7 +34,7 @@ pub use policy::{Assigned, Copies, FailureDomain, NamedPolicy, Policies, Policy,
 pub use seats::{Replicas, Seats, Step};
 
 /// The version of the replicated state machine that this release implements.
-pub const MACHINE_VERSION: u32 = 17;
+pub const MACHINE_VERSION: u32 = 18;
 
 /// The machine version of 1.1.0, the oldest release that may run beside this one. A cluster below it serves nothing
 /// until its nodes have raised it.

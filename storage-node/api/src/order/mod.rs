@@ -32,7 +32,8 @@ pub use refusal::Refusal;
 #[async_trait]
 pub trait Order: Debug + Send + Sync {
     /// Commits one command in the slot's group and answers what every replica
-    /// computed. Retries with the same [`Request::id`] answer the first result.
+    /// computed. Retries with the same [`Request::id`] answer the first result, or
+    /// [`ProposeError::Interrupted`] if the group has forgotten it.
     async fn propose(&self, slot: Slot, request: Request) -> Result<Committed, ProposeError>;
 
     /// Answers a query from the slot's group.
@@ -231,9 +232,48 @@ pub enum Command {
         /// A command that has a [`stamped_slot`](Self::stamped_slot).
         command: Box<Command>,
     },
+    /// A command that runs only if the group would remember an earlier attempt. It is the outermost one.
+    Windowed {
+        /// The same in every retry.
+        window: Window,
+        /// The command.
+        command: Box<Command>,
+    },
+}
+
+/// The stored replies among which any earlier attempt of a request would be.
+///
+/// A group numbers the replies that it stores. If it has dropped one of the window, or is another group, it cannot tell
+/// a new request from a retry, and refuses unknown ids with [`Refusal::OutsideWindow`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Window {
+    /// The group that got the first attempt.
+    pub group: GroupId,
+    /// A number that its replies had reached before that attempt.
+    pub first: u64,
 }
 
 impl Command {
+    /// Adds a window, if there is one.
+    #[must_use]
+    pub fn within(self, window: Option<Window>) -> Self {
+        match window {
+            Some(window) => Self::Windowed {
+                window,
+                command: Box::new(self),
+            },
+            None => self,
+        }
+    }
+
+    /// Undoes [`within`](Self::within).
+    pub fn split_window(self) -> (Option<Window>, Self) {
+        match self {
+            Self::Windowed { window, command } => (Some(window), *command),
+            command => (None, command),
+        }
+    }
+
     /// Returns the slot in which the command moves refs, if it does and has no stamp yet.
     pub fn stamped_slot(&self) -> Option<Slot> {
         match self {

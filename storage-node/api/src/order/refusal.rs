@@ -203,4 +203,11 @@ pub enum Refusal {
     /// Too many derived files, or a name that none may have.
     #[error("cannot record the derived files of repository {0}: too many files or an invalid name")]
     BadArtefacts(RepositoryId),
+    /// The group cannot tell whether an earlier attempt took effect. This refusal is not remembered, and the client
+    /// does not pass it on.
+    #[error("the request is older than the replies that the group remembers")]
+    OutsideWindow {
+        /// The start of a [`Window`](super::Window) for new requests.
+        next: u64,
+    },
 }

@@ -67,6 +67,10 @@ impl NodeService {
                 let executed = node.execute(batch).await;
                 Outcome::Execute(executed.map_err(Into::into))
             }
+            Call::ExecuteUntil { batch, deadline } => {
+                let executed = node.execute(batch.with_deadline(deadline)).await;
+                Outcome::Execute(executed.map_err(Into::into))
+            }
             Call::ExecutePlain {
                 id,
                 statements,

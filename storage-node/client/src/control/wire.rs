@@ -99,6 +99,11 @@ pub(crate) enum Call {
         statement: Statement,
         since: Cursor,
     },
+    /// A batch with its deadline, which the encoding of a batch leaves out.
+    ExecuteUntil {
+        batch: Batch,
+        deadline: Timestamp,
+    },
 }
 
 /// The content of a call that is never sent and never decodes.
@@ -106,6 +111,14 @@ pub(crate) enum Call {
 pub(crate) enum Never {}
 
 impl Call {
+    /// Returns the call that commits a batch.
+    pub(crate) fn execute(batch: Batch) -> Self {
+        match batch.deadline {
+            Some(deadline) => Self::ExecuteUntil { batch, deadline },
+            None => Self::Execute(batch),
+        }
+    }
+
     /// Returns the operation's name in traces.
     pub(crate) fn name(&self) -> &'static str {
         match self {
@@ -113,7 +126,7 @@ impl Call {
             Self::Confirm { .. } => "confirm",
             Self::Read { .. } | Self::ReadIndexed { .. } => "read",
             Self::Query { .. } | Self::QueryIndexed { .. } | Self::QueryCacheable { .. } => "query",
-            Self::ExecutePlain { .. } | Self::Execute(_) => "execute",
+            Self::ExecutePlain { .. } | Self::Execute(_) | Self::ExecuteUntil { .. } => "execute",
             Self::Watch { .. } => "watch",
             Self::Map => "map",
             _ => "administer",
@@ -124,7 +137,10 @@ impl Call {
     pub(crate) fn is_write(&self) -> bool {
         matches!(
             self,
-            Self::Propose { .. } | Self::ExecutePlain { .. } | Self::Execute(_)
+            Self::Propose { .. }
+                | Self::ExecutePlain { .. }
+                | Self::Execute(_)
+                | Self::ExecuteUntil { .. }
         )
     }
 }
@@ -303,7 +319,7 @@ mod tests {
 
     #[test]
     fn batches_keep_their_released_bytes() {
-        let bytes = |batch| encode(&Call::Execute(batch)).unwrap();
+        let bytes = |batch| encode(&Call::execute(batch)).unwrap();
         let expected = |kind: u8, rest: &[u8]| [&[1, kind][..], &[9; 16], rest].concat();
         let plain = Batch::new(RequestId([9; 16]), vec![Statement::new("S", [])]);
         let short = Call::ExecutePlain {
@@ -312,6 +328,10 @@ mod tests {
             migration: None,
         };
         assert_eq!(decode(&expected(3, b"\x01\x01S\0\0\0")), Ok(short));
+        assert_eq!(
+            bytes(plain.clone().with_deadline(super::Timestamp(7))),
+            expected(26, b"\x01\x01S\0\0\0\0\0\x07")
+        );
         assert_eq!(
             bytes(plain.with_topics(["q"])),
             expected(16, b"\x01\x01S\0\0\0\0\x01\x01q")

@@ -246,7 +246,7 @@ impl Node for RemoteNode {
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, NodeFailure<ExecuteError>> {
-        match self.call(Call::Execute(batch)).await {
+        match self.call(Call::execute(batch)).await {
             Ok(Outcome::Execute(executed)) => executed.map_err(Into::into),
             Ok(_) => Err(NodeFailure::Node(self.silent())),
             Err(error) => Err(NodeFailure::Node(error)),

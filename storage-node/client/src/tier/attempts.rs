@@ -31,6 +31,10 @@ pub(super) trait WriteError: Error + Sized + 'static {
     /// The effect is unknown.
     fn interrupted(group: GroupId) -> Self;
     fn full() -> Self;
+    /// What a failure without effect becomes if an earlier attempt may have had its effect.
+    fn after_unknown(self, group: GroupId) -> Self {
+        Self::interrupted(group)
+    }
 }
 
 impl WriteError for ProposeError {
@@ -64,6 +68,10 @@ impl WriteError for ExecuteError {
             _ if self.is_answer() => Says::Answer,
             _ => Says::Never,
         }
+    }
+
+    fn after_unknown(self, _: GroupId) -> Self {
+        Self::after_unknown(self)
     }
 
     fn no_leader(_: GroupId) -> Self {
@@ -118,7 +126,8 @@ impl<E: WriteError> Attempts<E> {
         self.others_out = out;
     }
 
-    fn is_unknown(&self) -> bool {
+    /// Whether an attempt may have had its effect, or may yet.
+    pub(super) fn is_unknown(&self) -> bool {
         self.unknown || self.others_out
     }
 
@@ -136,7 +145,7 @@ impl<E: WriteError> Attempts<E> {
         };
         match error.says() {
             Says::Answer => Next::End(error),
-            Says::Never if self.is_unknown() => Next::End(E::interrupted(group)),
+            Says::Never if self.is_unknown() => Next::End(error.after_unknown(group)),
             Says::Never => Next::End(error),
             Says::Elsewhere => Next::Elsewhere(None),
             Says::Later => {
@@ -151,8 +160,8 @@ impl<E: WriteError> Attempts<E> {
     }
 
     /// What to say when there is no time left.
-    pub(super) fn give_up(self, group: GroupId) -> E {
-        match self.last {
+    pub(super) fn give_up(&mut self, group: GroupId) -> E {
+        match self.last.take() {
             _ if self.is_unknown() => E::interrupted(group),
             Some(last) => last,
             None => E::no_leader(group),
@@ -263,6 +272,18 @@ mod tests {
         let full = NodeFailure::Failed(ExecuteError::Full);
         let interrupted = Next::End(ExecuteError::Interrupted);
         assert_eq!(attempts.failed(GROUP, full), interrupted);
+    }
+
+    #[test]
+    fn a_missed_deadline_has_no_effect_only_if_no_attempt_is_unknown() {
+        let now = storage_node_api::Timestamp(7);
+        let missed = |effect| ExecuteError::Deadline { now, effect };
+        let mut attempts = Attempts::new();
+        for effect in [Effect::None, Effect::Unknown] {
+            let end = attempts.failed(GROUP, NodeFailure::Failed(missed(Effect::None)));
+            assert_eq!(end, Next::End(missed(effect)));
+            attempts.failed(GROUP, NodeFailure::Node(NodeError::Silent { node: NODE }));
+        }
     }
 
     fn failure() -> impl Strategy<Value = NodeFailure<ProposeError>> {

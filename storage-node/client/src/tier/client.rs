@@ -16,6 +16,7 @@ use super::map::Maps;
 use super::pace::{Backoff, Deadline};
 use super::positions::Positions;
 use super::put::{Questions, Stragglers};
+use super::windows::Windows;
 
 /// The storage tier over a set of nodes. It is a
 /// [`Storage`](storage_node_api::Storage); share it in an `Arc`.
@@ -40,6 +41,7 @@ pub struct Client {
     pub(super) stragglers: Stragglers,
     pub(super) questions: Arc<Questions>,
     pub(super) positions: Positions,
+    pub(super) windows: Windows,
     pub(super) leases: Arc<Leases>,
     /// The groups that are read offline. Their writes and linearizable reads fail at once.
     offline: Mutex<BTreeSet<GroupId>>,
@@ -61,6 +63,7 @@ impl Client {
             stragglers: Stragglers::default(),
             questions: Arc::default(),
             positions: Positions::default(),
+            windows: Windows::default(),
             leases: Arc::default(),
             offline: Mutex::default(),
         }

@@ -18,10 +18,12 @@ impl Client {
     /// Sends one write to the leader of its group, again and again until there
     /// is an answer or no time is left. `send` must carry the same id each
     /// time, so that the group answers a repetition with the first result.
+    /// `attempts` collects what became of the others.
     pub(super) async fn commit<T, E, F>(
         &self,
         group_of: impl Fn(&ClusterMap) -> GroupId + Send + Sync,
         send: impl Fn(Arc<dyn Node>, GroupId) -> F + Send + Sync,
+        attempts: &mut Attempts<E>,
     ) -> Result<T, E>
     where
         E: WriteError + Send,
@@ -30,14 +32,13 @@ impl Client {
     {
         let deadline = self.deadline();
         let mut backoff = self.backoff();
-        let mut attempts = Attempts::new();
         let mut calls = Calls::new(&deadline, &self.config);
         // Until there is a map, it is the cluster group that cannot be read.
         let mut group = CLUSTER_GROUP;
         loop {
             if let Some(map) = self.maps.current(&deadline).await {
                 group = group_of(&map);
-                let round = self.round(&map, group, &send, &mut calls, &mut attempts);
+                let round = self.round(&map, group, &send, &mut calls, attempts);
                 if let ControlFlow::Break(result) = round.await {
                     return result;
                 }
@@ -50,7 +51,7 @@ impl Client {
             // Whoever was asked before may answer yet.
             if let Some(said) = calls.within(pause).await {
                 attempts.others_out(!calls.is_empty());
-                match self.hear(group, said, &mut attempts) {
+                match self.hear(group, said, attempts) {
                     ControlFlow::Break(result) => return result,
                     ControlFlow::Continue(_) => {}
                 }

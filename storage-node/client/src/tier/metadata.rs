@@ -4,13 +4,14 @@ use std::time::Duration;
 use async_trait::async_trait;
 use storage_node_api::dump::Dump;
 use storage_node_api::freshness::Indexed;
-use storage_node_api::map::{ClusterMap, METADATA_GROUP};
+use storage_node_api::map::{ClusterMap, DEADLINE_VERSION, METADATA_GROUP};
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, Metadata, QueryError, Rows, Statement, WatchCursor,
 };
 use storage_node_api::node::Node;
 use storage_node_api::{GroupId, NodeId, ReadPoint, scope};
 
+use super::attempts::Attempts;
 use super::client::Client;
 use super::positions::Position;
 use super::read::{ReplicaError, Replied};
@@ -41,10 +42,19 @@ impl Metadata for Client {
         }
         let began = self.runtime.clock.monotonic();
         let send = |node: Arc<dyn Node>, _| {
-            let batch = batch.clone();
+            let mut batch = batch.clone();
+            // A node of 1.1.0 cannot read a deadline.
+            if self
+                .maps
+                .cached()
+                .is_none_or(|map| map.machine_version < DEADLINE_VERSION)
+            {
+                batch.deadline = None;
+            }
             async move { node.execute(batch).await }
         };
-        let executed: Executed = self.commit(|_| METADATA_GROUP, send).await?;
+        let mut attempts = Attempts::new();
+        let executed: Executed = self.commit(|_| METADATA_GROUP, send, &mut attempts).await?;
         if let Some(map) = self.maps.cached() {
             for position in [Position::Written(METADATA_GROUP), Position::Metadata] {
                 self.positions.raise(&map, position, executed.token.index);

@@ -41,6 +41,7 @@ mod tests;
 mod underway;
 mod versions;
 mod watch;
+mod windows;
 
 pub use client::Client;
 pub use config::{Checked, Config, ConfigError};

@@ -1,14 +1,15 @@
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 use storage_node_api::freshness::{Indexed, Stamp};
 use storage_node_api::map::{CLUSTER_GROUP, ClusterMap};
 use storage_node_api::node::Node;
 use storage_node_api::order::{
-    Answer, Committed, Order, ProposeError, Query, ReadError, Refusal, Reply, Request,
+    Answer, Committed, Order, ProposeError, Query, ReadError, Refusal, Reply, Request, Window,
 };
 use storage_node_api::{GroupId, NodeId, ReadPoint, Slot, Token, scope};
 
+use super::attempts::Attempts;
 use super::client::Client;
 use super::positions::Position;
 use super::read::{ReplicaError, Replied};
@@ -33,12 +34,10 @@ impl Order for Client {
             request.command = request.command.stamped(stamp);
         }
         let (deadline, mut backoff) = (self.deadline(), self.backoff());
+        let mut earlier = self.windows.of_uncertain(request.id);
         loop {
-            let send = |node: Arc<dyn Node>, group: GroupId| {
-                let request = request.clone();
-                async move { node.propose(group, request).await }
-            };
-            let committed = self.commit(|map| map.group_of(slot), send).await?;
+            // The loop repeats only after a refusal which shows that no attempt has taken effect.
+            let committed = self.propose_within(slot, &request, earlier.take()).await?;
             let Reply::Refused(refusal) = &committed.reply else {
                 if let Some(map) = self.maps.cached() {
                     let Token { group, index } = committed.token;
@@ -50,6 +49,13 @@ impl Order for Client {
             };
             match refusal {
                 Refusal::SessionExpired | Refusal::NotDurable { .. } => self.maps.outdated(),
+                Refusal::OutsideWindow { .. } => {
+                    if backoff.pause(&deadline).await {
+                        continue;
+                    }
+                    let group = committed.token.group;
+                    return Err(ProposeError::Overloaded { group });
+                }
                 // Another group has the slot, or will have it soon. Nothing was remembered.
                 Refusal::WrongGroup | Refusal::Moving if slot.0 < Slot::COUNT => {
                     self.maps.outdated();
@@ -90,6 +96,44 @@ impl Order for Client {
 }
 
 impl Client {
+    /// Sends a request under one window: that of an `earlier` call with an unknown effect, or a new one. Returns
+    /// [`Refusal::OutsideWindow`] only if no attempt can have taken effect.
+    async fn propose_within(
+        &self,
+        slot: Slot,
+        request: &Request,
+        earlier: Option<Window>,
+    ) -> Result<Committed, ProposeError> {
+        let chosen = OnceLock::new();
+        let window = || chosen.get().copied().flatten();
+        let group_of = |map: &ClusterMap| {
+            let group = map.group_of(slot);
+            chosen.get_or_init(|| earlier.or_else(|| self.windows.open(map, group)));
+            group
+        };
+        let send = |node: Arc<dyn Node>, group: GroupId| {
+            let mut request = request.clone();
+            request.command = request.command.within(window());
+            async move { node.propose(group, request).await }
+        };
+        let mut attempts = Attempts::new();
+        let mut result = self.commit(group_of, send, &mut attempts).await;
+        if let Ok(Committed {
+            token: Token { group, .. },
+            reply: Reply::Refused(Refusal::OutsideWindow { next }),
+        }) = result
+        {
+            self.windows.move_on(group, next);
+            if earlier.is_some() || attempts.is_unknown() {
+                result = Err(ProposeError::Interrupted { group });
+            }
+        }
+        if let (Err(ProposeError::Interrupted { .. }), Some(window)) = (&result, window()) {
+            self.windows.keep_uncertain(request.id, window);
+        }
+        result
+    }
+
     /// Reads from the group that has the slot according to the current map.
     async fn read_once(
         &self,

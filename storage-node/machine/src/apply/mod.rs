@@ -86,9 +86,10 @@ impl Txn<'_> {
         }
         let Request { id, time, command } = decode_request(entry)?;
         self.head.time = self.head.time.max(time);
+        let (window, command) = command.split_window();
         let remembers = requests::remembers(&command);
         let earlier = match remembers {
-            true => answers::recall(self, id)?,
+            true => answers::recall(self, id)?.or_else(|| requests::outside(self, window?)),
             false => None,
         };
         let reply = match earlier {
@@ -185,6 +186,7 @@ fn run(txn: &mut Txn<'_>, id: RequestId, command: Command) -> Result<Reply, Stop
         Command::ChangeSlots { seen, change } => slots::change(txn, seen, &change),
         Command::Import(import) => slots::import(txn, *import),
         Command::ForgetSlots => slots::forget(txn),
+        Command::Windowed { command, .. } => run(txn, id, *command),
         Command::Stamped { stamp, command } => {
             let slot = command.stamped_slot();
             let reply = run(txn, id, *command)?;

@@ -1,7 +1,7 @@
 //! Which answers are [remembered](crate::answers).
 
 use storage_node_api::map::{ClusterMap, SLOTS_VERSION};
-use storage_node_api::order::{Command, Refusal, Reply};
+use storage_node_api::order::{Command, Refusal, Reply, Window};
 
 use crate::txn::Txn;
 
@@ -10,7 +10,7 @@ use crate::txn::Txn;
 /// the answers of pushes.
 pub(super) fn remembers(command: &Command) -> bool {
     match command {
-        Command::Stamped { command, .. } => remembers(command),
+        Command::Stamped { command, .. } | Command::Windowed { command, .. } => remembers(command),
         Command::Stage { .. }
         | Command::Unstage(_)
         | Command::AdoptMap(_)
@@ -42,6 +42,13 @@ pub(super) fn remembers(command: &Command) -> bool {
         | Command::Advance { .. }
         | Command::ChangeMembers { .. } => true,
     }
+}
+
+/// Refuses a request that is not remembered, if an earlier attempt may have been forgotten.
+pub(super) fn outside(txn: &Txn<'_>, window: Window) -> Option<Reply> {
+    let (first, next) = (txn.head.first_request, txn.head.next_request);
+    let is_inside = window.group == txn.group && (first..=next).contains(&window.first);
+    (!is_inside).then_some(Reply::Refused(Refusal::OutsideWindow { next }))
 }
 
 /// Whether the group only says that another has the slot: that one may yet do what was asked, under

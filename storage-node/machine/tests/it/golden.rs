@@ -284,6 +284,20 @@ fn policies_are_as_they_were_written() {
 }
 
 #[test]
+fn windows_are_as_they_were_written() {
+    let window = storage_node_api::order::Window {
+        group: storage_node_api::GroupId(16),
+        first: 300,
+    };
+    let request = request(0, Command::ForgetSlots.within(Some(window)));
+    let entry = encode_request(&request).unwrap();
+    assert!(entry.ends_with(&[31, 16, 0xac, 2, 26]), "{}", hex(&entry));
+    assert_eq!(decode_request(&entry).unwrap(), request);
+    let refusal = Reply::Refused(Refusal::OutsideWindow { next: 7 });
+    assert_eq!(encode_reply(&refusal)[..], [1, 3, 39, 7]);
+}
+
+#[test]
 fn replies_are_as_they_were_written() {
     let replies = [
         Reply::Done,

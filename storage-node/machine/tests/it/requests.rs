@@ -2,10 +2,10 @@ use std::ops::Range;
 
 use storage_node_api::limits::REMEMBERED_REQUESTS;
 use storage_node_api::map::{ANSWERS_VERSION, FIRST_DATA_GROUP, SHORT_ANSWERS_VERSION};
-use storage_node_api::order::{Command, Refusal, Reply, Request};
+use storage_node_api::order::{Command, Refusal, Reply, Request, Window};
 use storage_node_api::refs::RefOutcome;
 use storage_node_api::repository::Pushed;
-use storage_node_api::{RequestId, Timestamp};
+use storage_node_api::{GroupId, RequestId, Timestamp};
 use storage_node_machine::{Changes, encode_request};
 
 use crate::group::{Group, SLOT, command, create, map, object, push, repository, write};
@@ -198,6 +198,33 @@ fn answers_in_pages_are_the_last_ones_whenever_they_are_written_down() {
         assert_eq!(group.request(forgotten, seal()), Reply::Done);
     }
     assert!(states.iter().all(|state| *state == states[0]));
+}
+
+#[test]
+fn a_retry_whose_reply_may_be_forgotten_is_refused() {
+    let [_, mut group] = both();
+    let sealing = |group, first| seal().within(Some(Window { group, first }));
+    let missing = Reply::Refused(Refusal::NoRepository(repository(9)));
+    assert_eq!(group.request(id(0), sealing(FIRST_DATA_GROUP, 0)), missing);
+    group.create(repository(8));
+    // The group to which the slot moves answers from the replies that it was given.
+    assert_eq!(group.request(id(0), sealing(GroupId(99), 0)), missing);
+
+    let count = REMEMBERED_REQUESTS + 64;
+    refuse(&mut group, 100_000..100_000 + count, 5000);
+    group.create(repository(9));
+    let next = count + 3;
+    for (of, first) in [
+        (FIRST_DATA_GROUP, 0),
+        (FIRST_DATA_GROUP, next + 1),
+        (GroupId(99), next),
+    ] {
+        let outside = Reply::Refused(Refusal::OutsideWindow { next });
+        assert_eq!(group.request(id(0), sealing(of, first)), outside);
+    }
+    let renewed = sealing(FIRST_DATA_GROUP, next);
+    assert_eq!(group.request(id(0), renewed), Reply::Done);
+    group.check_hash();
 }
 
 /// As in a cluster that is upgraded.

@@ -18,8 +18,9 @@ use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::metadata::{Rows, Statement, WatchCursor};
 use storage_node_api::query_cache::Tables;
 
-use super::{migrate, remember, set_marker};
-use crate::command::Entry;
+use super::remember::Replies;
+use super::{migrate, set_marker};
+use crate::command::{Entry, Timing};
 use crate::limits::MAX_DIGESTED_BYTES;
 use crate::rules::Rules;
 use crate::sql::gate::Mode;
@@ -143,12 +144,20 @@ fn group(
         .execute_batch("BEGIN IMMEDIATE")
         .map_err(Fault::sqlite("begin to write"))?;
     let mut replies = Vec::with_capacity(commands.len());
+    let mut remembered = Replies::load(active)?;
     let mut changed = Tables::default();
     for (entry, (index, command)) in commands.iter().enumerate() {
         let known = exhausted.get(&entry).copied();
         let reply = match command {
             None => Ok(Bytes::new()),
-            Some(command) => apply_entry(active, *index, command, known, &mut changed),
+            Some(command) => apply_entry(
+                active,
+                &mut remembered,
+                *index,
+                command,
+                known,
+                &mut changed,
+            ),
         };
         match reply {
             Ok(reply) => replies.push(reply),
@@ -156,6 +165,7 @@ fn group(
             Err(Halt::Fault(fault)) => return Err(fault),
         }
     }
+    remembered.save()?;
     set_marker(connection, marker).map_err(Fault::sqlite("write the marker of"))?;
     let _change = store.results.begin_change(&changed);
     connection
@@ -166,6 +176,7 @@ fn group(
 
 fn apply_entry(
     active: &Active,
+    replies: &mut Replies<'_>,
     index: u64,
     entry: &Entry,
     exhausted: Option<u32>,
@@ -174,7 +185,9 @@ fn apply_entry(
     let rules = entry.rules;
     let (module, migration) = match &entry.command {
         Command::Execute { id, statements } => {
-            return execute(active, rules, index, &id.0, statements, exhausted, changed);
+            let run = || run(active, rules, statements, changed);
+            let run = || savepoint(&active.connection, exhausted, run);
+            return execute_once(replies, index, &id.0, entry.timing, run);
         }
         Command::Migrate(migration) => (None, migration),
         Command::MigrateModule(step) => (Some(step.module.as_str()), &step.migration),
@@ -186,25 +199,28 @@ fn apply_entry(
     Ok(Reply { index, outcome }.encode())
 }
 
-/// Runs the statements of a batch, unless its id was seen before, and remembers
-/// what came of it.
-fn execute(
-    active: &Active,
-    rules: &'static Rules,
+/// Runs a batch, unless its id was seen before or its deadline forbids it, and remembers what came of it.
+fn execute_once(
+    replies: &mut Replies<'_>,
     index: u64,
     id: &[u8; 16],
-    statements: &[Statement],
-    exhausted: Option<u32>,
-    changed: &mut Tables,
+    timing: Option<Timing>,
+    run: impl FnOnce() -> Result<Result<Vec<Rows>, Refusal>, Halt>,
 ) -> Result<Bytes, Halt> {
-    if let Some(reply) = remember::recall(&active.connection, id)? {
+    if let Some(timing) = timing {
+        replies.follow(timing)?;
+    }
+    if let Some(reply) = replies.recall(id)? {
         return Ok(reply);
     }
-    let outcome = savepoint(&active.connection, exhausted, || {
-        run(active, rules, statements, changed)
-    })?;
+    let deadline = timing.and_then(|it| it.deadline);
+    if let Some(refusal) = replies.refusal(deadline) {
+        let outcome = Err(refusal);
+        return Ok(Reply { index, outcome }.encode());
+    }
+    let outcome = run()?;
     let reply = Reply { index, outcome }.encode();
-    remember::remember(&active.connection, id, &reply)?;
+    replies.remember(id, &reply, deadline)?;
     Ok(reply)
 }
 

@@ -1,6 +1,7 @@
 //! One replica of the facts.
 
 mod apply;
+mod clock;
 mod hash;
 mod migrate;
 mod remember;
@@ -164,6 +165,8 @@ pub(crate) fn set_marker(connection: &Connection, marker: &[u8]) -> Result<(), r
         .map(|_| ())
 }
 
+#[cfg(test)]
+mod retry_tests;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

@@ -2,7 +2,6 @@ use std::path::Path;
 
 use bytes::Bytes;
 use storage_node_api::RequestId;
-use storage_node_api::limits::REMEMBERED_REQUESTS;
 use storage_node_api::metadata::{Batch, Guard, Migration, Rows, Statement, Value};
 
 use super::SqliteMachine;
@@ -207,30 +206,6 @@ fn an_unknown_entry_stops_the_replica_and_changes_nothing() {
     assert!(matches!(fault, Fault::Stopped), "{fault:?}");
     assert_eq!(replica.machine.state_hash().unwrap(), before);
     assert_eq!(replica.machine.applied().unwrap(), marker);
-}
-
-#[test]
-fn so_many_replies_are_remembered_and_no_more() {
-    let mut replica = Replica::in_memory();
-    replica.apply(vec![insert(1)]);
-    let mut next = 0_u64;
-    let mut others = |count: u64| {
-        let ids = (next..next + count).map(|n| {
-            let mut id = [0xff; 16];
-            id[..8].copy_from_slice(&n.to_le_bytes());
-            Batch::new(RequestId(id), vec![])
-        });
-        next += count;
-        ids.collect::<Vec<_>>()
-    };
-    replica.apply(others(REMEMBERED_REQUESTS - 1));
-    assert_eq!(replica.apply(vec![insert(1)])[0].index, 2);
-    replica.apply(others(1));
-    let forgotten = replica.apply(vec![insert(1)]).remove(0);
-    assert!(
-        matches!(forgotten.outcome, Err(Refusal::Constraint { .. })),
-        "{forgotten:?}"
-    );
 }
 
 #[test]

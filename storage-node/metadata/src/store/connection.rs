@@ -19,7 +19,7 @@ const FORMAT: i64 = 1;
 
 /// `_devflow_state` has one row: the version of these tables, and the log's
 /// marker of what was last applied. `_devflow_requests` remembers replies,
-/// oldest first by `sequence`.
+/// oldest first by `sequence`. The log adds to these tables: see `machine::remember` and `modules`.
 const TABLES: &str = "
 BEGIN IMMEDIATE;
 CREATE TABLE _devflow_state (

@@ -102,12 +102,14 @@ impl Node for StorageNode {
         let replica = self
             .group(group)
             .ok_or(NodeFailure::NotLeader { leader: None })?;
+        let (window, command) = request.command.split_window();
         // What does not lead is told who does: its own disk and map say nothing of the leader's.
-        if self.leads(&replica) && adds(&request.command) && self.parts.space.is_full() {
+        if self.leads(&replica) && adds(&command) && self.parts.space.is_full() {
             return Err(failed(ProposeError::Full));
         }
-        let stamped = self.ensure_stamp(request.command).await;
-        request.command = stamped.ok_or(NodeFailure::NotLeader { leader: None })?;
+        let stamped = self.ensure_stamp(command).await;
+        let stamped = stamped.ok_or(NodeFailure::NotLeader { leader: None })?;
+        request.command = stamped.within(window);
         // The group's time never goes back: one clock that is ahead would take all of it along.
         request.time = request.time.min(self.parts.runtime.clock.now());
         let entry = encode_request(&request)
@@ -214,7 +216,7 @@ impl Node for StorageNode {
         let encoded = match version {
             // The nodes are about to raise the version, or this one has yet to learn of it.
             ..OLDEST_PEER_VERSION => Err(ExecuteError::NoLeader),
-            _ => FactsCommand::encode_at(batch, version),
+            _ => FactsCommand::encode_at(batch, version, self.parts.runtime.clock.now()),
         };
         let command = encoded.map_err(|error| {
             // The limits depend on the version, and a follower's map may be behind the leader's.

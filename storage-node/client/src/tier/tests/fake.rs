@@ -12,7 +12,9 @@ use storage_node_api::freshness::Indexed;
 use storage_node_api::map::{ClusterMap, METADATA_GROUP};
 use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows, Statement};
 use storage_node_api::node::{Node, NodeError, NodeFailure, NodeStatus, Presence};
-use storage_node_api::order::{Answer, Committed, ProposeError, Query, ReadError, Reply, Request};
+use storage_node_api::order::{
+    Answer, Committed, ProposeError, Query, ReadError, Refusal, Reply, Request,
+};
 use storage_node_api::{DedupDomain, GroupId, Incarnation, NodeId, ReadPoint, RequestId, Token};
 
 /// What a node is asked.
@@ -58,6 +60,10 @@ pub(super) struct Agreed {
     pub(super) applied: BTreeMap<RequestId, u64>,
     /// How often any request was applied anew.
     pub(super) index: u64,
+    /// Windows that begin before this number are refused.
+    pub(super) first_request: u64,
+    /// How many attempts came with a window or a deadline.
+    pub(super) bounded: usize,
 }
 
 /// A node in memory that follows a script.
@@ -279,6 +285,17 @@ impl Node for Fake {
         if let Do::Propose(error) = what {
             return Err(NodeFailure::Failed(error));
         }
+        if let (Some(window), _) = request.command.split_window() {
+            let mut agreed = self.agreed.lock().unwrap();
+            agreed.bounded += 1;
+            let next = agreed.first_request;
+            if agreed.leader == Some(self.id) && window.first < next {
+                return Ok(Committed {
+                    token: Token { group, index: 0 },
+                    reply: Reply::Refused(Refusal::OutsideWindow { next }),
+                });
+            }
+        }
         let index = self.lead(request.id, what)?;
         Ok(Committed {
             token: Token { group, index },
@@ -335,6 +352,7 @@ impl Node for Fake {
         if let Do::Execute(error) = what {
             return Err(NodeFailure::Failed(error));
         }
+        self.agreed.lock().unwrap().bounded += usize::from(batch.deadline.is_some());
         let index = self.lead(batch.id, what)?;
         Ok(Executed {
             token: Token {

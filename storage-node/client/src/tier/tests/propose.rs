@@ -265,3 +265,51 @@ async fn a_batch_of_facts_is_committed_once_and_its_refusal_is_the_answer() {
     let failed = world.run(world.client.execute(batch(3))).await.0;
     assert_eq!(failed, Err(ExecuteError::Interrupted));
 }
+
+#[tokio::test]
+async fn a_window_is_renewed_only_if_no_attempt_may_have_applied() {
+    let world = World::new(1);
+    let (node, agreed) = (&world.nodes[0], || world.agreed.lock().unwrap());
+    let propose = async |id| world.run(world.client.propose(SLOT, request(id))).await.0;
+    agreed().first_request = 5;
+    assert_eq!(propose(1).await.unwrap().token.index, 1);
+    assert_eq!(node.take_calls(Call::Propose), 2);
+
+    // The reply is lost, and the group forgets it before the caller's retry.
+    node.always(&[Call::Propose], Do::ApplyThen(silent(node)));
+    assert_eq!(propose(2).await, Err(interrupted()));
+    node.always(&[Call::Propose], Do::Well);
+    agreed().first_request = 9;
+    agreed().applied.clear();
+    for _ in 0..2 {
+        assert_eq!(propose(2).await, Err(interrupted()));
+    }
+    assert_eq!(propose(3).await.unwrap().token.index, 3);
+
+    // The same within one call.
+    agreed().first_request = 20;
+    node.script(Call::Propose, [Do::Fail(silent(node))], Do::Well);
+    assert_eq!(propose(4).await, Err(interrupted()));
+}
+
+#[tokio::test]
+async fn nodes_of_version_17_get_neither_windows_nor_deadlines() {
+    for (version, bounded) in [(17, 0), (18, 2)] {
+        let world = World::new(1);
+        world.nodes[0]
+            .map
+            .lock()
+            .unwrap()
+            .as_mut()
+            .unwrap()
+            .machine_version = version;
+        let batch = batch(1).with_deadline(Timestamp(7));
+        world.run(world.client.execute(batch)).await.0.unwrap();
+        world
+            .run(world.client.propose(SLOT, request(2)))
+            .await
+            .0
+            .unwrap();
+        assert_eq!(world.agreed.lock().unwrap().bounded, bounded);
+    }
+}
