@@ -6,12 +6,16 @@ use serde::de::DeserializeOwned;
 use storage_node_api::metadata::{self, ExecuteError, MigrateError, Rows, Statement, Value};
 use storage_node_api::{Effect, ReadPoint, RequestId, Retry, Storage, scope};
 
+use crate::deadline::Skew;
 use crate::decode::{at_most_one, decode_rows, exactly_one};
 use crate::watch::OwnNotifications;
 use crate::{
     Batch, BatchResults, Columns, DbError, Page, ReadSet, Schema, Slice, SqlBuilder, WRITE_TIMEOUT,
     Watch, random_id, sql,
 };
+
+/// How often a batch gets a new deadline because a clock was wrong or has jumped.
+const MAX_RENEWALS: u32 = 3;
 
 /// A handle to the metadata database. Cheap to clone.
 #[derive(Clone, Debug, boxed::ThreadSafe)]
@@ -21,6 +25,7 @@ pub struct Db {
     point: ReadPoint,
     pub(crate) sequence: Arc<crate::ids::Sequence>,
     notifications: Arc<OwnNotifications>,
+    skew: Arc<Skew>,
 }
 
 impl Db {
@@ -31,6 +36,7 @@ impl Db {
             runtime,
             sequence: Arc::default(),
             notifications: Arc::default(),
+            skew: Arc::default(),
             point: ReadPoint::Linearizable,
         }
     }
@@ -165,7 +171,7 @@ impl Db {
     }
 
     /// Commits a batch or a single statement. Temporary failures are retried for [`WRITE_TIMEOUT`]
-    /// under one request id, so the batch cannot apply twice.
+    /// under one request id and deadline, so the batch cannot apply twice.
     pub fn execute(&self, batch: impl Into<Batch>) -> BoxFuture<'_, Result<BatchResults, DbError>> {
         self.execute_batch(batch.into())
     }
@@ -221,26 +227,33 @@ impl Db {
         for topic in &topics {
             self.notifications.of(topic).fetch_add(1, Ordering::Relaxed);
         }
-        let batch = metadata::Batch::new(id, statements).with_topics(topics);
-        let clock = &self.runtime.clock;
-        let deadline = clock.monotonic() + WRITE_TIMEOUT;
-        let mut unknown = None;
+        let clock = &*self.runtime.clock;
+        let mut batch = metadata::Batch::new(id, statements)
+            .with_topics(topics)
+            .with_deadline(self.skew.deadline(clock));
+        let end = clock.monotonic() + WRITE_TIMEOUT;
+        let (mut is_unknown, mut renewals) = (false, 0);
         loop {
             let error = match self.storage.execute(batch.clone()).await {
                 Ok(executed) => return Ok(executed.results),
                 Err(error) => error,
             };
-            // Once an attempt may have been applied, only the database's own verdict can report
-            // "no effect".
-            if error.effect() == Effect::Unknown {
-                unknown = Some(error.clone());
+            is_unknown |= error.effect() == Effect::Unknown;
+            if let ExecuteError::Deadline { now, .. } = error {
+                self.skew.learn(clock, now);
+                // With a new deadline, an attempt that ran and was forgotten would run again.
+                if !is_unknown && renewals < MAX_RENEWALS && clock.monotonic() <= end {
+                    renewals += 1;
+                    batch.deadline = Some(self.skew.deadline(clock));
+                    continue;
+                }
             }
             match error.retry() {
-                Retry::After(delay) if clock.monotonic() + delay <= deadline => {
+                Retry::After(delay) if clock.monotonic() + delay <= end => {
                     clock.sleep(delay).await;
                 }
-                _ if error.is_answer() => return Err(error),
-                _ => return Err(unknown.unwrap_or(error)),
+                _ if is_unknown => return Err(error.after_unknown()),
+                _ => return Err(error),
             }
         }
     }

@@ -28,6 +28,7 @@ impl DbError {
             Self::Execute(ExecuteError::NoLeader) => Failure::Unavailable,
             Self::Execute(ExecuteError::Full) => Failure::Full,
             Self::Execute(error) if error.effect() == Effect::Unknown => Failure::Uncertain,
+            Self::Execute(ExecuteError::Deadline { .. }) => Failure::Unavailable,
             Self::Execute(ExecuteError::Guard { .. } | ExecuteError::Constraint { .. }) => {
                 Failure::Conflict
             }

@@ -11,6 +11,7 @@ mod columns;
 mod commit;
 mod counter;
 mod db;
+mod deadline;
 mod decode;
 mod error;
 mod failure;

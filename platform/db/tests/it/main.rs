@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "test support code")]
 
 mod batches;
+mod deadlines;
 mod rows;
 
 use std::sync::Arc;
