@@ -30,7 +30,7 @@ use crate::{migrate, statement, watch};
 const OUTCOME_VERSION: u8 = 1;
 
 /// The mode in which a transaction holds the write lock.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lock {
     Shared,
     Exclusive,
@@ -47,7 +47,8 @@ pub(super) enum Ending {
     /// A key was violated, in the way that the text identifies.
     ///
     /// Keys are checked against rows that the snapshot lacks, and with which the batch might have done something else.
-    /// The next snapshot has them, so the same violation a second time is the batch's outcome.
+    /// The next snapshot has them, so the same violation a second time is the batch's outcome. So is any
+    /// under the exclusive lock.
     Violation(String),
     /// There is no serial order for it and the concurrent transactions.
     Conflict,
@@ -194,7 +195,7 @@ impl Transaction {
                     violation: Some(violation),
                     ..
                 },
-            )) if self.violation.as_ref() != Some(&violation) => {
+            )) if self.lock == Lock::Shared && self.violation.as_ref() != Some(&violation) => {
                 return Ok(Ending::Violation(violation));
             }
             Err((index, failure)) => Err(failure.into_refusal(index)?),

@@ -143,6 +143,30 @@ async fn forced_conflicts_reach_no_caller() {
 }
 
 #[tokio::test]
+async fn a_batch_that_keeps_conflicting_does_not_make_others_wait_for_a_slow_one() {
+    let Some(it) = start().await else { return };
+    let url = format!("{}&options=-c%20devflow.test_conflict_rate%3D1", it.url);
+    let unlucky = connect(&url).await.unwrap();
+    let outcome = it.while_paused(batch(vec![plain(PAUSE)]), async {
+        let conflicts = async {
+            loop {
+                write(&unlucky, "SELECT 1").await.unwrap_err();
+            }
+        };
+        // The sixth attempt waits for the exclusive lock.
+        let others = eventually(async || {
+            write(&it.postgres, ADD).await.unwrap();
+            retries(&unlucky, "conflict") > 6
+        });
+        tokio::select! {
+            () = Box::pin(conflicts) => {}
+            () = Box::pin(others) => {}
+        }
+    });
+    outcome.await.unwrap();
+}
+
+#[tokio::test]
 async fn a_repeat_of_a_batch_that_is_in_flight_has_the_same_outcome() {
     let Some(it) = start().await else { return };
     let other = connect(&it.url).await.unwrap();

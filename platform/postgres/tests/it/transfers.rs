@@ -12,6 +12,7 @@ use tokio::sync::Notify;
 
 use crate::pgbouncer::Pooler;
 use crate::poolers::FORGETFUL;
+use crate::session::Session;
 use crate::{batch, connect, new_url, read, schema, write};
 
 const BASE: &str = "CREATE TABLE users (id BIGINT NOT NULL PRIMARY KEY, name TEXT, photo BYTEA)";
@@ -234,4 +235,26 @@ async fn a_move_through_a_pooler_excludes_other_moves() {
         1201
     );
     assert_eq!(transfer.to_sqlite(&postgres).await.unwrap()["users"], 1201);
+}
+
+#[tokio::test]
+async fn a_move_includes_a_batch_that_was_running_when_it_began() {
+    let Some(server) = TestServer::shared() else {
+        return;
+    };
+    let (forge, url) = (Forge::new(), new_url(server));
+    let storage = forge.open(Some(&url)).await.unwrap();
+    storage.migrate(&forge.base).await.unwrap();
+    let (mut running, mut observer) = (Session::open(&url).await, Session::open(&url).await);
+    let begin = "BEGIN; SELECT pg_advisory_xact_lock_shared(1684371046, 1); \
+        INSERT INTO users (id) VALUES (1)";
+    running.run(begin).await;
+    let finish = async {
+        observer.await_event("advisory").await;
+        running.run("COMMIT").await;
+    };
+    let (postgres, transfer) = (connect(&url).await.unwrap(), forge.transfer(true, &|_| {}));
+    let (moved, ()) = tokio::join!(transfer.to_sqlite(&postgres), Box::pin(finish));
+    moved.unwrap();
+    assert_eq!(read(&*forge.tier, COUNT).await, [1_i64.into()]);
 }
