@@ -96,6 +96,12 @@ pub(crate) const PREPARED_STATEMENTS: usize = 384;
 /// The longest text of a statement that is kept.
 pub(crate) const MAX_PREPARED_BYTES: usize = 16 << 10;
 
+/// The most rows of a result for which the cache follows each one's repository.
+pub(crate) const MAX_TRACKED_RESULT_ROWS: usize = 128;
+
+/// The most rows of one table whose repositories a transaction looks up. More count as rows of any repository.
+pub(crate) const MAX_TRACKED_WRITTEN_ROWS: usize = 512;
+
 /// The page cache of each reading connection, in KiB. SQLite discards it after every write.
 pub(crate) const READER_CACHE_KIB: i32 = 1024;
 

@@ -84,7 +84,7 @@ impl Reader {
             return Ok(rows.map_err(Fault::sqlite("query"))?);
         }
         let rows = self.store.read(|connection, gate| {
-            // A view can hide a join whose tables the gate does not see.
+            // The gate does not see all that a view or a generated column reads.
             if follow_schema(connection, gate, self.store.results.schema()).map_err(Stop::Fault)? {
                 *tables = Tables::All;
             }
@@ -121,8 +121,8 @@ impl Reader {
     }
 
     /// Returns what [`query`](Self::query) would return now, if
-    /// [`query_and_cache`](Self::query_and_cache) has run the statement since the last change of its
-    /// tables. Does not block.
+    /// [`query_and_cache`](Self::query_and_cache) has run the statement since the last change of what it
+    /// depends on. Does not block.
     pub fn cached(&self, statement: &Statement) -> Option<Rows> {
         self.store.results.get(statement)
     }
@@ -143,7 +143,7 @@ impl Reader {
         let rows = self.run(&statement, caller, &mut tables)?;
         self.store
             .results
-            .insert(began, statement, tables.clone(), &rows);
+            .insert(began, &statement, tables.clone(), &rows);
         Ok((rows, tables))
     }
 
@@ -211,16 +211,18 @@ impl Reader {
     }
 }
 
-/// Drops a connection's plans unless they are of this generation of the schema. Returns whether the schema has views.
+/// Drops a connection's plans unless they are of this generation of the schema. Returns whether the schema has views
+/// or generated columns.
 fn follow_schema(connection: &Connection, gate: &Gate, schema: u64) -> rusqlite::Result<bool> {
     if gate.plans().schema != schema {
         gate.forget_plans(connection);
     }
     let mut plans = gate.plans();
     plans.schema = schema;
-    if plans.has_views.is_none() {
-        let select = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'view')";
-        plans.has_views = Some(connection.query_row(select, [], |row| row.get(0))?);
+    if plans.hides_reads.is_none() {
+        let select = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'view') \
+            OR EXISTS (SELECT 1 FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table' AND c.hidden <> 0)";
+        plans.hides_reads = Some(connection.query_row(select, [], |row| row.get(0))?);
     }
-    Ok(plans.has_views != Some(false))
+    Ok(plans.hides_reads != Some(false))
 }

@@ -1,7 +1,7 @@
 //! A cache of query results that holds only results of the current state.
 //!
-//! Queries are deterministic, so a result is valid until one of its tables changes. A [`Change`] marks its tables
-//! before any reader can see it, with the generation that begins when it ends. A result counts only if its query
+//! Queries are deterministic, so a result is valid until a [`Part`] that it depends on changes. A [`Change`] marks its
+//! parts before any reader can see it, with the generation that begins when it ends. A result counts only if its query
 //! began in that generation or later. A hit therefore equals what SQLite would return at that instant.
 //!
 //! A replica has one. A client keeps another that [follows](ResultCache::follow) it, whose hits equal what the replica
@@ -10,17 +10,16 @@
 mod tables;
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hashlink::LinkedHashMap;
 use serde::{Deserialize, Serialize};
 
-pub use self::tables::Tables;
+pub use self::tables::{Part, Tables};
 use crate::metadata::{Rows, Statement, Value};
 
-/// The largest query result that is cached, with its parameters.
+/// The largest query result that is cached.
 const MAX_CACHED_RESULT_BYTES: usize = 128 << 10;
 
 /// The most memory that one replica's cached query results take.
@@ -32,8 +31,11 @@ const ENTRY_BYTES: usize = 512;
 /// The estimated overhead of one allocation.
 const ALLOCATION_BYTES: usize = 24;
 
-/// Results by SQL text, then by parameters.
-type Results = LinkedHashMap<String, BTreeMap<Vec<Value>, Cached>>;
+/// The most changed parts that one response names. A client that has missed more drops its results.
+const MAX_REPORTED_CHANGES: usize = 4096;
+
+/// The BLAKE3 hash of a statement's text and parameters.
+type Key = [u8; 32];
 
 struct Cached {
     rows: Arc<Rows>,
@@ -48,10 +50,12 @@ pub struct ResultCache(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    results: Results,
+    /// The least recently used first.
+    results: LinkedHashMap<Key, Cached>,
     bytes: usize,
-    /// The generation after the last change of each bucket of tables, of any table, and of all tables.
-    changed: BTreeMap<usize, u64>,
+    /// The generation after the last change of each bucket, of any table, and of all tables. A replica has the buckets
+    /// in the order of their changes.
+    changed: LinkedHashMap<usize, u64>,
     any_changed: u64,
     all_changed: u64,
     /// The number of changes that have ended.
@@ -107,9 +111,14 @@ impl ResultCache {
         if statement.guard.is_some() {
             return None;
         }
-        let state = self.lock();
-        let cached = state.results.get(&statement.sql)?.get(&statement.params)?;
-        let rows = state.is_current(cached).then(|| Arc::clone(&cached.rows))?;
+        let key = key(statement);
+        let mut state = self.lock();
+        if !state.is_current(state.results.get(&key)?) {
+            state.remove(&key);
+            return None;
+        }
+        let cached = state.results.to_back(&key)?;
+        let rows = Arc::clone(&cached.rows);
         tables.extend(&cached.tables);
         drop(state);
         Some(Rows::clone(&rows))
@@ -126,11 +135,15 @@ impl ResultCache {
         2 * state.all_changed + u64::from(state.generation >= state.all_changed)
     }
 
-    /// Stores a result, unless it is large or a change overlapped its query. A full cache is
-    /// emptied first.
-    pub fn insert(&self, began: Generation, statement: Statement, tables: Tables, rows: &Rows) {
-        let values = rows.rows.iter().chain([&statement.params]);
-        let bytes = ENTRY_BYTES + values.map(|row| row_bytes(row)).sum::<usize>();
+    /// Stores a result, unless it is large or a change overlapped its query. A full cache drops the results that
+    /// were used least recently.
+    pub fn insert(&self, began: Generation, statement: &Statement, tables: Tables, rows: &Rows) {
+        let buckets = match &tables {
+            Tables::All => 0,
+            Tables::Some(buckets) => buckets.capacity() * size_of::<usize>(),
+        };
+        let values: usize = rows.rows.iter().map(|row| row_bytes(row)).sum();
+        let bytes = ENTRY_BYTES + buckets + values;
         if bytes > MAX_CACHED_RESULT_BYTES {
             return;
         }
@@ -140,23 +153,19 @@ impl ResultCache {
             tables,
             bytes,
         };
+        let key = key(statement);
         let mut state = self.lock();
         if !state.is_current(&cached) {
             return;
         }
-        let text_bytes = ENTRY_BYTES + statement.sql.capacity();
-        let evicted = (state.bytes + bytes + text_bytes > RESULT_CACHE_BYTES).then(|| state.take());
-        if !state.results.contains_key(&statement.sql) {
-            state.bytes += text_bytes;
+        state.remove(&key);
+        state.results.insert(key, cached);
+        state.bytes += bytes;
+        while state.bytes > RESULT_CACHE_BYTES
+            && let Some((_, evicted)) = state.results.pop_front()
+        {
+            state.bytes -= evicted.bytes;
         }
-        let by_params = state
-            .results
-            .entry(statement.sql)
-            .or_insert_with(BTreeMap::new);
-        let replaced = by_params.insert(statement.params, cached);
-        state.bytes = state.bytes + bytes - replaced.map_or(0, |it| it.bytes);
-        drop(state);
-        drop(evicted);
     }
 
     /// Outdates the results that depend on these tables. Call it before any reader can see the change, and with the
@@ -167,19 +176,26 @@ impl ResultCache {
         state.any_changed = next;
         match tables {
             Tables::All => state.all_changed = next,
-            Tables::Some(buckets) => state.changed.extend(buckets.iter().map(|it| (*it, next))),
+            Tables::Some(buckets) => {
+                for bucket in buckets {
+                    state.changed.insert(*bucket, next);
+                }
+            }
         }
         Change(self)
     }
 
-    /// Returns the changes after a generation, including one in progress.
+    /// Returns the changes after a generation, including one in progress. If they are too many, it returns those
+    /// after a later generation.
     pub fn changes(&self, Generation(since): Generation) -> Changes {
         let state = self.lock();
-        let later = state.changed.iter().filter(|it| *it.1 > since);
+        let newest_first = state.changed.iter().rev().map(|it| (*it.0, *it.1));
+        let mut later = newest_first.take_while(|it| it.1 > since);
+        let changed = later.by_ref().take(MAX_REPORTED_CHANGES).collect();
         Changes {
-            since,
+            since: later.next().map_or(since, |it| it.1),
             generation: state.generation,
-            changed: later.map(|it| (*it.0, *it.1)).collect(),
+            changed,
             any_changed: state.any_changed,
             all_changed: state.all_changed,
         }
@@ -196,7 +212,7 @@ impl ResultCache {
             state.all_changed = state.all_changed.max(changes.since);
         }
         for (bucket, generation) in &changes.changed {
-            let known = state.changed.entry(*bucket).or_default();
+            let known = state.changed.entry(*bucket).or_insert(0);
             *known = (*known).max(*generation);
         }
         state.all_changed = state.all_changed.max(changes.all_changed);
@@ -222,10 +238,8 @@ impl State {
         changed <= cached.began.0
     }
 
-    /// Removes all results, for the caller to free outside the lock.
-    fn take(&mut self) -> Results {
-        self.bytes = 0;
-        std::mem::take(&mut self.results)
+    fn remove(&mut self, key: &Key) {
+        self.bytes -= self.results.remove(key).map_or(0, |it| it.bytes);
     }
 }
 
@@ -242,7 +256,12 @@ impl fmt::Debug for ResultCache {
     }
 }
 
-/// Estimates the memory of a row or a list of parameters.
+fn key(statement: &Statement) -> Key {
+    let bytes = postcard::to_vec(&(&statement.sql, &statement.params));
+    blake3::hash(&bytes.expect("postcard can write every value")).into()
+}
+
+/// Estimates the memory of a row.
 fn row_bytes(row: &[Value]) -> usize {
     let payload = |value: &Value| match value {
         Value::Null | Value::Integer(_) => 0,
@@ -255,7 +274,10 @@ fn row_bytes(row: &[Value]) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::{MAX_CACHED_RESULT_BYTES, RESULT_CACHE_BYTES, ResultCache, Tables};
+    use super::{
+        MAX_CACHED_RESULT_BYTES, MAX_REPORTED_CHANGES, Part, RESULT_CACHE_BYTES, ResultCache,
+        Tables,
+    };
     use crate::metadata::{Guard, Rows, Statement, Value};
 
     fn select(id: i64) -> Statement {
@@ -264,7 +286,7 @@ mod tests {
 
     fn table() -> Tables {
         let mut tables = Tables::default();
-        tables.insert("t");
+        tables.insert("t", Part::Rows);
         tables
     }
 
@@ -278,7 +300,7 @@ mod tests {
     #[test]
     fn a_result_is_found_only_by_its_own_statement() {
         let cache = ResultCache::default();
-        cache.insert(cache.generation(), select(1), table(), &rows(1));
+        cache.insert(cache.generation(), &select(1), table(), &rows(1));
         assert_eq!(cache.get(&select(1)), Some(rows(1)));
         let (mut other_text, mut guarded) = (select(1), select(1));
         other_text.sql.push_str(" AND a > 0");
@@ -292,19 +314,19 @@ mod tests {
     fn no_result_survives_a_change_that_overlaps_or_follows_its_query() {
         let cache = ResultCache::default();
         let before = cache.generation();
-        cache.insert(before, select(1), table(), &rows(1));
+        cache.insert(before, &select(1), table(), &rows(1));
         let change = cache.begin_change(&table());
         let during = cache.generation();
         for began in [before, during] {
-            cache.insert(began, select(1), table(), &rows(1));
+            cache.insert(began, &select(1), table(), &rows(1));
             assert_eq!(cache.get(&select(1)), None);
         }
         drop(change);
         for began in [before, during] {
-            cache.insert(began, select(1), table(), &rows(1));
+            cache.insert(began, &select(1), table(), &rows(1));
             assert_eq!(cache.get(&select(1)), None);
         }
-        cache.insert(cache.generation(), select(1), table(), &rows(2));
+        cache.insert(cache.generation(), &select(1), table(), &rows(2));
         assert_eq!(cache.get(&select(1)), Some(rows(2)));
     }
 
@@ -342,7 +364,7 @@ mod tests {
                     let (table, tables, state, began, changes) =
                         in_flight.swap_remove(below(in_flight.len()));
                     follower.follow(&changes);
-                    follower.insert(began, select(table as i64), tables, &rows(state[table]));
+                    follower.insert(began, &select(table as i64), tables, &rows(state[table]));
                     known = known.max(state);
                 }
             }
@@ -355,14 +377,47 @@ mod tests {
     }
 
     #[test]
+    fn a_follower_that_missed_more_changes_than_are_reported_drops_its_results() {
+        for (others, is_kept) in [
+            (MAX_REPORTED_CHANGES, true),
+            (MAX_REPORTED_CHANGES + 1, false),
+        ] {
+            let (replica, follower) = (ResultCache::default(), ResultCache::default());
+            for id in [0, 1] {
+                let tables = Tables::Some(vec![id as usize]);
+                follower.insert(replica.generation(), &select(id), tables, &rows(1));
+            }
+            for bucket in 1..=others {
+                drop(replica.begin_change(&Tables::Some(vec![bucket])));
+            }
+            let changes = replica.changes(follower.generation());
+            assert_eq!(changes.changed.len(), MAX_REPORTED_CHANGES);
+            follower.follow(&changes);
+            assert_eq!(follower.get(&select(0)).is_some(), is_kept);
+            assert_eq!(follower.get(&select(1)), None);
+        }
+    }
+
+    #[test]
+    fn a_full_cache_keeps_what_is_in_use() {
+        let cache = ResultCache::default();
+        for id in 0..5000 {
+            cache.insert(cache.generation(), &select(id), table(), &rows(10_000));
+            assert!(cache.get(&select(0)).is_some());
+        }
+        assert!((4000..5000).all(|id| cache.get(&select(id)).is_some()));
+        assert_eq!(cache.get(&select(1)), None);
+    }
+
+    #[test]
     fn memory_is_bounded() {
         let cache = ResultCache::default();
         let large = rows(MAX_CACHED_RESULT_BYTES);
-        cache.insert(cache.generation(), select(0), table(), &large);
+        cache.insert(cache.generation(), &select(0), table(), &large);
         assert_eq!(cache.get(&select(0)), None);
-        let (size, ids) = (10_000, 1..1000);
+        let (size, ids) = (10_000, 1..3000);
         for id in ids.clone() {
-            cache.insert(cache.generation(), select(id), table(), &rows(size));
+            cache.insert(cache.generation(), &select(id), table(), &rows(size));
             assert!(cache.get(&select(id)).is_some());
             assert!(cache.lock().bytes <= RESULT_CACHE_BYTES);
         }

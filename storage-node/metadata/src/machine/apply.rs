@@ -166,6 +166,8 @@ fn group(
         }
     }
     remembered.save()?;
+    (active.gate.take_written().add(connection, &mut changed))
+        .map_err(Fault::sqlite("look up the written rows of"))?;
     set_marker(connection, marker).map_err(Fault::sqlite("write the marker of"))?;
     let _change = store.results.begin_change(&changed);
     connection

@@ -93,7 +93,7 @@ pub(crate) fn single(sql: &str) -> Result<Piece<'_>, Unportable> {
 
 /// All statements of a text.
 pub(crate) fn split(sql: &str) -> Result<Vec<Piece<'_>>, Unportable> {
-    let mut lexer = Lexer { sql, at: 0 };
+    let mut lexer = Lexer::new(sql);
     let mut pieces = Vec::new();
     let mut piece = Building::default();
     while let Some(token) = lexer.next()? {
@@ -109,6 +109,15 @@ pub(crate) fn split(sql: &str) -> Result<Vec<Piece<'_>>, Unportable> {
     }
     pieces.extend(piece.finish(sql, sql.len()));
     Ok(pieces)
+}
+
+/// The text of each token, without spaces and comments.
+pub(crate) fn tokens(sql: &str) -> Result<Vec<&str>, Unportable> {
+    let (mut lexer, mut tokens) = (Lexer::new(sql), Vec::new());
+    while lexer.next()?.is_some() {
+        tokens.push(&sql[lexer.start..lexer.at]);
+    }
+    Ok(tokens)
 }
 
 #[derive(Default)]
@@ -161,10 +170,20 @@ enum Token<'a> {
 
 struct Lexer<'a> {
     sql: &'a str,
+    /// Where the last token begins.
+    start: usize,
     at: usize,
 }
 
 impl<'a> Lexer<'a> {
+    fn new(sql: &'a str) -> Self {
+        Self {
+            sql,
+            start: 0,
+            at: 0,
+        }
+    }
+
     fn next(&mut self) -> Result<Option<Token<'a>>, Unportable> {
         loop {
             let rest = &self.sql[self.at..];
@@ -178,6 +197,7 @@ impl<'a> Lexer<'a> {
             } else if rest.starts_with("/*") {
                 self.at += rest.find("*/").ok_or(Unportable::Unterminated)? + 2;
             } else {
+                self.start = self.at;
                 return self.token(rest, first).map(Some);
             }
         }

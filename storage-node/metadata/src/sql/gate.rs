@@ -5,12 +5,12 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use rusqlite::Connection;
-use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
-use storage_node_api::query_cache::Tables;
+use rusqlite::hooks::{Action, AuthAction, AuthContext, Authorization};
 
 use crate::limits::OPS_PER_TICK;
 use crate::rules::Rules;
 use crate::sql::dialect::{INTERNAL, MIGRATIONS_TABLE};
+use crate::sql::footprint::{Compiled, WrittenRows};
 use crate::sql::plans::Plans;
 
 /// For whom a statement runs.
@@ -40,8 +40,9 @@ pub(crate) struct Gate {
     changed: Mutex<BTreeSet<String>>,
     /// Held by the caller of the running query, if that query may be abandoned.
     caller: Mutex<Option<Weak<()>>>,
-    /// The tables that queries read and batches write, as their compilation reports them.
-    compiled: Mutex<Tables>,
+    /// What queries read and batches write, as their compilation reports it.
+    compiled: Mutex<Compiled>,
+    written: Mutex<WrittenRows>,
     plans: Mutex<Plans>,
 }
 
@@ -55,6 +56,15 @@ impl Gate {
         }));
         let callback = Arc::clone(&gate);
         connection.progress_handler(OPS_PER_TICK.into(), Some(move || callback.tick()));
+        let callback = Arc::clone(&gate);
+        connection.update_hook(Some(
+            move |action: Action, _: &str, table: &str, row: i64| {
+                let is_batch = callback.mode.load(Ordering::Relaxed) == Mode::Batch as u8;
+                if is_batch && action != Action::SQLITE_DELETE {
+                    lock(&callback.written).insert(table, row);
+                }
+            },
+        ));
         gate
     }
 
@@ -94,8 +104,13 @@ impl Gate {
     }
 
     /// Returns the tables of the statements that were compiled since the last call.
-    pub(crate) fn take_compiled(&self) -> Tables {
+    pub(crate) fn take_compiled(&self) -> Compiled {
         std::mem::take(&mut lock(&self.compiled))
+    }
+
+    /// Returns the rows that batches have written since the last call.
+    pub(crate) fn take_written(&self) -> WrittenRows {
+        std::mem::take(&mut lock(&self.written))
     }
 
     pub(crate) fn ticks_left(&self) -> u64 {
@@ -110,6 +125,19 @@ impl Gate {
     pub(crate) fn forget_plans(&self, connection: &Connection) {
         *self.plans() = Plans::default();
         connection.flush_prepared_statement_cache();
+    }
+
+    fn note_write(&self, action: &AuthAction<'_>) {
+        let mut compiled = lock(&self.compiled);
+        match *action {
+            AuthAction::Insert { table_name } => compiled.table(table_name).inserts = true,
+            AuthAction::Delete { table_name } => compiled.table(table_name).deletes = true,
+            AuthAction::Update {
+                table_name,
+                column_name,
+            } => compiled.add_column(table_name, column_name),
+            _ => {}
+        }
     }
 
     fn note_change(&self, action: &AuthAction<'_>) {
@@ -155,12 +183,7 @@ impl Gate {
         let denied = match self.mode.load(Ordering::Relaxed) {
             mode if mode == Mode::Internal as u8 => None,
             mode if mode == Mode::Batch as u8 => {
-                if let AuthAction::Insert { table_name }
-                | AuthAction::Delete { table_name }
-                | AuthAction::Update { table_name, .. } = context.action
-                {
-                    lock(&self.compiled).insert(table_name);
-                }
+                self.note_write(&context.action);
                 deny_in_batch(&context.action, rules)
             }
             mode if mode == Mode::Migration as u8 => {
@@ -168,8 +191,12 @@ impl Gate {
                 deny_in_migration(&context.action, rules)
             }
             _ => {
-                if let AuthAction::Read { table_name, .. } = context.action {
-                    lock(&self.compiled).insert(table_name);
+                if let AuthAction::Read {
+                    table_name,
+                    column_name,
+                } = context.action
+                {
+                    lock(&self.compiled).add_column(table_name, column_name);
                 }
                 deny_in_query(&context.action, rules)
             }

@@ -7,7 +7,9 @@
 //! and makes the triggers that keep their values to the declared types.
 
 pub(crate) mod dialect;
+pub(crate) mod footprint;
 pub(crate) mod gate;
+mod outline;
 pub(crate) mod plans;
 pub(crate) mod schema;
 pub(crate) mod statement;

@@ -7,10 +7,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use hashlink::LruCache;
-use storage_node_api::query_cache::Tables;
 
 use crate::limits::PREPARED_STATEMENTS;
 use crate::rules::Rules;
+use crate::sql::footprint::Footprint;
 use crate::sql::gate::Mode;
 
 /// The result of checking a statement.
@@ -21,8 +21,8 @@ pub(crate) struct Plan {
     pub(crate) parameters: usize,
     /// The part of the text that SQLite gets.
     pub(crate) text: Range<usize>,
-    /// The tables that a query reads, or that a statement of a batch writes.
-    pub(crate) tables: Tables,
+    /// What a query reads, or what a statement of a batch writes.
+    pub(crate) footprint: Footprint,
 }
 
 /// The plans of one connection, by their text.
@@ -31,8 +31,8 @@ pub(crate) struct Plans {
     pub(crate) by_text: LruCache<String, Arc<Plan>>,
     /// The generation of the schema for which they hold, on a connection that serves queries.
     pub(crate) schema: u64,
-    /// Whether that schema has views; `None` until a query needs to know.
-    pub(crate) has_views: Option<bool>,
+    /// Whether that schema has views or generated columns; `None` until a query needs to know.
+    pub(crate) hides_reads: Option<bool>,
 }
 
 impl Default for Plans {
@@ -40,7 +40,7 @@ impl Default for Plans {
         Self {
             by_text: LruCache::new(PREPARED_STATEMENTS),
             schema: 0,
-            has_views: None,
+            hides_reads: None,
         }
     }
 }
@@ -48,8 +48,9 @@ impl Default for Plans {
 #[cfg(test)]
 mod tests {
     use storage_node_api::metadata::{Statement, Value};
+    use storage_node_api::query_cache::Tables;
 
-    use super::{Mode, Rules, Tables};
+    use super::{Mode, Rules};
     use crate::sql::statement::Runner;
     use crate::store::{Active, open_image};
 

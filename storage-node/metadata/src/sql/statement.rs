@@ -12,6 +12,7 @@ use storage_node_api::query_cache::Tables;
 use crate::limits::{MAX_PREPARED_BYTES, MAX_VALUE_BYTES, VALUE_BYTES};
 use crate::rules::Rules;
 use crate::sql::dialect;
+use crate::sql::footprint::Footprint;
 use crate::sql::gate::{Gate, Mode};
 use crate::sql::plans::Plan;
 
@@ -36,7 +37,7 @@ pub(crate) struct Runner<'a> {
     pub(crate) gate: &'a Gate,
     pub(crate) mode: Mode,
     pub(crate) rules: &'static Rules,
-    /// Collects the tables that queries have read, or that batches have changed.
+    /// Collects the parts of tables that queries have read, or that batches have changed.
     pub(crate) tables: &'a mut Tables,
     /// How many bytes of rows may still be answered.
     pub(crate) bytes_left: usize,
@@ -61,7 +62,7 @@ impl Runner<'_> {
         self.limit_length(MAX_VALUE_BYTES)?;
         let (rows, plan) = result?;
         if self.mode == Mode::Query || rows.changed > 0 {
-            self.tables.extend(&plan.tables);
+            plan.footprint.add(&statement.params, &rows, self.tables);
         }
         Ok(rows)
     }
@@ -130,10 +131,10 @@ impl Runner<'_> {
             rules: self.rules,
             parameters: statement.params.len(),
             text: start..start + text.len(),
-            tables: if has_implicit_columns(text) {
-                Tables::All
-            } else {
-                gate.take_compiled()
+            footprint: match self.mode {
+                _ if has_implicit_columns(text) => Footprint::Fixed(Tables::All),
+                Mode::Query => gate.take_compiled().into_query(text),
+                _ => gate.take_compiled().into_write(),
             },
         });
         // rusqlite's cache trims Unicode spaces, which SQLite takes for parts of names.

@@ -1,7 +1,7 @@
 //! The results of queries that a process keeps, so that most statements of a request need no call.
 //!
-//! Each response of a node names the tables that have changed since an earlier one. All results that remain are
-//! therefore of the state at the latest response, and serve any read that asks for no later index.
+//! Each response of a node names the parts of tables that have changed since an earlier one. All results that remain
+//! are therefore of the state at the latest response, and serve any read that asks for no later index.
 
 use std::cmp::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -153,7 +153,7 @@ impl ScopedReads {
         follower.received = received;
         follower
             .cache
-            .insert(began.generation, statement.clone(), tables.clone(), rows);
+            .insert(began.generation, statement, tables.clone(), rows);
         followers.insert(0, follower);
         followers.truncate(NODES);
     }
