@@ -41,6 +41,7 @@ pub mod scrub;
 pub mod slots;
 mod storage;
 pub mod suite;
+mod value;
 
 pub use content::Content;
 pub use effect::{Effect, Retry};

@@ -5,7 +5,6 @@
 //! parameters, never functions.
 
 use std::fmt::Debug;
-use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -13,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::dump::Dump;
 use crate::limits::{MAX_BATCH_LIFETIME, MAX_MODULE_BYTES, MAX_TOPIC_BYTES, MAX_TOPICS};
+pub use crate::value::Value;
 use crate::{Effect, ReadPoint, RequestId, Retry, Timestamp, Token, migrations};
 
 /// The facts.
@@ -64,19 +64,6 @@ pub trait Metadata: Debug + Send + Sync {
 /// A position among committed batches, valid on every replica. The default is before all of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct WatchCursor(pub u64);
-
-/// A value of a column or parameter. There are no floating-point numbers.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Value {
-    /// SQL `NULL`.
-    Null,
-    /// A 64-bit integer; booleans are 0 and 1.
-    Integer(i64),
-    /// Text.
-    Text(String),
-    /// Bytes.
-    Blob(Vec<u8>),
-}
 
 /// One parameterised statement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -464,58 +451,5 @@ impl Rows {
         let mut digest = [0; 8];
         digest.copy_from_slice(&blake3::hash(&bytes).as_bytes()[..8]);
         i64::from_le_bytes(digest)
-    }
-}
-
-macro_rules! value_from {
-    ($($type:ty => $variant:ident($convert:expr)),* $(,)?) => {
-        $(impl From<$type> for Value {
-            fn from(value: $type) -> Self {
-                Self::$variant(($convert)(value))
-            }
-        })*
-    };
-}
-
-value_from! {
-    i64 => Integer(|v| v),
-    u32 => Integer(i64::from),
-    bool => Integer(i64::from),
-    String => Text(|v| v),
-    &str => Text(str::to_owned),
-    Arc<str> => Text(|v: Arc<str>| v.to_string()),
-    Vec<u8> => Blob(|v| v),
-    &[u8] => Blob(<[u8]>::to_vec),
-}
-
-impl<T: Into<Value>> From<Option<T>> for Value {
-    fn from(value: Option<T>) -> Self {
-        value.map_or(Self::Null, Into::into)
-    }
-}
-
-impl Value {
-    /// The integer, if it is one.
-    pub fn as_integer(&self) -> Option<i64> {
-        match self {
-            Self::Integer(value) => Some(*value),
-            _ => None,
-        }
-    }
-
-    /// The text, if it is one.
-    pub fn as_text(&self) -> Option<&str> {
-        match self {
-            Self::Text(value) => Some(value),
-            _ => None,
-        }
-    }
-
-    /// The bytes, if it is a blob.
-    pub fn as_blob(&self) -> Option<&[u8]> {
-        match self {
-            Self::Blob(value) => Some(value),
-            _ => None,
-        }
     }
 }
