@@ -17,10 +17,11 @@ SELECT i, account_id FROM issue_assignees CROSS JOIN {numbers} WHERE issue_id > 
 INSERT INTO issue_subscriptions (issue_id, account_id, is_subscribed, created)
 SELECT i, {user}, 1, {time} FROM {numbers};
 
-INSERT INTO issue_revisions (issue_id, revision) SELECT i, i + 10 FROM {numbers} WHERE {is_searchable};
+INSERT INTO events (id, name, ordinal, subject)
+SELECT i, 'issue.text_changed', 0, 'issue.' || i FROM {numbers} WHERE {is_searchable};
 
 INSERT INTO activities (id, kind, actor_id, repository_id, created, ref_name, details)
 SELECT i, kind, {user}, {repository}, {time}, '' || (i + 1), details
 FROM activities CROSS JOIN {numbers} WHERE id > {last_copy} AND kind || '' = 'create_issue';
 
-UPDATE counters SET value = {last} + 10 WHERE name IN ('issue', 'issue_revision')
+UPDATE counters SET value = {last} + 10 WHERE name = 'issue'

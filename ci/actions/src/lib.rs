@@ -24,7 +24,7 @@ use frontend_core::routing::{ApiRouter, extension, get};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
 use platform_db::{DbError, Schema};
-use platform_jobs::{Registry, Schedule};
+use platform_jobs::{RefsPushed, Registry, RepositoryChanged, Schedule};
 use platform_outbound::HttpClient;
 
 use crate::marketplace::{PendingUses, index};
@@ -112,16 +112,20 @@ impl Module for ActionsModule {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe(
-            "ci.marketplace",
-            Arc::clone(&self.engine.state),
-            index::on_push,
-        );
-        registry.subscribe(
-            "ci.marketplace",
-            Arc::clone(&self.engine.state),
-            index::on_change,
-        );
+        registry
+            .subscribe(
+                "ci.marketplace",
+                Arc::clone(&self.engine.state),
+                index::on_push,
+            )
+            .when(RefsPushed::has_branch);
+        registry
+            .subscribe(
+                "ci.marketplace",
+                Arc::clone(&self.engine.state),
+                index::on_change,
+            )
+            .when(RepositoryChanged::moves_head);
         registry.register(self.clone(), Self::scan_action);
         registry.schedule(
             Schedule::every(limits::SWEEP_INTERVAL),

@@ -109,7 +109,7 @@ impl Checks {
                     json!({ "id": run.id, "status": run.status, "conclusion": run.conclusion });
                 ObjectChanged::new("check_run", action, details)
                     .of(repository)
-                    .add_unchecked(&self.db, &mut change.batch)?;
+                    .add_to(&self.db, &mut change.batch)?;
             }
         }
         // Changes of the output alone are not guarded, so annotations can be added concurrently.

@@ -126,7 +126,7 @@ impl Deployments {
             };
             domain::ObjectChanged::new("job_deployment", "created", serde_json::json!(change))
                 .of(repository)
-                .add_unchecked(&self.db, &mut batch)?;
+                .add_to(&self.db, &mut batch)?;
         }
         self.replace_earlier(&deployment, creator, &mut batch)
             .await?;

@@ -293,7 +293,7 @@ impl Engine {
             json!({ "run": run.id, "comment": message(comment) }),
         )
         .of_key(run.repository_id)
-        .add_unchecked(&self.db, &mut batch)?;
+        .add_to(&self.db, &mut batch)?;
         self.wake(run.id, &mut batch)?;
         self.try_execute(batch)
             .await?

@@ -20,6 +20,7 @@ struct Budgets {
     setup: String,
     grow: String,
     requests: Vec<(usize, String)>,
+    unheard: Vec<(usize, String)>,
 }
 
 impl Budgets {
@@ -115,5 +116,37 @@ async fn common_requests_keep_their_number_of_statements_while_lists_grow() {
         }
     }
     faults.extend(budgets.slow_plans(&log, seen).await);
+    assert_none(faults);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_that_nobody_listens_to_costs_two_batches_and_no_job() {
+    let budgets: Budgets = table::read("statements.toml");
+    let (builder, log) = TestForge::builder().query_log();
+    let mut interpreter = Interpreter::new(Box::pin(Site::start(builder)).await);
+    interpreter.run(&budgets.setup).await.unwrap();
+    let mut faults = Vec::new();
+    for (allowed_jobs, request) in &budgets.unheard {
+        let mut runs = Vec::new();
+        for _ in 0..3 {
+            interpreter.site.settle().await;
+            drop(log.take_batches());
+            let round = interpreter.site.forge.forge.db.new_id();
+            interpreter.set("round", &round.to_string());
+            interpreter.run(request).await.unwrap();
+            interpreter.site.settle().await;
+            runs.push(log.take_batches());
+        }
+        let batches = runs.into_iter().min_by_key(Vec::len).unwrap();
+        let statements = batches.concat();
+        let jobs = statements
+            .iter()
+            .filter(|it| it.starts_with("INSERT INTO jobs"))
+            .count();
+        // Each job may add its claim and its outcome.
+        if jobs > *allowed_jobs || !(1..=2 + 2 * allowed_jobs).contains(&batches.len()) {
+            faults.push(format!("{request}: {jobs} jobs in {batches:#?}"));
+        }
+    }
     assert_none(faults);
 }

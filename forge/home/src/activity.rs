@@ -9,7 +9,8 @@ use git_id::ObjectId;
 use git_pack::ReadError;
 use git_services::{LogOptions, Services};
 use git_store::{View, ViewError};
-use platform_jobs::{Job, JobError, Progress, RefUpdate, RefsPushed, Registry, Schedule};
+use platform_db::Batch;
+use platform_jobs::{Job, JobError, RefUpdate, RefsPushed, Registry, Schedule};
 use serde::{Deserialize, Serialize};
 
 use crate::limits::{COMMITS_PER_PUSH, COUNTED_COMMITS, REFS_PER_PUSH, SWEEP_INTERVAL, TEXT_CHARS};
@@ -35,8 +36,11 @@ impl Job for SweepActivity {
 
 impl Module for ActivityModule {
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe("activity", Arc::clone(&self.0), record_push);
-        registry.subscribe("activity", Arc::clone(&self.0), record_release);
+        registry
+            .consume("activity", Arc::clone(&self.0), record_push)
+            .when(RefsPushed::has_branch_or_tag)
+            .in_job();
+        registry.consume("activity", Arc::clone(&self.0), record_release);
         registry.schedule(
             Schedule::every(SWEEP_INTERVAL),
             self.0.forge.social(),
@@ -45,10 +49,7 @@ impl Module for ActivityModule {
     }
 }
 
-async fn record_release(
-    state: Arc<AppState>,
-    event: ReleasePublished,
-) -> Result<Progress, JobError> {
+async fn record_release(state: Arc<AppState>, event: ReleasePublished) -> Result<Batch, JobError> {
     let activity = NewActivity {
         occurrence: String::new(),
         kind: ActivityKind::PublishRelease,
@@ -60,22 +61,18 @@ async fn record_release(
             ..Details::default()
         },
     };
-    state
-        .forge
-        .social()
-        .record(event.repository, None, &[activity])
-        .await?;
-    Ok(Progress::Done)
+    let social = state.forge.social();
+    Ok(social.record(event.repository, None, &[activity]).await?)
 }
 
-async fn record_push(state: Arc<AppState>, event: RefsPushed) -> Result<Progress, JobError> {
+async fn record_push(state: Arc<AppState>, event: RefsPushed) -> Result<Batch, JobError> {
     let Some(repository) = state
         .forge
         .repositories
         .by_storage(event.repository)
         .await?
     else {
-        return Ok(Progress::Done);
+        return Ok(Batch::new());
     };
     // The actor is 0 if no account made the push.
     let updates = event.updates.iter().filter(|_| event.actor != 0);
@@ -103,10 +100,9 @@ async fn record_push(state: Arc<AppState>, event: RefsPushed) -> Result<Progress
         });
     }
     let social = state.forge.social();
-    social
+    Ok(social
         .record(repository.key, Some(event.time), &activities)
-        .await?;
-    Ok(Progress::Done)
+        .await?)
 }
 
 fn is_temporary(failure: Failure) -> bool {

@@ -98,11 +98,13 @@ impl Module for ReleasesModule {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe(
-            "releases",
-            (Arc::clone(&self.state), self.store.clone()),
-            tag::unpublish_untagged,
-        );
+        registry
+            .subscribe(
+                "releases",
+                (Arc::clone(&self.state), self.store.clone()),
+                tag::unpublish_untagged,
+            )
+            .when(|push| push.updates_below("refs/tags/").any(|it| it.new.is_none()));
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -41,11 +41,13 @@ impl Module for WikiModule {
     }
 
     fn register_jobs(&self, registry: &mut platform_jobs::Registry) {
-        registry.subscribe(
-            "wiki-uploads",
-            (Arc::clone(&self.state), self.links.clone()),
-            uploads::keep,
-        );
+        registry
+            .subscribe(
+                "wiki-uploads",
+                (Arc::clone(&self.state), self.links.clone()),
+                uploads::keep,
+            )
+            .when(platform_jobs::RefsPushed::has_branch);
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

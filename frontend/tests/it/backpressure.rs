@@ -30,7 +30,7 @@ impl frontend_core::Module for Fillers {
     }
 }
 
-/// Starts a forge with `alice/project` and a full backlog, which no worker takes.
+/// Starts a forge with `alice/project` and a full backlog of hers, which no worker takes.
 async fn start(wait_seconds: u64) -> TestForge {
     let builder = TestForge::builder().modules(|_| vec![Box::new(Fillers)]);
     let forge = builder.start_with(|config| {
@@ -48,8 +48,13 @@ async fn start(wait_seconds: u64) -> TestForge {
     for _ in 0..LIMIT {
         Filler.enqueue(&forge.forge.db, &mut batch).unwrap();
     }
-    forge.forge.db.execute(batch).await.unwrap();
     let worker = forge.frontend().worker();
+    worker.run_until_idle().await.unwrap();
+    batch.push(sql!(
+        "UPDATE jobs SET requester = (SELECT id FROM users WHERE name = 'alice') WHERE name = $1",
+        Filler::NAME
+    ));
+    forge.forge.db.execute(batch).await.unwrap();
     assert_eq!(worker.count_backlog().await.unwrap(), LIMIT);
     forge
 }

@@ -50,7 +50,34 @@ pub(crate) struct Index {
     pub(crate) schedules: Vec<Schedule>,
 }
 
+/// Describes the directories of workflows on the default branch, as [`Index::trees`] does.
+async fn workflow_trees(view: &View) -> Result<String> {
+    let trees = match view.refs().head_id() {
+        Some(head) => view.read(move |objects| directories(objects, head)).await?,
+        None => Vec::new(),
+    };
+    Ok(String::from_iter(
+        trees.iter().map(|(path, tree)| format!("{path} {tree} ")),
+    ))
+}
+
 impl Triggers {
+    /// Returns false if no workflow of the default branch has an event. It neither writes nor downloads packs.
+    pub(crate) async fn may_have_event(
+        &self,
+        repository: &Repository,
+        event: &str,
+    ) -> Result<bool> {
+        let (index, view) = (
+            self.load_index(repository.key).await?,
+            self.view(repository).await?,
+        );
+        let commit = view.refs().head_id().map(|head| head.to_string());
+        let is_current = commit.unwrap_or_default() == index.commit
+            || self.state.git.is_open(repository) && workflow_trees(&view).await? == index.trees;
+        Ok(!is_current || index.events.contains(event))
+    }
+
     pub(crate) async fn load_index(&self, repository: RepositoryKey) -> Result<Index> {
         let query = sql!(
             "SELECT content FROM ci_workflow_indexes WHERE repository_id = $1",
@@ -102,12 +129,7 @@ impl Triggers {
             if commit == index.commit {
                 return Ok((index, view));
             }
-            let trees = match head {
-                Some(head) => view.read(move |objects| directories(objects, head)).await?,
-                None => Vec::new(),
-            };
-            let trees =
-                String::from_iter(trees.iter().map(|(path, tree)| format!("{path} {tree} ")));
+            let trees = workflow_trees(&view).await?;
             index.commit = commit;
             if trees == index.trees {
                 if pusher.is_none() || !trees.is_empty() {

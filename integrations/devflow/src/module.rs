@@ -47,32 +47,6 @@ const TABLES: [&str; 8] = [
     "devflow_tasks",
 ];
 
-/// The jobs that the subscriptions of Hub and then of Runtime create.
-const SUBSCRIPTIONS: [&str; 9] = [
-    "issue.changed/devflow_hub",
-    "findings.changed/devflow_hub",
-    "ci.run_changed/devflow_hub",
-    "release.changed/devflow_hub",
-    "refs.pushed/devflow_runtime",
-    "status.set/devflow_runtime",
-    "ci.run_changed/devflow_runtime",
-    "release.changed/devflow_runtime",
-    "refs.pushed/devflow_runtime.bulk",
-];
-
-/// An event for a service that is off. Such a service subscribes to nothing, so that it costs nothing,
-/// but the subscriptions from a time when it was on are still stored.
-#[derive(Serialize, Deserialize)]
-struct Unwanted<const INDEX: usize> {}
-
-impl<const INDEX: usize> Job for Unwanted<INDEX> {
-    const NAME: &'static str = SUBSCRIPTIONS[INDEX];
-}
-
-fn discard<const INDEX: usize>(registry: &mut Registry) {
-    registry.register((), |(), _: Unwanted<INDEX>| async { DONE });
-}
-
 /// Deletes what is outdated, wakes the queues of services that were off, and starts the metrics.
 #[derive(Default, Serialize, Deserialize)]
 struct Tick;
@@ -117,23 +91,9 @@ impl Module for Platform {
         registry.register(self.clone(), deploy::report::report);
         if self.services.is_on(Service::Hub) {
             hub::register(self, registry);
-        } else {
-            for register in [discard::<0>, discard::<1>, discard::<2>, discard::<3>] {
-                register(registry);
-            }
         }
         if self.services.is_on(Service::Runtime) {
             deploy::events::register(self, registry);
-        } else {
-            for register in [
-                discard::<4>,
-                discard::<5>,
-                discard::<6>,
-                discard::<7>,
-                discard::<8>,
-            ] {
-                register(registry);
-            }
         }
         if self.services.is_on(Service::Analytics) {
             registry.register(self.clone(), analytics::send_days);

@@ -35,7 +35,7 @@ use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use git_client::GitClient;
 use git_store::PushCheck;
 use platform_db::{Db, Schema};
-use platform_jobs::{Registry, Schedule};
+use platform_jobs::{RefsPushed, Registry, Schedule};
 use platform_outbound::HttpClient;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -97,7 +97,9 @@ impl Module for MirrorsModule {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe("mirrors", self.db.clone(), queue::on_push);
+        registry
+            .consume("mirrors", self.db.clone(), queue::on_push)
+            .when(RefsPushed::has_branch_or_tag);
         registry.register(self.clone(), run::dispatch);
         let ticks = Schedule::every(SCHEDULE_INTERVAL);
         registry.schedule(ticks, self.db.clone(), queue::schedule);

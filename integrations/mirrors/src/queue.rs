@@ -24,22 +24,25 @@ pub(crate) fn startable(now: Timestamp, tail: Statement) -> Statement {
 
 /// Queues a sync of each mirror. One that is running syncs once more afterwards.
 pub(crate) async fn request(db: &Db, mirrors: &[MirrorId]) -> Result<(), DbError> {
+    if !mirrors.is_empty() {
+        db.execute(request_batch(db, mirrors)?).await?;
+    }
+    Ok(())
+}
+
+fn request_batch(db: &Db, mirrors: &[MirrorId]) -> Result<Batch, DbError> {
     if mirrors.is_empty() {
-        return Ok(());
+        return Ok(Batch::new());
     }
     let update = "UPDATE mirrors SET requests = requests + 1, \
                   due = CASE WHEN due < $1 THEN due ELSE $1 END";
     let mut update = SqlBuilder::new(sql!(update, db.now()));
     let mut batch = Batch::from(update.push_in("WHERE id", mirrors).build());
     Dispatch.enqueue(db, &mut batch)?;
-    db.execute(batch).await.map(drop)
+    Ok(batch)
 }
 
-pub(crate) async fn on_push(db: Db, push: RefsPushed) -> Result<Progress, JobError> {
-    let is_copied = |name: &str| name.starts_with("refs/heads/") || name.starts_with("refs/tags/");
-    if !push.updates.iter().any(|update| is_copied(&update.name)) {
-        return Ok(Progress::Done);
-    }
+pub(crate) async fn on_push(db: Db, push: RefsPushed) -> Result<Batch, JobError> {
     let query = sql!(
         "SELECT m.id FROM repositories r JOIN mirrors m ON m.repository_id = r.id \
          WHERE r.storage IN ($1, $2) AND m.syncs_on_push = 1 AND (r.storage = $1 OR m.has_wiki = 1)",
@@ -47,8 +50,7 @@ pub(crate) async fn on_push(db: Db, push: RefsPushed) -> Result<Progress, JobErr
         wiki_counterpart(push.repository).to_string(),
     );
     let mirrors: Vec<MirrorId> = db.fetch_all(query).await?;
-    request(&db, &mirrors).await?;
-    Ok(Progress::Done)
+    Ok(request_batch(&db, &mirrors)?)
 }
 
 /// Queues the mirrors whose interval has elapsed, and starts those whose retry is due or whose

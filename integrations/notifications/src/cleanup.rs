@@ -25,6 +25,18 @@ pub(crate) async fn delete_some(
     ))
 }
 
+/// The job that deletes the notifications of a deleted issue.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct DeleteOfIssue(pub(crate) tracker_core::IssueId);
+
+impl Job for DeleteOfIssue {
+    const NAME: &'static str = "notifications.delete";
+}
+
+pub(crate) async fn delete_of_issue(db: Db, job: DeleteOfIssue) -> Result<Progress, JobError> {
+    delete_some(&db, "issue_id = $1", job.0).await
+}
+
 /// The cron job that deletes expired rows, and those of deleted accounts.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Sweep {}

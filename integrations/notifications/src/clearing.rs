@@ -8,8 +8,8 @@ use tracker_core::{Change, IssueChanged, Reviewer};
 
 use crate::notice::Reason;
 
-/// Clears the unread rows that meet a condition. Without any, it writes nothing.
-pub(crate) async fn clear(db: &Db, condition: Statement) -> Result<(), DbError> {
+/// Returns the batch that clears the unread rows that meet a condition. Without any, it is empty.
+pub(crate) async fn clear(db: &Db, condition: Statement) -> Result<Batch, DbError> {
     let unread = |start: &str| {
         concat([
             sql!(format!("{start} WHERE status || '' = 'unread' AND")),
@@ -19,15 +19,15 @@ pub(crate) async fn clear(db: &Db, condition: Statement) -> Result<(), DbError> 
     let accounts: Vec<AccountId> = db
         .fetch_all(unread("SELECT account_id FROM notifications"))
         .await?;
+    let mut batch = Batch::new();
     if !accounts.is_empty() {
-        let mut batch = Batch::from(unread("UPDATE notifications SET status = 'read'"));
+        batch.push(unread("UPDATE notifications SET status = 'read'"));
         Topic::touch_all(db, &mut batch, accounts.into_iter().map(Topic::Inbox));
-        db.execute(batch).await?;
     }
-    Ok(())
+    Ok(batch)
 }
 
-pub(crate) async fn on_change(db: &Db, event: &IssueChanged) -> Result<(), DbError> {
+pub(crate) async fn on_change(db: &Db, event: &IssueChanged) -> Result<Batch, DbError> {
     let only = |account: AccountId, reason: Reason| {
         sql!("account_id = $1 AND reason = $2", account, reason)
     };
@@ -40,7 +40,7 @@ pub(crate) async fn on_change(db: &Db, event: &IssueChanged) -> Result<(), DbErr
             reviewer: Reviewer::User(account),
         } => only(account, Reason::ReviewRequested),
         Change::Unassigned { account } => only(account, Reason::Assigned),
-        _ => return Ok(()),
+        _ => return Ok(Batch::new()),
     };
     clear(
         db,

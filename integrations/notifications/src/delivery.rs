@@ -8,7 +8,7 @@ use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
 use tracker_core::{Change, Issue, IssueChanged, Topic, Tracker};
 
-use crate::cleanup::delete_some;
+use crate::cleanup::DeleteOfIssue;
 use crate::limits::RECIPIENTS;
 use crate::mail::{self, MailLevel, SendMail};
 use crate::notice::{Action, Audience, Followers, Notice, Reason, notice_of};
@@ -99,24 +99,20 @@ pub(crate) async fn eligible(
         .await
 }
 
-/// Handles an event, and delivers the first batch at once.
-pub(crate) async fn on_change(tracker: Tracker, event: IssueChanged) -> Result<Progress, JobError> {
+/// Returns the statements that follow a change, among them the first batch of its notifications.
+pub(crate) async fn on_change(tracker: Tracker, event: IssueChanged) -> Result<Batch, JobError> {
+    let mut batch = crate::clearing::on_change(&tracker.db, &event).await?;
     if matches!(event.change, Change::Deleted { .. }) {
-        return delete_some(&tracker.db, "issue_id = $1", event.issue).await;
-    }
-    crate::clearing::on_change(&tracker.db, &event).await?;
-    let Some((notice, audience)) = notice_of(event) else {
-        return Ok(Progress::Done);
-    };
-    deliver(
-        tracker,
-        Deliver {
+        DeleteOfIssue(event.issue).enqueue(&tracker.db, &mut batch)?;
+    } else if let Some((notice, audience)) = notice_of(event) {
+        let first = Deliver {
             notice,
             audience,
             after: None,
-        },
-    )
-    .await
+        };
+        batch.append(statements(&tracker, first).await?);
+    }
+    Ok(batch)
 }
 
 /// Loads the subject of a notice, unless it was deleted.
@@ -130,18 +126,26 @@ pub(crate) async fn subject(
     Ok(repository.zip(issue))
 }
 
-/// Notifies one batch, and enqueues its mails and the next batch in the same write.
 pub(crate) async fn deliver(tracker: Tracker, job: Deliver) -> Result<Progress, JobError> {
+    let batch = statements(&tracker, job).await?;
+    if !batch.is_empty() {
+        tracker.db.execute(batch).await?;
+    }
+    Ok(Progress::Done)
+}
+
+/// Returns the statements that notify one batch of accounts, and enqueue its mails and the next batch.
+async fn statements(tracker: &Tracker, job: Deliver) -> Result<Batch, JobError> {
     let (db, notice) = (&tracker.db, job.notice);
     if notice.action == Action::Pushed && follows_restack(db, &notice).await? {
-        return Ok(Progress::Done);
+        return Ok(Batch::new());
     }
-    let Some((repository, issue)) = subject(&tracker, &notice).await? else {
-        return Ok(Progress::Done);
+    let Some((repository, issue)) = subject(tracker, &notice).await? else {
+        return Ok(Batch::new());
     };
-    let accounts = job.next_accounts(&tracker, &repository, &issue).await?;
+    let accounts = job.next_accounts(tracker, &repository, &issue).await?;
     let recipients = eligible(
-        &tracker,
+        tracker,
         (&repository, &issue),
         &notice,
         job.audience.team,
@@ -173,10 +177,7 @@ pub(crate) async fn deliver(tracker: Tracker, job: Deliver) -> Result<Progress, 
         Deliver { after, ..job }.enqueue(db, &mut batch)?;
     }
     Topic::touch_all(db, &mut batch, notified);
-    if !batch.is_empty() {
-        db.execute(batch).await?;
-    }
-    Ok(Progress::Done)
+    Ok(batch)
 }
 
 impl Deliver {

@@ -78,7 +78,8 @@ impl Module for NotificationsModule {
 
     fn register_jobs(&self, registry: &mut Registry) {
         let tracker = &self.tracker;
-        registry.subscribe("notifications", tracker.clone(), delivery::on_change);
+        registry.consume("notifications", tracker.clone(), delivery::on_change);
+        registry.register(tracker.db.clone(), cleanup::delete_of_issue);
         registry.register(tracker.clone(), delivery::deliver);
         registry.schedule(
             Schedule::every(SWEEP_INTERVAL),

@@ -213,7 +213,10 @@ async fn on_change(engine: Engine, event: RunChanged) -> Result<Progress, JobErr
                     run.completed,
                     run.head_sha
                 );
-                crate::clearing::clear(&engine.db, fixed).await?;
+                let batch = crate::clearing::clear(&engine.db, fixed).await?;
+                if !batch.is_empty() {
+                    engine.db.execute(batch).await?;
+                }
             }
         }
         _ => {}

@@ -33,17 +33,34 @@ const ACTIVE: &str = "SELECT id, owner_id FROM repositories WHERE state = 'activ
 
 pub(crate) fn register(webhooks: &WebhooksModule, registry: &mut Registry) {
     const NAME: &str = "webhooks";
-    registry.subscribe(NAME, webhooks.clone(), on_push);
+    registry
+        .subscribe(NAME, webhooks.clone(), on_push)
+        .when(RefsPushed::has_branch_or_tag)
+        .only_if(|it, push| has_hooks(it, by_storage(&push)));
     registry.subscribe(NAME, webhooks.clone(), on_creation);
     registry.subscribe(NAME, webhooks.clone(), on_deletion);
-    registry.subscribe(NAME, webhooks.clone(), on_release);
+    registry
+        .subscribe(NAME, webhooks.clone(), on_release)
+        .only_if(|it, event| has_hooks(it, by_key(event.repository)));
     registry.subscribe(NAME, webhooks.clone(), on_package);
-    registry.subscribe(NAME, webhooks.clone(), on_status);
-    registry.subscribe(NAME, webhooks.clone(), on_issue);
-    registry.subscribe(NAME, webhooks.clone(), on_merge_group);
-    registry.subscribe(NAME, webhooks.clone(), on_run);
-    registry.subscribe(NAME, webhooks.clone(), on_jobs);
-    registry.subscribe(NAME, webhooks.clone(), on_findings);
+    registry
+        .subscribe(NAME, webhooks.clone(), on_status)
+        .only_if(|it, event| has_hooks(it, by_key(event.repository)));
+    registry
+        .subscribe(NAME, webhooks.clone(), on_issue)
+        .only_if(|it, event| has_hooks(it, by_key(event.repository)));
+    registry
+        .subscribe(NAME, webhooks.clone(), on_merge_group)
+        .only_if(|it, event| has_hooks(it, by_key(event.repository)));
+    registry
+        .subscribe(NAME, webhooks.clone(), on_run)
+        .only_if(|it, event| has_hooks(it, by_key(event.repository)));
+    registry
+        .subscribe(NAME, webhooks.clone(), on_jobs)
+        .only_if(|it, event| has_hooks(it, by_key(event.repository)));
+    registry
+        .subscribe(NAME, webhooks.clone(), on_findings)
+        .only_if(|it, event| has_hooks(it, by_key(event.repository)));
     registry.subscribe(NAME, webhooks.clone(), crate::apps::on_installation);
 }
 
@@ -55,6 +72,21 @@ struct Audience {
 
 pub(crate) fn by_key(repository: RepositoryKey) -> Statement {
     sql!(format!("{ACTIVE} id = $1"), repository)
+}
+
+/// Selects the repository whose code or wiki was pushed.
+fn by_storage(push: &RefsPushed) -> Statement {
+    let ids = [push.repository, wiki_counterpart(push.repository)];
+    let [own, counterpart] = ids.map(|id| id.to_string());
+    sql!(format!("{ACTIVE} storage IN ($1, $2)"), own, counterpart)
+}
+
+/// Returns whether any hook concerns the repository that a query selects.
+pub(crate) async fn has_hooks(
+    webhooks: WebhooksModule,
+    repository: Statement,
+) -> Result<bool, JobError> {
+    Ok(!webhooks.active_hooks(repository).await?.is_empty())
 }
 
 impl WebhooksModule {
@@ -119,10 +151,7 @@ async fn on_push(webhooks: WebhooksModule, mut push: RefsPushed) -> JobResult {
     if push.updates.is_empty() {
         return Ok(Progress::Done);
     }
-    let ids = [push.repository, wiki_counterpart(push.repository)];
-    let [own, counterpart] = ids.map(|id| id.to_string());
-    let either = sql!(format!("{ACTIVE} storage IN ($1, $2)"), own, counterpart);
-    let mut hooks = webhooks.active_hooks(either).await?;
+    let mut hooks = webhooks.active_hooks(by_storage(&push)).await?;
     if hooks.is_empty() {
         return Ok(Progress::Done);
     }

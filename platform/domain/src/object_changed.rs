@@ -97,21 +97,8 @@ impl ObjectChanged {
         }
     }
 
-    /// Adds it to the batch of the change, unless it has no subscriber.
-    #[boxed::future]
-    pub async fn add_to(self, db: &Db, batch: &mut Batch) -> Result<(), DbError> {
-        let query = sql!(
-            "SELECT id FROM event_subscriptions WHERE event = $1 LIMIT 1",
-            Self::NAME
-        );
-        match db.fetch_all::<i64>(query).await?.is_empty() {
-            true => Ok(()),
-            false => self.add_unchecked(db, batch),
-        }
-    }
-
-    /// Adds it to a batch without the query for subscribers.
-    pub fn add_unchecked(self, db: &Db, batch: &mut Batch) -> Result<(), DbError> {
+    /// Adds it to the batch of the change.
+    pub fn add_to(self, db: &Db, batch: &mut Batch) -> Result<(), DbError> {
         Self {
             id: db.new_id(),
             time: db.now(),
@@ -124,10 +111,7 @@ impl ObjectChanged {
     #[boxed::future]
     pub async fn record(self, db: &Db) -> Result<(), DbError> {
         let mut batch = Batch::new();
-        self.add_to(db, &mut batch).await?;
-        if !batch.is_empty() {
-            db.execute(batch).await?;
-        }
-        Ok(())
+        self.add_to(db, &mut batch)?;
+        db.execute(batch).await.map(drop)
     }
 }

@@ -1,4 +1,4 @@
-//! The backlog: the number of due jobs, by which frontends hold back the requests that add more.
+//! The backlog: the number of due jobs and undelivered events, by which frontends hold back the requests that add more.
 //!
 //! It counts only jobs that requests can add without bound and that a free worker would finish. So it
 //! leaves out jobs that wait for a later time or a retry, scans, jobs that wait for another server,
@@ -54,29 +54,25 @@ impl Backlog {
         );
     }
 
-    /// At the limit, it holds back the tenants with at least half the average number of jobs, and at twice the limit
-    /// all. Jobs of the site count for every tenant, since earlier releases record no requester.
+    /// At the limit, it holds back the tenants with at least half the average number of jobs. Those with fewer can add
+    /// only so many, and no client pays for the backlog of another or of the site.
     fn holds_back(&self, counts: &[(i64, u64)], requesters: &[TenantId]) -> bool {
         let (limit, total) = (self.0.limit, counts.iter().map(|it| it.1).sum::<u64>());
-        if limit == 0 || total < limit {
-            return false;
-        }
-        let is_own = |tenant| tenant == TenantId::SITE || requesters.contains(&tenant);
-        let own: u64 = counts
+        let own = counts
             .iter()
-            .filter(|it| is_own(TenantId(it.0)))
-            .map(|it| it.1)
-            .sum();
-        total / 2 >= limit || own * 2 * counts.len() as u64 >= total
+            .filter(|it| requesters.contains(&TenantId(it.0)));
+        let own: u64 = own.map(|it| it.1).sum();
+        limit > 0 && total >= limit && own * 2 * counts.len() as u64 >= total
     }
 
-    /// Counts the backlog among the jobs with these names, up to twice the limit.
+    /// Counts the backlog among the events and the jobs with these names, up to twice the limit.
     pub(crate) async fn count(&self, db: &Db, names: Vec<&String>) -> Result<u64, DbError> {
         let _counting = self.0.counting.lock().await;
         let select = SqlBuilder::new(sql!("SELECT requester, count(*) FROM (SELECT requester FROM jobs"))
             .push_in("WHERE name", names)
             .push(sql!(
-                "AND run_at <= $1 AND attempts = 0 AND dedup_key IS NULL LIMIT $2) AS due GROUP BY requester",
+                "AND run_at <= $1 AND attempts = 0 AND dedup_key IS NULL UNION ALL SELECT requester FROM events \
+                 WHERE position <= 0 AND payload <> '' LIMIT $2) AS due GROUP BY requester",
                 db.now(),
                 self.0.limit.saturating_mul(2)
             ))

@@ -8,7 +8,7 @@ use platform_db::{Batch, Db, DbError, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
-use crate::limits::{LEASE, MAX_BACKOFF, MAX_ERROR_CHARS, MAX_FOLLOWER_CHARS, MIN_BACKOFF};
+use crate::limits::{LEASE, MAX_BACKOFF, MAX_ERROR_CHARS, MIN_BACKOFF};
 use crate::worker::Writer;
 use crate::{JobId, TOPIC};
 
@@ -19,50 +19,21 @@ pub(crate) struct Claim {
     /// The attempts since the last success, including this one.
     pub(crate) attempts: u32,
     pub(crate) is_cron: bool,
-    pub(crate) created: Timestamp,
     pub(crate) payload: String,
 }
 
 impl Claim {
-    /// Claims a job that is due or whose lease has ended, unless another worker was first. Then
-    /// claims up to `followers` of the next due jobs of its name and tenant, if they are small and untried.
+    /// Claims a job that is due or whose lease has ended, unless another worker was first.
     pub(crate) async fn acquire(
         db: &Db,
         writer: &Writer,
         id: JobId,
-        (name, tenant): (&str, i64),
-        followers: usize,
-    ) -> Result<Vec<Self>, DbError> {
+    ) -> Result<Option<Self>, DbError> {
         const CLAIM: &str = "UPDATE jobs SET started = $1, state = 'running', run_at = $2, \
-             rerun_at = NULL, fence = fence + 1, attempts = attempts + 1";
-        const COLUMNS: &str =
-            "RETURNING id, fence, attempts, schedule IS NOT NULL AS is_cron, created, payload";
-        let (now, lease) = (db.now(), db.now().plus(LEASE));
-        let first = format!("{CLAIM} WHERE id = $3 AND run_at <= $1 {COLUMNS}");
-        let mut batch = Batch::from(sql!(first, now, lease, id));
-        if followers > 0 {
-            let next = format!(
-                "{CLAIM} WHERE id IN (SELECT id FROM jobs WHERE name = $3 AND tenant = $6 AND run_at <= $1 \
-                 AND confined_domain = 0 \
-                 ORDER BY run_at, id LIMIT $4) AND attempts = 0 AND length(payload) <= $5 {COLUMNS}"
-            );
-            batch.push(sql!(
-                next,
-                now,
-                lease,
-                name,
-                followers,
-                MAX_FOLLOWER_CHARS,
-                tenant
-            ));
-        }
-        let executed = writer.execute(db, batch).await?;
-        let mut claims: Vec<Self> = executed.all(0)?;
-        if followers > 0 {
-            claims.extend(executed.all(1)?);
-        }
-        claims.sort_by_key(|claim| claim.created);
-        Ok(claims)
+             rerun_at = NULL, fence = fence + 1, attempts = attempts + 1 WHERE id = $3 AND run_at <= $1 \
+             RETURNING id, fence, attempts, schedule IS NOT NULL AS is_cron, payload";
+        let claim = sql!(CLAIM, db.now(), db.now().plus(LEASE), id);
+        Ok(writer.execute(db, claim.into()).await?.all(0)?.pop())
     }
 
     /// Extends the lease. Returns whether the claim is still held.

@@ -76,20 +76,21 @@ pub trait Job: Serialize + DeserializeOwned + Send + 'static {
     /// earlier of the two times, unless it is waiting to retry.
     fn enqueue_after(&self, db: &Db, batch: &mut Batch, delay: Duration) -> Result<(), DbError> {
         let row = (self.dedup_key(), encode(Self::NAME, self)?);
-        batch.push(insert(db, Self::NAME, row, self.owner(), delay));
+        let tenants = tenant_values(self.owner(), Work::current_tenant().0);
+        batch.push(insert(db, Self::NAME, row, tenants, delay));
         batch.notify(TOPIC);
         Ok(())
     }
 }
 
-fn insert(
+pub(crate) fn insert(
     db: &Db,
     name: &str,
     (key, payload): (Option<String>, String),
-    owner: Option<Statement>,
+    tenants: Statement,
     delay: Duration,
 ) -> Statement {
-    let (now, requester) = (db.now(), Work::current_tenant().0);
+    let now = db.now();
     let values = format!("{INSERT} VALUES ($1, $2, $3, $4, $5, $6,");
     SqlBuilder::new(sql!(
         values,
@@ -100,7 +101,7 @@ fn insert(
         now,
         payload
     ))
-    .push(tenant_values(owner, requester))
+    .push(tenants)
     .push(sql!(format!(") {ON_DUPLICATE}")))
     .build()
 }
@@ -119,7 +120,7 @@ pub(crate) fn tenant_values(owner: Option<Statement>, requester: i64) -> Stateme
 pub(crate) const INSERT: &str =
     "INSERT INTO jobs (id, name, dedup_key, run_at, created, payload, tenant, requester)";
 
-pub(crate) const ON_DUPLICATE: &str = "\
+const ON_DUPLICATE: &str = "\
 ON CONFLICT (name, dedup_key) DO UPDATE SET
 payload = excluded.payload,
 state = CASE jobs.state WHEN 'dead' THEN 'queued' ELSE jobs.state END,

@@ -1,15 +1,14 @@
 //! Durable background jobs, cron and events, stored in the metadata database.
 //!
-//! [`Job::enqueue`] and [`Event::publish`] add a statement to the caller's batch, so a job exists
+//! [`Job::enqueue`] and [`Event::publish`] add a statement to the caller's batch, so the work exists
 //! exactly when the change that needs it has committed. Every frontend runs a [`Worker`], which claims
-//! the jobs that its [`Registry`] has handlers for and relays the storage tier's push feed as events.
-//! Delivery is at least once and unordered: handlers must be idempotent.
+//! the jobs that its [`Registry`] has handlers for, and routes the event log and the storage tier's push
+//! feed. Handlers run at least once, so they must be idempotent.
 
 mod backlog;
 mod claim;
 mod dead;
-mod event;
-mod feed_events;
+mod events;
 mod job;
 pub mod limits;
 mod metrics;
@@ -22,8 +21,10 @@ mod worker;
 
 pub use backlog::Backlog;
 pub use dead::{DeadJob, DeadJobs};
-pub use event::Event;
-pub use feed_events::{RefCounts, RefUpdate, RefsPushed, RepositoryChange, RepositoryChanged};
+pub use events::Event;
+pub use events::changes::{ChangeKind, Changes};
+pub use events::feed::{RefCounts, RefUpdate, RefsPushed, RepositoryChange, RepositoryChanged};
+pub use events::subscriber::Subscription;
 pub use job::{Job, JobError, JobId, Progress};
 pub use registry::{Lane, Registry};
 pub use relay::RelayHint;

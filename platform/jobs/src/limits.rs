@@ -20,17 +20,38 @@ pub const LEASE: Duration = Duration::from_secs(60);
 /// How often a running job's lease is renewed.
 pub const LEASE_RENEWAL: Duration = Duration::from_secs(20);
 
-/// How late an event's delivery must be for its subscriber to have a backlog.
-pub const BACKLOG_DELAY: Duration = Duration::from_millis(250);
+/// The most events that one batch routes. Each may need two statements, and a cursor of the push feed.
+pub const ROUTED_EVENTS: usize = 50;
 
-/// How many more deliveries of a backlog are claimed with the first, to save SQL writes.
-pub const BACKLOG_FOLLOWERS: usize = 15;
+/// How long the router waits for the checks and consumers of a page.
+pub const ROUTING_TIME: Duration = Duration::from_millis(250);
 
-/// The longest payload of those, in characters, which bounds the size of the claim's response.
-pub const MAX_FOLLOWER_CHARS: usize = 16 << 10;
+/// The most checks and consumers that the router runs at once.
+pub const CONCURRENT_CONSUMERS: usize = 8;
 
-/// How long deliveries that were claimed together may run before the remaining ones are released.
-pub const BACKLOG_TURN: Duration = Duration::from_secs(2);
+/// How long the router waits for a batch with consumers' statements, which can wait for a locked row.
+pub const CONSUMER_COMMIT_TIME: Duration = Duration::from_secs(2);
+
+/// How long an event must wait before a router that stands by takes over.
+pub const TAKEOVER_DELAY: Duration = Duration::from_millis(500);
+
+/// The most events of one run of a delivery job. Their payloads fit into one response.
+pub const DELIVERED_EVENTS: usize = 16;
+
+/// How long a subscriber may run in a delivery job, and how long that job starts further events.
+pub const DELIVERY_TIME: Duration = Duration::from_secs(5);
+
+/// The attempts of a delivery job after which each subscriber gets a job of its own.
+pub const SHARED_ATTEMPTS: u32 = 3;
+
+/// The most changes that share a position in the event log.
+pub const CHANGES_PER_POSITION: usize = 500;
+
+/// How long changes stay in the event log. A follower that is away for longer may have to start again.
+pub const CHANGE_LIFETIME: Duration = Duration::from_secs(3600);
+
+/// The number of the newest changes that stay for any time.
+pub const KEPT_CHANGES: usize = 10_000;
 
 /// The least time between two counts of the [`Backlog`](crate::Backlog).
 pub const COUNT_INTERVAL: Duration = Duration::from_secs(1);
@@ -62,10 +83,7 @@ pub const HINTED_POLLS: u32 = 30;
 /// How long other relays stand by after one has written.
 pub const RELAY_LEASE: Duration = Duration::from_secs(10);
 
-/// The most events that the relay takes from one slot in one pass.
-pub const RELAY_PAGE: u32 = 128;
-
-/// How often relayed events are removed from the push feed.
+/// How often relayed events are removed from the push feed, and old changes from the event log.
 pub const TRUNCATE_INTERVAL: Duration = Duration::from_secs(5 * 60);
 
 /// The most bulk jobs that a worker runs at once, apart from one for a tenant that has none.
@@ -77,12 +95,11 @@ pub const TENANT_PAGES: usize = 4;
 /// The least time between two such searches while only one tenant has due jobs.
 pub const TENANT_SEARCH_INTERVAL: Duration = Duration::from_millis(25);
 
-/// The room in each read of the queue for deliveries that share a worker.
-pub const SHARED_DELIVERIES: usize = 16;
+/// The room in each read of the queue for jobs that cannot start yet.
+pub const SPARE_CANDIDATES: usize = 16;
 
-/// How long a finished delivery waits for the others of its event, so that one write stores their outcomes. An
-/// urgent one, which holds a reserved worker meanwhile, waits a fifth of it.
-pub const OUTCOME_WAIT: Duration = Duration::from_millis(100);
+/// How late a job may be for a lost claim to count as competition for new jobs.
+pub const NEW_JOB_TIME: Duration = Duration::from_millis(250);
 
 /// How long a worker leaves new jobs to the process that enqueued them, once they have competed for a job.
 pub const HEAD_START: Duration = Duration::from_millis(40);

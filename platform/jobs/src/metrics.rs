@@ -16,6 +16,7 @@ pub(crate) struct Metrics {
     depth: Family<Labels<2>, Gauge>,
     backlog: Gauge,
     backlog_limit: Gauge,
+    pub(crate) routed: Counter,
     pub(crate) relayed: Counter,
     pub(crate) missed: Counter,
 }
@@ -30,6 +31,7 @@ impl Metrics {
             depth: Family::default(),
             backlog: Gauge::default(),
             backlog_limit: Gauge::default(),
+            routed: Counter::default(),
             relayed: Counter::default(),
             missed: Counter::default(),
         }
@@ -43,7 +45,7 @@ impl Metrics {
         registry.register("depth", "Jobs in the whole cluster by state", all.depth);
         registry.register(
             "backlog",
-            "Due jobs that count towards the limit, up to the limit",
+            "Due jobs and undelivered events that count towards the limit",
             all.backlog,
         );
         registry.register(
@@ -51,6 +53,7 @@ impl Metrics {
             "The backlog at which changes are held back; 0 for no limit",
             all.backlog_limit,
         );
+        registry.register("events_routed", "Events routed", all.routed);
         registry.register("feed_relayed", "Push feed entries relayed", all.relayed);
         registry.register(
             "feed_missed",

@@ -1,4 +1,4 @@
-//! The handlers of one process, and the rows that announce them to the cluster.
+//! The handlers of one process, and the rows of its cron jobs.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,10 +8,11 @@ use platform_db::{Batch, Db, DbError, SqlBuilder, sql};
 use runtime::BoxFuture;
 use serde::de::DeserializeOwned;
 
-use crate::event::BULK_SUFFIX;
-use crate::feed_events::OwnerQuery;
+use crate::events::feed::OwnerQuery;
+use crate::events::subscriber::{Subscriber, job_name};
+use crate::events::{changes, delivery};
 use crate::limits::{DEFAULT_MAX_ATTEMPTS, DEFAULT_TIMEOUT};
-use crate::{Event, Job, JobError, Progress, RelayHint, Schedule, TOPIC};
+use crate::{Event, Job, JobError, Progress, RefsPushed, RelayHint, Schedule, Subscription, TOPIC};
 
 /// The deduplication key of a cron job's row.
 const CRON_KEY: &str = "@cron";
@@ -19,19 +20,45 @@ const CRON_KEY: &str = "@cron";
 /// The jobs that the previous release enqueues, and that have no work left in this one.
 const RETIRED_JOBS: [&str; 2] = ["merge.recover_override", "pull.copy_lfs"];
 
-type Run = Box<dyn Fn(&str) -> BoxFuture<'static, Result<Progress, JobError>> + Send + Sync>;
+/// A function of a JSON payload.
+pub(crate) type Call<T> =
+    Box<dyn Fn(&str) -> BoxFuture<'static, Result<T, JobError>> + Send + Sync>;
+
+/// The result of a handler.
+pub(crate) struct Effect {
+    pub(crate) progress: Progress,
+    /// The statements of a consumer, which are not committed yet.
+    pub(crate) statements: Batch,
+}
+
+impl From<Progress> for Effect {
+    fn from(progress: Progress) -> Self {
+        Self {
+            progress,
+            statements: Batch::new(),
+        }
+    }
+}
+
+impl From<Batch> for Effect {
+    fn from(statements: Batch) -> Self {
+        Self {
+            progress: Progress::Done,
+            statements,
+        }
+    }
+}
 
 /// A handler with its payload type erased.
 pub(crate) struct Handler {
-    pub(crate) run: Run,
+    /// `None` for the delivery job, which the worker runs itself.
+    pub(crate) run: Option<Call<Effect>>,
     pub(crate) max_attempts: u32,
     pub(crate) timeout: Duration,
     pub(crate) is_scan: bool,
     pub(crate) is_outbound: bool,
     pub(crate) cron: Option<CronJob>,
     pub(crate) lane: Lane,
-    /// The event that the handler subscribes to.
-    pub(crate) event: Option<&'static str>,
 }
 
 /// A part of the queue with workers of its own. Each lane has one more worker for a tenant that has none.
@@ -42,6 +69,8 @@ pub enum Lane {
     Ordinary,
     /// Short jobs that a user waits for.
     Urgent,
+    /// The jobs that deliver events. Each is short, and a user may wait for it.
+    Events,
     /// Long jobs that nobody waits for. Their blocking calls run on threads of low priority.
     Bulk,
     /// One kind of long job, with this many workers.
@@ -60,6 +89,8 @@ pub(crate) struct CronJob {
 #[derive(Default)]
 pub struct Registry {
     pub(crate) handlers: BTreeMap<String, Handler>,
+    /// By the name of their event.
+    subscribers: BTreeMap<&'static str, Vec<Subscriber>>,
     relay_hint: RelayHint,
     pub(crate) owner_query: Option<OwnerQuery>,
     /// The lane of the handlers that are registered next.
@@ -92,7 +123,7 @@ impl Registry {
         C: Clone + Send + Sync + 'static,
         F: Future<Output = Result<Progress, JobError>> + Send + 'static,
     {
-        let handler = self.insert(J::NAME.to_owned(), context, run);
+        let handler = self.insert(J::NAME.to_owned(), Some(erase(context, run, Effect::from)));
         handler.max_attempts = J::MAX_ATTEMPTS;
         handler.timeout = J::TIMEOUT;
         handler.is_scan = J::IS_SCAN;
@@ -129,38 +160,76 @@ impl Registry {
         }
     }
 
-    /// Subscribes to events of type `E`. Each delivery is a job named `{event}/{subscriber}`.
-    pub fn subscribe<E, C, F>(&mut self, subscriber: &str, context: C, run: fn(C, E) -> F)
+    /// Subscribes to events of type `E`. The handler runs in a delivery job. If it fails, is slow or has more to do, it
+    /// runs again in a job of its own, `{event}/{name}`.
+    pub fn subscribe<E, C, F>(
+        &mut self,
+        name: &'static str,
+        context: C,
+        run: fn(C, E) -> F,
+    ) -> Subscription<'_, E, C>
     where
         E: Event,
         C: Clone + Send + Sync + 'static,
         F: Future<Output = Result<Progress, JobError>> + Send + 'static,
     {
-        let name = format!("{}/{subscriber}", E::NAME);
-        if E::HAS_BULK {
-            let bulk = self.insert(format!("{name}{BULK_SUFFIX}"), context.clone(), run);
-            (bulk.event, bulk.lane) = (Some(E::NAME), Lane::Ordinary);
-        }
-        self.insert(name, context, run).event = Some(E::NAME);
+        self.add_subscriber(Subscriber::new(name, false), context, run)
     }
 
-    fn insert<P, C, F>(&mut self, name: String, context: C, run: fn(C, P) -> F) -> &mut Handler
+    /// Subscribes a consumer: a quick function that only reads, and returns statements. The router commits them with
+    /// the removal of the event, so they usually cost no job and no batch of their own.
+    pub fn consume<E, C, F>(
+        &mut self,
+        name: &'static str,
+        context: C,
+        run: fn(C, E) -> F,
+    ) -> Subscription<'_, E, C>
     where
-        P: DeserializeOwned + Send + 'static,
+        E: Event,
         C: Clone + Send + Sync + 'static,
-        F: Future<Output = Result<Progress, JobError>> + Send + 'static,
+        F: Future<Output = Result<Batch, JobError>> + Send + 'static,
     {
-        let run: Run = Box::new(move |payload| match serde_json::from_str(payload) {
-            Ok(payload) => {
-                let context = context.clone();
-                Box::pin(async move { run(context, payload).await })
-            }
-            Err(error) => invalid_payload(&error),
-        });
-        self.insert_boxed(name, run)
+        self.add_subscriber(Subscriber::new(name, true), context, run)
     }
 
-    fn insert_boxed(&mut self, name: String, run: Run) -> &mut Handler {
+    fn add_subscriber<E, C, T, F>(
+        &mut self,
+        subscriber: Subscriber,
+        context: C,
+        run: fn(C, E) -> F,
+    ) -> Subscription<'_, E, C>
+    where
+        E: Event,
+        C: Clone + Send + Sync + 'static,
+        T: Into<Effect> + 'static,
+        F: Future<Output = Result<T, JobError>> + Send + 'static,
+    {
+        let call = || Some(erase(context.clone(), run, T::into));
+        let job = job_name(E::NAME, subscriber.name);
+        if E::NAME == RefsPushed::NAME {
+            // Frontends of 1.1.0 enqueue the parts of a large push under this name.
+            self.insert(format!("{job}.bulk"), call()).lane = Lane::Ordinary;
+        }
+        self.insert(job, call());
+        if self.subscribers.is_empty() {
+            let deliver = self.insert(delivery::JOB.to_owned(), None);
+            (deliver.lane, deliver.max_attempts) = (Lane::Events, u32::MAX);
+        }
+        let subscribers = self.subscribers.entry(E::NAME).or_default();
+        Subscription::new(subscribers.push_mut(subscriber), context)
+    }
+
+    /// Returns the subscribers of the event with this name.
+    pub(crate) fn subscribers(&self, event: &str) -> &[Subscriber] {
+        self.subscribers.get(event).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the function that handles the job with this name.
+    pub(crate) fn call(&self, job: &str) -> Option<&Call<Effect>> {
+        self.handlers.get(job)?.run.as_ref()
+    }
+
+    fn insert(&mut self, name: String, run: Option<Call<Effect>>) -> &mut Handler {
         let is_new = !self.handlers.contains_key(&name);
         assert!(is_new, "job {name} is registered twice");
         self.handlers.entry(name).or_insert(Handler {
@@ -171,26 +240,16 @@ impl Registry {
             is_outbound: false,
             cron: None,
             lane: self.lane,
-            event: None,
         })
     }
 
-    /// Writes the subscriptions and cron rows that are missing, updates changed schedules, and deletes retired jobs.
+    /// Writes the cron rows that are missing, updates changed schedules, deletes retired jobs, and starts the event log.
     pub(crate) async fn install(&self, db: &Db) -> Result<(), DbError> {
         let delete = SqlBuilder::new(sql!("DELETE FROM jobs"))
             .push_in("WHERE name", RETIRED_JOBS)
             .build();
-        let mut batch = Batch::from(delete);
+        let mut batch = Batch::from(vec![delete, changes::start(db)]);
         for (name, handler) in &self.handlers {
-            if let Some(event) = handler.event.filter(|_| !name.ends_with(BULK_SUFFIX)) {
-                batch.push(sql!(
-                    "INSERT INTO event_subscriptions (event, job, id) VALUES ($1, $2, $3) \
-                     ON CONFLICT DO NOTHING",
-                    event,
-                    name,
-                    db.new_id()
-                ));
-            }
             if let Some(CronJob { schedule, payload }) = &handler.cron {
                 batch.push(sql!(
                     "INSERT INTO jobs (id, name, dedup_key, schedule, run_at, created, payload) \
@@ -213,10 +272,22 @@ impl Registry {
     }
 }
 
-fn invalid_payload(error: &serde_json::Error) -> BoxFuture<'static, Result<Progress, JobError>> {
-    Box::pin(std::future::ready(Err(
-        format!("invalid payload: {error}").into()
-    )))
+/// Returns a function that decodes a payload, runs a handler and converts its result.
+pub(crate) fn erase<P, C, T, U, F>(context: C, run: fn(C, P) -> F, convert: fn(T) -> U) -> Call<U>
+where
+    P: DeserializeOwned + Send + 'static,
+    C: Clone + Send + Sync + 'static,
+    T: 'static,
+    U: 'static,
+    F: Future<Output = Result<T, JobError>> + Send + 'static,
+{
+    Box::new(move |payload| {
+        let (context, payload) = (context.clone(), serde_json::from_str(payload));
+        Box::pin(async move {
+            let payload = payload.map_err(|error| format!("invalid payload: {error}"))?;
+            run(context, payload).await.map(convert)
+        })
+    })
 }
 
 impl fmt::Debug for Registry {

@@ -2,29 +2,30 @@
 //!
 //! Every worker polls the feed's bounds with one stale read per group, which wakes no sleeping group,
 //! and touches SQL only when a slot is ahead of its cursor. A cursor moves by compare-and-swap in the
-//! batch that enqueues the deliveries, so overlapping relays publish each entry once. The lease only
+//! batch that routes the events, so overlapping relays publish each entry once. The lease only
 //! saves duplicate work; it is renewed by those batches, so an idle relay writes nothing.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::{StreamExt, stream};
-use platform_db::{Batch, CommitError, Commits, Db, DbError, Guard, ReadPoint, SqlBuilder, sql};
+use platform_db::{Batch, CommitError, Commits, Db, DbError, Guard, ReadPoint, sql};
 use storage_node_api::Slot;
 use storage_node_api::backup::{FeedBounds, SlotSpan};
 use storage_node_api::event::Events;
-use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::order::{Answer, Command, Query, ReadError};
 use tokio::sync::Notify;
 
-use crate::feed_events::{FEED_EVENTS, OwnerQuery, convert};
+use crate::events::feed::{OwnerQuery, convert};
+use crate::events::router::{NewEvent, Pass, Router, Source};
 use crate::limits::{
     ERROR_PAUSE, HINTED_INTERVAL, HINTED_POLLS, MAX_PAYLOAD_BYTES, RELAY_INTERVAL, RELAY_LEASE,
-    RELAY_PAGE, TRUNCATE_INTERVAL,
+    ROUTED_EVENTS, TRUNCATE_INTERVAL,
 };
 use crate::metrics::Metrics;
-use crate::{Registry, TOPIC, error_chain};
+use crate::{Registry, error_chain};
 
 /// The most groups that are read at once.
 const CONCURRENT_READS: usize = 16;
@@ -66,9 +67,10 @@ pub(crate) struct Relay {
     cached: Mutex<Cursors>,
 }
 
-/// A batch of deliveries and cursor moves being assembled.
+/// A page of events being assembled, and the batch that moves their cursors.
 #[derive(Default)]
 struct Step {
+    events: Vec<NewEvent>,
     batch: Batch,
     payload_bytes: usize,
     relayed: u64,
@@ -77,9 +79,9 @@ struct Step {
 }
 
 impl Step {
-    /// Returns whether one more delivery fits, beside a cursor move and the lease.
+    /// Returns whether one more event fits.
     fn has_room(&self, payload_bytes: usize) -> bool {
-        self.batch.len() + 3 <= MAX_STATEMENTS
+        self.events.len().max(self.cursors.len()) < ROUTED_EVENTS
             && self.payload_bytes + payload_bytes <= MAX_PAYLOAD_BYTES
     }
 }
@@ -96,12 +98,12 @@ impl Relay {
         }
     }
 
-    pub(crate) async fn run(&self) {
+    pub(crate) async fn run(&self, router: Router<'_>) {
         let clock = &self.db.runtime().clock;
         let relay = async {
             let mut hinted_polls = 0;
             loop {
-                match self.pass(hinted_polls > 0).await {
+                match self.pass(router, hinted_polls > 0).await {
                     Ok(true) => {}
                     Ok(false) if hinted_polls > 0 => {
                         hinted_polls -= 1;
@@ -131,7 +133,11 @@ impl Relay {
     }
 
     /// Relays one batch. Returns whether a backlog remains that can be relayed at once.
-    pub(crate) async fn pass(&self, ignores_lease: bool) -> Result<bool, DbError> {
+    pub(crate) async fn pass(
+        &self,
+        router: Router<'_>,
+        ignores_lease: bool,
+    ) -> Result<bool, DbError> {
         let mut feeds = self.feeds().await.concat();
         let behind = |cursors: &Cursors, feed: &FeedBounds| feed.last > cursor(cursors, feed);
         {
@@ -149,10 +155,6 @@ impl Relay {
         // Start anywhere, so that busy slots cannot starve the ones after them.
         let start = self.db.runtime().random.u64() as usize % feeds.len();
         feeds.rotate_left(start);
-        let subscribed = SqlBuilder::new(sql!("SELECT DISTINCT event FROM event_subscriptions"))
-            .push_in("WHERE event", FEED_EVENTS)
-            .build();
-        let subscribed: Vec<String> = self.db.fetch_all(subscribed).await?;
         let mut step = Step::default();
         let mut has_backlog = false;
         for feed in &feeds {
@@ -161,7 +163,7 @@ impl Relay {
                 break;
             }
             let from = cursor(&cursors, feed);
-            match self.add_slot(&mut step, feed, from, &subscribed).await {
+            match self.add_slot(&mut step, feed, from).await {
                 Ok(to) => has_backlog |= from < to && to < feed.last,
                 Err(error) => {
                     let error = error_chain(&error);
@@ -169,7 +171,7 @@ impl Relay {
                 }
             }
         }
-        Ok(self.commit(step, ignores_lease).await? && has_backlog)
+        Ok(self.commit(router, step, ignores_lease).await? && has_backlog)
     }
 
     /// Adds a slot's entries after `from` to the step, as many as fit. Returns the new cursor.
@@ -178,46 +180,43 @@ impl Relay {
         step: &mut Step,
         feed: &FeedBounds,
         from: u64,
-        subscribed: &[String],
     ) -> Result<u64, FeedError> {
-        let mut to = from;
-        if subscribed.is_empty() {
-            step.relayed += feed.last - from;
-            to = feed.last;
-        } else {
-            let query = Query::Events {
-                slot: feed.slot,
-                // One more entry at each end, since an event counts the refs of its neighbours.
-                after: from.saturating_sub(1),
-                limit: RELAY_PAGE + 2,
-            };
-            let Answer::Events(page) = self.read(feed.slot, ReadPoint::Stale, query).await? else {
-                return Err(FeedError::UnexpectedResponse);
-            };
-            // Convert first: after an error the step must have no delivery without its cursor move.
-            let entries = relayable(&page, from).map(|index| {
-                Ok((
-                    page.events[index].sequence,
-                    convert(&page.events, index, self.owner_query)?,
-                ))
-            });
-            let entries: Vec<_> = entries.collect::<Result<_, DbError>>()?;
-            to = to.max(page.first_kept.saturating_sub(1));
-            step.missed += to - from;
-            for (sequence, converted) in entries {
-                if let Some(event) = converted
-                    && subscribed.iter().any(|name| name == event.name)
-                {
-                    if !step.has_room(event.payload.len()) {
-                        break;
+        let query = Query::Events {
+            slot: feed.slot,
+            // One more entry at each end, since an event counts the refs of its neighbours.
+            after: from.saturating_sub(1),
+            limit: ROUTED_EVENTS as u32 + 2,
+        };
+        let Answer::Events(page) = self.read(feed.slot, ReadPoint::Stale, query).await? else {
+            return Err(FeedError::UnexpectedResponse);
+        };
+        // Convert first: after an error the step must have no event without its cursor move.
+        let (mut entries, mut owners) = (Vec::new(), BTreeMap::new());
+        for index in relayable(&page, from) {
+            let (entry, mut event) = (&page.events[index], convert(&self.db, &page.events, index)?);
+            if let Some((event, query)) = event.as_mut().zip(self.owner_query) {
+                let owner = match owners.entry(entry.repository) {
+                    Entry::Occupied(known) => *known.get(),
+                    Entry::Vacant(new) => {
+                        *new.insert(self.db.fetch_optional(query(entry.repository)).await?)
                     }
-                    step.payload_bytes += event.payload.len();
-                    step.batch.push(event.deliveries(&self.db));
-                    step.batch.notify(TOPIC);
-                }
-                step.relayed += 1;
-                to = sequence;
+                };
+                event.tenant = owner.unwrap_or(event.tenant);
             }
+            entries.push((entry.sequence, event));
+        }
+        let mut to = from.max(page.first_kept.saturating_sub(1));
+        step.missed += to - from;
+        for (sequence, event) in entries {
+            if let Some(event) = event {
+                if !step.has_room(event.payload.len()) {
+                    break;
+                }
+                step.payload_bytes += event.payload.len();
+                step.events.push(event);
+            }
+            step.relayed += 1;
+            to = sequence;
         }
         if to > from {
             let advance = sql!(
@@ -234,7 +233,12 @@ impl Relay {
     }
 
     /// Commits a step and takes the lease. Returns false if it is empty or another relay was first.
-    async fn commit(&self, mut step: Step, ignores_lease: bool) -> Result<bool, DbError> {
+    async fn commit(
+        &self,
+        router: Router<'_>,
+        mut step: Step,
+        ignores_lease: bool,
+    ) -> Result<bool, DbError> {
         if step.batch.is_empty() {
             return Ok(false);
         }
@@ -249,10 +253,8 @@ impl Relay {
             ignores_lease
         );
         step.batch.push(lease.guarded(Guard::Rows(1)));
-        match self.db.execute(step.batch).await {
-            Ok(_) => {}
-            Err(error) if error.failed_guard().is_some() => return Ok(false),
-            Err(error) => return Err(error),
+        if router.route(&step.events, Source::Feed, step.batch).await? == Pass::Lost {
+            return Ok(false);
         }
         self.cached
             .lock()
@@ -357,7 +359,7 @@ fn relayable(page: &Events, from: u64) -> Range<usize> {
     let is_cut = page.events.last().is_some_and(|it| it.sequence < page.last);
     let count = page.events.len() - start;
     let count = count - usize::from(is_cut && count > 1);
-    start..start + count.min(RELAY_PAGE as usize)
+    start..start + count.min(ROUTED_EVENTS)
 }
 
 fn cursor(cursors: &Cursors, feed: &FeedBounds) -> u64 {

@@ -1,6 +1,6 @@
 use platform_db::Schema;
 
-/// The tables of the queue and the relay.
+/// The tables of the queue, the event log and the relay.
 pub const SCHEMA: Schema = Schema {
     module: "jobs",
     migrations: &[
@@ -9,6 +9,7 @@ pub const SCHEMA: Schema = Schema {
         ("workers at home", HOME_WORKERS),
         ("tenants", TENANTS),
         ("confined domains", CONFINED_DOMAINS),
+        ("event log", EVENTS),
     ],
 };
 
@@ -17,7 +18,8 @@ pub const SCHEMA: Schema = Schema {
 /// one; `attempts` counts those since the last success. `rerun_at` is set when the job's deduplication
 /// key is enqueued while it runs. Cron jobs have a `schedule` and keep their row between ticks.
 ///
-/// `feed_cursors.relayed` is the last sequence number of a slot's feed that was turned into jobs.
+/// `feed_cursors.relayed` is the last sequence number of a slot's feed that was routed. Only
+/// frontends of 1.1.0 use `event_subscriptions`.
 const JOBS: &str = "
 CREATE TABLE jobs (
     id BIGINT NOT NULL PRIMARY KEY,
@@ -68,3 +70,21 @@ CREATE INDEX jobs_tenants ON jobs (name, tenant, run_at)
 /// The confined domain that a job turned out to need, or 0. Only workers that may hold it take the job.
 const CONFINED_DOMAINS: &str =
     "ALTER TABLE jobs ADD COLUMN confined_domain BIGINT NOT NULL DEFAULT 0";
+
+/// `position` is 0 until the router takes a row. An event is then deleted, or has -1 while its `subscribers` wait for
+/// the delivery job. A change, which has no payload, gets a positive position. `ordinal` orders a subject's events.
+const EVENTS: &str = "
+CREATE TABLE events (
+    id BIGINT NOT NULL PRIMARY KEY,
+    position BIGINT NOT NULL DEFAULT 0,
+    name TEXT NOT NULL,
+    subject TEXT NOT NULL,
+    ordinal BIGINT NOT NULL,
+    tenant BIGINT NOT NULL DEFAULT 0,
+    requester BIGINT NOT NULL DEFAULT 0,
+    subscribers TEXT NOT NULL DEFAULT '',
+    payload TEXT NOT NULL DEFAULT ''
+);
+CREATE INDEX events_position ON events (position, ordinal);
+CREATE INDEX events_subject ON events (subject, ordinal)
+";

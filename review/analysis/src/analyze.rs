@@ -218,6 +218,11 @@ impl Analyzer {
         self.db.execute(batch).await.map(drop)
     }
 
+    /// Returns false for a comment while there is no model to answer it.
+    pub(crate) async fn may_react(self, event: IssueChanged) -> Result<bool, JobError> {
+        Ok(self.model.get().is_some() || !matches!(event.change, Change::Commented))
+    }
+
     pub(crate) async fn issue_changed(self, event: IssueChanged) -> Result<Progress, JobError> {
         use Change::{BaseChanged, Closed, DraftChanged, HeadPushed, Merged, Opened, Reopened};
         Box::pin(self.conversation_changed(&event)).await?;

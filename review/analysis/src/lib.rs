@@ -105,9 +105,14 @@ impl Module for Analyzer {
         registry.register(self.clone(), Self::explain_failure);
         registry.set_lane::<model::ExplainFailure>(model_lane);
         registry.subscribe("analysis", self.clone(), Self::run_changed);
-        registry.subscribe("analysis", self.clone(), Self::issue_changed);
+        registry
+            .subscribe("analysis", self.clone(), Self::issue_changed)
+            .when(|it| it.is_pull)
+            .only_if(Self::may_react);
         registry.subscribe("analysis", self.clone(), Self::merge_base_moved);
-        registry.subscribe("analysis", self.clone(), Self::findings_changed);
+        registry
+            .subscribe("analysis", self.clone(), Self::findings_changed)
+            .when(review_findings::FindingsChanged::is_of_pull);
         let daily = Schedule::every(Duration::from_secs(24 * 3600));
         registry.schedule(daily, self.clone(), Self::expire_coverage);
     }

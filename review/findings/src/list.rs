@@ -218,7 +218,7 @@ impl Findings {
             json!({ "ids": [finding.id] }),
         )
         .of(repository)
-        .add_unchecked(&self.db, &mut batch)?;
+        .add_to(&self.db, &mut batch)?;
         let scopes = format!(
             "SELECT pull_number FROM security_findings {same} ORDER BY pull_number DESC LIMIT $3"
         );

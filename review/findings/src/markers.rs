@@ -96,7 +96,7 @@ impl Findings {
         if !ids.is_empty() {
             ObjectChanged::new("finding", "dismissed", json!({ "ids": ids }))
                 .of(repository)
-                .add_unchecked(&self.db, batch)?;
+                .add_to(&self.db, batch)?;
         }
         Ok(())
     }

@@ -274,13 +274,16 @@ pub struct FindingsChanged {
 
 impl Event for FindingsChanged {
     const NAME: &'static str = "findings.changed";
-    const COALESCES: bool = true;
 
-    fn skipped_subscribers(&self) -> Vec<&'static str> {
-        match self.scope {
-            Scope::DefaultBranch => vec!["analysis", "merge"],
-            Scope::Pull(_) => vec!["proposals", "updates"],
-        }
+    fn subject(&self) -> Option<String> {
+        Some(format!("findings.{}", self.repository))
+    }
+}
+
+impl FindingsChanged {
+    /// Returns whether it concerns a pull request, and not the default branch.
+    pub fn is_of_pull(&self) -> bool {
+        matches!(self.scope, Scope::Pull(_))
     }
 }
 

@@ -332,7 +332,7 @@ impl Findings {
             let mut batch = Batch::new();
             domain::ObjectChanged::new("finding", "fixed", serde_json::json!({ "ids": ids }))
                 .of(&target.repository)
-                .add_unchecked(&self.db, &mut batch)?;
+                .add_to(&self.db, &mut batch)?;
             changes.push(batch.into_statements());
         }
         Ok(changes)

@@ -13,9 +13,7 @@ use frontend_core::error::{error_chain, public_message};
 use git_id::ObjectId;
 use git_store::{View, ViewError};
 use platform_db::{Batch, Schema, SqlBuilder, sql};
-use platform_jobs::{
-    Job, JobError, Progress, RefsPushed, Registry, RepositoryChange, RepositoryChanged, Schedule,
-};
+use platform_jobs::{Job, JobError, Progress, RefsPushed, Registry, RepositoryChanged, Schedule};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use review_pulls::Pulls;
@@ -275,10 +273,7 @@ impl ScanModule {
         Ok(Progress::Done)
     }
 
-    async fn after_push(
-        self,
-        storage: storage_node_api::RepositoryId,
-    ) -> Result<Progress, JobError> {
+    async fn after_push(self, storage: storage_node_api::RepositoryId) -> Result<Batch, JobError> {
         let (findings, mut batch) = (&self.findings, Batch::new());
         if let Some(repository) = findings
             .state
@@ -294,10 +289,10 @@ impl ScanModule {
             };
             job.request(&findings.db, &mut batch, findings.config.scan_delay)?;
         }
-        self.commit(batch).await
+        Ok(batch)
     }
 
-    async fn issue_changed(self, event: IssueChanged) -> Result<Progress, JobError> {
+    async fn issue_changed(self, event: IssueChanged) -> Result<Batch, JobError> {
         let mut batch = Batch::new();
         let is_new_code = matches!(
             event.change,
@@ -313,7 +308,7 @@ impl ScanModule {
             self.findings
                 .request_scan(&mut batch, event.repository, Scope::Pull(pull.number()))?;
         }
-        self.commit(batch).await
+        Ok(batch)
     }
 }
 
@@ -342,31 +337,21 @@ impl Module for ScanModule {
                 after: RepositoryKey(0),
             })
         });
-        registry.subscribe("security", self.clone(), Self::issue_changed);
-        registry.subscribe(
-            "security",
-            self.clone(),
-            |module, push: RefsPushed| async move {
-                match push
-                    .updates
-                    .iter()
-                    .any(|update| update.name.starts_with("refs/heads/"))
-                {
-                    true => module.after_push(push.repository).await,
-                    false => Ok(Progress::Done),
-                }
-            },
-        );
-        registry.subscribe(
-            "security",
-            self.clone(),
-            |module, event: RepositoryChanged| async move {
-                match event.change {
-                    RepositoryChange::HeadMoved(_) => module.after_push(event.repository).await,
-                    _ => Ok(Progress::Done),
-                }
-            },
-        );
+        registry
+            .consume("security", self.clone(), Self::issue_changed)
+            .when(|it| it.is_pull);
+        registry
+            .consume("security", self.clone(), |module, push: RefsPushed| {
+                module.after_push(push.repository)
+            })
+            .when(RefsPushed::has_branch);
+        registry
+            .consume(
+                "security",
+                self.clone(),
+                |module, event: RepositoryChanged| module.after_push(event.repository),
+            )
+            .when(RepositoryChanged::moves_head);
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -251,7 +251,7 @@ impl Findings {
                     serde_json::json!({ "changes": {} }),
                 )
                 .of_key(key)
-                .add_unchecked(&self.db, &mut batch)?;
+                .add_to(&self.db, &mut batch)?;
                 self.request_scan(&mut batch, key, crate::Scope::DefaultBranch)?
             }
         }

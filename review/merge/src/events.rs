@@ -22,16 +22,43 @@ impl Merger {
         .await
     }
 
-    async fn wake_all(&self, rows: &[Pending]) -> Result<()> {
+    fn wake_batch(&self, rows: &[Pending]) -> Result<Batch> {
         let mut batch = Batch::new();
         for row in rows {
             row.wake(self.db(), &mut batch)?;
         }
+        Ok(batch)
+    }
+
+    async fn wake_all(&self, rows: &[Pending]) -> Result<()> {
+        let batch = self.wake_batch(rows)?;
         if !batch.is_empty() {
             self.db().execute(batch).await?;
         }
         Ok(())
     }
+}
+
+/// Returns whether [`issue_changed`] has anything to do for a change.
+pub(crate) async fn concerns_merging(
+    merger: Merger,
+    event: IssueChanged,
+) -> Result<bool, JobError> {
+    use Change::{AutoMergeDisabled, BaseChanged, Dequeued, HeadPushed, Reopened};
+    let pending = merger.pending_rows(sql!("WHERE issue_id = $1", event.issue));
+    Ok(matches!(
+        event.change,
+        AutoMergeDisabled { .. }
+            | Dequeued { .. }
+            | HeadPushed { .. }
+            | BaseChanged { .. }
+            | Reopened
+    ) || !pending.await?.is_empty())
+}
+
+pub(crate) async fn has_pending_merges(merger: Merger, event: StatusSet) -> Result<bool, JobError> {
+    let condition = sql!("WHERE repository_id = $1 LIMIT 1", event.repository);
+    Ok(!merger.pending_rows(condition).await?.is_empty())
 }
 
 pub(crate) async fn issue_changed(
@@ -75,26 +102,24 @@ pub(crate) async fn issue_changed(
 pub(crate) async fn reviews_changed(
     merger: Merger,
     event: ReviewsChanged,
-) -> Result<Progress, JobError> {
-    merger.wake(event.issue).await?;
-    Ok(Progress::Done)
+) -> Result<Batch, JobError> {
+    let condition = sql!("WHERE issue_id = $1", event.issue);
+    Ok(merger.wake_batch(&merger.pending_rows(condition).await?)?)
 }
 
 pub(crate) async fn findings_changed(
     merger: Merger,
     event: FindingsChanged,
-) -> Result<Progress, JobError> {
-    if let Scope::Pull(number) = event.scope {
-        let condition = sql!(
-            "WHERE repository_id = $1 AND number = $2",
-            event.repository,
-            number
-        );
-        merger
-            .wake_all(&merger.pending_rows(condition).await?)
-            .await?;
-    }
-    Ok(Progress::Done)
+) -> Result<Batch, JobError> {
+    let Scope::Pull(number) = event.scope else {
+        return Ok(Batch::new());
+    };
+    let condition = sql!(
+        "WHERE repository_id = $1 AND number = $2",
+        event.repository,
+        number
+    );
+    Ok(merger.wake_batch(&merger.pending_rows(condition).await?)?)
 }
 
 pub(crate) async fn status_set(merger: Merger, event: StatusSet) -> Result<Progress, JobError> {

@@ -165,11 +165,20 @@ impl Module for Merger {
         registry.register(self.clone(), auto::run);
         registry.register(self.clone(), queue::run);
         registry.urgent(|it| it.register(self.clone(), stack::moves::run));
-        registry.subscribe("merge", self.clone(), events::issue_changed);
-        registry.subscribe("merge", self.clone(), events::reviews_changed);
-        registry.subscribe("merge", self.clone(), events::findings_changed);
-        registry.subscribe("merge", self.clone(), events::status_set);
-        registry.subscribe("merge", self.clone(), events::refs_pushed);
+        registry
+            .subscribe("merge", self.clone(), events::issue_changed)
+            .when(|it| it.is_pull)
+            .only_if(events::concerns_merging);
+        registry.consume("merge", self.clone(), events::reviews_changed);
+        registry
+            .consume("merge", self.clone(), events::findings_changed)
+            .when(review_findings::FindingsChanged::is_of_pull);
+        registry
+            .subscribe("merge", self.clone(), events::status_set)
+            .only_if(events::has_pending_merges);
+        registry
+            .subscribe("merge", self.clone(), events::refs_pushed)
+            .when(|it| it.updates_below("refs/heads/").any(|it| it.old.is_some()));
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -132,6 +132,14 @@ impl Proposals {
         })
     }
 
+    /// Returns whether a change may ask for the agent.
+    pub(crate) async fn may_ask_agent(self, event: IssueChanged) -> Result<bool, JobError> {
+        let request = self.request(&event).await;
+        Ok(request
+            .map_err(|error| error.message().to_owned())?
+            .is_some())
+    }
+
     pub(crate) async fn issue_changed(self, event: IssueChanged) -> Result<Progress, JobError> {
         Box::pin(self.respond(&event))
             .await

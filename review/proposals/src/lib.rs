@@ -22,6 +22,7 @@ use frontend_core::{AppState, Module};
 use platform_jobs::{Registry, Schedule};
 use review_findings::Findings;
 use review_reviews::Reviews;
+use tracker_core::Change;
 
 type Result<T, E = frontend_core::api::ApiError> = std::result::Result<T, E>;
 
@@ -59,8 +60,18 @@ impl Module for Proposals {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe("proposals", self.clone(), Self::issue_changed);
-        registry.subscribe("proposals", self.clone(), Self::findings_changed);
+        registry
+            .subscribe("proposals", self.clone(), Self::issue_changed)
+            .when(|it| {
+                matches!(
+                    it.change,
+                    Change::Assigned { .. } | Change::Commented | Change::ReviewSubmitted { .. }
+                )
+            })
+            .only_if(Self::may_ask_agent);
+        registry
+            .subscribe("proposals", self.clone(), Self::findings_changed)
+            .when(|it| !it.is_of_pull());
         registry.register(self.clone(), Self::check_updates);
         registry.register(self.clone(), Self::sweep_page);
         registry.schedule(

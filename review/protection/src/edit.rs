@@ -301,7 +301,7 @@ impl Editor {
             }
             Some(_) => return Ok(()),
         }
-        .add_unchecked(&self.store.db, batch)
+        .add_to(&self.store.db, batch)
     }
 
     fn event<S>(&self, action: &'static str, rule: &Rule<S>) -> Event {

@@ -304,45 +304,52 @@ async fn record(
     rows: &[(String, AccountId)],
     is_delegated: bool,
 ) -> Result<(), DbError> {
+    for rows in rows.chunks(ROWS_PER_BATCH) {
+        db.execute(insert(db, repository, rows, is_delegated))
+            .await?;
+    }
+    Ok(())
+}
+
+/// Returns the batch that stores some rows, and deletes as many expired ones.
+fn insert(
+    db: &Db,
+    repository: RepositoryKey,
+    rows: &[(String, AccountId)],
+    is_delegated: bool,
+) -> Batch {
     let prune = "DELETE FROM commit_pushers WHERE id IN (SELECT id FROM commit_pushers \
                  WHERE repository_id = $1 AND expires < $2 ORDER BY expires, id LIMIT $3)";
     let insert = "INSERT INTO commit_pushers (id, repository_id, commit_id, account_id, expires, is_delegated) \
                   VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING";
     let (now, expires) = (db.now(), db.now().plus(RETENTION));
-    for rows in rows.chunks(ROWS_PER_BATCH) {
-        let mut batch = Batch::from(sql!(prune, repository, now, ROWS_PER_BATCH as u64));
-        for (commit, account) in rows {
-            batch.push(sql!(
-                insert,
-                db.new_id(),
-                repository,
-                commit.as_str(),
-                *account,
-                expires,
-                is_delegated
-            ));
-        }
-        db.execute(batch).await?;
+    let mut batch = Batch::new();
+    for (commit, account) in rows {
+        batch.push(sql!(
+            insert,
+            db.new_id(),
+            repository,
+            commit.as_str(),
+            *account,
+            expires,
+            is_delegated
+        ));
     }
-    Ok(())
+    if !batch.is_empty() {
+        batch.push(sql!(prune, repository, now, rows.len().max(ROWS_PER_BATCH)));
+    }
+    batch
 }
 
-/// Records the new tips of the branches that an account pushed.
-pub(crate) async fn record_push(
-    db: &Db,
-    repository: RepositoryKey,
-    push: &RefsPushed,
-) -> Result<(), DbError> {
+/// Returns the batch that records the new tips of the branches that an account pushed.
+pub(crate) fn record_push(db: &Db, repository: RepositoryKey, push: &RefsPushed) -> Batch {
     let actor = AccountId(push.actor.cast_signed());
     if [UNKNOWN, ACTIONS_ACCOUNT].contains(&actor) {
-        return Ok(());
+        return Batch::new();
     }
-    let branches = push
-        .updates
-        .iter()
-        .filter(|it| it.name.starts_with("refs/heads/"));
+    let branches = push.updates_below("refs/heads/");
     let rows = Vec::from_iter(branches.filter_map(|it| Some((it.new.clone()?, actor))));
-    record(db, repository, &rows, false).await
+    insert(db, repository, &rows, false)
 }
 
 /// A push check that records the pushes of jobs and maintainers, and refuses nothing.

@@ -30,7 +30,10 @@ pub struct MergeBaseMoved {
 
 impl Event for MergeBaseMoved {
     const NAME: &'static str = "pull.merge_base_moved";
-    const COALESCES: bool = true;
+
+    fn subject(&self) -> Option<String> {
+        Some(format!("merge_base.{}.{}", self.repository, self.number))
+    }
 
     fn owner(&self) -> Option<platform_db::Statement> {
         Some(self.repository.owner_query())
@@ -85,14 +88,44 @@ impl Job for SyncBase {
 pub(crate) fn register(pulls: &Pulls, registry: &mut Registry) {
     // A pull request's workflows and webhooks wait for these.
     registry.urgent(|registry| {
-        registry.subscribe("pulls", pulls.clone(), on_push);
-        registry.subscribe("pulls", pulls.clone(), on_issue_change);
+        registry
+            .consume("pushers", pulls.clone(), remember_pusher)
+            .when(RefsPushed::has_branch);
+        registry
+            .subscribe("pulls", pulls.clone(), on_push)
+            .when(RefsPushed::has_branch)
+            .only_if(has_open_pulls);
+        registry
+            .subscribe("pulls", pulls.clone(), on_issue_change)
+            .when(changes_state);
         registry.register(pulls.clone(), |pulls, job: SyncPull| {
             sync_pull(pulls, job.issue, None, false)
         });
     });
-    registry.subscribe("pulls", pulls.clone(), on_fork);
+    registry
+        .subscribe("pulls", pulls.clone(), on_fork)
+        .when(|it| matches!(it.change, RepositoryChange::ForkedFrom(_)));
     registry.register(pulls.clone(), sync_base);
+}
+
+async fn remember_pusher(pulls: Pulls, push: RefsPushed) -> Result<Batch, JobError> {
+    let repositories = &pulls.state().forge.repositories;
+    let pushed = repositories.by_storage(push.repository).await?;
+    Ok(pushed.map_or_default(|it| record_push(pulls.db(), it.key, &push)))
+}
+
+/// Returns whether a pushed repository has the base or the head of an open pull request.
+async fn has_open_pulls(pulls: Pulls, push: RefsPushed) -> Result<bool, JobError> {
+    let repositories = &pulls.state().forge.repositories;
+    let Some(pushed) = repositories.by_storage(push.repository).await? else {
+        return Ok(false);
+    };
+    let select =
+        format!("SELECT p.issue_id {OPEN} UNION ALL SELECT p.issue_id {OPEN_FROM} LIMIT 1");
+    let found = pulls
+        .db()
+        .fetch_optional::<IssueId>(sql!(select, pushed.key));
+    Ok(found.await?.is_some())
 }
 
 /// Enqueues a job for each pushed branch that is the base or the head of an open pull request.
@@ -102,9 +135,6 @@ async fn on_push(pulls: Pulls, push: RefsPushed) -> JobResult {
         .iter()
         .filter_map(|update| update.name.strip_prefix("refs/heads/"));
     let (db, names) = (pulls.db(), Vec::from_iter(names));
-    if names.is_empty() {
-        return Ok(Progress::Done);
-    }
     let Some(pushed) = pulls
         .state()
         .forge
@@ -115,7 +145,11 @@ async fn on_push(pulls: Pulls, push: RefsPushed) -> JobResult {
         return Ok(Progress::Done);
     };
     let repository = pushed.key;
-    record_push(db, repository, &push).await?;
+    // The jobs read who pushed, and `remember_pusher` may still be running.
+    let pushers = record_push(db, repository, &push);
+    if !pushers.is_empty() {
+        db.execute(pushers).await?;
+    }
     for names in names.chunks(CHUNK) {
         let select = |columns: String, column| {
             SqlBuilder::new(sql!(columns, repository))
@@ -160,20 +194,21 @@ async fn enqueue_all(pulls: &Pulls, jobs: Vec<impl Job + Sync>) -> Result<(), Jo
     Ok(())
 }
 
+fn changes_state(event: &IssueChanged) -> bool {
+    use Change::{BaseChanged, Closed, DraftChanged, Merged, Reopened};
+    event.is_pull
+        && matches!(
+            event.change,
+            Closed { .. } | Reopened | Merged { .. } | DraftChanged { .. } | BaseChanged { .. }
+        )
+}
+
 async fn on_issue_change(pulls: Pulls, event: IssueChanged) -> JobResult {
-    match event.change {
-        Change::Closed { .. }
-        | Change::Reopened
-        | Change::Merged { .. }
-        | Change::DraftChanged { .. }
-        | Change::BaseChanged { .. }
-            if event.is_pull =>
-        {
-            let is_reopened = matches!(event.change, Change::Reopened);
-            sync_pull(pulls, event.issue, Some(event.actor), is_reopened).await
-        }
-        _ => Ok(Progress::Done),
+    if !changes_state(&event) {
+        return Ok(Progress::Done);
     }
+    let is_reopened = matches!(event.change, Change::Reopened);
+    sync_pull(pulls, event.issue, Some(event.actor), is_reopened).await
 }
 
 /// Loads a pull request and its repository, unless that is deleted or archived.

@@ -12,13 +12,7 @@ pub(crate) async fn after_force_push(
     reviews: Reviews,
     event: IssueChanged,
 ) -> Result<Progress, JobError> {
-    if !matches!(
-        event.change,
-        Change::HeadPushed {
-            is_forced: true,
-            ..
-        }
-    ) {
+    if !is_force_push(&event) {
         return Ok(Progress::Done);
     }
     let repository = reviews
@@ -54,4 +48,14 @@ pub(crate) async fn after_force_push(
         reviews.db().execute(batch.to_vec()).await?;
     }
     Ok(Progress::Done)
+}
+
+pub(crate) fn is_force_push(event: &IssueChanged) -> bool {
+    matches!(
+        event.change,
+        Change::HeadPushed {
+            is_forced: true,
+            ..
+        }
+    )
 }

@@ -2,7 +2,6 @@
 
 use domain::{DbError, Viewer};
 use platform_db::Batch;
-use platform_db::sql;
 use platform_jobs::Event;
 use review_pulls::Pull;
 use serde::{Deserialize, Serialize};
@@ -41,7 +40,7 @@ impl Reviews {
             change,
             mentioned: Vec::new(),
         };
-        batch.extend(tracker_core::reindex(sql!("$1", pull.issue.id), None));
+        tracker_core::reindex(self.db(), batch, pull.issue.id);
         Topic::issue(&pull.issue).touch(self.db(), batch);
         event.publish(self.db(), batch)
     }

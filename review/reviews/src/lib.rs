@@ -112,7 +112,9 @@ impl Module for Reviews {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe("reviews", self.clone(), carry::after_force_push);
+        registry
+            .subscribe("reviews", self.clone(), carry::after_force_push)
+            .when(carry::is_force_push);
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -323,7 +323,7 @@ impl Reviews {
             crate::threads::delete_empty(pull),
         ]);
         if review.verdict.is_some() {
-            batch.extend(tracker_core::reindex(sql!("$1", pull.issue.id), None));
+            tracker_core::reindex(self.db(), &mut batch, pull.issue.id);
             let event = audit::Event::for_repository("review.delete", repository);
             let event = event.detail("pull", pull.number());
             batch.push(

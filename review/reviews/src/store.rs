@@ -134,7 +134,7 @@ impl Reviews {
                 author
             ));
         }
-        batch.extend(tracker_core::reindex(sql!("$1", pull.issue.id), None));
+        tracker_core::reindex(self.db(), batch, pull.issue.id);
         batch.push(recount(pull));
         let (tracker, review) = (&self.pulls.tracker, id.0);
         let change = Change::ReviewSubmitted { review, verdict };

@@ -210,7 +210,7 @@ impl Reviews {
                 json!({ "number": pull.issue.number, "comment": id }),
             )
             .of(repository)
-            .add_unchecked(self.db(), &mut batch)?;
+            .add_to(self.db(), &mut batch)?;
         }
         self.commit_change(batch, pull).await
     }

@@ -289,7 +289,10 @@ pub struct ReviewsChanged {
 
 impl Event for ReviewsChanged {
     const NAME: &'static str = "reviews.changed";
-    const COALESCES: bool = true;
+
+    fn subject(&self) -> Option<String> {
+        Some(tracker_core::Topic::Issue(self.issue).to_string())
+    }
 
     fn owner(&self) -> Option<platform_db::Statement> {
         Some(self.repository.owner_query())

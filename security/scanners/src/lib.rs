@@ -57,6 +57,8 @@ impl Module for SecurityModule {
 
     fn register_jobs(&self, registry: &mut Registry) {
         registry.register(self.clone(), Self::scan_history);
-        registry.subscribe("secrets", self.clone(), Self::after_push);
+        registry
+            .subscribe("secrets", self.clone(), Self::after_push)
+            .when(platform_jobs::RefsPushed::has_branch_or_tag);
     }
 }

@@ -49,6 +49,20 @@ fn shows_on_card(change: &Change) -> bool {
     )
 }
 
+/// Returns whether [`on_change`] has anything to do for a change.
+pub(crate) fn is_affected_by(event: &IssueChanged) -> bool {
+    let change = &event.change;
+    trigger(change).is_some() || shows_on_card(change) || matches!(change, Change::Deleted { .. })
+}
+
+/// Returns whether the issue has a card, or its repository or that one's owner has a board.
+pub(crate) async fn has_board(tracker: Tracker, event: IssueChanged) -> Result<bool, JobError> {
+    let select = "SELECT board_id FROM board_cards WHERE issue_id = $1 UNION ALL SELECT b.id FROM repositories r \
+        CROSS JOIN boards b WHERE r.id = $2 AND b.owner_id IN (r.id, r.owner_id) LIMIT 1";
+    let select = sql!(select, event.issue, event.repository);
+    Ok(tracker.db.fetch_optional::<i64>(select).await?.is_some())
+}
+
 /// A timeline entry. The opening has none, and counts as the position 0.
 #[derive(Deserialize)]
 struct Entry {

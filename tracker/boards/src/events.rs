@@ -19,9 +19,7 @@ impl Card {
 impl Board {
     fn publish(&self, db: &Db, batch: &mut Batch, event: ObjectChanged) -> Result<(), DbError> {
         match self.is_organization {
-            true => event
-                .of_owner(AccountId(self.owner_id))
-                .add_unchecked(db, batch),
+            true => event.of_owner(AccountId(self.owner_id)).add_to(db, batch),
             false => Ok(()),
         }
     }

@@ -78,7 +78,10 @@ impl Module for BoardsModule {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe("boards", self.0.clone(), automation::on_change);
+        registry
+            .subscribe("boards", self.0.clone(), automation::on_change)
+            .when(automation::is_affected_by)
+            .only_if(automation::has_board);
         let schedule = Schedule::every(limits::SWEEP_INTERVAL);
         registry.schedule(schedule, self.0.db.clone(), cleanup::sweep);
     }

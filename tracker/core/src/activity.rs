@@ -1,9 +1,9 @@
 //! Issues and pull requests in the activity feeds.
 
 use domain::RepositoryKey;
-use domain::social::{ActivityKind, Details, NewActivity};
-use platform_db::{Statement, sql};
-use platform_jobs::{JobError, Progress};
+use domain::social::{ActivityKind, Details, NewActivity, Social};
+use platform_db::{Batch, Statement, sql};
+use platform_jobs::JobError;
 
 use crate::{Change, IssueChanged, Tracker, Verdict};
 
@@ -37,8 +37,8 @@ pub(crate) fn is_affected_by(event: &IssueChanged) -> bool {
         )
 }
 
-/// Records a change in the feeds, and keeps the titles there current.
-pub(crate) async fn record(tracker: Tracker, event: IssueChanged) -> Result<Progress, JobError> {
+/// Returns the statements that record a change in the feeds, and keep the titles there current.
+pub(crate) async fn record(tracker: Tracker, event: IssueChanged) -> Result<Batch, JobError> {
     let (social, kind) = (tracker.state.forge.social(), kind_of(&event));
     let vacated = match &event.change {
         Change::Deleted { issue } => Some((event.repository, issue.number)),
@@ -46,23 +46,15 @@ pub(crate) async fn record(tracker: Tracker, event: IssueChanged) -> Result<Prog
         _ => None,
     };
     if let Some((repository, number)) = vacated {
-        social
-            .retitle_issue(repository, &number.to_string(), None)
-            .await?;
-    }
-    if kind.is_none() && !matches!(event.change, Change::TitleChanged { .. }) {
-        return Ok(Progress::Done);
+        return Ok(Social::retitle_issue(repository, &number.to_string(), None).into());
     }
     let issue = tracker.issue_by_id(event.issue).await?;
     let Some(issue) = issue.filter(|it| it.repository_id == event.repository) else {
-        return Ok(Progress::Done);
+        return Ok(Batch::new());
     };
     let (number, title) = (issue.number.to_string(), issue.title);
     let Some(kind) = kind else {
-        social
-            .retitle_issue(event.repository, &number, Some(title))
-            .await?;
-        return Ok(Progress::Done);
+        return Ok(Social::retitle_issue(event.repository, &number, Some(title)).into());
     };
     let activity = NewActivity {
         occurrence: event.entry.0.to_string(),
@@ -75,8 +67,7 @@ pub(crate) async fn record(tracker: Tracker, event: IssueChanged) -> Result<Prog
             ..Details::default()
         },
     };
-    social.record(event.repository, None, &[activity]).await?;
-    Ok(Progress::Done)
+    Ok(social.record(event.repository, None, &[activity]).await?)
 }
 
 /// Returns a query for the times of the latest changes to a repository's issues and pull requests.

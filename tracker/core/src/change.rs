@@ -6,9 +6,9 @@ use platform_jobs::Event;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::{CloseReason, Comment, EntryId, IssueId, Label, MilestoneId, Relation, activity};
+use crate::{CloseReason, Comment, EntryId, IssueId, Label, MilestoneId, Relation, Topic};
 
-/// An issue or a pull request changed. Deliveries come in any order.
+/// An issue or a pull request changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IssueChanged {
     /// The repository.
@@ -29,11 +29,6 @@ pub struct IssueChanged {
     pub mentioned: Vec<AccountId>,
 }
 
-/// The subscribers of the `review` crates, which act on pull requests only.
-const PULL_SUBSCRIBERS: [&str; 6] = [
-    "analysis", "merge", "pulls", "reviews", "security", "updates",
-];
-
 impl Event for IssueChanged {
     const NAME: &'static str = "issue.changed";
 
@@ -41,31 +36,8 @@ impl Event for IssueChanged {
         Some(self.repository.owner_query())
     }
 
-    fn skipped_subscribers(&self) -> Vec<&'static str> {
-        let mut skipped = Vec::new();
-        if !self.is_pull {
-            skipped.extend(PULL_SUBSCRIBERS);
-        }
-        // Tracked time goes when its issue does.
-        if !matches!(self.change, Change::Deleted { .. }) {
-            skipped.push("time");
-        }
-        if !matches!(
-            self.change,
-            Change::Assigned { .. } | Change::Commented | Change::ReviewSubmitted { .. }
-        ) {
-            skipped.push("proposals");
-        }
-        if !self.change.publishes_text() {
-            skipped.push("credentials");
-        }
-        if matches!(self.change, Change::Commented) {
-            skipped.push("boards");
-        }
-        if !activity::is_affected_by(self) {
-            skipped.push("activity");
-        }
-        skipped
+    fn subject(&self) -> Option<String> {
+        Some(Topic::Issue(self.issue).to_string())
     }
 }
 
@@ -322,7 +294,7 @@ impl Change {
     }
 
     /// Returns whether it shows text to the issue's readers, or replaces text that they may have seen.
-    fn publishes_text(&self) -> bool {
+    pub fn publishes_text(&self) -> bool {
         matches!(
             self,
             Self::Opened

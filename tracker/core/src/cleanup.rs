@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::attachments::delete_attachments;
 use crate::issues::numbers;
-use crate::limits::{PURGED_ISSUES, TOMBSTONE_LIFETIME, UPLOAD_LIFETIME};
+use crate::limits::{PURGED_ISSUES, UPLOAD_LIFETIME};
 use crate::query::{concat, is_in};
-use crate::search::reindex;
+use crate::search::reindex_selected;
 use crate::{EntryId, IssueId, LabelId, MilestoneId, Tracker};
 
 const REACTION_KEY: &str = "issue_id, post_id, content, account_id";
@@ -149,8 +149,7 @@ pub(crate) async fn clean_up(tracker: Tracker, job: CleanUp) -> Result<Progress,
     Ok(run_round(&tracker.db, batch).await?)
 }
 
-/// Deletes uploads that no post has claimed, unused labels of deleted organisations, and old records
-/// of deletions for the search index.
+/// Deletes uploads that no post has claimed, and unused labels of deleted organisations.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Sweep;
 
@@ -160,8 +159,7 @@ impl Job for Sweep {
 
 pub(crate) async fn sweep(tracker: Tracker, _: Sweep) -> Result<Progress, JobError> {
     let now = tracker.db.now().millis();
-    let [uploads, tombstones] = [UPLOAD_LIFETIME, TOMBSTONE_LIFETIME]
-        .map(|age| Timestamp(now.saturating_sub(age.as_secs() * 1000)));
+    let uploads = Timestamp(now.saturating_sub(UPLOAD_LIFETIME.as_secs() * 1000));
     let mut batch = Batch::new();
     let is_expired = sql!("issue_id IS NULL AND created < $1", uploads);
     delete_attachments(&mut batch, &tracker.state.forge.blobs, is_expired);
@@ -171,13 +169,6 @@ pub(crate) async fn sweep(tracker: Tracker, _: Sweep) -> Result<Progress, JobErr
         "DELETE FROM labels WHERE id IN (SELECT id FROM labels WHERE {is_unused} ORDER BY id + 0 LIMIT $1)"
     );
     batch.push(sql!(delete, DELETE_BATCH));
-    // The newest revision stays, because indexes recognise their database by it.
-    let is_old = "deleted > 0 AND deleted < $1 AND revision + 0 < (SELECT max(revision) FROM issue_revisions)";
-    batch.push(delete_some(
-        "issue_revisions",
-        "issue_id",
-        sql!(is_old, tombstones),
-    ));
     Ok(run_round(&tracker.db, batch).await?)
 }
 
@@ -197,10 +188,12 @@ impl PurgeStep for Purge {
         if !issues.is_empty() {
             delete_issue_rows(&mut batch, &self.blobs, &issues);
             if run_round(db, batch).await? == Progress::Done {
-                let mut batch = Vec::from(reindex(
+                let mut batch = Batch::new();
+                reindex_selected(
+                    db,
+                    &mut batch,
                     is_in(sql!("SELECT id FROM issues WHERE id"), &issues),
-                    Some(db.now()),
-                ));
+                );
                 batch.push(is_in(sql!("DELETE FROM issues WHERE id"), &issues));
                 db.execute(batch).await?;
             }

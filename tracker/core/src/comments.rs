@@ -124,7 +124,7 @@ impl Tracker {
             .await?;
         self.record_event(batch, issue, &event)?;
         batch.push(insert_post(post));
-        batch.extend(reindex(sql!("$1", issue.id), None));
+        reindex(&self.db, batch, issue.id);
         Ok(comment)
     }
 
@@ -220,7 +220,7 @@ impl Tracker {
                 comment.id,
                 self.db.now()
             ));
-            batch.extend(reindex(sql!("$1", issue.id), None));
+            reindex(&self.db, &mut batch, issue.id);
             let mentioned = self
                 .link_post(
                     &mut batch,
@@ -276,7 +276,7 @@ impl Tracker {
             sql!("post_id = $1", id),
         );
         self.start_clean_up(&mut batch, CleanUp::Comment(issue.id, id))?;
-        batch.extend(reindex(sql!("$1", issue.id), None));
+        reindex(&self.db, &mut batch, issue.id);
         self.record(
             &mut batch,
             issue,

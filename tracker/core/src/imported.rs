@@ -3,30 +3,32 @@
 use domain::Repository;
 use domain::accounts::AccountMapping;
 use domain::repositories::RepositoryCount;
-use platform_db::{Counter, SqlBuilder, Statement, sql};
+use platform_db::{Batch, Counter, Db, SqlBuilder, Statement, sql};
 
 use crate::issues::numbers;
-use crate::{IssueId, reindex};
+use crate::{IssueId, reindex_selected};
 
-/// Recounts the comments, labels, assignees and votes of issues, and marks them for indexing. The
-/// statements must share a batch.
-pub fn refresh(issues: &[IssueId]) -> Vec<Statement> {
-    let of_issues = |start: &str| {
-        SqlBuilder::new(sql!(start))
-            .push_in("WHERE id", issues)
-            .build()
-    };
-    let mut statements = vec![of_issues(
-        "UPDATE issues SET comment_count = (SELECT count(*) FROM issue_posts p \
+/// Adds statements that recount issues, and mark them for indexing.
+pub fn refresh(db: &Db, batch: &mut Batch, issues: &[IssueId]) {
+    batch.push(recount_issues(issues));
+    let ids = SqlBuilder::new(sql!("SELECT id FROM issues"))
+        .push_in("WHERE id", issues)
+        .build();
+    reindex_selected(db, batch, ids);
+}
+
+/// Recounts the comments, labels, assignees and votes of issues.
+fn recount_issues(issues: &[IssueId]) -> Statement {
+    let update = "UPDATE issues SET comment_count = (SELECT count(*) FROM issue_posts p \
          WHERE p.issue_id = issues.id AND p.is_comment = 1), \
          label_count = (SELECT count(*) FROM issue_labels l WHERE l.issue_id = issues.id), \
          assignee_count = (SELECT count(*) FROM issue_assignees a WHERE a.issue_id = issues.id), \
          votes = (SELECT count(*) FROM issue_reactions x WHERE x.issue_id = issues.id \
          AND x.post_id = issues.id AND x.content = '+1') - (SELECT count(*) FROM issue_reactions x \
-         WHERE x.issue_id = issues.id AND x.post_id = issues.id AND x.content = '-1')",
-    )];
-    statements.extend(reindex(of_issues("SELECT id FROM issues"), None));
-    statements
+         WHERE x.issue_id = issues.id AND x.post_id = issues.id AND x.content = '-1')";
+    SqlBuilder::new(sql!(update))
+        .push_in("WHERE id", issues)
+        .build()
 }
 
 /// Returns the counter of a repository's issue numbers.
@@ -83,6 +85,6 @@ pub fn reassign(mapping: &AccountMapping, issues: &[IssueId]) -> Vec<Statement> 
         let mut delete = SqlBuilder::new(sql!(format!("DELETE FROM {table}")));
         statements.extend([copy, delete.push(rows).build()]);
     }
-    statements.extend(refresh(issues));
+    statements.push(recount_issues(issues));
     statements
 }

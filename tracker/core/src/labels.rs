@@ -385,7 +385,7 @@ impl Tracker {
                 .changed("name", &old.name, &label.name)
                 .changed("color", &old.color, &label.color)
                 .changed("description", &old.description, &label.description)
-                .add_unchecked(&self.db, &mut batch)?;
+                .add_to(&self.db, &mut batch)?;
         }
         match self.commit(batch).await {
             Err(TrackerError::Db(error)) if error.failed_constraint().is_some() => {
@@ -410,7 +410,7 @@ impl Tracker {
         ]);
         let mut batch = Batch::from(delete.guarded(Guard::Rows(1)));
         if let Some(event) = event("deleted", owner, &self.label(viewer, owner, id).await?) {
-            event.add_unchecked(&self.db, &mut batch)?;
+            event.add_to(&self.db, &mut batch)?;
         }
         self.start_clean_up(&mut batch, CleanUp::Label(id))?;
         self.commit(batch).await

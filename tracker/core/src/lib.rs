@@ -69,7 +69,7 @@ use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Module};
 use http::request::Parts;
 use platform_db::{Db, Schema};
-use platform_jobs::{Registry, Schedule};
+use platform_jobs::{RefsPushed, Registry, Schedule};
 
 pub use access::{
     IssuePermissions, authorize, authorize_any, authorize_participant, is_insider,
@@ -98,7 +98,7 @@ pub use labels::{LABEL_SETS, LabelSet, label_set};
 pub use minimize::MinimizedReason;
 pub use reactions::{Reactable, ReactionTotal};
 pub use record::{Recorded, clear_review_request};
-pub use search::{SearchedTexts, reindex};
+pub use search::{SearchedTexts, reindex, reindex_selected};
 pub use sub_issues::{SubIssueProgress, readable_sub_issues};
 pub use subscriptions::Subscription;
 pub use tasks::TaskEdit;
@@ -125,6 +125,7 @@ pub const SCHEMA: Schema = Schema {
         ("topic changes", topic::MIGRATION),
         ("kept uploads", kept_uploads::MIGRATION),
         ("uploads of drafts", kept_uploads::DRAFTS_MIGRATION),
+        ("copied revisions", search::MIGRATION),
     ],
 };
 
@@ -231,8 +232,12 @@ impl Module for Tracker {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe("tracker", self.clone(), links::read_pushed_commits);
-        registry.subscribe("activity", self.clone(), activity::record);
+        registry
+            .subscribe("tracker", self.clone(), links::read_pushed_commits)
+            .when(RefsPushed::has_branch);
+        registry
+            .consume("activity", self.clone(), activity::record)
+            .when(activity::is_affected_by);
         registry.register(self.clone(), cleanup::clean_up);
         registry.register(self.clone(), adoption::relabel);
         registry.register(self.clone(), links::qualify_comments);

@@ -79,8 +79,8 @@ pub(crate) const PURGED_ISSUES: u64 = 200;
 pub(crate) const COUNTED_ATTACHMENTS: usize = 10_000;
 /// The time between two runs of the job that deletes expired rows.
 pub(crate) const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
-/// The time for which the search indexes can learn that an issue was deleted.
-pub(crate) const TOMBSTONE_LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
+/// The most changes without a position in the event log that a search applies.
+pub(crate) const UNNUMBERED_CHANGES: usize = 5000;
 /// The most issues that are indexed at once.
 pub(crate) const INDEX_BATCH: usize = 500;
 /// The bytes of text after which a batch for the index ends.
@@ -88,7 +88,7 @@ pub(crate) const INDEX_BATCH_BYTES: u64 = 2 << 20;
 /// The most comments of one issue that a search covers, and after which a batch ends.
 pub(crate) const INDEX_BATCH_COMMENTS: u64 = 4000;
 /// The most batches that a frontend indexes each minute in the background.
-pub(crate) const BACKGROUND_BATCHES: usize = 20;
+pub(crate) const BACKGROUND_BATCHES: usize = 60;
 /// The most batches that a search waits for.
 pub(crate) const SEARCH_BATCHES: usize = 400;
 /// The most matches of a search that are passed to SQL by id.

@@ -287,7 +287,7 @@ impl Tracker {
         let old = self.milestones_by_ids(&[id]).await?.pop();
         ObjectChanged::new("milestone", "deleted", json!({ "milestone": old }))
             .of(repository)
-            .add_unchecked(&self.db, &mut batch)?;
+            .add_to(&self.db, &mut batch)?;
         self.start_clean_up(&mut batch, CleanUp::Milestone(id))?;
         self.commit(batch).await
     }

@@ -1,30 +1,39 @@
 //! Keeps this frontend's full-text index up to date, and searches it.
 //!
-//! A batch that changes text gives its issue the next revision in `issue_revisions`. The index applies
-//! the revisions after its position, so a search sees every write that was acknowledged before it.
+//! A batch that changes text records a change in the event log, which the index follows. It also applies the changes
+//! that have no position yet, so a search sees every write that was acknowledged before it. An index whose position is
+//! not in the log starts again at the log's end, and reads all issues in the order of their ids.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 use std::sync::Arc;
 
 use domain::{DbError, Repository};
 use frontend_core::error::error_chain;
-use platform_db::{Counter, Statement, scope, sql};
+use platform_db::{Batch, Db, Statement, scope, sql};
+use platform_jobs::ChangeKind;
 use platform_search::{Document, Index, Position, Query, SearchError};
-use runtime::{Timestamp, run_blocking};
+use runtime::run_blocking;
 
 use crate::error::Result;
 use crate::limits::{
     BACKGROUND_BATCHES, INDEX_BATCH, INDEX_BATCH_BYTES, INDEX_BATCH_COMMENTS,
-    INDEXED_COMMENT_BYTES, QUERY_CHARS, SEARCH_BATCHES,
+    INDEXED_COMMENT_BYTES, QUERY_CHARS, SEARCH_BATCHES, UNNUMBERED_CHANGES,
 };
 use crate::query::{concat, exists, fetch_in, is_in};
-use crate::{Tracker, TrackerError, input};
+use crate::{IssueId, Tracker, TrackerError, input};
 
-const REVISIONS: Counter = Counter {
-    name: "issue_revision",
-    scope: 0,
-};
+/// The changes of issues' texts. Their subject is that of the issue's events.
+const TEXT_CHANGES: ChangeKind = ChangeKind("issue.text_changed");
+const SUBJECT_PREFIX: &str = "issue.";
+
+/// The `id` in the position of an index that has read all issues.
+const COMPLETE: i64 = i64::MAX;
+
+/// The last row of `issue_revisions` that the event log has. Only frontends of 1.1.0 write that table.
+pub(crate) const MIGRATION: &str =
+    "CREATE TABLE copied_revisions (revision BIGINT NOT NULL PRIMARY KEY);
+INSERT INTO copied_revisions (revision) SELECT coalesce(max(revision), 0) FROM issue_revisions";
 
 /// The [extension](Tracker::add_extension) with the texts of issues that another module stores. Each query selects an
 /// issue's id, a position and a text, and ends with the column of that id.
@@ -70,21 +79,14 @@ impl SearchIndex {
     }
 }
 
-/// Returns the statements that make all indexes read some issues again. They precede a deletion.
-pub fn reindex(ids: Statement, deleted: Option<Timestamp>) -> [Statement; 2] {
-    let upsert = concat([
-        sql!(
-            "INSERT INTO issue_revisions (issue_id, deleted, revision) SELECT i.id, $1,",
-            deleted
-        ),
-        REVISIONS.current(),
-        sql!("FROM issues i WHERE i.id IN ("),
-        ids,
-        sql!(
-            ") ON CONFLICT (issue_id) DO UPDATE SET revision = excluded.revision, deleted = excluded.deleted"
-        ),
-    ]);
-    [REVISIONS.increment(), upsert]
+/// Adds a statement that makes all indexes read an issue again.
+pub fn reindex(db: &Db, batch: &mut Batch, issue: IssueId) {
+    TEXT_CHANGES.record(db, batch, [format!("{SUBJECT_PREFIX}{issue}")]);
+}
+
+/// Like [`reindex`], for each `id` of a query.
+pub fn reindex_selected(db: &Db, batch: &mut Batch, ids: Statement) {
+    TEXT_CHANGES.record_selected(db, batch, SUBJECT_PREFIX, ids);
 }
 
 impl Tracker {
@@ -116,7 +118,8 @@ impl Tracker {
     /// Applies a bounded number of changes, so that searches seldom have to.
     pub(crate) async fn index_in_background(&self) {
         let work = async {
-            if exists(&self.db, sql!("SELECT revision FROM issue_revisions")).await? {
+            self.copy_revisions().await?;
+            if exists(&self.db, sql!("SELECT id FROM issues")).await? {
                 self.catch_up(BACKGROUND_BATCHES).await?;
             }
             Ok::<(), TrackerError>(())
@@ -142,52 +145,98 @@ impl Tracker {
         )
     }
 
-    /// Applies all changes in at most so many batches, and returns the position reached.
-    async fn catch_up(&self, batches: usize) -> Result<Position> {
-        const CHANGES: &str = "SELECT revision, issue_id FROM issue_revisions WHERE revision >= $1 \
-             AND (revision > $1 OR issue_id >= $2) ORDER BY revision, issue_id LIMIT $3";
-        const IS_KNOWN: &str =
-            "SELECT revision FROM issue_revisions WHERE revision >= $1 AND issue_id = $2";
-        let _updating = self.search.updating.lock().await;
-        for _ in 0..batches {
+    /// Records what frontends of 1.1.0 have changed during an upgrade.
+    async fn copy_revisions(&self) -> Result<(), DbError> {
+        const NEW: &str =
+            "FROM issue_revisions WHERE revision > (SELECT revision FROM copied_revisions)";
+        let last = format!(
+            "SELECT max(revision) FROM (SELECT revision {NEW} ORDER BY revision LIMIT $1) AS page"
+        );
+        while let Some(last) = self
+            .db
+            .fetch_one::<Option<i64>>(sql!(&last, INDEX_BATCH))
+            .await?
+        {
+            let (ids, mut batch) = (
+                format!("SELECT issue_id AS id {NEW} AND revision <= $1"),
+                Batch::new(),
+            );
+            reindex_selected(&self.db, &mut batch, sql!(ids, last));
+            batch.push(sql!(
+                "UPDATE copied_revisions SET revision = $1 WHERE revision < $1",
+                last
+            ));
+            self.db.execute(batch).await?;
+        }
+        Ok(())
+    }
+
+    /// Applies all changes in at most so many rounds, and returns the position reached.
+    async fn catch_up(&self, rounds: usize) -> Result<Position> {
+        let (db, _updating) = (&self.db, self.search.updating.lock().await);
+        let mut unnumbered = TEXT_CHANGES.unnumbered(db, UNNUMBERED_CHANGES).await?;
+        let has_all = unnumbered.len() < UNNUMBERED_CHANGES;
+        for _ in 0..rounds {
             let from = self.with_index(Index::position).await?;
-            let rows: Vec<(i64, i64)> = self
-                .db
-                .fetch_all(sql!(CHANGES, from.revision, from.id, INDEX_BATCH))
-                .await?;
-            let mut is_last = rows.len() < INDEX_BATCH;
-            let mut changes: Vec<Position> = rows
-                .into_iter()
-                .map(|(revision, id)| Position { revision, id })
-                .collect();
-            if changes.first() == Some(&from) {
-                changes.remove(0);
-            } else if from != Position::default()
-                && !exists(&self.db, sql!(IS_KNOWN, from.revision, from.id)).await?
-            {
-                // The index may merely be ahead of a read scope.
-                scope::require_unscoped().await;
-                // The index is of another database, or of a later state than a restored backup.
-                self.with_index(|index| {
-                    index.clear();
-                    Ok(())
-                })
-                .await?;
+            let Some(mut changes) = TEXT_CHANGES.after(db, from.revision).await? else {
+                self.restart(from).await?;
                 continue;
-            }
-            let ids: Vec<i64> = changes.iter().map(|change| change.id).collect();
-            let documents = self.documents(&ids).await?;
-            is_last &= documents.len() == ids.len();
-            let Some(to) = changes[..documents.len()].last().copied() else {
-                return Ok(from);
             };
-            self.with_index(move |index| index.apply(from, to, documents))
-                .await?;
-            if is_last {
-                return Ok(to);
+            changes.subjects.append(&mut unnumbered);
+            let ids = changes
+                .subjects
+                .iter()
+                .filter_map(|it| it.strip_prefix(SUBJECT_PREFIX)?.parse().ok());
+            let mut ids = BTreeSet::<i64>::from_iter(ids);
+            let mut to = Position {
+                revision: changes.position,
+                ..from
+            };
+            if from.id != COMPLETE {
+                let select = "SELECT id FROM issues WHERE id > $1 ORDER BY id LIMIT $2";
+                let unread: Vec<i64> = db.fetch_all(sql!(select, from.id, INDEX_BATCH)).await?;
+                to.id = unread.get(INDEX_BATCH - 1).copied().unwrap_or(COMPLETE);
+                ids.extend(unread);
+            }
+            self.apply(from, to, Vec::from_iter(ids)).await?;
+            if changes.is_last && to.id == COMPLETE {
+                return has_all.then_some(to).ok_or(TrackerError::Indexing);
             }
         }
         Err(TrackerError::Indexing)
+    }
+
+    /// Empties an index that is new, too far behind, of another database, or of a state that a restore has undone.
+    async fn restart(&self, from: Position) -> Result<()> {
+        if from != Position::default() {
+            // The index may merely be ahead of a read scope.
+            scope::require_unscoped().await;
+        }
+        let revision = TEXT_CHANGES.end(&self.db).await?;
+        self.with_index(move |index| {
+            index.clear();
+            index.apply(
+                Position::default(),
+                Position { revision, id: 0 },
+                Vec::new(),
+            )
+        })
+        .await
+    }
+
+    /// Indexes some issues in batches. The last one moves the position.
+    async fn apply(&self, from: Position, to: Position, mut ids: Vec<i64>) -> Result<()> {
+        let mut reached = from;
+        while !ids.is_empty() || reached != to {
+            let documents = self.documents(&ids[..ids.len().min(INDEX_BATCH)]).await?;
+            ids.drain(..documents.len());
+            if ids.is_empty() {
+                reached = to;
+            }
+            self.with_index(move |index| index.apply(from, reached, documents))
+                .await?;
+        }
+        Ok(())
     }
 
     /// Returns a subquery with all texts of some issues.

@@ -3,13 +3,14 @@
 use std::fmt;
 
 use domain::{AccountId, DbError, RepositoryKey, Viewer};
-use platform_db::{Batch, Db, Statement, Watch, sql};
+use platform_db::{Batch, Db, Statement, sql};
+use platform_jobs::ChangeKind;
 use runtime::Timestamp;
 
 use crate::query::{concat, distinct};
 use crate::{Issue, IssueId, Source, has_readable_source};
 
-/// A row counts only for those who may read its source, if it has one. `sequence` is in commit order.
+/// A row counts only for those who may read its source, if it has one. `sequence` is the time at which it was written.
 pub(crate) const MIGRATION: &str = "CREATE TABLE topic_changes (
     topic TEXT NOT NULL,
     source TEXT NOT NULL,
@@ -20,9 +21,6 @@ pub(crate) const MIGRATION: &str = "CREATE TABLE topic_changes (
     PRIMARY KEY (topic, source)
 );
 CREATE INDEX topic_changes_sequence ON topic_changes (sequence)";
-
-const WATCHED: &str = "topic_changes";
-const LAST_SEQUENCE: &str = "SELECT coalesce(max(l.sequence), 0) FROM topic_changes l";
 
 /// Something whose changes make open pages refresh.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,6 +36,9 @@ pub enum Topic {
 }
 
 impl Topic {
+    /// The entries of the event log whose subject is a changed topic.
+    pub const CHANGES: ChangeKind = ChangeKind("topic.changed");
+
     /// Returns the topic of an issue or a pull request.
     pub fn issue(issue: &Issue) -> Self {
         Self::Issue(issue.id)
@@ -57,20 +58,19 @@ impl Topic {
         })
     }
 
-    /// Adds a statement that records a change.
+    /// Adds the statements that record a change.
     pub fn touch(&self, db: &Db, batch: &mut Batch) {
         self.touch_from(db, batch, None);
     }
 
     /// Like [`Self::touch`], for a change that only the readers of `source` may learn of.
     pub fn touch_from(&self, db: &Db, batch: &mut Batch, source: Option<&Source>) {
-        upsert(batch, vec![self.row(db, source)]);
+        record(db, batch, std::slice::from_ref(self), source);
     }
 
-    /// Records changes of up to 100 topics in one statement.
+    /// Records changes of up to 100 topics.
     pub fn touch_all(db: &Db, batch: &mut Batch, topics: impl IntoIterator<Item = Self>) {
-        let topics = distinct(topics);
-        upsert(batch, topics.iter().map(|it| it.row(db, None)).collect());
+        record(db, batch, &distinct(topics), None);
     }
 
     fn row(&self, db: &Db, source: Option<&Source>) -> Statement {
@@ -82,30 +82,29 @@ impl Topic {
             None => (String::new(), None, None),
         };
         // The version must grow even if this frontend's clock is behind another's.
-        let row = format!(
-            "($1, $2, $3, $4, (SELECT coalesce(max(o.changed) + 1, $5) FROM topic_changes o \
-             WHERE o.topic = $1 AND o.changed >= $5), ({LAST_SEQUENCE}) + 1)"
-        );
+        let row = "($1, $2, $3, $4, (SELECT coalesce(max(o.changed) + 1, $5) FROM topic_changes o \
+             WHERE o.topic = $1 AND o.changed >= $5), $5)";
         sql!(row, self.to_string(), key, issue, repository, db.now())
     }
 }
 
-fn upsert(batch: &mut Batch, rows: Vec<Statement>) {
-    if rows.is_empty() {
+fn record(db: &Db, batch: &mut Batch, topics: &[Topic], source: Option<&Source>) {
+    if topics.is_empty() {
         return;
     }
+    let rows = topics.iter().map(|it| it.row(db, source));
     batch.push(concat([
         sql!(
             "INSERT INTO topic_changes \
              (topic, source, source_issue_id, source_repository_id, changed, sequence) VALUES"
         ),
-        concat(rows.into_iter().flat_map(|row| [sql!(","), row]).skip(1)),
+        concat(rows.flat_map(|row| [sql!(","), row]).skip(1)),
         sql!(
             "ON CONFLICT (topic, source) DO UPDATE SET changed = excluded.changed, \
              sequence = excluded.sequence"
         ),
     ]));
-    batch.notify(WATCHED);
+    Topic::CHANGES.record(db, batch, topics.iter().map(Topic::to_string));
 }
 
 impl fmt::Display for Topic {
@@ -124,19 +123,6 @@ impl fmt::Display for Topic {
 pub struct TopicChanges<'a>(pub &'a Db);
 
 impl TopicChanges<'_> {
-    /// Returns a watch that every change wakes.
-    pub fn watch(&self) -> Watch {
-        self.0.watch(WATCHED)
-    }
-
-    /// Lists the names and sequence numbers of topics that changed after `sequence`, newest first.
-    #[boxed::future]
-    pub async fn after(&self, sequence: u64, limit: usize) -> Result<Vec<(String, u64)>, DbError> {
-        let select = "SELECT topic, sequence FROM topic_changes WHERE sequence > $1 \
-             ORDER BY sequence DESC LIMIT $2";
-        self.0.fetch_all(sql!(select, sequence, limit)).await
-    }
-
     /// Returns the time in milliseconds of the last change whose source the viewer may read, or 0.
     /// It does not check the permission on the topic itself.
     #[boxed::future]
@@ -146,14 +132,11 @@ impl TopicChanges<'_> {
         self.0.fetch_one(query).await
     }
 
-    /// Deletes some changes before a time, and returns whether there were any. The newest stays, so
-    /// that sequence numbers never repeat.
+    /// Deletes some changes before a time, and returns whether there were any.
     #[boxed::future]
     pub async fn expire(&self, before: Timestamp) -> Result<bool, DbError> {
-        let delete = format!(
-            "DELETE FROM topic_changes WHERE changed < $1 AND sequence < ({LAST_SEQUENCE}) \
-             AND sequence IN (SELECT o.sequence FROM topic_changes o ORDER BY o.sequence LIMIT 1000)"
-        );
+        let delete = "DELETE FROM topic_changes WHERE changed < $1 AND sequence IN \
+             (SELECT o.sequence FROM topic_changes o WHERE o.sequence < $1 ORDER BY o.sequence LIMIT 1000)";
         Ok(self.0.execute(sql!(delete, before)).await?.changed(0) > 0)
     }
 }

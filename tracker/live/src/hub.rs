@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use domain::Viewer;
+use domain::{DbError, Viewer};
 use frontend_core::admission::Tenant;
 use frontend_core::connections::{ConnectionLimiter, ConnectionLimits, ConnectionSlot};
 use frontend_core::request::Peer;
 use runtime::TaskHandle;
 use tokio::sync::{Notify, Semaphore};
-use tracker_core::{Topic, TopicChanges, Tracker};
+use tracker_core::{Topic, Tracker};
 
 use crate::limits::{
-    CHANGES_PER_READ, CONCURRENT_CHECKS, CONNECTION_SHARE, POLL_INTERVAL, READ_PAUSE,
-    STREAMS_PER_USER,
+    CONCURRENT_CHECKS, CONNECTION_SHARE, POLL_INTERVAL, READ_PAUSE, STREAMS_PER_USER,
 };
 
 #[derive(Debug)]
@@ -90,25 +89,31 @@ impl Hub {
     }
 
     async fn read_changes(self: Arc<Self>) {
-        let changes = TopicChanges(&self.tracker.db);
-        let (mut watch, mut last) = (changes.watch(), 0);
+        let (mut watch, mut position) = (Topic::CHANGES.watch(&self.tracker.db), None);
         loop {
-            // The first read only finds the end.
-            let limit = if last == 0 { 1 } else { CHANGES_PER_READ };
-            match changes.after(last, limit).await {
-                Ok(rows) => {
-                    last = rows.first().map_or(last, |(_, sequence)| *sequence);
-                    if rows.len() == limit {
-                        self.lock().wakers.values().for_each(|it| it.notify_one());
-                    } else {
-                        rows.into_iter().for_each(|(topic, _)| self.wake(topic));
-                    }
-                }
+            match self.wake_after(position).await {
+                Ok(reached) => position = Some(reached),
                 Err(error) => tracing::warn!(%error, "read the changes for live pages"),
             }
             self.tracker.state.runtime.clock.sleep(READ_PAUSE).await;
             watch.wait(POLL_INTERVAL).await;
         }
+    }
+
+    /// Wakes the streams whose topics have changed since a position of the event log, and returns the new one. If those
+    /// are unknown or too many, it wakes all.
+    async fn wake_after(&self, position: Option<i64>) -> Result<i64, DbError> {
+        let db = &self.tracker.db;
+        if let Some(position) = position
+            && let Some(changes) = Topic::CHANGES.after(db, position).await?
+            && changes.is_last
+        {
+            changes.subjects.into_iter().for_each(|it| self.wake(it));
+            return Ok(changes.position);
+        }
+        let end = Topic::CHANGES.end(db).await?;
+        self.lock().wakers.values().for_each(|it| it.notify_one());
+        Ok(end)
     }
 
     fn wake(&self, topic: String) {

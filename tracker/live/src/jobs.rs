@@ -11,16 +11,15 @@ use crate::limits::RETENTION;
 
 pub(crate) fn register(registry: &mut Registry, db: &Db) {
     registry.urgent(|registry| {
-        registry.subscribe("live", db.clone(), on_status);
+        registry.consume("live", db.clone(), on_status);
     });
     registry.schedule(Schedule::every(RETENTION), db.clone(), expire);
 }
 
-async fn on_status(db: Db, event: StatusSet) -> Result<Progress, JobError> {
+async fn on_status(db: Db, event: StatusSet) -> Result<Batch, JobError> {
     let mut batch = Batch::new();
     Topic::Statuses(event.repository, event.commit).touch(&db, &mut batch);
-    db.execute(batch).await?;
-    Ok(Progress::Done)
+    Ok(batch)
 }
 
 #[derive(Default, Serialize, Deserialize)]

@@ -14,9 +14,6 @@ pub(crate) const CONNECTION_SHARE: usize = 2;
 /// The most streams that query the database at once.
 pub(crate) const CONCURRENT_CHECKS: usize = 8;
 
-/// The most changes that are read at once. With more, all streams check their topics.
-pub(crate) const CHANGES_PER_READ: usize = 1000;
-
 /// The pause after each read of the changes.
 pub(crate) const READ_PAUSE: Duration = Duration::from_millis(100);
 

@@ -57,7 +57,9 @@ impl Module for TimeModule {
     }
 
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe("time", self.0.db.clone(), cleanup::on_change);
+        registry
+            .subscribe("time", self.0.db.clone(), cleanup::on_change)
+            .when(|it| matches!(it.change, tracker_core::Change::Deleted { .. }));
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

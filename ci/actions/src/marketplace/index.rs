@@ -33,13 +33,6 @@ pub(super) async fn read_action(view: &View) -> Result<Option<Result<Action, Str
 }
 
 pub(crate) async fn on_push(state: Arc<AppState>, push: RefsPushed) -> Result<Progress, JobError> {
-    if !push
-        .updates
-        .iter()
-        .any(|update| update.name.starts_with("refs/heads/"))
-    {
-        return Ok(Progress::Done);
-    }
     update(&state, push.repository, |head| {
         push.updates.iter().any(|update| update.name == head)
     })

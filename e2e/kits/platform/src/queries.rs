@@ -21,7 +21,7 @@ use crate::region::Region;
 pub struct QueryLog {
     database: Arc<dyn Metadata>,
     queries: Mutex<Vec<String>>,
-    writes: Mutex<Vec<String>>,
+    writes: Mutex<Vec<Vec<String>>>,
     /// The queries that time out, each with the number of calls that still succeed.
     failing: Mutex<Vec<(String, usize)>>,
     pause: Mutex<Option<Pause>>,
@@ -102,15 +102,24 @@ impl QueryLog {
         Ok(())
     }
 
-    /// Returns the queries since the last call, without those of the job queue.
+    /// Returns the queries since the last call, without those of the job queue and the event log.
     pub fn take(&self) -> Vec<String> {
         let mut queries = std::mem::take(&mut *self.queries.lock().unwrap());
-        queries.retain(|sql| !sql.contains(" jobs ") && !sql.contains(" job_"));
+        queries.retain(|sql| {
+            ![" jobs ", " job_", "FROM events WHERE"]
+                .iter()
+                .any(|it| sql.contains(it))
+        });
         queries
     }
 
     /// Returns the statements of batches since the last call, with those of the job queue.
     pub fn take_writes(&self) -> Vec<String> {
+        self.take_batches().concat()
+    }
+
+    /// Like [`Self::take_writes`], batch by batch.
+    pub fn take_batches(&self) -> Vec<Vec<String>> {
         std::mem::take(&mut *self.writes.lock().unwrap())
     }
 }
@@ -125,10 +134,9 @@ impl Metadata for QueryLog {
     }
 
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
-        self.writes
-            .lock()
-            .unwrap()
-            .extend(batch.statements.iter().map(|it| it.sql.clone()));
+        self.writes.lock().unwrap().push(Vec::from_iter(
+            batch.statements.iter().map(|it| it.sql.clone()),
+        ));
         self.region.before_batch().await?;
         if let Some(pause) = self.take_pause(&batch) {
             let (resume, resumed) = oneshot::channel();

@@ -30,8 +30,12 @@ impl LicenseModule {
 
 impl Module for LicenseModule {
     fn register_jobs(&self, registry: &mut Registry) {
-        registry.subscribe("licenses", Arc::clone(&self.0), on_push);
-        registry.subscribe("licenses", Arc::clone(&self.0), on_change);
+        registry
+            .subscribe("licenses", Arc::clone(&self.0), on_push)
+            .when(RefsPushed::has_branch);
+        registry
+            .subscribe("licenses", Arc::clone(&self.0), on_change)
+            .when(|it| it.moves_head() || matches!(it.change, RepositoryChange::ForkedFrom(_)));
     }
 }
 

@@ -54,10 +54,9 @@ impl Copier<'_> {
             let ids = SqlBuilder::new(sql!("SELECT id FROM issues"))
                 .push_in("WHERE id", ids)
                 .build();
-            self.forge
-                .db
-                .execute(Vec::from(tracker_core::reindex(ids, None)))
-                .await?;
+            let mut batch = platform_db::Batch::new();
+            tracker_core::reindex_selected(&self.forge.db, &mut batch, ids);
+            self.forge.db.execute(batch).await?;
         }
         let objects = snapshot.query(
             "SELECT oid FROM lfs_objects WHERE repository_id IN own_repository",

@@ -7,6 +7,7 @@ use integrations_webhooks::payload::{
     Activities, Activity, Dialect, EventType, github_actions, issue_event,
 };
 use platform_db::{ReadPoint, sql};
+use platform_jobs::JobError;
 use serde_json::{Value, json};
 use tracker_core::{Change, IssueChanged};
 
@@ -42,6 +43,20 @@ fn correct_head(payload: &mut Value, run: &NewRun) {
             head["sha"] = json!(run.head_sha);
         }
     }
+}
+
+/// Returns false if a change is known to start no run.
+pub(super) async fn may_start_runs(
+    triggers: Triggers,
+    event: IssueChanged,
+) -> Result<bool, JobError> {
+    let repository = triggers.repository(event.repository, Some(event.actor));
+    Ok(match repository.await?.zip(github_actions(&event).pop()) {
+        Some((repository, (kind @ (EventType::Issues | EventType::IssueComment), _))) => {
+            triggers.may_have_event(&repository, kind.as_str()).await?
+        }
+        other => other.is_some(),
+    })
 }
 
 pub(super) async fn on_change(triggers: Triggers, event: IssueChanged) -> JobResult {

@@ -13,10 +13,6 @@ const HOUR: u64 = 60 * 60;
 #[tokio::test]
 async fn everything_is_off_without_an_address() {
     let w = World::start(&[]).await;
-    // Subscriptions outlive the setting.
-    let subscribe = "INSERT INTO event_subscriptions (event, job, id) \
-                     VALUES ('issue.changed', 'issue.changed/devflow_hub', 1)";
-    w.engine.db.execute(sql!(subscribe)).await.unwrap();
     w.open_issue("Quiet").await;
     w.pass(HOUR).await;
     assert_eq!(w.count("devflow_queues").await, 0);

@@ -41,7 +41,7 @@ pub(super) struct Writes {
     pub(super) refs: Vec<(RefName, Option<ObjectId>)>,
     pub(super) rows: Vec<Statement>,
     /// These must share a batch.
-    pub(super) recounts: Vec<Statement>,
+    pub(super) recounts: platform_db::Batch,
     pub(super) records: Vec<Statement>,
 }
 
@@ -287,8 +287,10 @@ impl Run<'_> {
             }
         }
         let issues = Vec::from_iter(rows.issues.into_iter().map(IssueId));
-        let mut recounts =
-            Vec::from_iter(issues.chunks(IDS_PER_STATEMENT).flat_map(imported::refresh));
+        let mut recounts = platform_db::Batch::new();
+        for issues in issues.chunks(IDS_PER_STATEMENT) {
+            imported::refresh(&self.module.db, &mut recounts, issues);
+        }
         if self.is_update() {
             merge.count_changes(&mut self.progress);
             if !issues.is_empty() {

@@ -34,7 +34,7 @@ use std::mem;
 
 use domain::Repository;
 use integrations_sources::{Credentials, Service, Source};
-use platform_db::{Batch, Statement, sql};
+use platform_db::{Batch, sql};
 
 use self::numbers::Numbers;
 use self::rows::Rows;
@@ -198,11 +198,12 @@ impl<'a> Run<'a> {
         let rows = mem::take(&mut self.rows);
         let writes = Box::pin(self.merge(rows)).await?;
         self.write_refs(writes.refs).await?;
-        let (mut batches, mut last) = (rows::batches(writes.rows), writes.records);
+        let batches = rows::batches(writes.rows).into_iter().map(Batch::from);
+        let (mut batches, mut last) = (Vec::from_iter(batches), writes.records);
         if !writes.recounts.is_empty() {
-            let mut statements: Vec<Statement> = batches.pop().unwrap_or_default();
-            statements.extend(writes.recounts);
-            batches.push(statements);
+            let mut batch = batches.pop().unwrap_or_default();
+            batch.append(writes.recounts);
+            batches.push(batch);
         }
         if has_checkpoint {
             last.extend(
@@ -215,8 +216,9 @@ impl<'a> Run<'a> {
                     .set(sql!("checkpoint = $1, failures = 0, message = ''", json)),
             );
         }
-        for statements in batches.into_iter().chain(rows::batches(last)) {
-            self.execute(statements.into()).await?;
+        batches.extend(rows::batches(last).into_iter().map(Batch::from));
+        for batch in batches {
+            self.execute(batch).await?;
         }
         Ok(())
     }

@@ -13,11 +13,14 @@ use serde_json::Value;
 use crate::WebhooksModule;
 use crate::hook::Hook;
 use crate::payload::{Context, Dialect, Envelope, EventType, load_account};
+use crate::subscribers::has_hooks;
 
 pub(crate) fn register(webhooks: &WebhooksModule, registry: &mut Registry) {
-    registry.subscribe("webhooks", webhooks.clone(), |it, event| async move {
-        finish(it.report_object(event).await)
-    });
+    registry
+        .subscribe("webhooks", webhooks.clone(), |it, event| async move {
+            finish(it.report_object(event).await)
+        })
+        .only_if(|it, event| has_hooks(it, objects::holder(&event)));
     registry.subscribe("webhooks", webhooks.clone(), |it, event| async move {
         finish(it.report_deployment(event).await)
     });

@@ -39,18 +39,21 @@ fn events(change: &ObjectChanged) -> Vec<(Event, &str)> {
     own.into_iter().chain(second).collect()
 }
 
+/// Selects the repository or the owner whose hooks a change concerns.
+pub(super) fn holder(change: &ObjectChanged) -> platform_db::Statement {
+    let of_owner = sql!(
+        "SELECT CAST(-1 AS BIGINT) AS id, CAST($1 AS BIGINT) AS owner_id",
+        change.owner.map_or(0, |it| it.0)
+    );
+    change.repository.map_or(of_owner, by_key)
+}
+
 impl WebhooksModule {
     pub(super) async fn report_object(&self, change: ObjectChanged) -> Result<()> {
         if change.kind == "job_deployment" {
             return Box::pin(self.report_deployment(decode(&change.details)?)).await;
         }
-        let of_owner = sql!(
-            "SELECT CAST(-1 AS BIGINT) AS id, CAST($1 AS BIGINT) AS owner_id",
-            change.owner.map_or(0, |it| it.0)
-        );
-        let mut hooks = self
-            .active_hooks(change.repository.map_or(of_owner, by_key))
-            .await?;
+        let mut hooks = self.active_hooks(holder(&change)).await?;
         let place = change
             .repository
             .map_or(Place::Owner(change.owner), Place::Repository);

@@ -172,8 +172,7 @@ impl Accounts {
             "created",
             json!({ "account": id, "login": user.name }),
         )
-        .add_to(&self.db, &mut change.batch)
-        .await?;
+        .add_to(&self.db, &mut change.batch)?;
         change.batch.push(creation_event(&user).statement(&self.db));
         if new.send_mail {
             let (account, email) = (id, user.email.clone());

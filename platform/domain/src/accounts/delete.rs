@@ -167,7 +167,7 @@ impl Accounts {
             true => "organization.delete",
             false => "user.delete",
         };
-        deletion_event(user).add_to(&self.db, &mut batch).await?;
+        deletion_event(user).add_to(&self.db, &mut batch)?;
         let event = Event::new(action, &user.name).detail("purge", purge);
         batch.push(event.owner(user.id).statement(&self.db));
         if let Some(organization) = user.service_of {

@@ -222,8 +222,7 @@ impl Accounts {
         self.consume_invitation(invitation, change);
         if let Some(organization) = invitation.organization_id {
             crate::organizations::events::member_added(organization, user.id, Role::Member)
-                .add_to(&self.db, &mut change.batch)
-                .await?;
+                .add_to(&self.db, &mut change.batch)?;
             let is_blocked = social::is_blocked(organization, user.id);
             change.forbid(is_blocked, CreateUserError::InvalidInvitation);
             change

@@ -64,8 +64,7 @@ impl Accounts {
             json!({ "account": account.id, "changes": { "login": { "from": account.name } } }),
         )
         .of_owner(account.id)
-        .add_to(&self.db, &mut change.batch)
-        .await?;
+        .add_to(&self.db, &mut change.batch)?;
         let event = Event::new(action, name).detail("from", &account.name);
         change
             .batch

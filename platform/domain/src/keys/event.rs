@@ -59,8 +59,7 @@ impl Keys {
             let details = json!({ "id": key.id, "key": key.content, "title": key.title, "read_only": key.read_only, "created_at": key.created });
             ObjectChanged::new("deploy_key", action, details)
                 .of_key(repository)
-                .add_to(&self.db, &mut batch)
-                .await?;
+                .add_to(&self.db, &mut batch)?;
         }
         Ok(batch)
     }

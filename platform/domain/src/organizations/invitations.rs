@@ -235,8 +235,7 @@ impl Organizations {
             .build();
         change.require(is_unchanged, MISSING);
         events::member_added(organization.id, user.id, invitation.role)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+            .add_to(&self.db, &mut change.batch)?;
         let offered = sql!(
             "SELECT team_id FROM member_invitation_teams WHERE organization_id = $1 AND account_id = $2",
             organization.id,
@@ -245,8 +244,7 @@ impl Organizations {
         for team in self.db.fetch_all(offered).await? {
             if let Some(team) = self.team(team).await? {
                 events::team_membership(&team, user.id, true)
-                    .add_to(&self.db, &mut change.batch)
-                    .await?;
+                    .add_to(&self.db, &mut change.batch)?;
             }
         }
         let joined = change.set_role(&organization, user, invitation.role)?;

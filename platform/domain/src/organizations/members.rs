@@ -148,9 +148,7 @@ impl Organizations {
         role: Role,
     ) -> Result<(), OrganizationError> {
         let mut change = Change::in_organization(organization.id);
-        events::member_added(organization.id, user.id, role)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+        events::member_added(organization.id, user.id, role).add_to(&self.db, &mut change.batch)?;
         let event = change.set_role(organization, user, role)?;
         change.commit(&self.db, event).await
     }
@@ -189,8 +187,7 @@ impl Organizations {
             .await?
             .map_or(Role::Member, |it| it.role);
         events::member_changed("member_removed", id, account, role)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+            .add_to(&self.db, &mut change.batch)?;
         let event = member_event("member.remove", organization, user);
         change.commit(&self.db, event).await
     }

@@ -44,12 +44,8 @@ impl Organizations {
         );
         let join = "INSERT INTO team_members (team_id, account_id) VALUES ($1, $2) \
              ON CONFLICT (team_id, account_id) DO NOTHING";
-        events::member_added(id, account, Role::Member)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
-        events::team_membership(team, account, true)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+        events::member_added(id, account, Role::Member).add_to(&self.db, &mut change.batch)?;
+        events::team_membership(team, account, true).add_to(&self.db, &mut change.batch)?;
         change.batch.push(insert_member(id, account, Role::Member));
         change.batch.push(sql!(join, team.id, account));
         change.batch.extend(apply_role(id, account));
@@ -71,9 +67,7 @@ impl Organizations {
         let (id, account) = (organization.id, user.id);
         let mut change = Change::new();
         change.require_team(id, team.id);
-        events::team_membership(team, account, false)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+        events::team_membership(team, account, false).add_to(&self.db, &mut change.batch)?;
         let leave = "DELETE FROM team_members WHERE team_id = $1 AND account_id = $2";
         change.batch.push(sql!(leave, team.id, account));
         change.batch.push(withdraw_team(team, account));
@@ -104,9 +98,7 @@ impl Organizations {
             is_unmoved(repository),
             OrganizationError::NotFound("repository"),
         );
-        events::team_grant(team, repository, true)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+        events::team_grant(team, repository, true).add_to(&self.db, &mut change.batch)?;
         change.batch.extend(grant_repository(owner, team.id, key));
         let event = Event::for_repository("team.add_repository", repository);
         change
@@ -130,9 +122,7 @@ impl Organizations {
         );
         let refusal = "this team has all repositories: change its settings to choose single ones";
         change.forbid(has_all, OrganizationError::Refused(refusal));
-        events::team_grant(team, repository, false)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+        events::team_grant(team, repository, false).add_to(&self.db, &mut change.batch)?;
         let delete = "DELETE FROM team_repositories WHERE team_id = $1 AND repository_id = $2";
         change.batch.push(sql!(delete, team.id, key));
         change

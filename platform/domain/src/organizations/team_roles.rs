@@ -137,9 +137,7 @@ impl Organizations {
             is_unmoved(repository),
             OrganizationError::NotFound("repository"),
         );
-        super::events::team_grant(team, repository, true)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+        super::events::team_grant(team, repository, true).add_to(&self.db, &mut change.batch)?;
         if let Some(role) = role {
             let has_more = format!(
                 "SELECT id FROM teams WHERE id = $1 AND all_repositories = 1 AND ({} | $2) <> $2",

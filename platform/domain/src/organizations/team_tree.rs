@@ -144,8 +144,7 @@ impl Organizations {
         }
         change.forbid_nested_secret(id);
         team_changed("created", organization.id, id, &settings)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+            .add_to(&self.db, &mut change.batch)?;
         let event = settings.event("team.create", organization);
         change.commit(&self.db, event).await?;
         Ok(Team {
@@ -223,8 +222,7 @@ impl Organizations {
         team_changed("edited", organization.id, id, &settings)
             .changed("name", old.title(), settings.title())
             .changed("description", &old.description, &settings.description)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+            .add_to(&self.db, &mut change.batch)?;
         let event = settings.event("team.edit", organization);
         change.commit(&self.db, event).await?;
         self.team(id)
@@ -265,8 +263,7 @@ impl Organizations {
             .map(of_team),
         );
         team_changed("deleted", organization.id, team.id, &team.settings)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+            .add_to(&self.db, &mut change.batch)?;
         let event = team_event("team.delete", organization, &team.settings.name);
         change.commit(&self.db, event).await
     }

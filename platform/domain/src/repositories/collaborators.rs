@@ -127,8 +127,7 @@ impl Repositories {
             let details = json!({ "account": user.id, "changes": { "permission": { "from": old.map(|it| it.level().as_str()), "to": role.level().as_str() } } });
             ObjectChanged::new("member", old.map_or("added", |_| "edited"), details)
                 .of(repository)
-                .add_to(&self.db, &mut change.batch)
-                .await?;
+                .add_to(&self.db, &mut change.batch)?;
         }
         change
             .batch
@@ -160,8 +159,7 @@ impl Repositories {
             .extend(table::remove_collaborators(repository.key, Some(user.id)));
         ObjectChanged::new("member", "removed", json!({ "account": user.id }))
             .of(repository)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+            .add_to(&self.db, &mut change.batch)?;
         let event = Event::for_repository("collaborator.remove", repository);
         change
             .commit(&self.db, event.detail("user", &user.name))

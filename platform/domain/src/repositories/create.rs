@@ -246,7 +246,7 @@ impl Repositories {
         )
         .guarded(Guard::Rows(1));
         let event = RepositoryCreated::new(asked.key);
-        let batch = self.with_event(vec![update], event).await?;
+        let batch = self.with_event(vec![update], event)?;
         match self.db.execute_raw(batch).await {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { .. }) => {

@@ -45,7 +45,7 @@ impl Repositories {
         let deleted = RepositoryDeleted::new(repository, self.db.now());
         let mut statements = fork_lock::release_forks(repository.key);
         statements.extend([mark, subjects::keep_repository(repository), event]);
-        let batch = self.with_event(statements, deleted).await?;
+        let batch = self.with_event(statements, deleted)?;
         match self.db.execute_raw(batch).await {
             Ok(_) => {}
             Err(ExecuteError::Guard { .. }) => return Err(DeleteRepositoryError::NotFound),

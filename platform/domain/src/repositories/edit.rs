@@ -373,8 +373,7 @@ impl Repositories {
                 old.as_branch().unwrap_or_default(),
                 branch,
             )
-            .add_to(&self.db, &mut batch)
-            .await?;
+            .add_to(&self.db, &mut batch)?;
         let command = Command::SetHead {
             repository: repository.storage,
             head,
@@ -444,7 +443,7 @@ impl Repositories {
             AudienceWidened::Repository(repository.key).publish(&self.db, &mut batch)?;
         }
         for event in super::events::of_edit(repository, edit) {
-            event.add_to(&self.db, &mut batch).await?;
+            event.add_to(&self.db, &mut batch)?;
         }
         let events = edit.events(repository).into_iter().chain(overridden);
         batch.extend(events.map(|event| event.statement(&self.db)));

@@ -1,6 +1,6 @@
 //! The events of a repository's creation, changes and deletion.
 
-use platform_db::{Batch, DbError, Statement, sql};
+use platform_db::{Batch, DbError, Statement};
 use platform_jobs::Event;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -73,20 +73,14 @@ impl RepositoryDeleted {
 }
 
 impl Repositories {
-    /// Returns a batch of the statements followed by the event. The event is left out if it has no
-    /// subscriber.
-    pub(super) async fn with_event<E: Event>(
+    /// Returns a batch of the statements followed by the event.
+    pub(super) fn with_event<E: Event>(
         &self,
         statements: Vec<Statement>,
         event: E,
     ) -> Result<Batch, DbError> {
         let mut batch = Batch::from(statements);
-        let query = "SELECT id FROM event_subscriptions WHERE event = $1 LIMIT 1";
-        let query = sql!(query, E::NAME);
-        let subscribers: Vec<i64> = self.db.fetch_all(query).await?;
-        if !subscribers.is_empty() {
-            event.publish(&self.db, &mut batch)?;
-        }
+        event.publish(&self.db, &mut batch)?;
         Ok(batch)
     }
 }

@@ -50,9 +50,7 @@ impl Repositories {
         repository: &Repository,
     ) -> Result<(), CreateRepositoryError> {
         let update = self.leave_initializing(repository.key, "active");
-        let batch = self
-            .with_event(vec![update], RepositoryCreated::new(repository.key))
-            .await?;
+        let batch = self.with_event(vec![update], RepositoryCreated::new(repository.key))?;
         match try_execute(&self.db, batch).await? {
             true => Ok(()),
             false => Err(self.clean_up_replaced(repository).await),

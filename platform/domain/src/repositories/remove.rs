@@ -83,7 +83,7 @@ impl Repositories {
             Event::for_repository("repository.delete", repository).statement(&self.db),
         ]);
         let deleted = RepositoryDeleted::new(repository, now);
-        let batch = self.with_event(statements, deleted).await?;
+        let batch = self.with_event(statements, deleted)?;
         match self.db.execute_raw(batch).await {
             Ok(_) => Ok(()),
             Err(ExecuteError::Guard { .. }) => Err(DeleteRepositoryError::NotFound),

@@ -75,7 +75,7 @@ impl Repositories {
         ];
         let last = statements.len() - 1;
         let batch = self.with_event(statements, RepositoryCreated::new(key));
-        let results = self.db.execute_raw(batch.await?).await?;
+        let results = self.db.execute_raw(batch?).await?;
         Ok(results
             .get(last)
             .is_some_and(|found| !found.rows.is_empty()))

@@ -269,8 +269,7 @@ impl Repositories {
             json!({ "account": repository.owner.id }),
         )
         .of(repository)
-        .add_to(&self.db, &mut change.batch)
-        .await?;
+        .add_to(&self.db, &mut change.batch)?;
         // The new owner's policy counts its periods from here.
         let touch = "UPDATE repositories SET updated = $2 WHERE id = $1";
         change

@@ -181,16 +181,14 @@ pub(crate) fn on_create(db: &Db, repository: &Repository) -> Vec<Statement> {
 }
 
 impl Social {
-    /// Gives the activities of an issue or a pull request a new title, or deletes them for `None`.
-    #[boxed::future]
-    pub async fn retitle_issue(
-        &self,
+    /// Returns the statement that gives the activities of an issue or a pull request a new title, or deletes them for `None`.
+    pub fn retitle_issue(
         repository: RepositoryKey,
         number: &str,
         title: Option<String>,
-    ) -> Result<(), DbError> {
+    ) -> Statement {
         const OF_ISSUE: &str = "WHERE repository_id = $1 AND ref_name = $2 AND (kind LIKE '%issue' OR kind LIKE '%pull%')";
-        let statement = match title {
+        match title {
             Some(title) => {
                 let details = serde_json::json!({ "title": title }).to_string();
                 let update = format!("UPDATE activities SET details = $3 {OF_ISSUE}");
@@ -201,22 +199,29 @@ impl Social {
                 repository,
                 number
             ),
-        };
-        self.db.execute(statement).await.map(drop)
+        }
     }
 
-    /// Records activities, and the time of a push. Does nothing if the repository was deleted.
+    /// Returns the batch that records activities and the time of a push. It is empty if the repository was deleted.
     #[boxed::future]
     pub async fn record(
         &self,
         repository: RepositoryKey,
         pushed: Option<Timestamp>,
         activities: &[NewActivity],
-    ) -> Result<(), DbError> {
+    ) -> Result<Batch, DbError> {
         let is_active = sql!(
             "SELECT id FROM repositories WHERE id = $1 AND state = 'active'",
             repository
         );
+        if self
+            .db
+            .fetch_optional::<i64>(is_active.clone())
+            .await?
+            .is_none()
+        {
+            return Ok(Batch::new());
+        }
         let mut batch = Batch::from(is_active.guarded(Guard::Rows(1)));
         let update =
             "UPDATE repositories SET pushed = $2 WHERE id = $1 AND (pushed IS NULL OR pushed < $2)";
@@ -226,9 +231,6 @@ impl Social {
                 .iter()
                 .map(|activity| activity.insert(repository)),
         );
-        match self.db.execute(batch).await {
-            Err(error) if error.failed_guard().is_none() => Err(error),
-            _ => Ok(()),
-        }
+        Ok(batch)
     }
 }

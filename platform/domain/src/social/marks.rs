@@ -121,8 +121,7 @@ impl Social {
             )
             .of(repository)
             .if_exists(!is_set, is_starred)
-            .add_to(&self.db, &mut change.batch)
-            .await?;
+            .add_to(&self.db, &mut change.batch)?;
         }
         if is_set {
             change.require(exists(account), SocialError::NotFound);

@@ -1,8 +1,6 @@
 //! Running claimed jobs and storing their outcomes.
 
-use std::collections::VecDeque;
 use std::panic::AssertUnwindSafe;
-use std::pin::pin;
 
 use futures_util::FutureExt;
 use platform_db::residency::{Confined, divertible};
@@ -11,10 +9,10 @@ use platform_resources::{Class, TenantId, Work};
 use runtime::Timestamp;
 use tokio_util::sync::CancellationToken;
 
-use super::siblings::Siblings;
 use super::{Candidate, Worker};
 use crate::claim::Claim;
-use crate::limits::{BACKLOG_TURN, LEASE_RENEWAL, OUTCOME_WAIT};
+use crate::events::delivery::Delivery;
+use crate::limits::LEASE_RENEWAL;
 use crate::registry::Handler;
 use crate::{JobError, Lane, Progress, error_chain};
 
@@ -30,69 +28,20 @@ enum Outcome {
 }
 
 impl Worker {
-    /// Claims a job and up to `followers` more of its name, runs them in order and stores the
-    /// outcomes in one write. Returns whether any claim succeeded.
+    /// Claims a job, runs it and stores its outcome. Returns whether the claim succeeded.
     pub(super) async fn attempt(
         &self,
         job: &Candidate,
-        followers: usize,
-        siblings: Siblings,
         shutdown: &CancellationToken,
     ) -> Result<bool, DbError> {
-        let claims = Claim::acquire(
-            &self.db,
-            &self.writer,
-            job.id,
-            (&job.name, job.tenant),
-            followers,
-        )
-        .await?;
-        let (mut waiting, mut outcomes) = (VecDeque::from(claims), Batch::new());
-        let has_claimed = !waiting.is_empty();
-        let mut end_of_turn = pin!(self.sleep(BACKLOG_TURN));
-        while let Some(claim) = waiting.pop_front() {
-            let mut run = pin!(self.run_claimed(job, &claim, shutdown));
-            let outcome = tokio::select! {
-                biased;
-                () = &mut end_of_turn, if followers > 0 => {
-                    // Only the running job's lease is renewed, so the others must not wait for it.
-                    let others = self.store(std::mem::take(&mut outcomes), &mut waiting);
-                    let (stored, outcome) = tokio::join!(others, run);
-                    self.store(outcome, &mut waiting).await?;
-                    return stored.map(|()| true);
-                }
-                outcome = &mut run => outcome,
-            };
-            outcomes.append(outcome);
-            if shutdown.is_cancelled() {
-                break;
-            }
+        let Some(claim) = Claim::acquire(&self.db, &self.writer, job.id).await? else {
+            return Ok(false);
+        };
+        let outcome = self.run_claimed(job, &claim, shutdown).await;
+        if !outcome.is_empty() {
+            self.writer.execute(&self.db, outcome).await?;
         }
-        if has_claimed && followers == 0 {
-            let wait = if self.is_urgent(&job.name) {
-                OUTCOME_WAIT / 5
-            } else {
-                OUTCOME_WAIT
-            };
-            tokio::select! {
-                biased;
-                () = siblings.finish() => {}
-                () = self.sleep(wait) => {}
-            }
-        }
-        self.store(outcomes, &mut waiting).await?;
-        Ok(has_claimed)
-    }
-
-    /// Stores outcomes, and releases the claims whose jobs have not started.
-    async fn store(&self, mut batch: Batch, waiting: &mut VecDeque<Claim>) -> Result<(), DbError> {
-        for claim in waiting.drain(..) {
-            batch.append(claim.release(claim.created));
-        }
-        if !batch.is_empty() {
-            self.writer.execute(&self.db, batch).await?;
-        }
-        Ok(())
+        Ok(true)
     }
 
     /// Runs a claimed job, and returns the batch that stores its outcome.
@@ -133,7 +82,7 @@ impl Worker {
 
     /// A cron job visits many owners, so it gets a refusal as an error and stays in its region.
     async fn call_divertible(&self, handler: &Handler, claim: &Claim) -> Outcome {
-        let call = Box::pin(self.call(handler, &claim.payload));
+        let call = Box::pin(self.call(handler, claim));
         match claim.is_cron {
             true => Outcome::Returned(call.await),
             false => divertible(true, call)
@@ -151,10 +100,26 @@ impl Worker {
     }
 
     /// Calls a handler, turning a panic or a timeout into an error.
-    async fn call(&self, handler: &Handler, payload: &str) -> Result<Progress, JobError> {
+    async fn call(&self, handler: &Handler, claim: &Claim) -> Result<Progress, JobError> {
+        let run = async {
+            let Some(run) = &handler.run else {
+                let delivery = Delivery {
+                    db: &self.db,
+                    writer: &self.writer,
+                    registry: &self.registry,
+                    claim,
+                };
+                return delivery.run().await;
+            };
+            let effect = run(&claim.payload).await?;
+            if !effect.statements.is_empty() {
+                self.db.execute(effect.statements).await?;
+            }
+            Ok(effect.progress)
+        };
         tokio::select! {
             biased;
-            result = AssertUnwindSafe((handler.run)(payload)).catch_unwind() => {
+            result = AssertUnwindSafe(run).catch_unwind() => {
                 result.unwrap_or_else(|_| Err("the handler panicked".into()))
             }
             () = self.sleep(handler.timeout) => {
@@ -187,6 +152,13 @@ impl Worker {
     ) -> (&'static str, Batch) {
         let (now, handler) = (self.db.now(), &self.registry.handlers[&job.name]);
         let error = match outcome {
+            // The delivery job has stored its outcome.
+            Outcome::Returned(Ok(Progress::Done)) if handler.run.is_none() => {
+                return ("done", Batch::new());
+            }
+            Outcome::Returned(Ok(Progress::More)) if handler.run.is_none() => {
+                return ("more", Batch::new());
+            }
             Outcome::Returned(Ok(Progress::Done)) => {
                 let batch = next_tick.map_or_else(|| claim.complete(), |at| claim.run_again(at));
                 return ("done", batch);

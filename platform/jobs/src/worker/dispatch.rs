@@ -10,23 +10,17 @@ use platform_resources::TenantId;
 use runtime::Timestamp;
 use tokio_util::sync::CancellationToken;
 
-use super::siblings::Siblings;
 use super::{Candidate, Worker, standby};
 use crate::limits::{
-    BULK_WORKERS, COUNT_INTERVAL, ERROR_PAUSE, HEAD_START, POLL_INTERVAL, SHARED_DELIVERIES,
-    SHUTDOWN_TIMEOUT, TENANT_PAGES, TENANT_SEARCH_INTERVAL,
+    BULK_WORKERS, COUNT_INTERVAL, ERROR_PAUSE, HEAD_START, POLL_INTERVAL, SHUTDOWN_TIMEOUT,
+    SPARE_CANDIDATES, TENANT_PAGES, TENANT_SEARCH_INTERVAL,
 };
 use crate::{JobId, Lane, TOPIC};
-
-/// The key that groups the deliveries of one event: event name, tenant and due time.
-type Occurrence = (&'static str, i64, Timestamp);
 
 /// A job that has been started.
 struct Active {
     job: Candidate,
     lane: Lane,
-    /// The first job of its worker. The deliveries of one event share a worker.
-    first: JobId,
 }
 
 /// The state of the loop that starts jobs.
@@ -75,11 +69,7 @@ impl Worker {
                     dispatcher.next_poll = None;
                 }
                 jobs = dispatcher.next() => {
-                    let mut events = BTreeMap::<_, Siblings>::new();
-                    for job in jobs {
-                        let siblings = self.occurrence(&job).map(|it| events.entry(it).or_default().clone());
-                        running.push(self.attempt_or_pause(job, siblings.unwrap_or_default(), shutdown));
-                    }
+                    running.extend(jobs.into_iter().map(|job| self.attempt_or_pause(job, shutdown)));
                 }
             }
         }
@@ -89,16 +79,11 @@ impl Worker {
         }
     }
 
-    fn occurrence(&self, job: &Candidate) -> Option<Occurrence> {
-        Some((
-            self.registry.handlers[&job.name].event?,
-            job.tenant,
-            job.run_at,
-        ))
-    }
-
     pub(super) fn is_urgent(&self, name: &str) -> bool {
-        self.registry.handlers[name].lane == Lane::Urgent
+        matches!(
+            self.registry.handlers[name].lane,
+            Lane::Urgent | Lane::Events
+        )
     }
 }
 
@@ -288,17 +273,10 @@ impl Dispatcher<'_> {
             let Some((.., index)) = ranked.min() else {
                 break;
             };
-            let jobs = self.with_siblings(due.remove(index), &mut due);
-            let (first, lane) = (
-                jobs[0].id,
-                self.worker.registry.handlers[&jobs[0].name].lane,
-            );
-            self.active.extend(
-                jobs.iter()
-                    .cloned()
-                    .map(|job| (job.id, Active { job, lane, first })),
-            );
-            chosen.extend(jobs);
+            let job = due.remove(index);
+            let lane = self.worker.registry.handlers[&job.name].lane;
+            chosen.push(job.clone());
+            self.active.insert(job.id, Active { job, lane });
         }
         if !chosen.is_empty() && !due.is_empty() {
             self.next_poll = None;
@@ -310,28 +288,12 @@ impl Dispatcher<'_> {
         chosen
     }
 
-    /// Returns a job and the deliveries of its event to the other subscribers in its lane, which it takes from `due`.
-    fn with_siblings(&self, job: Candidate, due: &mut Vec<Candidate>) -> Vec<Candidate> {
-        let key = |job: &Candidate| {
-            Some((
-                self.worker.occurrence(job)?,
-                self.worker.registry.handlers[&job.name].lane,
-            ))
-        };
-        let shared = key(&job).filter(|it| matches!(it.1, Lane::Ordinary | Lane::Urgent));
-        let mut names = BTreeSet::from([job.name.clone()]);
-        let siblings = due.extract_if(.., |it| {
-            shared.is_some() && key(it) == shared && names.insert(it.name.clone())
-        });
-        std::iter::once(job).chain(siblings).collect()
-    }
-
     /// Returns the number of jobs to read at once. Active jobs appear as due until their claims are committed.
     fn page_size(&self) -> usize {
         self.worker
             .concurrency
             .saturating_mul(2)
-            .saturating_add(self.active.len() + SHARED_DELIVERIES)
+            .saturating_add(self.active.len() + SPARE_CANDIDATES)
     }
 
     /// Counts the busy workers of a name's lane, or only those of one tenant.
@@ -342,12 +304,12 @@ impl Dispatcher<'_> {
                 && (!matches!(lane, Lane::Own(_)) || it.job.name == name)
                 && tenant.is_none_or(|tenant| it.job.tenant == tenant)
         };
-        BTreeSet::from_iter(self.active.values().filter(counts).map(|it| it.first)).len()
+        self.active.values().filter(counts).count()
     }
 
     fn capacity(&self, name: &str) -> usize {
         match self.worker.registry.handlers[name].lane {
-            Lane::Ordinary | Lane::Urgent => self.worker.concurrency,
+            Lane::Ordinary | Lane::Urgent | Lane::Events => self.worker.concurrency,
             Lane::Bulk => BULK_WORKERS.min(self.worker.concurrency),
             Lane::Own(workers) => workers,
         }

@@ -3,7 +3,6 @@
 mod attempt;
 mod dispatch;
 mod residency;
-mod siblings;
 mod standby;
 mod writer;
 
@@ -19,9 +18,9 @@ use serde::Deserialize;
 use tokio::sync::{OnceCell, watch};
 use tokio_util::sync::CancellationToken;
 
-use self::siblings::Siblings;
 pub(crate) use self::writer::Writer;
-use crate::limits::{BACKLOG_DELAY, BACKLOG_FOLLOWERS, COUNT_INTERVAL, ERROR_PAUSE, POLL_INTERVAL};
+use crate::events::router::{Pass, Router};
+use crate::limits::{COUNT_INTERVAL, ERROR_PAUSE, NEW_JOB_TIME, POLL_INTERVAL};
 use crate::metrics::Metrics;
 use crate::relay::Relay;
 use crate::{Backlog, JobId, Registry, SCHEMA, TOPIC, error_chain};
@@ -29,8 +28,8 @@ use crate::{Backlog, JobId, Registry, SCHEMA, TOPIC, error_chain};
 /// The settings of a [`Worker`].
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The most ordinary jobs that run at once in this process, and the most urgent ones. The deliveries of one
-    /// event count as one job.
+    /// The most ordinary jobs that run at once in this process. The same number applies to urgent jobs, and to
+    /// those that deliver events.
     pub concurrency: usize,
 }
 
@@ -64,7 +63,7 @@ pub enum InstallError {
     Db(#[from] DbError),
 }
 
-/// Runs the jobs that a registry has handlers for, and the relay of the push feed.
+/// Runs the jobs that a registry has handlers for, the router of events and the relay of the push feed.
 #[derive(Debug)]
 pub struct Worker {
     db: Db,
@@ -75,6 +74,7 @@ pub struct Worker {
     /// The kinds of job that the home region runs instead: `true` for scans.
     left_to_home: watch::Sender<Vec<bool>>,
     relay: Relay,
+    routing: tokio::sync::Mutex<()>,
     writer: Writer,
     backlog: Backlog,
     scheduler: Scheduler,
@@ -106,6 +106,7 @@ impl Worker {
             role: Role::All,
             readers: None,
             left_to_home: watch::Sender::default(),
+            routing: tokio::sync::Mutex::default(),
             writer: Writer::default(),
             backlog: Backlog::default(),
             metrics,
@@ -114,7 +115,7 @@ impl Worker {
         }
     }
 
-    /// Limits the jobs that it claims. It still stores all subscriptions and cron jobs.
+    /// Limits the jobs that it claims. It still routes events and stores all cron jobs.
     pub fn with_role(mut self, role: Role) -> Self {
         self.role = role;
         self
@@ -151,6 +152,16 @@ impl Worker {
         Ok(count)
     }
 
+    fn router(&self) -> Router<'_> {
+        Router {
+            db: &self.db,
+            registry: &self.registry,
+            scheduler: &self.scheduler,
+            metrics: &self.metrics,
+            passing: &self.routing,
+        }
+    }
+
     /// Returns the names of the jobs that it claims.
     fn job_names(&self) -> Vec<&String> {
         let handlers = self.registry.handlers.iter();
@@ -167,7 +178,7 @@ impl Worker {
         self.metrics.register(registry);
     }
 
-    /// Creates the tables and stores the registry's subscriptions and cron jobs, once. Running the
+    /// Creates the tables and stores the registry's cron jobs, once. Running the
     /// worker does this too.
     #[boxed::future]
     pub async fn install(&self) -> Result<(), InstallError> {
@@ -191,7 +202,7 @@ impl Worker {
         if let Some(pause) = shutdown.run_until_cancelled(install).await {
             tokio::join!(
                 self.dispatch(&shutdown),
-                shutdown.run_until_cancelled(self.relay_unless_standby()),
+                shutdown.run_until_cancelled(self.route_unless_standby()),
                 shutdown.run_until_cancelled(self.follow_home(pause)),
                 shutdown.run_until_cancelled(self.report_depth()),
                 shutdown.run_until_cancelled(self.follow_backlog()),
@@ -199,7 +210,7 @@ impl Worker {
         }
     }
 
-    /// Relays the feed and runs due jobs one after another until there are none. Returns the number
+    /// Routes events and runs due jobs one after another until there are none. Returns the number
     /// of attempts. For tests, which advance the clock themselves to reach retries and cron ticks.
     #[boxed::future]
     pub async fn run_until_idle(&self) -> Result<usize, InstallError> {
@@ -207,23 +218,24 @@ impl Worker {
         let never = CancellationToken::new();
         let mut attempts = 0;
         loop {
-            while self.relay.pass(false).await? {}
+            while self.relay.pass(self.router(), false).await? {}
+            while self.router().pass().await? != Pass::Idle {}
             let next = self.candidates(self.job_names(), 1).await?.pop();
             let Some(job) = next.filter(|job| job.run_at <= self.db.now()) else {
                 self.metrics.refresh_depth(&self.db).await?;
                 return Ok(attempts);
             };
-            attempts += usize::from(self.attempt(&job, 0, Siblings::default(), &never).await?);
+            attempts += usize::from(self.attempt(&job, &never).await?);
         }
     }
 
-    /// Returns whether no job that this worker handles is due or running, here or elsewhere.
+    /// Returns whether no event waits, and no job that this worker handles is due or running, here or elsewhere.
     #[boxed::future]
     pub async fn is_idle(&self) -> Result<bool, DbError> {
         let busy = SqlBuilder::new(sql!("SELECT id FROM jobs"))
             .push_in("WHERE name", self.job_names())
             .push(sql!(
-                "AND (state = 'running' OR run_at <= $1) LIMIT 1",
+                "AND (state = 'running' OR run_at <= $1) UNION ALL SELECT id FROM events WHERE position = 0 LIMIT 1",
                 self.db.now()
             ))
             .build();
@@ -243,20 +255,9 @@ impl Worker {
         self.db.fetch_all(select).await
     }
 
-    async fn attempt_or_pause(
-        &self,
-        job: Candidate,
-        siblings: Siblings,
-        shutdown: &CancellationToken,
-    ) -> JobId {
-        let is_delivery = self.registry.handlers[&job.name].event.is_some();
-        let is_late = self.db.now().since(job.run_at) >= BACKLOG_DELAY;
-        let followers = if is_delivery && is_late {
-            BACKLOG_FOLLOWERS
-        } else {
-            0
-        };
-        let attempt = self.attempt(&job, followers, siblings, shutdown).await;
+    async fn attempt_or_pause(&self, job: Candidate, shutdown: &CancellationToken) -> JobId {
+        let is_late = self.db.now().since(job.run_at) >= NEW_JOB_TIME;
+        let attempt = self.attempt(&job, shutdown).await;
         self.has_competitor
             .fetch_or(matches!(attempt, Ok(false)) && !is_late, Ordering::Relaxed);
         if let Err(error) = attempt {

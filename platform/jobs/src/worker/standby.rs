@@ -7,6 +7,7 @@ use platform_db::scope::Location;
 use platform_db::{DbError, ReadPoint, sql};
 
 use super::{Role, Worker};
+use crate::events::changes;
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 /// How long after the last heartbeat from home the other regions take over.
@@ -67,12 +68,15 @@ impl Worker {
         }
     }
 
-    /// Runs the relay, except while it is left to the home region.
-    pub(super) async fn relay_unless_standby(&self) {
+    /// Runs the router and the relay, except while they are left to the home region.
+    pub(super) async fn route_unless_standby(&self) {
         let mut left = self.left_to_home.subscribe();
         while left.wait_for(Vec::is_empty).await.is_ok() {
             tokio::select! {
-                () = self.relay.run() => return,
+                biased;
+                () = self.router().run() => return,
+                () = self.relay.run(self.router()) => return,
+                () = changes::keep_trimmed(&self.db) => return,
                 _ = left.wait_for(|kinds| !kinds.is_empty()) => {}
             }
         }

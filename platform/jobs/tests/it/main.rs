@@ -2,9 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "test support code")]
 
-mod backlog;
+mod changes;
 mod costs;
 mod cron;
+mod events;
 mod queue;
 mod regions;
 mod relay;

@@ -2,10 +2,9 @@ use std::time::Duration;
 
 use platform_db::{Batch, Guard, Slice, sql};
 use platform_jobs::limits::{MAX_BACKOFF, MAX_PAYLOAD_BYTES, MIN_BACKOFF};
-use platform_jobs::{DeadJobs, Event, Job};
-use serde::{Deserialize, Serialize};
+use platform_jobs::{DeadJobs, Job};
 
-use crate::world::{Action, SECOND, Script, Task, World, run_task, settle, start};
+use crate::world::{Action, SECOND, Task, World, settle, start};
 
 const ALL: Slice = Slice {
     limit: 10,
@@ -144,39 +143,4 @@ async fn a_duplicate_revives_a_dead_job() {
     world.enqueue("b", Some("k"), Duration::ZERO).await;
     assert_eq!(worker.run_until_idle().await.unwrap(), 1);
     assert!(world.states().await.is_empty());
-}
-
-#[derive(Serialize, Deserialize)]
-struct Greeted(String);
-
-impl Event for Greeted {
-    const NAME: &'static str = "test.greeted";
-}
-
-#[tokio::test]
-async fn each_subscriber_gets_its_own_delivery() {
-    let world = World::new().await;
-    let other = Script::default();
-    let subscriber = |name, script: &Script| {
-        world.worker_with(|registry| {
-            registry.subscribe(name, script.clone(), |script, Greeted(text)| {
-                run_task(script, Task { text, key: None })
-            });
-        })
-    };
-    let (failing, healthy) = (subscriber("a", &world.script), subscriber("b", &other));
-    failing.install().await.unwrap();
-    healthy.install().await.unwrap();
-    world.script.then([Action::Fail]);
-    let mut batch = Batch::new();
-    let event = Greeted("hi".to_owned());
-    event.publish(&world.db, &mut batch).unwrap();
-    world.db.execute(batch).await.unwrap();
-    for _ in 0..3 {
-        failing.run_until_idle().await.unwrap();
-        healthy.run_until_idle().await.unwrap();
-        world.clock.advance(MAX_BACKOFF);
-    }
-    assert_eq!(world.script.runs(), ["hi", "hi"]);
-    assert_eq!(other.runs(), ["hi"]);
 }

@@ -3,7 +3,7 @@ use std::sync::{Arc, Mutex};
 
 use git_id::{HashKind, ObjectId, RefName};
 use platform_db::{Commits, Db, ReadPoint};
-use platform_jobs::limits::{RELAY_INTERVAL, RELAY_LEASE, RELAY_PAGE, TRUNCATE_INTERVAL};
+use platform_jobs::limits::{RELAY_INTERVAL, RELAY_LEASE, ROUTED_EVENTS, TRUNCATE_INTERVAL};
 use platform_jobs::{
     Config, Progress, RefUpdate, RefsPushed, Registry, RepositoryChange, RepositoryChanged, Worker,
 };
@@ -108,7 +108,7 @@ async fn a_push_reaches_a_running_subscriber() {
 #[tokio::test]
 async fn the_parts_of_a_push_count_each_other_wherever_a_page_ends() {
     // The first entry is the repository's creation.
-    for earlier in RELAY_PAGE - 3..=RELAY_PAGE + 1 {
+    for earlier in ROUTED_EVENTS - 3..=ROUTED_EVENTS + 1 {
         let world = World::new().await;
         let repository = create(&world, 3).await;
         for number in 0..earlier {
@@ -122,7 +122,7 @@ async fn the_parts_of_a_push_count_each_other_wherever_a_page_ends() {
         let mut seen = seen.lock().unwrap();
         seen.sort_by_key(|event| event.number);
         let counts = seen.iter().map(|it| (it.updates.len(), it.adjacent.tags));
-        let mut expected = vec![(1, 0); earlier as usize];
+        let mut expected = vec![(1, 0); earlier];
         expected.extend([(128, 2), (2, 128), (1, 0)]);
         assert_eq!(Vec::from_iter(counts), expected);
         assert!(seen.iter().all(|event| event.adjacent.branches == 0));
@@ -146,7 +146,7 @@ async fn a_replica_that_is_catching_up_does_not_stop_the_relay() {
 async fn a_backlog_larger_than_a_batch_is_delivered_whole() {
     let world = World::new().await;
     let mut created = Vec::new();
-    for index in 0..3 * RELAY_PAGE as u16 {
+    for index in 0..3 * ROUTED_EVENTS as u16 {
         // Half in one slot, the others in a slot each.
         created.push(create(&world, index % 2 * index).await);
     }

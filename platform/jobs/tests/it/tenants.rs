@@ -1,9 +1,7 @@
 //! A tenant with many or long jobs delays only itself, in every lane.
 
-use std::sync::Arc;
-
 use platform_db::Batch;
-use platform_jobs::{Backlog, Config, Event, Lane, Progress, Registry, Worker};
+use platform_jobs::{Backlog, Config, Lane, Registry, Worker};
 use platform_resources::{Class, Scheduler, TenantId, Work};
 use serde::{Deserialize, Serialize};
 
@@ -76,52 +74,18 @@ async fn a_tenants_backlog_in_another_lane_does_not_hide_its_urgent_job() {
 }
 
 #[tokio::test]
-async fn a_full_backlog_holds_back_the_tenant_that_caused_it() {
+async fn a_full_backlog_holds_back_only_the_tenant_that_caused_it() {
     let (world, backlog, mut registry) = (World::new().await, Backlog::new(8), Registry::new());
     registry.register(world.script.clone(), run_task);
     let worker =
         Worker::new(world.db.clone(), registry, Config::default()).with_backlog(backlog.clone());
     enqueue(&world, 2, 1).await;
-    for held in [[true, false, false], [true; 3]] {
+    for _ in 0..3 {
         enqueue(&world, 1, 8).await;
         worker.count_backlog().await.unwrap();
-        assert_eq!([1, 2, 3].map(|it| backlog.is_full(&[TenantId(it)])), held);
+        assert_eq!(
+            [1, 2, 3].map(|it| backlog.is_full(&[TenantId(it)])),
+            [true, false, false]
+        );
     }
-}
-
-#[derive(Serialize, Deserialize)]
-struct Touched(String);
-
-impl Event for Touched {
-    const NAME: &'static str = "test.touched";
-    const COALESCES: bool = true;
-}
-
-#[tokio::test]
-async fn equal_events_coalesce_while_they_wait_but_not_with_a_running_delivery() {
-    let world = World::new().await;
-    let worker: Arc<Worker> = world.worker_with(|registry| {
-        registry.subscribe("test", world.script.clone(), |script, Touched(text)| {
-            run_task(script, Task { text, key: None })
-        });
-    });
-    worker.install().await.unwrap();
-    let publish = async |texts: &[&str]| {
-        let mut batch = Batch::new();
-        for text in texts {
-            Touched((*text).to_owned())
-                .publish(&world.db, &mut batch)
-                .unwrap();
-        }
-        world.db.execute(batch).await.unwrap();
-    };
-    publish(&["a"; 3]).await;
-    let first = world.script.then_wait();
-    start(&worker);
-    world.pass(SECOND).await;
-    publish(&["a", "b", "a"]).await;
-    world.pass(SECOND).await;
-    first.send(Ok(Progress::Done)).unwrap();
-    world.pass(SECOND).await;
-    assert_eq!(world.script.runs(), ["a", "b", "a"]);
 }

@@ -18,6 +18,7 @@ use platform_db::{Db, Schema};
 use platform_jobs::Registry;
 use review_findings::Findings;
 use review_pulls::Pulls;
+use tracker_core::Change;
 
 pub use self::store::{DependencyUpdate, UpdateState};
 use crate::Advisories;
@@ -53,8 +54,14 @@ impl Module for Updates {
 
     fn register_jobs(&self, registry: &mut Registry) {
         registry.register(self.clone(), Self::run);
-        registry.subscribe("updates", self.clone(), Self::findings_changed);
-        registry.subscribe("updates", self.clone(), Self::issue_changed);
+        registry
+            .subscribe("updates", self.clone(), Self::findings_changed)
+            .when(|it| !it.is_of_pull());
+        registry
+            .subscribe("updates", self.clone(), Self::issue_changed)
+            .when(|it| {
+                it.is_pull && matches!(it.change, Change::Closed { .. } | Change::Merged { .. })
+            });
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -229,7 +229,10 @@ impl Module for PublishedModule {
             |module, _: HourlySweep| module.sweep(Sweep::default()),
         );
         registry.subscribe("credentials", self.clone(), Self::after_push);
-        registry.subscribe("credentials", self.clone(), Self::issue_changed);
+        registry
+            .subscribe("credentials", self.clone(), Self::issue_changed)
+            .when(|it| it.change.publishes_text())
+            .only_if(Self::may_expose);
         registry.subscribe("credentials", self.clone(), Self::release_changed);
         registry.subscribe("credentials", self.clone(), Self::audience_widened);
     }

@@ -153,9 +153,31 @@ impl PublishedModule {
 
     /// Searches the text that a change shows, and the one that it replaces, which its event has.
     pub(super) async fn issue_changed(self, event: IssueChanged) -> Result<Progress, JobError> {
-        let Some(repository) = self.exposed(event.repository).await? else {
-            return Ok(Progress::Done);
+        if let Some(repository) = self.exposed(event.repository).await? {
+            let (texts, replaced) = Self::texts_of(&event)?;
+            self.search_texts(&repository, texts, replaced).await?;
+        }
+        Ok(Progress::Done)
+    }
+
+    /// Returns false for a private repository, and for a new text without a possible credential.
+    pub(super) async fn may_expose(self, event: IssueChanged) -> Result<bool, JobError> {
+        if self.exposed(event.repository).await?.is_none() {
+            return Ok(false);
+        } else if !matches!(event.change, Change::Opened | Change::Commented) {
+            return Ok(true);
+        }
+        let rows: Vec<(u64, i64, String)> = self.db.fetch_all(Self::texts_of(&event)?.0).await?;
+        let search = move || {
+            let mut found = Candidates::default();
+            rows.iter().for_each(|it| found.search(it.2.as_bytes()));
+            !found.hashes.is_empty() || !found.public_keys.is_empty()
         };
+        Ok(run_blocking(&*self.db.runtime().tasks, "search texts", search).await?)
+    }
+
+    /// Returns a query for the texts that a change shows, and the text that it replaces.
+    fn texts_of(event: &IssueChanged) -> Result<(Statement, String), JobError> {
         let issue = sql!(
             "AND i.id = $1 AND i.repository_id = $2",
             event.issue,
@@ -183,7 +205,6 @@ impl PublishedModule {
             Some(_) => String::new(),
             None => serde_json::to_string(&event.change)?,
         };
-        self.search_texts(&repository, texts, replaced).await?;
-        Ok(Progress::Done)
+        Ok((texts, replaced))
     }
 }

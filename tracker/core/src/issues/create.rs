@@ -188,7 +188,7 @@ impl Tracker {
         batch.push(insert_row(repository, issue).guarded(Guard::Rows(1)));
         batch.push(insert_post(post));
         batch.extend(count_open(issue, 1, false));
-        batch.extend(reindex(sql!("$1", issue.id), None));
+        reindex(&self.db, batch, issue.id);
         self.claim_uploads(batch, actor, post, &new.uploads).await?;
         let mentioned = self
             .link_post(

@@ -210,7 +210,7 @@ impl Editor<'_> {
                 &old,
             )
             .await?;
-        self.batch.extend(reindex(sql!("$1", issue.id), None));
+        reindex(&tracker.db, self.batch, issue.id);
         if is_rewritten {
             tracker.rewrite_post(self.batch, post, self.actor, body);
             let change = Change::BodyEdited {

@@ -157,12 +157,9 @@ impl Tracker {
                 "a pull request cannot be deleted: close it instead",
             ));
         }
-        let (mut batch, id) = (
-            Batch::from(close_gap(repository, issue)),
-            sql!("$1", issue.id),
-        );
+        let mut batch = Batch::from(close_gap(repository, issue));
         batch.extend(count_open(issue, -1, false));
-        batch.extend(reindex(id, Some(self.db.now())));
+        reindex(&self.db, &mut batch, issue.id);
         let delete = "DELETE FROM issues WHERE id = $1 AND repository_id + 0 = $2";
         batch.push(sql!(delete, issue.id, repository.key).guarded(Guard::Rows(1)));
         self.start_clean_up(&mut batch, CleanUp::Issue(issue.id))?;

@@ -106,7 +106,7 @@ impl Tracker {
         batch.extend(move_rows(issue, target));
         batch.extend(count_open(issue, -1, false));
         batch.extend(count_open(&moved, 1, false));
-        batch.extend(reindex(sql!("$1", issue.id), None));
+        reindex(&self.db, &mut batch, issue.id);
         for step in self.extension::<TransferSteps>().unwrap_or_default().0 {
             batch.extend(step(issue.id, target.key));
         }

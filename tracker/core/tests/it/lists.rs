@@ -171,13 +171,22 @@ async fn a_search_through_any_frontend_sees_earlier_writes_and_outlives_its_inde
     other.tracker = newest();
     assert_eq!(other.numbers(&containing("hang")).await, [1]);
 
-    // A restored backup has earlier revisions than the index.
+    // A restored backup lacks the index's position.
     let restore = vec![
-        sql!("UPDATE issue_revisions SET revision = 1"),
+        sql!("UPDATE events SET position = 1 WHERE position > 0"),
         sql!("UPDATE issues SET title = 'Restored'"),
     ];
     tracker.db.execute(restore).await.unwrap();
     assert_eq!(other.numbers(&containing("restored")).await, [1]);
+
+    // A frontend of 1.1.0 records its changes in another table.
+    let edit = vec![
+        sql!("UPDATE issues SET title = 'Upgrading'"),
+        sql!("INSERT INTO issue_revisions (issue_id, revision) SELECT id, 1 FROM issues"),
+    ];
+    tracker.db.execute(edit).await.unwrap();
+    frontend_core::Module::flush(tracker).await;
+    assert_eq!(other.numbers(&containing("upgrading")).await, [1]);
 }
 
 /// Inserts issues numbered from 1, of which every second one has the title `common`.
@@ -187,13 +196,10 @@ async fn seed(client: &Client, first_id: i64, count: u64) {
          SELECT $1 + v, $2, v, 0, 0, 1, v, v, CASE WHEN v % 2 = 0 THEN 'common' ELSE 'other' END, '' FROM n";
     let posts = "INSERT INTO issue_posts (id, issue_id, repository_id, is_comment, is_pull, author_id, created, updated, \
          sequence, body) SELECT id, id, repository_id, 0, 0, 1, 1, 1, 0, '' FROM issues WHERE repository_id = $1";
-    let revisions = "INSERT INTO issue_revisions (issue_id, revision) SELECT id, 1 FROM issues WHERE repository_id = $1";
     let key = client.repository.key;
-    let batch = vec![
-        sql!(issues, first_id, key, count),
-        sql!(posts, key),
-        sql!(revisions, key),
-    ];
+    let mut batch = Batch::from(vec![sql!(issues, first_id, key, count), sql!(posts, key)]);
+    let ids = sql!("SELECT id FROM issues WHERE repository_id = $1", key);
+    tracker_core::reindex_selected(&client.tracker.db, &mut batch, ids);
     client.tracker.db.execute(batch).await.unwrap();
 }
 
@@ -206,6 +212,7 @@ async fn a_search_with_many_matches_is_paged_in_order_and_not_crowded_out() {
     );
     seed(&private, 0, 10_400).await;
     seed(&bob, 20_000, 4).await;
+    world.forge.run_jobs().await;
     let (tracker, filter) = (&world.tracker, containing("common"));
     assert_eq!(bob.numbers(&filter).await, [4, 2]);
     assert_eq!(

@@ -130,12 +130,6 @@ async fn deleting_an_issue_or_a_repository_leaves_no_rows() {
         &["labels", "milestones", "counters WHERE name = 'issue'"],
     )
     .await;
-    world.clock.advance(Duration::from_secs(8 * 24 * 3600));
-    assert_empty(
-        &world,
-        &["issue_revisions WHERE revision < (SELECT max(revision) FROM issue_revisions)"],
-    )
-    .await;
 }
 
 #[tokio::test]

@@ -274,15 +274,21 @@ async fn clients_over_a_limit_poll_and_streams_hold_no_permit() {
 }
 
 #[tokio::test]
-async fn old_changes_expire_except_the_newest() {
+async fn only_old_changes_expire() {
     let (project, _) = start().await;
     project.forge.run_jobs().await;
     let (db, mut batch) = (&project.forge.forge.db, Batch::new());
     Topic::touch_all(db, &mut batch, (0..100).map(Topic::Board));
-    Topic::Board(7).touch(db, &mut batch);
     db.execute(batch).await.unwrap();
     let changes = TopicChanges(db);
+    let version = async || {
+        changes
+            .version(&domain::Viewer::Anonymous, &Topic::Board(7))
+            .await
+            .unwrap()
+    };
+    assert!(!changes.expire(runtime::Timestamp(1)).await.unwrap());
+    assert_ne!(version().await, 0);
     assert!(changes.expire(db.now().plus(RETENTION)).await.unwrap());
-    let left = changes.after(0, 10).await.unwrap();
-    assert_eq!((left.len(), left[0].0.as_str()), (1, "board.7"));
+    assert_eq!(version().await, 0);
 }

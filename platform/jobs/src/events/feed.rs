@@ -1,14 +1,15 @@
 //! The events that the relay publishes from the storage tier's push feed.
 
-use platform_db::{DbError, Statement};
+use platform_db::{Db, DbError, Statement};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use storage_node_api::event::{self as feed, Kind};
 use storage_node_api::limits::EVENT_CHANGES;
 use storage_node_api::{RepositoryId, RequestId};
 
+use super::router::NewEvent;
 use crate::Event;
-use crate::event::Encoded;
+use crate::job::encode;
 
 /// Refs of a repository were updated. A push of many refs is several events with one `request`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,39 +70,32 @@ impl RefsPushed {
     /// The option of a push that merges another user's pull request. Whichever author its commits
     /// name, the pusher did not write them.
     pub const CONTRIBUTED: &str = "devflow.contributed";
+
+    /// Returns the updates of the refs below a prefix, such as `refs/tags/`.
+    pub fn updates_below<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a RefUpdate> {
+        let updates = self.updates.iter();
+        updates.filter(move |it| it.name.starts_with(prefix))
+    }
+
+    /// Returns whether it updates a branch.
+    pub fn has_branch(&self) -> bool {
+        self.updates_below("refs/heads/").next().is_some()
+    }
+
+    /// Returns whether it updates a branch or a tag, and not only refs such as those of pull requests.
+    pub fn has_branch_or_tag(&self) -> bool {
+        self.has_branch() || self.updates_below("refs/tags/").next().is_some()
+    }
 }
 
 impl Event for RefsPushed {
     const NAME: &'static str = "refs.pushed";
-    const HAS_BULK: bool = true;
 
-    /// Each change of a pull request also updates refs that are neither branches nor tags.
-    fn skipped_subscribers(&self) -> Vec<&'static str> {
-        let below = |prefix| {
-            self.updates
-                .iter()
-                .filter(move |it| it.name.starts_with(prefix))
-        };
-        let mut skipped = Vec::new();
-        if below("refs/heads/").next().is_none() {
-            skipped.extend(["ci.marketplace", "licenses", "pulls", "security", "tracker"]);
-            if below("refs/tags/").next().is_none() {
-                skipped.extend(["activity", "ci_triggers", "mirrors", "secrets", "webhooks"]);
-            }
-        }
-        if below("refs/heads/").all(|it| it.old.is_none()) {
-            skipped.push("merge");
-        }
-        if below("refs/tags/").all(|it| it.new.is_some()) {
-            skipped.push("releases");
-        }
-        skipped
-    }
-
-    /// A part with a branch is never bulk, or the branch's next push would overtake it.
-    fn is_bulk(&self) -> bool {
-        let is_branch = |update: &RefUpdate| update.name.starts_with("refs/heads/");
-        self.updates.len() >= EVENT_CHANGES && !self.updates.iter().any(is_branch)
+    /// A full part without a branch belongs to a large push, which the repository's other pushes need not wait for.
+    fn subject(&self) -> Option<String> {
+        let is_bulk = self.updates.len() >= EVENT_CHANGES && !self.has_branch();
+        let suffix = if is_bulk { ".bulk" } else { "" };
+        Some(format!("repository.{}{suffix}", self.repository))
     }
 }
 
@@ -131,6 +125,17 @@ pub struct RepositoryChanged {
 
 impl Event for RepositoryChanged {
     const NAME: &'static str = "repository.changed";
+
+    fn subject(&self) -> Option<String> {
+        Some(format!("repository.{}", self.repository))
+    }
+}
+
+impl RepositoryChanged {
+    /// Returns whether the repository has another default branch.
+    pub fn moves_head(&self) -> bool {
+        matches!(self.change, RepositoryChange::HeadMoved(_))
+    }
 }
 
 /// A kind of [`RepositoryChanged`].
@@ -149,29 +154,15 @@ pub enum RepositoryChange {
     Deleted,
 }
 
-/// The names of all events in this file.
-pub(crate) const FEED_EVENTS: [&str; 2] = [RefsPushed::NAME, RepositoryChanged::NAME];
-
 /// Returns a query for the owner of a repository.
 pub(crate) type OwnerQuery = fn(RepositoryId) -> Statement;
 
-/// Converts `entries[index]` of the feed to an event, unless it is not published.
+/// Converts `entries[index]` of the feed to an event without a tenant, unless it is not published.
 pub(crate) fn convert(
+    db: &Db,
     entries: &[feed::Event],
     index: usize,
-    owner: Option<OwnerQuery>,
-) -> Result<Option<Encoded>, DbError> {
-    let (entry, mut event) = (&entries[index], encode(entries, index)?);
-    if let Some(event) = &mut event {
-        event.owner = owner.map(|query| query(entry.repository));
-        if let Kind::Pushed { actor, .. } = &entry.kind {
-            event.requester = actor.0.cast_signed();
-        }
-    }
-    Ok(event)
-}
-
-fn encode(entries: &[feed::Event], index: usize) -> Result<Option<Encoded>, DbError> {
+) -> Result<Option<NewEvent>, DbError> {
     let entry = &entries[index];
     let change = match &entry.kind {
         Kind::Pushed { actor, .. } if actor.0 == RefsPushed::IMPORTER => return Ok(None),
@@ -185,16 +176,20 @@ fn encode(entries: &[feed::Event], index: usize) -> Result<Option<Encoded>, DbEr
                 old: change.old.map(|id| id.to_string()),
                 new: change.new.map(|target| target.id.to_string()),
             });
-            return named(&RefsPushed {
-                repository: entry.repository,
-                number: entry.number,
-                time: entry.time,
-                request: entry.request,
-                actor: actor.0,
-                updates: updates.collect(),
-                options: options.clone(),
-                adjacent: RefCounts::adjacent_to(entries, index),
-            });
+            return new_event(
+                db,
+                entry,
+                &RefsPushed {
+                    repository: entry.repository,
+                    number: entry.number,
+                    time: entry.time,
+                    request: entry.request,
+                    actor: actor.0,
+                    updates: updates.collect(),
+                    options: options.clone(),
+                    adjacent: RefCounts::adjacent_to(entries, index),
+                },
+            );
         }
         Kind::Created => RepositoryChange::Created,
         Kind::Forked { from } => RepositoryChange::ForkedFrom(*from),
@@ -202,14 +197,34 @@ fn encode(entries: &[feed::Event], index: usize) -> Result<Option<Encoded>, DbEr
         Kind::Sealed => RepositoryChange::Sealed,
         Kind::Deleted => RepositoryChange::Deleted,
     };
-    named(&RepositoryChanged {
-        repository: entry.repository,
-        number: entry.number,
-        time: entry.time,
-        change,
-    })
+    new_event(
+        db,
+        entry,
+        &RepositoryChanged {
+            repository: entry.repository,
+            number: entry.number,
+            time: entry.time,
+            change,
+        },
+    )
 }
 
-fn named<E: Event>(event: &E) -> Result<Option<Encoded>, DbError> {
-    Encoded::new(event).map(Some)
+fn new_event<E: Event>(
+    db: &Db,
+    entry: &feed::Event,
+    event: &E,
+) -> Result<Option<NewEvent>, DbError> {
+    let requester = match &entry.kind {
+        Kind::Pushed { actor, .. } => actor.0.cast_signed(),
+        _ => 0,
+    };
+    Ok(Some(NewEvent {
+        id: db.new_id(),
+        name: E::NAME.to_owned(),
+        subject: event.subject().unwrap_or_default(),
+        ordinal: entry.number.cast_signed(),
+        tenant: requester,
+        requester,
+        payload: encode(E::NAME, event)?,
+    }))
 }
