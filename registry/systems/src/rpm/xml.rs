@@ -1,6 +1,6 @@
 //! Reading a compressed XML list that is too large for a tree, one element at a time.
 
-use std::io::{BufReader, Read};
+use std::io::{self, BufRead, BufReader, Cursor, Read};
 
 use quick_xml::escape::unescape;
 use quick_xml::events::{BytesStart, Event};
@@ -12,6 +12,28 @@ const MAX_DEPTH: usize = 16;
 
 /// The largest child of the root, which describes one package.
 const MAX_CHILD_BYTES: u64 = 64 << 20;
+
+/// A reader that replaces what is not UTF-8. Lists have such bytes from the descriptions of old packages.
+struct Lossy<R> {
+    input: R,
+    decoded: Cursor<Vec<u8>>,
+}
+
+impl<R: BufRead> Read for Lossy<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.decoded.fill_buf()?.is_empty() {
+            let mut block = self.input.fill_buf()?.to_vec();
+            self.input.consume(block.len());
+            // A block must not end within a character.
+            if block.last().is_some_and(|byte| !byte.is_ascii()) {
+                let mut rest = self.input.by_ref().take(MAX_CHILD_BYTES);
+                rest.read_until(b'>', &mut block)?;
+            }
+            self.decoded = Cursor::new(String::from_utf8_lossy(&block).into_owned().into_bytes());
+        }
+        self.decoded.read(buffer)
+    }
+}
 
 /// An element without its children. Names have no namespace prefix.
 pub(super) struct Element {
@@ -56,7 +78,11 @@ pub(super) fn scan(
     mut visit: impl FnMut(&str, Element) -> Result<()>,
 ) -> Result<()> {
     let invalid = format!("{what} is not valid XML, or one of its entries is too large");
-    let input = BufReader::new(decompress(bytes)?).take(MAX_CHILD_BYTES);
+    let text = Lossy {
+        input: BufReader::new(decompress(bytes)?),
+        decoded: Cursor::default(),
+    };
+    let input = BufReader::new(text).take(MAX_CHILD_BYTES);
     let mut reader = quick_xml::Reader::from_reader(input);
     reader.config_mut().expand_empty_elements = true;
     let (mut open, mut buffer) = (Vec::<Element>::new(), Vec::new());

@@ -24,12 +24,12 @@ fn entry(name: &str, path: &str, hash: &str) -> String {
 }
 
 /// Serves lists under hashed names, and returns a `repomd.xml` for them.
-fn serve_lists(upstream: &StaticUpstream, lists: &[(&str, &str)]) -> String {
+fn serve_lists(upstream: &StaticUpstream, lists: &[(&str, impl AsRef<[u8]>)]) -> String {
     let mut repomd =
         "<?xml version=\"1.0\"?>\n<repomd xmlns=\"http://linux.duke.edu/metadata/repo\">"
             .to_owned();
     for (kind, text) in lists {
-        let bytes = gzip(text.as_bytes());
+        let bytes = gzip(text.as_ref());
         let (hash, path) = (
             sha256(&bytes),
             format!("repodata/{}-{kind}.xml.gz", sha256(&bytes)),
@@ -61,8 +61,8 @@ async fn a_virtual_registry_signs_the_verified_entries_of_a_group() {
     let repomd = serve_lists(
         &upstream,
         &[
-            ("primary", &primary),
-            ("filelists", &files),
+            ("primary", primary.as_str()),
+            ("filelists", files.as_str()),
             ("primary_db", ""),
         ],
     );
@@ -105,6 +105,29 @@ async fn a_virtual_registry_signs_the_verified_entries_of_a_group() {
     let wrong = format!("/9/os/repodata/{hash}-other.xml.gz");
     upstream.put(&wrong, "wrong");
     assert_bad_gateway(&h, &format!("{REMOTE}{wrong}"), "checksum").await;
+}
+
+#[tokio::test]
+async fn bytes_that_are_not_utf8_are_replaced() {
+    let (upstream, key) = (StaticUpstream::start().await, new_key());
+    // Some of these characters lie across the blocks in which the list is read.
+    let valid = "€".repeat(10_000);
+    let entry = entry("old", "old.rpm", &sha256("rpm"));
+    let entry = entry.replace("<b>", &valid).replace("MIT", "Andr~");
+    let primary = format!("<metadata xmlns:rpm=\"~\">{entry}</metadata>");
+    let latin1 = |byte| if byte == b'~' { 0xe9 } else { byte };
+    let primary = Vec::from_iter(primary.bytes().map(latin1));
+    let repomd = serve_lists(&upstream, &[("primary", primary)]);
+    let signature = key.sign(repomd.as_bytes(), SIGNED_AT).unwrap();
+    upstream.put(&format!("{REPOMD}.asc"), signature);
+    upstream.put(REPOMD, repomd);
+    let h = in_front_of("rpm", &upstream, &key.public_text().unwrap()).await;
+
+    let ours = list(&h, &format!("{ALL}/9/os"), "primary").await;
+    assert!(
+        ours.contains(">Andr\u{fffd}<") && ours.contains(&valid),
+        "{ours}"
+    );
 }
 
 #[tokio::test]
