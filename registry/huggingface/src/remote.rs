@@ -202,6 +202,7 @@ pub(crate) async fn find(
                 .note_upstream_file(&upstream, (&repo.name, id), &fetch)
                 .await?;
         }
+        context.bind_upstream(&upstream, &repo.name).await?;
         return Ok(Revision {
             commit: read_commit(&upstream, repo, &info).await?,
             origin: Origin::Remote(Box::new(upstream), Arc::clone(&info.fields)),

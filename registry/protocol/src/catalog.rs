@@ -1,6 +1,6 @@
 //! Indexes of a whole registry, such as apt's, for the packages that the viewer sees.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use axum::response::Response;
@@ -27,6 +27,8 @@ pub struct Catalog {
 struct Inputs {
     state: CatalogState,
     listings: Vec<Arc<Listing>>,
+    /// The lower-case names that are bound to another remote, each with the position of a listing that would supply it.
+    withheld: BTreeSet<(usize, String)>,
     now: Timestamp,
     /// The files, if they are cached.
     rendered: Option<Arc<IndexFiles>>,
@@ -109,6 +111,7 @@ impl Context {
         let mut inputs = Inputs {
             state: CatalogState::default(),
             listings: Vec::new(),
+            withheld: BTreeSet::new(),
             now: self.now(),
             rendered: None,
         };
@@ -116,6 +119,7 @@ impl Context {
             let listing = Box::pin(self.listing(remote, Subject::Catalog(section)));
             inputs.listings.push(listing.await?);
         }
+        inputs.withheld = Box::pin(self.withheld(section, &inputs.listings)).await?;
         for _ in 0..MAX_CATALOG_ATTEMPTS {
             inputs.state = registry.catalog_state(&self.viewer, owners, format).await?;
             let is_empty = inputs.state.packages == 0 && inputs.listings.is_empty();
@@ -135,6 +139,34 @@ impl Context {
         Err(contended())
     }
 
+    /// Finds the packages that would take a bound name. Other bindings change nothing, so they cause no rendering.
+    async fn withheld(
+        &self,
+        section: &str,
+        listings: &[Arc<Listing>],
+    ) -> Result<BTreeSet<(usize, String)>> {
+        let (remotes, mut withheld) = (&self.source.remotes, BTreeSet::new());
+        let has_choice = remotes.len() > 1 && listings.iter().any(|it| !it.packages.is_empty());
+        let Some(named) = self.source.named.as_ref().filter(|_| has_choice) else {
+            return Ok(withheld);
+        };
+        let (upstreams, described) = (&self.server.upstreams, self.section(section));
+        for (candidates, names) in upstreams.all_candidates(named, remotes, &described).await? {
+            for name in names.iter().filter(|name| !self.merges(name)) {
+                for (at, (remote, listing)) in remotes.iter().zip(listings).enumerate() {
+                    if listing.find(Subject::Catalog(section), name).is_none() {
+                        continue;
+                    }
+                    if candidates.iter().any(|it| it.id == remote.id) {
+                        break;
+                    }
+                    withheld.insert((at, name.clone()));
+                }
+            }
+        }
+        Ok(withheld)
+    }
+
     fn catalog_key(&self, inputs: &Inputs, (section, variant): (&str, &str)) -> Fingerprint {
         let cutoff = self.source.policy.cutoff(inputs.now);
         let listings = inputs
@@ -152,6 +184,7 @@ impl Context {
             self.format.name(),
             inputs.state,
             Vec::from_iter(listings),
+            &inputs.withheld,
             named,
             period,
         );
@@ -183,7 +216,7 @@ impl Context {
             .changed
             .max(source.named.as_ref().map_or(Timestamp(0), |it| it.updated));
         let mut listed = HashSet::new();
-        for (remote, listing) in source.remotes.iter().zip(&inputs.listings) {
+        for (at, (remote, listing)) in source.remotes.iter().zip(&inputs.listings).enumerate() {
             let matured = source
                 .policy
                 .cutoff(inputs.now)
@@ -195,6 +228,9 @@ impl Context {
             let origin = Origin::Remote(Arc::new(remote.clone()));
             for index in &listing.packages {
                 let name = index.name.as_str();
+                if inputs.withheld.contains(&(at, name.to_lowercase())) {
+                    continue;
+                }
                 let is_held = taken.contains(&similar_key(name)) || !listed.insert(name);
                 if !source.policy.allows(name) || is_held && !self.merges(name) {
                     continue;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
+use crate::upstream::Subject;
 use crate::{Context, Fetch, Result};
 
 /// The largest directory listing of an upstream.
@@ -35,7 +36,8 @@ impl Context {
             .await?)
     }
 
-    /// Returns the URL and the page of the request's directory from each remote that lists it.
+    /// Returns the URL and the page of the request's directory from each remote that lists it, and that may serve
+    /// the package of that name.
     #[boxed::future]
     pub async fn upstream_directories(&self) -> Result<Vec<(String, Bytes)>> {
         let mut location = self.upstream_path()?;
@@ -44,7 +46,9 @@ impl Context {
         }
         let (fetch, mut pages) = (Fetch::index(location).accept("text/html"), Vec::new());
         let blobs = &self.registry().state.forge.blobs;
-        for remote in &self.source.remotes {
+        let name = self.path().join("/");
+        let candidates = self.candidates(Subject::Package(&name), &name).await?;
+        for &remote in &candidates.remotes {
             if let Some(found) = self.server.upstreams.fetch(remote, &fetch).await? {
                 let page = blobs.read_to_bytes(&found.blob, MAX_LISTING_BYTES).await;
                 let page = page.map_err(|error| remote.failed(error))?;

@@ -96,6 +96,12 @@ pub trait Format: Debug + Send + Sync {
         false
     }
 
+    /// For a distribution's packages, the repository that a section of the catalog lists.
+    /// [Names are bound](registry_upstream::Section::repository) in each one separately.
+    fn repository_of<'a>(&self, _section: &'a str) -> Option<&'a str> {
+        None
+    }
+
     /// The state in which clients install a version that they name, but otherwise avoid it. Cached
     /// versions get it when their upstream removes them.
     fn removed_state(&self) -> Option<VersionState> {

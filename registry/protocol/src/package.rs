@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use platform_db::Slice;
 use registry_core::{NameMatches, PackageHead, Visibility};
-use registry_upstream::{Candidates, Remote};
+use registry_upstream::{Candidates, Remote, Section};
 use runtime::Timestamp;
 
 use crate::limits::{INDEX_PACKAGES, MAX_FILTERED_RESULTS, MAX_SEARCH_RESULTS};
@@ -316,6 +316,15 @@ impl Context {
         if found.is_taken || self.source.remotes.is_empty() {
             return Err(missing(&name));
         }
+        if let Some(named) = &self.source.named
+            && self
+                .server
+                .upstreams
+                .is_bound_to_account(named, &name)
+                .await?
+        {
+            return Err(missing(&name));
+        }
         match self.source.policy.allows(&name) {
             true => Ok(Lookup::Upstream(name)),
             false => Err(Error::forbidden(format!(
@@ -324,17 +333,30 @@ impl Context {
         }
     }
 
-    /// Returns the remotes that may serve a name. The order of catalogs is a priority, as that of a distribution's
-    /// security updates is, so it binds nothing.
+    /// Describes a section of the catalog for the binding of its names.
+    pub(crate) fn section(&self, section: &str) -> Section {
+        Section {
+            listing: self.split_subject(Subject::Catalog(section)).0.key(),
+            repository: self.format.repository_of(section).map(str::to_owned),
+        }
+    }
+
+    /// Returns the remotes that may serve a name.
     pub(crate) async fn candidates(
         &self,
         subject: Subject<'_>,
         name: &str,
     ) -> Result<Candidates<'_>> {
         let (upstreams, remotes) = (&self.server.upstreams, &self.source.remotes);
-        Ok(match (&self.source.named, subject) {
-            (Some(named), Subject::Package(_)) if !self.merges(name) => {
-                upstreams.candidates(named, remotes, name).await?
+        let section = match subject {
+            Subject::Package(_) => None,
+            Subject::Catalog(section) => Some(self.section(section)),
+        };
+        Ok(match &self.source.named {
+            Some(named) if !self.merges(name) => {
+                upstreams
+                    .candidates(named, remotes, name, section.as_ref())
+                    .await?
             }
             _ => Candidates::all(remotes),
         })

@@ -16,8 +16,9 @@ use registry_upstream::Content;
 use runtime::Timestamp;
 
 use crate::limits::{MAX_UPSTREAM_INDEX_BYTES, SLOW_FILE_BYTES, TRICKLE_BYTES, TRICKLE_INTERVAL};
-use crate::package::Lookup;
+use crate::package::{Lookup, missing};
 use crate::server::{Fingerprint, Weighed};
+use crate::upstream::Subject;
 use crate::{Context, Error, Fetch, Freshness, Package, PackageServer, Result, Upstream};
 
 /// The place where a name is served from.
@@ -158,13 +159,25 @@ impl Context {
     /// Returns the local package of a name, or else the upstreams that the rules allow for it.
     #[boxed::future]
     pub async fn locate(&self, name: &str) -> Result<Location> {
-        let upstream = |remote: &registry_upstream::Remote| self.upstream_of(remote);
         Ok(match self.look_up(name).await? {
             Lookup::Local(package) => Location::Local(package),
-            Lookup::Upstream(_) => {
-                Location::Upstreams(self.source.remotes.iter().map(upstream).collect())
+            Lookup::Upstream(name) => {
+                let candidates = self.candidates(Subject::Package(&name), &name).await?;
+                let upstreams = candidates.remotes.iter().map(|it| self.upstream_of(it));
+                Location::Upstreams(upstreams.collect())
             }
         })
+    }
+
+    /// Binds a name to that one of its [located](Self::locate) upstreams which serves it.
+    #[boxed::future]
+    pub async fn bind_upstream(&self, upstream: &Upstream, name: &str) -> Result<()> {
+        let candidates = self.candidates(Subject::Package(name), name).await?;
+        if !(candidates.remotes.iter()).any(|it| it.id == upstream.remote.id) {
+            // Another request has bound it meanwhile.
+            return Err(missing(name));
+        }
+        self.bind_remote(&candidates, &upstream.remote).await
     }
 
     /// Fails if an upstream's version of a name is newer than the minimum age.

@@ -1,12 +1,64 @@
 //! The upstream names that stay with their first source: a package with the remote that first served it through a
-//! virtual registry, and an image's name with the site's mirror.
+//! virtual registry, an image's name with the site's mirror, and a scoped npm package with the account that served it
+//! at the site's address.
+
+use std::collections::HashMap;
 
 use domain::AccountId;
 use domain::name_bindings::{self, Kind, Name, Source};
-use platform_db::{DbError, SqlBuilder, sql};
+use platform_db::{DbError, SqlBuilder, Statement, sql};
+use registry_core::similar_key;
+use runtime::Timestamp;
 
 use crate::versions::name_key;
 use crate::{NamedRegistry, Remote, Settings, UpstreamError, Upstreams};
+
+/// The type whose address on the site serves `@ACCOUNT/NAME` from that account while it has no default registry.
+const SCOPED_TYPE: &str = "npm";
+
+/// The names that one query reads.
+const NAMES_PER_PAGE: usize = 5000;
+
+/// An upstream's index of all its packages, or of one part of them.
+#[derive(Debug)]
+pub struct Section {
+    /// Its name in [`Tracking::Index`](crate::Tracking::Index).
+    pub listing: String,
+    /// The repository of a distribution that it lists. Each binds its own names, and the order of remotes stays a
+    /// priority, because a distribution's updates come from other upstreams than its release.
+    pub repository: Option<String>,
+}
+
+impl Section {
+    /// Returns the end of the keys of its bindings.
+    fn suffix(&self) -> String {
+        match self.repository.as_deref() {
+            None | Some("") => String::new(),
+            Some(repository) => format!(" in {}", name_key(repository)),
+        }
+    }
+
+    /// Returns the query for the names of which a remote has cached files that this index listed.
+    fn served_by(&self, remote: &Remote) -> Statement {
+        let select =
+            "SELECT DISTINCT name_key, scope FROM registry_cached_files WHERE listing_hash = $1";
+        sql!(select, remote.scope.entry_id(&self.listing))
+    }
+}
+
+/// Returns the remotes that may serve a name which is bound to `remotes[at]`.
+///
+/// A private remote keeps its names. Any other loses one only to a private remote before it, as it would to a local
+/// package. In a distribution, only a private remote is protected from earlier ones, unless they are private too.
+fn successors<'a>(remotes: &'a [Remote], at: usize, section: Option<&Section>) -> Vec<&'a Remote> {
+    let is_public = !remotes[at].has_private_settings();
+    let may_take = |earlier: &&Remote| match section.is_some_and(|it| it.repository.is_some()) {
+        true => is_public || earlier.has_private_settings(),
+        false => is_public && earlier.has_private_settings(),
+    };
+    let earlier = remotes[..at].iter().filter(may_take);
+    earlier.chain([&remotes[at]]).collect()
+}
 
 /// The remotes that may serve one name, in order.
 #[derive(Debug)]
@@ -37,6 +89,13 @@ pub fn mirrored_name(image: &str) -> Name {
     }
 }
 
+fn scoped_name(name: &str) -> Name {
+    Name {
+        package_type: SCOPED_TYPE.to_owned(),
+        ..Name::of_site(Kind::Package, &similar_key(name))
+    }
+}
+
 fn mirror() -> Source {
     Source {
         id: 0,
@@ -46,14 +105,15 @@ fn mirror() -> Source {
 }
 
 impl Upstreams {
-    /// Returns those of a registry's remotes that may serve a name which is not merged. A private remote keeps its
-    /// names. Any other loses one only to a private remote before it, as it would to a local package.
+    /// Returns those of a registry's remotes that may serve a name which is not merged. `section` is the index that
+    /// lists it, unless it has its own.
     #[boxed::future]
     pub async fn candidates<'a>(
         &self,
         named: &NamedRegistry,
         remotes: &'a [Remote],
         name: &str,
+        section: Option<&Section>,
     ) -> Result<Candidates<'a>, UpstreamError> {
         let mut candidates = Candidates::all(remotes);
         let (Settings::Virtual(settings), [_, _, ..]) = (&named.settings, remotes) else {
@@ -63,19 +123,16 @@ impl Upstreams {
             kind: Kind::Remote,
             scope_id: named.id.0,
             package_type: named.package_type.clone(),
-            key: name_key(name),
+            key: name_key(name) + section.map(Section::suffix).as_deref().unwrap_or(""),
         };
         let stored = key.find(&self.registry.db).await?;
         let bound = stored.filter(|it| !it.is_free).map(|it| it.source_id);
         let source = match stored {
             Some(_) => bound,
-            None => self.private_source(remotes, name).await?,
+            None => self.private_source(remotes, name, section).await?,
         };
         if let Some(at) = remotes.iter().position(|it| Some(it.id.0) == source) {
-            let is_final = remotes[at].has_private_settings();
-            let earlier = remotes[..at].iter();
-            let earlier = earlier.filter(|it| !is_final && it.has_private_settings());
-            candidates.remotes = earlier.chain([&remotes[at]]).collect();
+            candidates.remotes = successors(remotes, at, section);
         } else if settings.remotes.iter().any(|id| Some(id.0) == source) {
             // The request itself has chosen other upstreams, as by their host.
             return Ok(candidates);
@@ -84,14 +141,81 @@ impl Upstreams {
         Ok(candidates)
     }
 
+    /// Returns the [`candidates`](Self::candidates) of all bound names of a section, each list with its names in
+    /// lower case.
+    #[boxed::future]
+    pub async fn all_candidates<'a>(
+        &self,
+        named: &NamedRegistry,
+        remotes: &'a [Remote],
+        section: &Section,
+    ) -> Result<Vec<(Vec<&'a Remote>, Vec<String>)>, UpstreamError> {
+        let select = "SELECT name_key, source_id * (1 - is_free) AS source_id FROM name_bindings \
+             WHERE kind = $1 AND scope_id = $2 AND type = $3";
+        let stored = sql!(select, Kind::Remote, named.id, named.package_type);
+        let (mut sources, suffix) = (HashMap::new(), section.suffix());
+        for (key, source) in self.read_sources(stored).await? {
+            if let Some(name) = key.strip_suffix(suffix.as_str()) {
+                sources.insert(name.to_owned(), source);
+            }
+        }
+        for remote in remotes {
+            if remote.has_private_settings() {
+                for (name, source) in self.read_sources(section.served_by(remote)).await? {
+                    sources.entry(name).or_insert(source);
+                }
+            }
+        }
+        let group = |(at, remote): (usize, &Remote)| {
+            let own = sources.iter().filter(|(_, id)| **id == remote.id.0);
+            let names = Vec::from_iter(own.map(|(name, _)| name.clone()));
+            (successors(remotes, at, Some(section)), names)
+        };
+        Ok(remotes.iter().enumerate().map(group).collect())
+    }
+
+    /// Reads all rows of a query for a unique `name_key` and the id of a remote.
+    async fn read_sources(&self, query: Statement) -> Result<Vec<(String, i64)>, DbError> {
+        let mut all: Vec<(String, i64)> = Vec::new();
+        loop {
+            let after = all.last().map(|it| it.0.clone()).unwrap_or_default();
+            let rest = "AND name_key > $1 ORDER BY name_key LIMIT $2";
+            let page = SqlBuilder::new(query.clone())
+                .push(sql!(rest, after, NAMES_PER_PAGE))
+                .build();
+            let page: Vec<(String, i64)> = self.registry.db.fetch_all(page).await?;
+            let is_last = page.len() < NAMES_PER_PAGE;
+            all.extend(page);
+            if is_last {
+                return Ok(all);
+            }
+        }
+    }
+
     /// Finds the first private remote that has cached files of a name. Anyone can fill a public one's cache.
     async fn private_source(
         &self,
         remotes: &[Remote],
         name: &str,
+        section: Option<&Section>,
     ) -> Result<Option<i64>, UpstreamError> {
         for remote in remotes {
-            if remote.has_private_settings() && self.has_served(remote, name, None).await? {
+            let has_served = match section {
+                _ if !remote.has_private_settings() => false,
+                None => self.has_served(remote, name, None).await?,
+                Some(section) => {
+                    let only = sql!(
+                        "AND scope = $1 AND name_key = $2",
+                        remote.id,
+                        name_key(name)
+                    );
+                    let query = SqlBuilder::new(section.served_by(remote))
+                        .push(only)
+                        .build();
+                    !self.read_sources(query).await?.is_empty()
+                }
+            };
+            if has_served {
                 return Ok(Some(remote.id.0));
             }
         }
@@ -116,6 +240,57 @@ impl Upstreams {
         };
         let db = &self.registry.db;
         Ok(db.record_use(name.rebind(&source).into()).await?)
+    }
+
+    /// Whether this is a default registry at whose address an account has served the name, so that no remote may.
+    #[boxed::future]
+    pub async fn is_bound_to_account(
+        &self,
+        named: &NamedRegistry,
+        name: &str,
+    ) -> Result<bool, UpstreamError> {
+        if !named.is_default || named.package_type != SCOPED_TYPE || !name.starts_with('@') {
+            return Ok(false);
+        }
+        let binding = scoped_name(name).find(&self.registry.db).await?;
+        Ok(binding.is_some_and(|it| !it.is_free))
+    }
+
+    /// Binds the names that accounts serve at the site's address, before a default registry takes their place.
+    pub(crate) async fn bind_scoped(
+        &self,
+        package_type: &str,
+        until: Timestamp,
+    ) -> Result<(), DbError> {
+        if package_type != SCOPED_TYPE {
+            return Ok(());
+        }
+        let select = "SELECT p.name, p.owner_id FROM registry_packages p JOIN users u ON u.id = p.owner_id \
+             WHERE p.type = $1 AND p.created <= $2 \
+             AND substr(p.name_key, 1, length(u.name_key) + 2) = '@' || u.name_key || '/' ORDER BY p.id";
+        let convert = |(name, owner): (String, AccountId)| {
+            let source = Source {
+                id: owner.0,
+                owner,
+                description: "the account that served it at /registry/npm".to_owned(),
+            };
+            Some((scoped_name(&name), source))
+        };
+        name_bindings::import(&self.registry.db, sql!(select, SCOPED_TYPE, until), convert).await
+    }
+
+    /// Binds the scoped names that are older than their default registry.
+    pub(crate) async fn import_scoped(&self) -> Result<(), DbError> {
+        let query = "SELECT created FROM registry_registries WHERE default_type = $1";
+        match self
+            .registry
+            .db
+            .fetch_optional::<Timestamp>(sql!(query, SCOPED_TYPE))
+            .await?
+        {
+            Some(created) => self.bind_scoped(SCOPED_TYPE, created).await,
+            None => Ok(()),
+        }
     }
 
     /// Binds the name of an image that the site's mirror has served. Only the first time causes a write.

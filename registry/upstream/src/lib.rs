@@ -52,7 +52,7 @@ use tokio::sync::Semaphore;
 
 pub use addresses::AddressAlias;
 pub use arriving::{Arriving, Content};
-pub use bindings::{Candidates, mirrored_name};
+pub use bindings::{Candidates, Section, mirrored_name};
 pub use cache::{CacheScope, Cached};
 pub use curation::{CachedVersion, Denials, DeniedVersion};
 pub use docker::{bearer_parameters, parse_realm};

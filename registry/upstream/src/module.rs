@@ -79,6 +79,7 @@ impl Module for UpstreamModule {
     }
 
     async fn prepare(&self) -> Result<(), DbError> {
+        self.0.import_scoped().await?;
         self.0.import_mirrored().await
     }
 

@@ -368,6 +368,7 @@ impl Upstreams {
         let clear = "UPDATE registry_registries SET default_type = NULL WHERE default_type = $1 AND (id = $2 OR $3 = 1)";
         let mut batch = Batch::from(sql!(clear, package_type, named.id, is_default));
         if is_default {
+            self.bind_scoped(package_type, db.now()).await?;
             batch.push(sql!(
                 "UPDATE registry_registries SET default_type = type WHERE id = $1",
                 named.id

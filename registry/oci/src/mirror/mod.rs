@@ -306,7 +306,9 @@ impl Pull<'_> {
         }
         let upstreams = &self.context.upstreams;
         let full_name = images.first().map_or(name, |image| &image.name);
-        let candidates = upstreams.candidates(named, remotes, full_name).await?;
+        let candidates = upstreams
+            .candidates(named, remotes, full_name, None)
+            .await?;
         images.retain(|image| (candidates.remotes.iter()).any(|it| it.id == image.remote.id));
         for (index, image) in images.iter().enumerate() {
             if index + 1 == images.len() || image.exists().await? {

@@ -101,6 +101,10 @@ impl Format for Alpine {
         RsaPublicKeys::parse(key).map(drop)
     }
 
+    fn repository_of<'a>(&self, section: &'a str) -> Option<&'a str> {
+        Some(section)
+    }
+
     async fn fetch_catalog(&self, upstream: &Upstream, section: &str) -> Result<Vec<PackageIndex>> {
         index::fetch(upstream, section).await
     }

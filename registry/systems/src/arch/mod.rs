@@ -66,6 +66,11 @@ impl Format for Arch {
         true
     }
 
+    fn repository_of<'a>(&self, section: &'a str) -> Option<&'a str> {
+        // The last word is the kind of database.
+        Some(section.rsplit_once(' ').map_or(section, |it| it.0))
+    }
+
     async fn fetch_catalog(&self, upstream: &Upstream, section: &str) -> Result<Vec<PackageIndex>> {
         upstream::fetch_catalog(upstream, section).await
     }

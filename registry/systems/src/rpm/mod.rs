@@ -83,6 +83,10 @@ impl Format for Rpm {
         true
     }
 
+    fn repository_of<'a>(&self, section: &'a str) -> Option<&'a str> {
+        Some(section)
+    }
+
     async fn fetch_catalog(&self, upstream: &Upstream, section: &str) -> Result<Vec<PackageIndex>> {
         upstream::fetch_catalog(upstream, section).await
     }

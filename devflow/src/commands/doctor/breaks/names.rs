@@ -29,6 +29,14 @@ pub(super) const BREAKS: &[Break] = &[
         query: "SELECT target AS name FROM audit_events WHERE action = 'package.delete'",
     },
     Break {
+        effect: "the default npm registry does not take the names of these packages from an upstream",
+        step: "add their accounts to its `owners`, or free the names at /-/admin/bound-names",
+        query: "SELECT p.name FROM registry_packages p JOIN users u ON u.id = p.owner_id \
+             JOIN registry_registries g ON g.default_type = p.type WHERE p.type = 'npm' AND p.created <= g.created \
+             AND substr(p.name_key, 1, length(u.name_key) + 2) = '@' || u.name_key || '/' \
+             AND g.settings NOT LIKE '%' || CAST(u.id AS TEXT) || '%'",
+    },
+    Break {
         effect: "these images were cached by a remote and are also hosted here, where a mirror prefers them",
         step: "check that their owners may have these names",
         query: "SELECT u.name_key || '/' || p.name_key AS name FROM registry_packages p \

@@ -7,7 +7,7 @@ use frontend_core::Module;
 use platform_db::{Slice, sql};
 use platform_testkit::{Request, api};
 use registry_core::{Config, RegistryModule};
-use registry_upstream::VirtualSettings;
+use registry_upstream::{RemoteSettings, RemovedVersions, Settings, VirtualSettings};
 use runtime::Runtime;
 use serde_json::Value;
 
@@ -142,6 +142,93 @@ pub async fn a_virtual_registry_never_merges_a_local_name_with_an_upstream<F: Fi
     assert_eq!(offered::<F>(&h, &default, WORD).await, ["1.0.0"]);
     assert_eq!(offered::<F>(&h, &default, "foreign").await, ["1.0.0"]);
     Box::pin(assert_purged_name_is_kept::<F>(&h, &all)).await;
+    Box::pin(assert_names_stay_with_their_remotes::<F>(&h, &upstream)).await;
+}
+
+/// Creates a remote of `vendor` that forgets removed versions, and virtual registries that have it before and after the
+/// remote `remote`. Returns their paths.
+async fn connect_vendor<F: Fixture>(h: &Harness, vendor: &Harness, username: &str) -> [String; 2] {
+    let base = base(F::TYPE);
+    let settings = RemoteSettings {
+        url: F::upstream_url(&vendor.url(&base)),
+        username: username.to_owned(),
+        max_age_seconds: 0,
+        removed_versions: RemovedVersions::Drop,
+        signing_key: match F::KEY_PATH {
+            Some(path) => vendor.get(&format!("{base}{path}")).await.text(),
+            None => String::new(),
+        },
+        ..RemoteSettings::default()
+    };
+    let name = format!("vendor{username}");
+    let own = h
+        .create_registry(&name, F::TYPE, Settings::Remote(settings))
+        .await
+        .id;
+    let public = h.server.upstreams.find("alice", "remote").await;
+    let public = public.unwrap().unwrap().id;
+    for (place, remotes) in [("first", vec![own, public]), ("last", vec![public, own])] {
+        let rules = VirtualSettings {
+            owners: vec![h.alice.id],
+            remotes,
+            ..VirtualSettings::default()
+        };
+        h.create_registry(
+            &format!("{name}-{place}"),
+            F::TYPE,
+            Settings::Virtual(rules),
+        )
+        .await;
+    }
+    ["first", "last"].map(|place| format!("/api/registries/alice/{name}-{place}"))
+}
+
+/// A vendor's package is served, and then the public upstream gets its name and the vendor removes it.
+async fn assert_names_stay_with_their_remotes<F: Fixture>(h: &Harness, public: &Harness) {
+    const SOLD: &str = "sold";
+    let (vendor, db) = (start_upstream(h.server.formats).await, &h.forge.forge.db);
+    publish_upstream::<F>(&vendor, SOLD, "1.0.0").await;
+    let [first, last] = connect_vendor::<F>(h, &vendor, "").await;
+    let [_, private] = connect_vendor::<F>(h, &vendor, "reader").await;
+    for all in [&private, &first, &last] {
+        expect(200, h.get(&download::<F>(all, SOLD, "1.0.0")).await);
+        if *all == private {
+            // As on an upgraded site, only the cache shows the source.
+            db.execute(sql!("DELETE FROM name_bindings")).await.unwrap();
+        }
+    }
+
+    publish_upstream::<F>(public, SOLD, "99.0.0").await;
+    let format = h.server.formats.iter().find(|it| it.name() == F::TYPE);
+    let is_distribution = format.unwrap().repository_of("").is_some();
+    let updated = if is_distribution { "99.0.0" } else { "1.0.0" };
+    for (all, number) in [(&first, "1.0.0"), (&last, updated), (&private, "1.0.0")] {
+        assert_eq!(offered::<F>(h, all, SOLD).await, [number], "{all}");
+        expect(200, h.get(&download::<F>(all, SOLD, number)).await);
+    }
+
+    let name = F::name(SOLD);
+    expect(
+        204,
+        vendor
+            .manage("DELETE", (F::TYPE, &name), "", Value::Null)
+            .await,
+    );
+    for all in [&first, &private] {
+        assert!(offered::<F>(h, all, SOLD).await.is_empty(), "{all}");
+        expect(404, h.get(&download::<F>(all, SOLD, "99.0.0")).await);
+    }
+
+    let slice = Slice {
+        offset: 0,
+        limit: 9,
+    };
+    for bound in name_bindings::list(db, SOLD, slice).await.unwrap().items {
+        assert!(name_bindings::free(db, &bound.id()).await.unwrap());
+    }
+    for all in [&first, &private] {
+        assert_eq!(offered::<F>(h, all, SOLD).await, ["99.0.0"], "{all}");
+    }
 }
 
 /// Purges the local package, whose name the upstream has too.

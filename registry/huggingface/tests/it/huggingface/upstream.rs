@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use platform_testkit::Request;
+use platform_testkit::{Request, api};
 use registry_huggingface::ALL;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
 use registry_testkit::suite::misbehaving::assert_file_survives_habits;
-use registry_upstream::VirtualSettings;
-use serde_json::json;
+use registry_upstream::{RemoteSettings, RemovedVersions, Settings, VirtualSettings};
+use serde_json::{Value, json};
 
 use super::{
-    API, BASE, assert_missing, column, commit, commit_request, create_request, file, lfs_file,
-    resolve, sha256, upload,
+    API, BASE, PACKAGE, assert_missing, column, commit, commit_request, create_request, file,
+    lfs_file, resolve, sha256, upload,
 };
 
 const REMOTE: &str = "/api/registries/alice/remote";
@@ -139,6 +139,60 @@ async fn a_virtual_registry_never_merges_a_local_name_with_an_upstream() {
     );
     let hidden = Request::get(&resolve(&all, "main", "model.bin")).by("bob");
     assert_missing(h.forge.send(hidden).await, "RepoNotFound");
+
+    expect(204, h.manage("DELETE", PACKAGE, "", Value::Null).await);
+    let listed = api::call(&h.forge, "alice", "GET /packages/alice/-/deleted", 200).await;
+    let purge = format!(
+        "DELETE /packages/alice/-/deleted/{}",
+        listed.json()[0]["id"]
+    );
+    api::call(&h.forge, "alice", &purge, 204).await;
+    h.forge.run_jobs().await;
+    assert_eq!(h.count("registry_packages").await, 0);
+    assert_missing(
+        h.get(&resolve(&all, "main", "model.bin")).await,
+        "RepoNotFound",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_name_stays_with_the_remote_that_first_served_it() {
+    let (h, first, later) = (
+        Harness::start(ALL).await,
+        Harness::start(ALL).await,
+        Harness::start(ALL).await,
+    );
+    let mut rules = VirtualSettings::default();
+    for (name, upstream) in [("first", &first), ("later", &later)] {
+        fill(upstream).await;
+        let settings = RemoteSettings {
+            url: upstream.url(BASE),
+            max_age_seconds: 0,
+            removed_versions: RemovedVersions::Drop,
+            ..RemoteSettings::default()
+        };
+        let remote = h.create_registry(name, "huggingface", Settings::Remote(settings));
+        rules.remotes.push(remote.await.id);
+    }
+    rules.owners.push(h.alice.id);
+    h.create_registry("all", "huggingface", Settings::Virtual(rules))
+        .await;
+    let all = "/api/registries/alice/all";
+    let paths = [
+        resolve(all, "main", "model.bin"),
+        API.replace(BASE, all) + "/refs",
+    ];
+    expect(200, h.get(&paths[0]).await);
+
+    expect(204, first.manage("DELETE", PACKAGE, "", Value::Null).await);
+    for path in &paths {
+        assert_missing(h.get(path).await, "RepoNotFound");
+    }
+    let db = &h.forge.forge.db;
+    db.execute(platform_db::sql!("UPDATE name_bindings SET is_free = 1"))
+        .await
+        .unwrap();
+    expect(200, h.get(&paths[0]).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
