@@ -10,6 +10,8 @@ use platform_db::{Db, DbError, ReadPoint, SqlBuilder, sql};
 use platform_resources::TenantId;
 use tokio::sync::{Mutex, watch};
 
+use crate::limits::HEAVY_REQUESTERS;
+
 /// The latest count of the cluster's backlog, and its limit. Clones share the count.
 #[derive(Clone, Debug, Default)]
 pub struct Backlog(Arc<Shared>);
@@ -65,20 +67,33 @@ impl Backlog {
         limit > 0 && total >= limit && own * 2 * counts.len() as u64 >= total
     }
 
-    /// Counts the backlog among the events and the jobs with these names, up to twice the limit.
+    /// Counts the backlog among the events and the jobs with these names. Returns the sum, up to twice the limit.
     pub(crate) async fn count(&self, db: &Db, names: Vec<&String>) -> Result<u64, DbError> {
-        let _counting = self.0.counting.lock().await;
-        let select = SqlBuilder::new(sql!("SELECT requester, count(*) FROM (SELECT requester FROM jobs"))
-            .push_in("WHERE name", names)
-            .push(sql!(
+        let (_counting, most) = (self.0.counting.lock().await, self.0.limit.saturating_mul(2));
+        let mut heavy: Vec<(i64, u64)> = Vec::new();
+        let mut counts = loop {
+            let mut select = SqlBuilder::new(sql!(
+                "SELECT requester, count(*) FROM (SELECT requester FROM (SELECT requester FROM jobs"
+            ));
+            select.push_in("WHERE name", &names).push(sql!(
                 "AND run_at <= $1 AND attempts = 0 AND dedup_key IS NULL UNION ALL SELECT requester FROM events \
-                 WHERE position <= 0 AND payload <> '' LIMIT $2) AS due GROUP BY requester",
-                db.now(),
-                self.0.limit.saturating_mul(2)
-            ))
-            .build();
-        let counts: Vec<(i64, u64)> = db.at(ReadPoint::Stale).fetch_all(select).await?;
-        let count = counts.iter().map(|it| it.1).sum();
+                 WHERE position <= 0 AND payload <> '') AS waiting WHERE 1 = 1",
+                db.now()
+            ));
+            for (requester, _) in &heavy {
+                select.push(sql!("AND requester <> $1", requester));
+            }
+            select.push(sql!("LIMIT $1) AS due GROUP BY requester", most));
+            let counts: Vec<(i64, u64)> = db.at(ReadPoint::Stale).fetch_all(select.build()).await?;
+            // A requester that fills most of a count that was cut off may hide another.
+            let is_cut = counts.iter().map(|it| it.1).sum::<u64>() == most;
+            match counts.iter().find(|it| it.1 >= self.0.limit) {
+                Some(found) if is_cut && heavy.len() < HEAVY_REQUESTERS => heavy.push(*found),
+                _ => break counts,
+            }
+        };
+        counts.append(&mut heavy);
+        let count = most.min(counts.iter().map(|it| it.1).sum());
         self.0.counts.send_replace(counts);
         Ok(count)
     }

@@ -38,7 +38,7 @@ pub const TAKEOVER_DELAY: Duration = Duration::from_millis(500);
 /// The most events of one run of a delivery job. Their payloads fit into one response.
 pub const DELIVERED_EVENTS: usize = 16;
 
-/// How long a subscriber may run in a delivery job, and how long that job starts further events.
+/// The time that a subscriber has for all events of one run of a delivery job.
 pub const DELIVERY_TIME: Duration = Duration::from_secs(5);
 
 /// The attempts of a delivery job after which each subscriber gets a job of its own.
@@ -52,6 +52,9 @@ pub const CHANGE_LIFETIME: Duration = Duration::from_secs(3600);
 
 /// The number of the newest changes that stay for any time.
 pub const KEPT_CHANGES: usize = 10_000;
+
+/// The most requesters whose share of the backlog is left out of a further count, because it hid the others.
+pub const HEAVY_REQUESTERS: usize = 8;
 
 /// The least time between two counts of the [`Backlog`](crate::Backlog).
 pub const COUNT_INTERVAL: Duration = Duration::from_secs(1);

@@ -58,7 +58,7 @@ pub(crate) fn is_affected_by(event: &IssueChanged) -> bool {
 /// Returns whether the issue has a card, or its repository or that one's owner has a board.
 pub(crate) async fn has_board(tracker: Tracker, event: IssueChanged) -> Result<bool, JobError> {
     let select = "SELECT board_id FROM board_cards WHERE issue_id = $1 UNION ALL SELECT b.id FROM repositories r \
-        CROSS JOIN boards b WHERE r.id = $2 AND b.owner_id IN (r.id, r.owner_id) LIMIT 1";
+        CROSS JOIN project_boards b WHERE r.id = $2 AND b.owner_id IN (r.id, r.owner_id) LIMIT 1";
     let select = sql!(select, event.issue, event.repository);
     Ok(tracker.db.fetch_optional::<i64>(select).await?.is_some())
 }

@@ -10,7 +10,7 @@ use crate::subscriptions::subscribe_participants;
 use crate::{Change, EntryId, Issue, IssueChanged, Reviewer, Source, Topic, Tracker};
 
 /// The batch size from which repeated changes no longer tell open pages, so that all statements fit.
-const CROWDED_BATCH: usize = 100;
+const CROWDED_BATCH: usize = 45;
 
 /// A change that was added to a batch.
 #[derive(Clone, Copy, Debug)]

@@ -137,8 +137,9 @@ pub(crate) fn start(db: &Db) -> Statement {
 pub(super) fn number(db: &Db, ids: &[i64]) -> Batch {
     let mut batch = Batch::new();
     if !ids.is_empty() {
-        let update = "UPDATE events SET position = (SELECT coalesce(max(e.position) + 1, $1) FROM events e \
-                      WHERE e.position >= $1) WHERE position + 0 = 0";
+        // Both of two such batches read the last position, so they cannot commit in the other order.
+        let update = "UPDATE events SET position = (SELECT CASE WHEN max(e.position) >= $1 THEN max(e.position) + 1 \
+                      ELSE $1 END FROM events e WHERE e.position > 0) WHERE position + 0 = 0";
         let update = SqlBuilder::new(sql!(update, new_position(db)))
             .push_in("AND id", ids)
             .build();

@@ -1,6 +1,8 @@
 //! The job that delivers the routed events of one subject, oldest first.
 
+use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -58,12 +60,14 @@ pub(crate) struct Delivery<'a> {
     pub(crate) writer: &'a Writer,
     pub(crate) registry: &'a Registry,
     pub(crate) claim: &'a Claim,
+    /// By the subscriber's job name.
+    pub(crate) spent: Mutex<BTreeMap<String, Duration>>,
 }
 
 impl Delivery<'_> {
     /// Delivers some events, and stores the job's outcome with the last one's.
     pub(crate) async fn run(&self) -> Result<Progress, JobError> {
-        let (db, clock) = (self.db, &self.db.runtime().clock);
+        let db = self.db;
         let subject: String = serde_json::from_str(&self.claim.payload)?;
         let select = "SELECT id, name, subscribers, payload FROM events \
                       WHERE subject = $1 AND position + 0 < 0 ORDER BY ordinal LIMIT $2";
@@ -72,19 +76,19 @@ impl Delivery<'_> {
         if events.is_empty() {
             self.writer.execute(db, self.claim.complete()).await?;
         }
-        let (deadline, mut delivered) = (clock.monotonic() + DELIVERY_TIME, Vec::new());
+        let progress = Progress::more_if(events.len() == DELIVERED_EVENTS);
+        let mut delivered = Vec::new();
         for (count, event) in (1..).zip(&events) {
             let calls = event.subscribers.split(' ').map(|it| self.call(event, it));
             let results = join_all(calls).await;
             delivered.push(event.id);
-            let is_last = count == events.len() || clock.monotonic() >= deadline;
+            let is_last = count == events.len();
             let has_writes =
                 |it: &(_, Option<Batch>)| it.1.as_ref().is_none_or(|it| !it.is_empty());
             if !is_last && !results.iter().any(has_writes) {
                 continue;
             }
             let mut end = Batch::from(delete(&std::mem::take(&mut delivered)));
-            let progress = Progress::more_if(count < events.len() || count == DELIVERED_EVENTS);
             if is_last {
                 end.append(match progress {
                     Progress::Done => self.claim.complete(),
@@ -92,28 +96,37 @@ impl Delivery<'_> {
                 });
             }
             self.commit(event, results, end).await?;
-            if is_last {
-                return Ok(progress);
-            }
         }
-        Ok(Progress::Done)
+        Ok(progress)
     }
 
     /// Calls a subscriber. Returns its job name, and its statements if it has finished.
     async fn call(&self, event: &RoutedEvent, subscriber: &str) -> (String, Option<Batch>) {
         let job = job_name(&event.name, subscriber);
         // A subscriber that keeps ending the process must be able to end as a dead job.
-        let is_shared = self.claim.attempts <= SHARED_ATTEMPTS;
+        let time_left = DELIVERY_TIME.saturating_sub(self.spend(&job, Duration::ZERO));
+        let is_shared = self.claim.attempts <= SHARED_ATTEMPTS && !time_left.is_zero();
         let Some(call) = self.registry.call(&job).filter(|_| is_shared) else {
             return (job, None);
         };
+        let clock = &self.db.runtime().clock;
+        let started = clock.monotonic();
         let effect = tokio::select! {
             biased;
             effect = contain(&job, call(&event.payload)) => effect,
-            () = self.db.runtime().clock.sleep(DELIVERY_TIME) => None,
+            () = clock.sleep(time_left) => None,
         };
+        self.spend(&job, clock.monotonic().saturating_sub(started));
         let effect = effect.filter(|it| it.progress == Progress::Done);
         (job, effect.map(|it| it.statements))
+    }
+
+    /// Adds to the time that a subscriber has used in this run, and returns the sum.
+    fn spend(&self, job: &str, time: Duration) -> Duration {
+        let mut spent = self.spent.lock().unwrap_or_else(PoisonError::into_inner);
+        let sum = spent.entry(job.to_owned()).or_default();
+        *sum += time;
+        *sum
     }
 
     /// Commits the results with `end`. Each subscriber that has not finished, or whose statements cannot be stored

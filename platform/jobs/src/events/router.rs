@@ -144,7 +144,7 @@ impl Router<'_> {
         self,
         events: &[NewEvent],
         source: Source,
-        rest: Batch,
+        mut rest: Batch,
     ) -> Result<Pass, DbError> {
         let mut routes = Vec::new();
         for event in events {
@@ -171,8 +171,8 @@ impl Router<'_> {
         if !effects.is_empty() {
             // They come first, so that a wait for a locked row holds no lock on the log.
             let count = effects.len();
-            effects.append(self.store(events, &routes, source)?);
             effects.append(rest.clone());
+            effects.append(self.store(events, &routes, source)?);
             tokio::select! {
                 biased;
                 result = self.db.execute(effects) => match result {
@@ -186,9 +186,9 @@ impl Router<'_> {
                 route.statements.take_if(|it| !it.is_empty());
             }
         }
-        let mut batch = self.store(events, &routes, source)?;
-        batch.append(rest);
-        match self.db.execute(batch).await {
+        // If the first batch has committed after all, a guard must fail before the rows of pushes are inserted again.
+        rest.append(self.store(events, &routes, source)?);
+        match self.db.execute(rest).await {
             Ok(_) => Ok(self.count(events)),
             Err(error) if error.failed_guard().is_some() => Ok(Pass::Lost),
             Err(error) => Err(error),

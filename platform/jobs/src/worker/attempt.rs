@@ -1,6 +1,7 @@
 //! Running claimed jobs and storing their outcomes.
 
 use std::panic::AssertUnwindSafe;
+use std::sync::Mutex;
 
 use futures_util::FutureExt;
 use platform_db::residency::{Confined, divertible};
@@ -108,6 +109,7 @@ impl Worker {
                     writer: &self.writer,
                     registry: &self.registry,
                     claim,
+                    spent: Mutex::default(),
                 };
                 return delivery.run().await;
             };

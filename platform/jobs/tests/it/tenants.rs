@@ -88,4 +88,11 @@ async fn a_full_backlog_holds_back_only_the_tenant_that_caused_it() {
             [true, false, false]
         );
     }
+    // The first tenant's jobs alone are more than one count reads.
+    enqueue(&world, 3, 8).await;
+    assert_eq!(worker.count_backlog().await.unwrap(), 16);
+    assert_eq!(
+        [1, 2, 3].map(|it| backlog.is_full(&[TenantId(it)])),
+        [true, false, true]
+    );
 }
