@@ -15,9 +15,11 @@ use crate::{
     require_person,
 };
 
-/// Findings `f` with their dismissals `d`, for a `FROM` clause.
+/// Findings `f` with their dismissals `d`, for a `FROM` clause. That of a marker does not hold for a pull request's security
+/// finding, in whichever branch the marker was seen first, so that no change passes a gate by its own comment.
 pub const JOINED: &str = "security_findings f LEFT JOIN security_dismissals d \
-    ON d.repository_id = f.repository_id AND d.fingerprint = f.fingerprint";
+    ON d.repository_id = f.repository_id AND d.fingerprint = f.fingerprint \
+    AND (d.is_marker = 0 OR f.pull_number = 0 OR f.is_security = 0)";
 
 /// The [`State`] of a row of [`JOINED`].
 pub const STATE: &str = "CASE WHEN d.id IS NOT NULL THEN 'dismissed' \
@@ -172,9 +174,10 @@ impl Findings {
         finding: &StoredFinding,
         account: AccountId,
         (reason, comment): (DismissReason, &str),
+        is_marker: bool,
     ) -> Statement {
         let insert = "INSERT INTO security_dismissals (id, repository_id, fingerprint, reason, comment, account_id, \
-                      created_at) VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (repository_id, fingerprint) DO NOTHING";
+                      created_at, is_marker) VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (repository_id, fingerprint) DO NOTHING";
         sql!(
             insert,
             self.db.new_id(),
@@ -183,7 +186,8 @@ impl Findings {
             reason,
             excerpt(comment, TEXT_CHARS),
             account,
-            self.db.now()
+            self.db.now(),
+            is_marker
         )
     }
 
@@ -206,7 +210,7 @@ impl Findings {
         let audit = match dismissal {
             None => AuditEvent::for_repository("finding.reopen", repository),
             Some((reason, comment)) => {
-                batch.push(self.insert_dismissal(finding, account, (reason, comment)));
+                batch.push(self.insert_dismissal(finding, account, (reason, comment), false));
                 AuditEvent::for_repository("finding.dismiss", repository)
                     .detail("reason", reason.as_str())
             }

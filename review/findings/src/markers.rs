@@ -1,7 +1,7 @@
 //! Turns a comment such as `nosec` into a dismissal, if its author may dismiss.
 //!
 //! A marker is judged once, in the first scope that reports it. A finding that an outsider marked therefore stays open
-//! after its merge, and so does one that a user has reopened.
+//! after its merge, and so does one that a user has reopened. [`JOINED`](crate::JOINED) says where such a dismissal holds.
 
 use domain::audit::Event as AuditEvent;
 use domain::{AccountId, DbError, ObjectChanged, RepositoryKey, User, Viewer};
@@ -82,7 +82,7 @@ impl Findings {
             (&target.repository, DismissReason::WontFix, Vec::new());
         for finding in findings.iter().filter(|it| it.state == State::Open) {
             let account = user.map_or(AccountId(0), |it| it.id);
-            batch.push(self.insert_dismissal(finding, account, (reason, COMMENT)));
+            batch.push(self.insert_dismissal(finding, account, (reason, COMMENT), true));
             let mut audit = AuditEvent::for_repository("finding.dismiss", repository)
                 .detail("reason", reason.as_str())
                 .detail("marker", format!("{}:{}", finding.path, finding.line))

@@ -18,6 +18,10 @@ pub const SCHEMA: Schema = Schema {
         ("unchecked files and announcements", UNCHECKED),
         ("content keys and unrated findings", CONTENT_KEYS),
         ("markers", MARKERS),
+        (
+            "dismissals by markers",
+            "ALTER TABLE security_dismissals ADD COLUMN is_marker BIGINT NOT NULL DEFAULT 0",
+        ),
     ],
 };
 

@@ -1,7 +1,7 @@
 //! Comments that ask to ignore a finding.
 
 use platform_db::sql;
-use review_findings::{Gate, PushProtection, Scope, State};
+use review_findings::{DismissReason, Gate, PushProtection, Scope, State};
 use review_testkit::Harness;
 
 use crate::review_security::push::push;
@@ -56,7 +56,7 @@ async fn audited(harness: &Harness, action: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_markers_of_a_writer_are_audited_dismissals() {
+async fn a_writer_passes_the_gate_by_a_dismissal_but_not_by_a_marker() {
     let harness = start().await;
     set_mode(&harness, PushProtection::Block).await;
     let head = commit_marked(&harness, 10).await;
@@ -65,17 +65,26 @@ async fn the_markers_of_a_writer_are_audited_dismissals() {
     let number = harness.open("bob", "topic").await;
     assert_eq!(
         states(&harness, Scope::Pull(number), &head).await,
-        [State::Dismissed; 5]
+        [State::Open; 5]
     );
-    assert_eq!(gate(&harness, number).await, Gate::Clear);
+    assert_eq!(gate(&harness, number).await, Gate::Blocked(5));
     // The search of the pushed branch may dismiss the secrets at the same time.
     assert!(audited(&harness, "finding.dismiss").await >= 5);
 
-    // A reopened finding is not dismissed again by the next scan.
+    // A dismissal by a person passes the gate.
     let (repository, stored) = (
         harness.repository().await,
         harness.stored(Scope::Pull(number)).await,
     );
+    for finding in &stored {
+        let (owner, dismissal) = (repository.owner.id, Some((DismissReason::WontFix, "")));
+        let findings = &harness.findings;
+        let dismissing = findings.set_dismissal(&repository, finding, owner, dismissal);
+        dismissing.await.unwrap();
+    }
+    assert_eq!(gate(&harness, number).await, Gate::Clear);
+
+    // A reopened finding is not dismissed again by the next scan.
     let reopening =
         harness
             .findings
@@ -85,6 +94,20 @@ async fn the_markers_of_a_writer_are_audited_dismissals() {
     harness.push("topic").await;
     harness.wait_for_scan(Scope::Pull(number), &head).await;
     assert_eq!(gate(&harness, number).await, Gate::Blocked(1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_markers_of_a_writer_are_dismissals_in_the_default_branch() {
+    let harness = start().await;
+    let head = commit_marked(&harness, 30).await;
+    harness.push("topic").await;
+    let number = harness.open("bob", "topic").await;
+    harness.wait_for_scan(Scope::Pull(number), &head).await;
+    harness.push("main").await;
+    assert_eq!(
+        states(&harness, Scope::DefaultBranch, &head).await,
+        [State::Dismissed; 5]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
