@@ -5,6 +5,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::process::{ExitStatus, Stdio};
 
+use bollard::query_parameters::BuildImageOptions;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
@@ -87,11 +88,11 @@ impl<'a> Buildx<'a> {
         command
     }
 
-    /// Builds the image `name` from the archive `context`, which holds `dockerfile`.
+    /// Builds the image `name` from the archive `context`, with the Dockerfile and the `pull` of `options`.
     pub(super) async fn build(
         &self,
         name: &str,
-        dockerfile: &str,
+        options: &BuildImageOptions,
         context: Vec<u8>,
         output: &Output,
     ) -> io::Result<ExitStatus> {
@@ -105,7 +106,8 @@ impl<'a> Buildx<'a> {
             .args(["--progress=plain", "--load", "--tag", name])
             .args(labels.map(|(name, value)| format!("--label={name}={value}")))
             .arg(format!("--build-arg=BUILDKIT_CACHE_MOUNT_NS={namespace}"))
-            .arg(format!("--file=./{dockerfile}"))
+            .arg(format!("--file=./{}", options.dockerfile))
+            .args(options.pull.is_some().then_some("--pull"))
             .arg("-")
             .process_group(0)
             .stdin(Stdio::piped())

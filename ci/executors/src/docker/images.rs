@@ -1,4 +1,7 @@
 //! Pulls and builds images.
+//!
+//! An image that was pulled with credentials gets a tag in [`PRIVATE`]. The engine keeps that record, so it holds for all
+//! its runners and for every name of the image. The registry then decides on each use.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -7,7 +10,9 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 
 use bollard::auth::DockerCredentials;
-use bollard::query_parameters::{BuildImageOptions, CreateImageOptions, InspectImageOptions};
+use bollard::query_parameters::{
+    BuildImageOptions, CreateImageOptions, InspectImageOptions, ListImagesOptions, TagImageOptions,
+};
 use futures_util::StreamExt;
 use rustix::fs::{Mode, OFlags};
 use tokio_util::sync::CancellationToken;
@@ -24,8 +29,16 @@ const MAX_CONTEXT_DEPTH: usize = 64;
 /// The microseconds in which a build's CPU quota is measured.
 const CPU_PERIOD: i32 = 100_000;
 
+/// The repository in which the images that were pulled with credentials have their id as a tag.
+const PRIVATE: &str = "localhost/devflow-private";
+
+fn is_private(tags: &[String]) -> bool {
+    tags.iter()
+        .any(|it| it.rsplit_once(':').is_some_and(|it| it.0 == PRIVATE))
+}
+
 impl Containers {
-    /// Pulls a container's image if it is absent, or if there are credentials to check.
+    /// Pulls a container's image if it is absent or private, or if there are credentials to check.
     pub(super) async fn pull(
         &self,
         container: &Container,
@@ -34,10 +47,11 @@ impl Containers {
     ) -> Result<(), Error> {
         let (docker, image) = (self.docker().await?, &container.image);
         if container.credentials.is_none()
-            && docker
+            && let Ok(present) = docker
                 .inspect_image(image, None::<InspectImageOptions>)
                 .await
-                .is_ok()
+            && (self.label_image.as_ref() == Some(image)
+                || !is_private(present.repo_tags.as_deref().unwrap_or_default()))
         {
             return Ok(());
         }
@@ -57,7 +71,7 @@ impl Containers {
                 password: Some(password),
                 ..DockerCredentials::default()
             });
-        until(stop, async {
+        let pulled = until(stop, async {
             let mut progress = pin!(docker.create_image(Some(options), None, credentials));
             while let Some(message) = progress.next().await {
                 message
@@ -66,7 +80,40 @@ impl Containers {
             }
             Ok(())
         })
-        .await
+        .await;
+        if container.credentials.is_none() {
+            return pulled;
+        }
+        // An interrupted pull may have stored the image too.
+        let is_due = pulled.is_ok() || stop.is_cancelled();
+        let tagged = match is_due {
+            true => Box::pin(self.tag_as_private(image)).await,
+            false => Ok(()),
+        };
+        pulled.and(tagged)
+    }
+
+    async fn tag_as_private(&self, image: &str) -> Result<(), Error> {
+        let (docker, action) = (self.docker().await?, format!("record {image} as private"));
+        let details = docker.inspect_image(image, None::<InspectImageOptions>);
+        let id = details
+            .await
+            .map_err(cannot(&action))?
+            .id
+            .unwrap_or_default();
+        let options = TagImageOptions {
+            repo: Some(PRIVATE.into()),
+            tag: Some(id.trim_start_matches("sha256:").into()),
+        };
+        let tagged = docker.tag_image(image, Some(options)).await;
+        tagged.map_err(cannot(&action))
+    }
+
+    async fn has_private_images(&self) -> Result<bool, Error> {
+        let docker = self.docker().await?;
+        let images = docker.list_images(None::<ListImagesOptions>).await;
+        let images = images.map_err(cannot("list the engine's images"))?;
+        Ok(images.iter().any(|it| is_private(&it.repo_tags)))
     }
 
     /// Builds an image that lasts as long as the job, and returns its name.
@@ -85,7 +132,7 @@ impl Containers {
             .settings
             .memory
             .map(|it| i64::try_from(it).unwrap_or(i64::MAX));
-        let options = BuildImageOptions {
+        let mut options = BuildImageOptions {
             dockerfile: dockerfile
                 .file_name()
                 .unwrap_or_default()
@@ -108,8 +155,12 @@ impl Containers {
         let shared = Vec::from_iter(self.mounts.iter().map(|it| it.source.clone()));
         let context = tokio::task::spawn_blocking(move || pack(&dockerfile, &shared)).await;
         let context = context.map_err(cannot(&action))?.map_err(cannot(&action))?;
+        // A build has no credentials, and only the builder knows which images a Dockerfile uses.
+        options.pull = Box::pin(self.has_private_images())
+            .await?
+            .then(|| "true".into());
         if let Some(buildx) = Box::pin(Buildx::find(self, output)).await? {
-            let built = Box::pin(buildx.build(&name, &options.dockerfile, context, output)).await;
+            let built = Box::pin(buildx.build(&name, &options, context, output)).await;
             return match built.map_err(cannot(&action))? {
                 status if status.success() => Ok(name),
                 status => Err(cannot(&action)(status)),

@@ -90,6 +90,8 @@ pub(crate) struct Containers {
     owner: Mutex<Owner>,
     /// The image of the job's own engine, if its label has one.
     engine_image: Option<String>,
+    /// The image of the job's label, which the operator gives to every job.
+    label_image: Option<String>,
     docker: OnceCell<Docker>,
     /// `container` and `services` of the `job` context.
     pub(crate) context: Value,
@@ -113,6 +115,7 @@ impl Containers {
                 Kind::DockerInDocker(image) => Some(image.clone()),
                 _ => None,
             },
+            label_image: kind.image().map(str::to_owned),
             docker: OnceCell::new(),
             context: json!({}),
             counter: AtomicU64::new(0),

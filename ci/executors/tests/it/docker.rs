@@ -2,12 +2,15 @@
 
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::IntoResponse;
 use bollard::Docker;
-use bollard::query_parameters::{ListContainersOptions, ListImagesOptions, ListVolumesOptions};
+use bollard::query_parameters::{
+    InspectImageOptions, ListContainersOptions, ListImagesOptions, ListVolumesOptions,
+    RemoveImageOptions,
+};
 use ci_executors::{Container, Error, Image, Kind, Mount, Settings};
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -68,6 +71,88 @@ async fn options_are_checked_before_the_engine_is_used() {
             .0;
         assert!(message.contains(error), "{options}: {message}");
     }
+}
+
+/// Serves an engine that has one image under any name, and whose registry serves it only to a password. Creating a
+/// container and building end with an error that repeats the request.
+async fn engine_with_one_image() -> Settings {
+    let tags = Arc::new(Mutex::new(Vec::<String>::new()));
+    let respond = move |uri: Uri, headers: HeaderMap| {
+        let (path, query) = (uri.path(), uri.query().unwrap_or_default());
+        let mut tags = tags.lock().expect("the tags");
+        let has_password = headers
+            .get("x-registry-auth")
+            .is_some_and(|it| it.len() > 8);
+        let (status, body) = if path.ends_with("/version") {
+            let podman = json!({"Name": "Podman Engine", "Version": "5"});
+            (200, json!({"ApiVersion": "1.41", "Components": [podman]}))
+        } else if path.ends_with("/networks/create") {
+            (200, json!({"Id": "1", "Warning": ""}))
+        } else if path.ends_with("/images/json") {
+            let summary = json!({
+                "Id": "sha256:abc", "RepoTags": *tags, "ParentId": "", "RepoDigests": [], "Labels": {},
+                "Created": 0, "Size": 0, "SharedSize": 0, "Containers": 0,
+            });
+            (200, json!([summary]))
+        } else if path.contains("/images/") && path.ends_with("/json") {
+            (200, json!({"Id": "sha256:abc", "RepoTags": *tags}))
+        } else if path.ends_with("/images/create") && has_password {
+            (200, json!({}))
+        } else if path.ends_with("/tag") {
+            let tag = query.replace("repo=", "").replace("&tag=", ":");
+            tags.push(tag.replace("%2F", "/"));
+            (201, json!({}))
+        } else {
+            (500, json!({"message": uri.to_string()}))
+        };
+        let status = StatusCode::from_u16(status).expect("a status");
+        std::future::ready((status, body.to_string()))
+    };
+    let address = serve(axum::Router::new().fallback(respond)).await;
+    Settings {
+        docker_host: Some(format!("tcp://{address}")),
+        ..Settings::default()
+    }
+}
+
+#[tokio::test]
+async fn an_image_that_was_pulled_with_credentials_is_checked_for_each_other_job() {
+    let (root, settings) = (tempfile::tempdir().unwrap(), engine_with_one_image().await);
+    let start = async |kind: Kind, image: &str, password: Option<&str>| {
+        let mut job = spec(root.path(), "a");
+        job.container = Some(Container {
+            credentials: password.map(|it| ("alice".into(), it.into())),
+            ..container(image, "")
+        });
+        Job::start(&kind, &settings, job).await.unwrap_err().0
+    };
+    let build = async || {
+        let job = Job::start(&Kind::Host, &settings, spec(root.path(), "b"));
+        let job = job.await.unwrap();
+        let image = Image::Dockerfile(job.directory.join("Dockerfile"));
+        let command = job.command("", &[]);
+        let run = |output, stop| job.executor.run_container(image, command, output, stop);
+        capture(run).await.0.unwrap_err().0
+    };
+    let (name, used) = ("example.org/acme/app", "/containers/create");
+    let error = start(Kind::Host, name, None).await;
+    assert!(error.contains(used), "{error}");
+    let error = build().await;
+    assert!(
+        error.contains("/build") && !error.contains("pull=true"),
+        "{error}"
+    );
+
+    let error = start(Kind::Host, name, Some("secret")).await;
+    assert!(error.contains(used), "{error}");
+    for name in [name, "sha256:abc", "localhost/devflow-private:abc"] {
+        let error = start(Kind::Host, name, None).await;
+        assert!(error.contains("cannot pull"), "{error}");
+    }
+    let error = build().await;
+    assert!(error.contains("pull=true"), "{error}");
+    let error = start(Kind::Docker(name.into()), name, None).await;
+    assert!(error.contains(used), "{error}");
 }
 
 fn container(image: &str, options: &str) -> Container {
@@ -311,6 +396,20 @@ async fn failures_leave_nothing(podman: &Podman) {
         error.0,
         "the service web is not healthy: its health check failed 2 times"
     );
+    let own = Some(container(&podman.image, ""));
+    let refused = podman.job(&Kind::Host, "1", own, &[]).await;
+    let error = refused.expect_err("a private image");
+    assert!(error.0.contains("cannot pull"), "{error}");
+    // The operator shares it with the following jobs.
+    let details = podman
+        .api
+        .inspect_image(&podman.image, None::<InspectImageOptions>);
+    let tags = details.await.expect("an image").repo_tags.expect("tags");
+    let tag = tags.iter().find(|it| it.contains("devflow-private"));
+    let removal = podman
+        .api
+        .remove_image(tag.expect("a tag"), None::<RemoveImageOptions>, None);
+    removal.await.expect("a removal");
     assert_eq!(podman.counts().await, [0, 1, 0, 1]);
 }
 
