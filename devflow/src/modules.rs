@@ -379,7 +379,8 @@ fn scanning(
         Model::new(&config.read_review()?, http.clone(), runtime).map_err(anyhow::Error::msg)?;
     let (suggestions, security) = (Suggestions::new(pulls), SecurityModule::new(findings));
     let mut analyzer = Analyzer::new(findings, reviews, &suggestions, model);
-    analyzer.ci = Some((engine.clone(), Logs::new(engine, http.clone())));
+    let logs = Logs::new(engine, http.clone());
+    analyzer.ci = Some((engine.clone(), logs.clone()));
     analyzer.model_concurrency = config.read_review()?.concurrency.max(1);
     let advisories = Advisories::new(findings, config.advisories.clone(), http.clone())
         .with_poms(RegistryPoms::new(packages));
@@ -393,7 +394,7 @@ fn scanning(
     let mut modules: Modules = vec![
         Box::new(ScanModule::new(findings, pulls, scanners.concat())),
         Box::new(security),
-        Box::new(review_security::PublishedModule::new(&findings.state)),
+        Box::new(review_security::PublishedModule::new(&findings.state, logs)),
         Box::new(GateModule::new(engine, findings, scanners[1..].concat())),
         Box::new(ActionsModule::new(engine, http.clone()).with_scanner(
             security_actions::Scanner::new(&engine.state.runtime, &advisories),

@@ -29,5 +29,9 @@ pub(crate) const SCHEMA: Schema = Schema {
             "UPDATE ci_runs SET is_fork = 1 WHERE repository_id IN \
              (SELECT id FROM repositories WHERE mirror_interval IS NOT NULL)",
         ),
+        (
+            "jobs by their end",
+            "CREATE INDEX ci_jobs_completed ON ci_jobs (completed, id) WHERE completed IS NOT NULL",
+        ),
     ],
 };

@@ -11,6 +11,7 @@ mod forms;
 mod fuzz;
 mod interfaces;
 mod outside;
+mod published_files;
 mod script;
 mod site;
 mod statements;

@@ -260,6 +260,6 @@ impl Interpreter {
     }
 }
 
-fn runner_request(method: &str, message: Vec<u8>) -> Request {
+pub(super) fn runner_request(method: &str, message: Vec<u8>) -> Request {
     Request::new("POST", &format!("{SERVICE_PATH}/{method}")).body("application/proto", message)
 }

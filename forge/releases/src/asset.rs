@@ -16,7 +16,7 @@ use crate::store::ReleaseStore;
 use crate::upload::StagedFile;
 
 /// The kind of the blob references that assets hold.
-const REFERENCE_KIND: &str = "release_asset";
+pub const REFERENCE_KIND: &str = "release_asset";
 
 const SELECT: &str = "SELECT id, release_id, name, domain, sha256, size, downloads, created, \
                       label, content_type, uploader_id, updated FROM release_assets";

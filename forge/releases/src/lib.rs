@@ -39,7 +39,7 @@ use platform_db::Schema;
 use platform_jobs::Registry;
 
 pub use crate::api::model::Release;
-pub use crate::asset::{Asset as ReleaseAsset, AssetId};
+pub use crate::asset::{Asset as ReleaseAsset, AssetId, REFERENCE_KIND as ASSET_REFERENCE_KIND};
 pub use crate::change::{ReleaseEdit, reassign, recount};
 pub use crate::context::Context as ReleaseContext;
 pub use crate::error::ReleaseError;

@@ -8,6 +8,10 @@ pub const SCHEMA: Schema = Schema {
     migrations: &[
         ("releases and assets", TABLES),
         ("pending tags and asset details", DETAILS),
+        (
+            "assets by time",
+            "CREATE INDEX release_assets_created ON release_assets (created, id)",
+        ),
     ],
 };
 

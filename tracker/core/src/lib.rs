@@ -125,6 +125,10 @@ pub const SCHEMA: Schema = Schema {
         ("topic changes", topic::MIGRATION),
         ("kept uploads", kept_uploads::MIGRATION),
         ("uploads of drafts", kept_uploads::DRAFTS_MIGRATION),
+        (
+            "attachments by time",
+            "CREATE INDEX issue_attachments_created ON issue_attachments (created, id)",
+        ),
     ],
 };
 

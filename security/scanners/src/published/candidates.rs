@@ -1,14 +1,23 @@
 //! Recognises text in the form of the site's own credentials. Only hashes and public keys are kept.
 
 use std::collections::BTreeSet;
+use std::io::{Cursor, Read};
 use std::sync::LazyLock;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use flate2::bufread::MultiGzDecoder;
 use regex::bytes::Regex;
 use rsa::pkcs1::{DecodeRsaPrivateKey, EncodeRsaPublicKey};
 use rsa::pkcs8::DecodePrivateKey;
 use sha2::{Digest, Sha256};
+
+/// The largest file that is searched, and the most that is unpacked from it.
+pub(super) const FILE_BYTES: u64 = 32 << 20;
+
+/// The most files that are unpacked from one file, and the levels of archives within it.
+const MEMBERS: usize = 10_000;
+const LEVELS: u32 = 2;
 
 /// The most hashes, and the most keys, that are kept of one commit or text.
 const MAX_HASHES: usize = 20_000;
@@ -61,11 +70,60 @@ fn groups<'a>(regex: &'a Regex, text: &'a [u8]) -> impl Iterator<Item = &'a [u8]
 pub(super) struct Candidates {
     pub(super) hashes: BTreeSet<String>,
     pub(super) public_keys: BTreeSet<String>,
+    /// The ids of LFS files, which have yet to be searched.
+    pub(super) lfs_files: BTreeSet<String>,
+}
+
+/// What may still be unpacked from a file.
+struct Allowance {
+    bytes: u64,
+    members: usize,
 }
 
 impl Candidates {
     pub(super) fn count(&self) -> usize {
-        self.hashes.len() + self.public_keys.len()
+        self.hashes.len() + self.public_keys.len() + self.lfs_files.len()
+    }
+
+    /// Searches a file, and unpacks it if it is in gzip or zip format. A tar archive has its files as they are. Returns
+    /// the number of bytes that were searched.
+    pub(super) fn search_file(&mut self, content: &[u8]) -> u64 {
+        let mut left = Allowance {
+            bytes: FILE_BYTES,
+            members: MEMBERS,
+        };
+        self.search_level(content, 0, &mut left);
+        content.len() as u64 + FILE_BYTES - left.bytes
+    }
+
+    fn search_level(&mut self, content: &[u8], level: u32, left: &mut Allowance) {
+        self.search(content);
+        if level == LEVELS {
+            return;
+        }
+        if content.starts_with(&[0x1f, 0x8b]) {
+            self.unpack(&mut MultiGzDecoder::new(content), level, left);
+        } else if content.starts_with(b"PK\x03\x04")
+            && let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(content))
+        {
+            for index in 0..archive.len() {
+                if left.members == 0 || left.bytes == 0 {
+                    break;
+                }
+                left.members -= 1;
+                if let Ok(mut member) = archive.by_index(index) {
+                    self.unpack(&mut member, level, left);
+                }
+            }
+        }
+    }
+
+    fn unpack(&mut self, member: &mut dyn Read, level: u32, left: &mut Allowance) {
+        let mut content = Vec::new();
+        // A damaged member still shows its beginning.
+        member.take(left.bytes).read_to_end(&mut content).ok();
+        left.bytes -= content.len() as u64;
+        self.search_level(&content, level + 1, left);
     }
 
     /// Searches a text or a binary file.

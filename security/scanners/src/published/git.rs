@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use domain::lfs::parse_pointer;
 use domain::{Failure, Repository, RepositoryKey};
 use git_id::ObjectId;
 use git_pack::{Kind, Objects, ReadError};
@@ -13,12 +14,9 @@ use platform_jobs::{Job, JobError, Lane, Progress, RefsPushed};
 use serde::{Deserialize, Serialize};
 
 use super::PublishedModule;
-use super::candidates::Candidates;
+use super::candidates::{Candidates, FILE_BYTES};
 use crate::history::{JOB_COMMITS, SCAN_TIMEOUT, parse};
 use crate::walk::Range;
-
-/// The largest object that is searched.
-const OBJECT_BYTES: u64 = 32 << 20;
 
 /// The commits and bytes after which a round leaves the rest to the next one. The first round of a push is short, because
 /// it runs among the ordinary jobs.
@@ -142,11 +140,12 @@ impl Round<'_> {
             && self
                 .objects
                 .header(id)?
-                .is_some_and(|it| it.size <= OBJECT_BYTES)
+                .is_some_and(|it| it.size <= FILE_BYTES)
             && let Some(object) = self.objects.read(id)?
         {
-            self.bytes += object.data.len() as u64;
-            found.search(&object.data);
+            self.bytes += found.search_file(&object.data);
+            let file = parse_pointer(&object.data).filter(|it| it.size <= FILE_BYTES);
+            found.lfs_files.extend(file.map(|it| it.id.to_string()));
         }
         Ok(())
     }

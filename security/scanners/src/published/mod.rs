@@ -1,9 +1,11 @@
 //! Searches public and internal repositories for the site's own credentials, which [`CredentialsPublished`] revokes.
 //!
 //! The search is separate from the secret scanner, so that no setting, allowed path, marker or dismissal affects it.
-//! New content is searched by its event. A repository is searched whole once, and again whenever its audience widens.
+//! New content is searched by its event, and new files by a scheduled job. A repository is searched whole once, and
+//! again whenever its audience widens.
 
 mod candidates;
+mod files;
 mod git;
 mod texts;
 
@@ -11,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use ci_logs::Logs;
 use domain::published::{AudienceWidened, CredentialsPublished};
 use domain::repositories::{PurgeStep, RepositoryVisibility};
 use domain::{AccountId, DbError, Repository, RepositoryKey};
@@ -22,6 +25,7 @@ use review_findings::purge_rows;
 use serde::{Deserialize, Serialize};
 
 use self::candidates::Candidates;
+use self::files::{File, ListFiles, Source};
 use self::texts::SearchIssues;
 
 /// The most hashes in one event.
@@ -32,19 +36,26 @@ const SWEEP_BATCH: usize = 50;
 
 const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// A row says that the whole search of a repository has been requested.
+/// [`is_exposed`] for the repository `r` of the owner `u`.
+const IS_EXPOSED: &str =
+    "r.state = 'active' AND (r.is_private = 0 OR r.is_internal = 1) AND u.visibility <> 'private'";
+
+/// A row of `credential_searches` says that the whole search of a repository has been requested.
 const SCHEMA: Schema = Schema {
     module: "published_credentials",
-    migrations: &[(
-        "searched repositories",
-        "
+    migrations: &[
+        (
+            "searched repositories",
+            "
 CREATE TABLE credential_searches (
     id BIGINT NOT NULL PRIMARY KEY,
     repository_id BIGINT NOT NULL,
     CONSTRAINT credential_searches_repository UNIQUE (repository_id)
 )
 ",
-    )],
+        ),
+        ("cursors of files", files::CURSORS),
+    ],
 };
 
 /// Requests the search of the repositories that never had one, or of all those of one owner.
@@ -89,19 +100,21 @@ fn is_exposed(repository: &Repository) -> bool {
     repository.audience() != RepositoryVisibility::Private
 }
 
-/// The jobs of the search. It needs the modules of issues, reviews and releases.
+/// The jobs of the search. It needs the modules of issues, reviews, releases and CI.
 #[derive(Clone, Debug)]
 pub struct PublishedModule {
     state: Arc<AppState>,
     db: Db,
+    logs: Logs,
 }
 
 impl PublishedModule {
     /// Creates the module.
-    pub fn new(state: &Arc<AppState>) -> Self {
+    pub fn new(state: &Arc<AppState>, logs: Logs) -> Self {
         Self {
             state: Arc::clone(state),
             db: state.forge.db.clone(),
+            logs,
         }
     }
 
@@ -116,7 +129,7 @@ impl PublishedModule {
             .filter(is_exposed))
     }
 
-    /// Publishes the candidates that were found on a page below the repository's.
+    /// Publishes the candidates that were found on a page below the repository's, and requests the search of its LFS files.
     async fn report(
         &self,
         repository: &Repository,
@@ -135,10 +148,31 @@ impl PublishedModule {
             event.publish(&self.db, &mut batch)?;
             self.db.execute(batch).await?;
         }
+        let file = |oid| File::Lfs {
+            oid,
+            page: page.to_owned(),
+        };
+        let files = Vec::from_iter(found.lfs_files.into_iter().map(file));
+        for files in files.chunks(EVENT_HASHES) {
+            let mut batch = Batch::new();
+            self.request_files(repository.key, files, &mut batch)?;
+            self.db.execute(batch).await?;
+        }
         Ok(())
     }
 
-    fn request_search(&self, repository: RepositoryKey, batch: &mut Batch) -> Result<(), DbError> {
+    /// The scheduled job has passed over the files of a repository that `was_hidden`.
+    fn request_search(
+        &self,
+        repository: RepositoryKey,
+        was_hidden: bool,
+        batch: &mut Batch,
+    ) -> Result<(), DbError> {
+        if was_hidden {
+            for source in Source::EACH {
+                ListFiles::new(repository, source, None).enqueue(&self.db, batch)?;
+            }
+        }
         let insert = "INSERT INTO credential_searches (id, repository_id) SELECT $1, id FROM repositories WHERE id = $2 \
                       ON CONFLICT (repository_id) DO NOTHING";
         batch.push(sql!(insert, self.db.new_id(), repository));
@@ -156,7 +190,7 @@ impl PublishedModule {
             }
             AudienceWidened::Repository(key) => {
                 let mut batch = Batch::new();
-                self.request_search(key, &mut batch)?;
+                self.request_search(key, true, &mut batch)?;
                 self.db.execute(batch).await?;
                 Ok(Progress::Done)
             }
@@ -164,8 +198,9 @@ impl PublishedModule {
     }
 
     async fn sweep(self, job: Sweep) -> Result<Progress, JobError> {
-        let select = "SELECT r.id FROM repositories r JOIN users u ON u.id = r.owner_id WHERE r.id > $1 \
-                      AND r.state = 'active' AND (r.is_private = 0 OR r.is_internal = 1) AND u.visibility <> 'private'";
+        let select = format!(
+            "SELECT r.id FROM repositories r JOIN users u ON u.id = r.owner_id WHERE r.id > $1 AND {IS_EXPOSED}"
+        );
         let query = SqlBuilder::new(sql!(select, job.after.unwrap_or(RepositoryKey(0))))
             .push(match job.owner {
                 Some(owner) => sql!("AND r.owner_id = $1", owner),
@@ -176,7 +211,7 @@ impl PublishedModule {
         let (keys, mut batch): (Vec<RepositoryKey>, _) =
             (self.db.fetch_all(query).await?, Batch::new());
         for key in &keys {
-            self.request_search(*key, &mut batch)?;
+            self.request_search(*key, job.owner.is_some(), &mut batch)?;
         }
         if let Some(last) = keys.get(SWEEP_BATCH - 1) {
             Sweep {
@@ -223,6 +258,13 @@ impl Module for PublishedModule {
         registry.register(self.clone(), Self::search_repository);
         registry.register(self.clone(), Self::search_commits);
         registry.register(self.clone(), Self::search_issues);
+        registry.register(self.clone(), Self::list_files);
+        registry.register(self.clone(), Self::search_files);
+        registry.schedule(
+            Schedule::every(files::INTERVAL),
+            self.clone(),
+            Self::find_new_files,
+        );
         registry.schedule(
             Schedule::every(SWEEP_INTERVAL),
             self.clone(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use domain::{Repository, RepositoryKey};
-use frontend_releases::ReleaseChanged;
+use frontend_releases::{ReleaseAction, ReleaseChanged};
 use platform_db::{Batch, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Lane, Progress};
 use runtime::run_blocking;
@@ -12,6 +12,7 @@ use tracker_core::{Change, IssueChanged};
 
 use super::PublishedModule;
 use super::candidates::Candidates;
+use super::files::{ListFiles, Source};
 
 /// The texts that one query reads.
 const TEXTS_PER_QUERY: usize = 50;
@@ -127,6 +128,11 @@ impl PublishedModule {
         if let Some(repository) = self.exposed(event.repository).await? {
             self.search_releases(&repository, Some(event.release_id()))
                 .await?;
+            if event.action == ReleaseAction::Published {
+                let release = Some(event.release_id());
+                self.request_list(ListFiles::new(repository.key, Source::Assets, release))
+                    .await?;
+            }
         }
         Ok(Progress::Done)
     }
@@ -184,6 +190,11 @@ impl PublishedModule {
             None => serde_json::to_string(&event.change)?,
         };
         self.search_texts(&repository, texts, replaced).await?;
+        if matches!(event.change, Change::Transferred { .. }) {
+            let issue = Some(event.issue.0);
+            self.request_list(ListFiles::new(repository.key, Source::Attachments, issue))
+                .await?;
+        }
         Ok(Progress::Done)
     }
 }

@@ -1,0 +1,166 @@
+//! A token is revoked in whichever kind of file it is published.
+
+use std::time::Duration;
+
+use ci_protocol::runner::{
+    FetchTaskResponse, LogRow, TaskResult, TaskState, UpdateLogRequest, UpdateTaskRequest,
+};
+use ci_protocol::{TOKEN_HEADER, UUID_HEADER};
+use platform_testkit::{Request, TestForge};
+use prost::Message;
+use sha2::{Digest, Sha256};
+
+use super::script::{Interpreter, runner_request};
+use super::site::Site;
+
+const SETUP: &str = r#"owner POST user/repos {"name": "open", "private": false, "auto_init": true, "default_branch": "main"}
+owner POST user/repos {"name": "closed", "private": true, "auto_init": true, "default_branch": "main"}
+owner POST repos/owner/open/issues {"title": "First"}
+owner POST repos/owner/closed/issues {"title": "First"}
+owner POST repos/owner/open/releases {"tag_name": "v1"} => 201 as release=/id
+owner POST repos/owner/open/releases {"tag_name": "v2", "draft": true} => 201 as draft=/id
+owner POST repos/owner/open/actions/runners/registration-token => 2xx as registration=/token
+register $registration x => 200 as uuid=/uuid secret=/secret"#;
+
+struct Leaks {
+    script: Interpreter,
+    count: u32,
+}
+
+impl Leaks {
+    async fn run(&mut self, script: &str) {
+        self.script.run(script).await.unwrap();
+    }
+
+    /// Creates a token, which is also `$leaked`.
+    async fn token(&mut self) -> String {
+        self.count += 1;
+        self.script.set("n", &self.count.to_string());
+        let create = r#"member POST users/member/tokens {"name": "t$n", "scopes": ["all"]} => 201 as leaked=/sha1"#;
+        self.run(create).await;
+        self.script.expand("$leaked")
+    }
+
+    /// Checks the status that the newest token gets some minutes later.
+    async fn expect(&mut self, status: u16, place: &str) {
+        self.script.site.advance(Duration::from_secs(180)).await;
+        let check = format!("token:$leaked GET user => {status}");
+        self.script.run(&check).await.expect(place);
+    }
+
+    async fn send(&self, request: Request) -> Vec<u8> {
+        let response = self.script.site.forge.send(request).await;
+        assert_eq!(response.status / 100, 2, "{}", response.text());
+        response.body
+    }
+
+    async fn upload(&self, holder: &str, content: &[u8]) {
+        let path = format!("/api/v1/repos/owner/{holder}/assets?name=f$n");
+        let head =
+            "--edge\r\nContent-Disposition: form-data; name=\"attachment\"; filename=\"f\"\r\n\r\n";
+        let body = [head.as_bytes(), content, b"\r\n--edge--\r\n"].concat();
+        let request = Request::new("POST", &self.script.expand(&path)).by("owner");
+        self.send(request.body("multipart/form-data; boundary=edge", body))
+            .await;
+    }
+
+    async fn call(&self, method: &str, message: Vec<u8>) -> Vec<u8> {
+        let request = runner_request(method, message)
+            .header(UUID_HEADER, &self.script.expand("$uuid"))
+            .header(TOKEN_HEADER, &self.script.expand("$secret"));
+        self.send(request).await
+    }
+
+    /// Runs a job that prints a line.
+    async fn print(&mut self, content: String) {
+        let workflow = r#"owner POST repos/owner/open/contents/.github/workflows/a.yml {"content":
+  "{on: push, jobs: {a: {runs-on: x, steps: [{run: env}]}}}"}
+settle"#;
+        self.run(workflow).await;
+        let fetched = self.call("FetchTask", Vec::new()).await;
+        let task = FetchTaskResponse::decode(&*fetched).unwrap().task;
+        let id = task.unwrap().id;
+        let log = UpdateLogRequest {
+            task_id: id,
+            index: 0,
+            rows: vec![LogRow {
+                time: None,
+                content,
+            }],
+            no_more: true,
+        };
+        self.call("UpdateLog", log.encode_to_vec()).await;
+        let end = UpdateTaskRequest {
+            state: Some(TaskState {
+                id,
+                result: TaskResult::Success.into(),
+                ..TaskState::default()
+            }),
+            ..UpdateTaskRequest::default()
+        };
+        self.call("UpdateTask", end.encode_to_vec()).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_token_is_revoked_in_whichever_kind_of_file_it_is_published() {
+    let script = Interpreter::new(Box::pin(Site::start(TestForge::builder())).await);
+    let mut it = Leaks { script, count: 0 };
+    for name in ["owner", "member"] {
+        it.script.site.forge.user(name).await;
+    }
+    it.run(SETUP).await;
+
+    for holder in ["open/issues/1", "open/releases/$release"] {
+        let token = it.token().await;
+        it.upload(holder, token.as_bytes()).await;
+        it.expect(401, holder).await;
+    }
+
+    let token = it.token().await;
+    it.upload("open/releases/$draft", token.as_bytes()).await;
+    it.expect(200, "a draft").await;
+    it.run(r#"owner PATCH repos/owner/open/releases/$draft {"draft": false}"#)
+        .await;
+    it.expect(401, "a published draft").await;
+
+    for format in ["zip", "tar.gz"] {
+        let token = it.token().await;
+        it.script.set("text", &format!("{token} ").repeat(20));
+        it.run(r#"owner POST repos/owner/closed/contents/f$n {"content": "$text"}"#)
+            .await;
+        let path = format!("/api/v1/repos/owner/closed/archive/main.{format}");
+        let archive = it.send(Request::get(&path).by("owner")).await;
+        assert!(!String::from_utf8_lossy(&archive).contains(&token));
+        it.expect(200, "a private commit").await;
+        it.upload("open/releases/$release", &archive).await;
+        it.expect(401, format).await;
+    }
+
+    let token = it.token().await;
+    let (oid, size) = (hex::encode(Sha256::digest(&token)), token.len());
+    let path = format!("/owner/open.git/info/lfs/objects/{oid}/{size}");
+    let request = Request::new("PUT", &path).by("owner");
+    it.send(request.body("application/octet-stream", token))
+        .await;
+    let pointer =
+        format!(r"version https://git-lfs.github.com/spec/v1\noid sha256:{oid}\nsize {size}\n");
+    it.script.set("text", &pointer);
+    it.run(r#"owner POST repos/owner/open/contents/large {"content": "$text"}"#)
+        .await;
+    it.expect(401, "an LFS file").await;
+
+    let token = it.token().await;
+    it.print(format!("TOKEN={token}")).await;
+    it.expect(401, "a log").await;
+
+    let token = it.token().await;
+    it.upload("closed/issues/1", token.as_bytes()).await;
+    it.expect(200, "a private attachment").await;
+    it.run(r#"owner PATCH repos/owner/closed {"private": false}"#)
+        .await;
+    it.expect(401, "an attachment that became public").await;
+
+    assert_eq!(it.script.site.job_errors().await, [""; 0]);
+    it.script.site.forge.stop().await;
+}
