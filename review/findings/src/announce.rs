@@ -60,10 +60,11 @@ impl Job for Announce {
 }
 
 impl Findings {
-    /// Adds the job to a batch if findings wait. Its delay lets the other scanners finish.
+    /// Adds the job to a batch if findings wait, or if the batch adds some. Its delay lets other sources finish.
     pub(crate) async fn request_announcement(
         &self,
         target: &Target,
+        adds_findings: bool,
         batch: &mut Batch,
     ) -> Result<(), DbError> {
         let repository = target.repository.key;
@@ -71,7 +72,7 @@ impl Findings {
             format!("SELECT id FROM security_findings {ON_BRANCH} AND announcement = $2 LIMIT 1");
         let pending = sql!(pending, repository, PENDING);
         if target.scope == Scope::DefaultBranch
-            && self.db.fetch_optional::<i64>(pending).await?.is_some()
+            && (adds_findings || self.db.fetch_optional::<i64>(pending).await?.is_some())
         {
             Announce { repository }.enqueue_after(&self.db, batch, self.config.scan_delay)?;
         }

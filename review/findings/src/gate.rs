@@ -1,20 +1,21 @@
 //! Whether security findings block a pull request.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use domain::audit::{Actor, Event as AuditEvent};
-use domain::{DbError, Repository, Slice};
+use domain::{DbError, Repository};
 use frontend_core::api::ApiError;
-use platform_db::{Batch, sql, text_enum};
+use platform_db::{Batch, SqlBuilder, sql, text_enum};
 use platform_jobs::Event;
 use review_pulls::Pull;
 use scan_core::{Severity, SkipReason, excerpt};
 use tracker_core::{Change, Tracker};
 
-use crate::limits::{PATH_CHARS, SCOPE_TIME, TEXT_CHARS};
+use crate::limits::{GATES_PER_QUERY, PATH_CHARS, SCOPE_TIME, TEXT_CHARS};
+use crate::scans::SELECT;
 use crate::schema::OUTDATED;
 use crate::skipped::is_shell_script;
-use crate::{Filter, Findings, FindingsChanged, Scan, ScanStatus, Scope, State};
+use crate::{Filter, Findings, FindingsChanged, JOINED, Scan, ScanStatus, Scope, State};
 
 text_enum! {
     /// The reaction of gates to files that were not checked.
@@ -78,6 +79,21 @@ fn blocking_files(scans: &[Scan], setting: UncheckedFiles) -> BTreeSet<String> {
     files.map(|file| file.path.clone()).collect()
 }
 
+/// Returns the verdict of current scans, with the number of open critical findings.
+fn verdict(mut scans: Vec<Scan>, critical: u64, setting: UncheckedFiles) -> Gate {
+    if scans.iter().any(|scan| scan.completed_at.is_none()) {
+        return Gate::Pending;
+    }
+    let unchecked = blocking_files(&scans, setting);
+    scans.retain(|scan| scan.is_partial || scan.status == ScanStatus::Failed);
+    match critical {
+        0 if !unchecked.is_empty() => Gate::Unchecked(unchecked),
+        0 if scans.is_empty() => Gate::Clear,
+        0 => Gate::Incomplete(scans.into_iter().map(|scan| scan.source).collect()),
+        count => Gate::Blocked(count),
+    }
+}
+
 fn validate_comment(comment: &str) -> Result<(), ApiError> {
     if comment.trim().is_empty() || comment.contains('\0') || comment.chars().count() > TEXT_CHARS {
         let message =
@@ -91,56 +107,82 @@ impl Findings {
     /// Returns the verdict on a pull request, and requests a scan if its changes have none.
     #[boxed::future]
     pub async fn gate(&self, repository: &Repository, pull: &Pull) -> Result<Gate, DbError> {
+        let gates = self.gates(repository, &[pull]).await?;
+        Ok(gates.into_iter().next().unwrap_or(Gate::Pending))
+    }
+
+    /// Like [`Self::gate`], for several pull requests in their order.
+    #[boxed::future]
+    pub async fn gates(
+        &self,
+        repository: &Repository,
+        pulls: &[&Pull],
+    ) -> Result<Vec<Gate>, DbError> {
         let policy = self.policy(repository).await?;
         if !policy.scanning {
-            return Ok(Gate::Disabled);
+            return Ok(vec![Gate::Disabled; pulls.len()]);
         }
-        let scope = Scope::Pull(pull.number());
-        let mut scans = self.scans(repository.key, scope).await?;
-        scans.retain(|scan| scan.is_required);
-        // A job ends without a result if scanning is off, or the repository deleted, for a while.
-        let is_lost = |scan: &Scan| {
-            scan.completed_at.is_none() && scan.started_at.plus(SCOPE_TIME) < self.db.now()
-        };
-        let is_outdated = |scan: &Scan| {
-            pull.is_open() && scan.status == ScanStatus::Completed && scan.version == OUTDATED
-        };
-        let is_due = |scan: &Scan| !scan.is_of(pull) || is_lost(scan) || is_outdated(scan);
-        if scans.is_empty() || scans.iter().any(is_due) {
+        let mut gates = Vec::new();
+        for pulls in pulls.chunks(GATES_PER_QUERY) {
+            let numbers = Vec::from_iter(pulls.iter().map(|it| it.number()));
+            let required = format!("{SELECT} WHERE repository_id = $1 AND is_required = 1");
+            let required = SqlBuilder::new(sql!(required, repository.key))
+                .push_in("AND pull_number", &numbers)
+                .push(sql!("ORDER BY pull_number, scan_type"))
+                .build();
+            // The scans are read first: findings are stored no later than the end of their scan.
+            let all: Vec<Scan> = self.db.fetch_all(required).await?;
+            let critical = self.count_critical(repository, &numbers).await?;
             let mut batch = Batch::new();
-            self.request_scan(&mut batch, repository.key, scope)?;
-            self.db.execute(batch).await?;
-            return Ok(Gate::Pending);
+            for pull in pulls {
+                let number = pull.number();
+                let scans = all.iter().filter(|it| it.pull_number == number);
+                let scans = Vec::from_iter(scans.cloned());
+                if scans.is_empty() || scans.iter().any(|it| self.is_due(it, pull)) {
+                    self.request_scan(&mut batch, repository.key, Scope::Pull(number))?;
+                    gates.push(Gate::Pending);
+                } else {
+                    let critical = critical.get(&number).copied().unwrap_or(0);
+                    gates.push(verdict(scans, critical, policy.unchecked_files));
+                }
+            }
+            if !batch.is_empty() {
+                self.db.execute(batch).await?;
+            }
         }
-        if scans.iter().any(|scan| scan.completed_at.is_none()) {
-            return Ok(Gate::Pending);
-        }
+        Ok(gates)
+    }
+
+    fn is_due(&self, scan: &Scan, pull: &Pull) -> bool {
+        // A job ends without a result if scanning is off, or the repository deleted, for a while.
+        let is_lost =
+            scan.completed_at.is_none() && scan.started_at.plus(SCOPE_TIME) < self.db.now();
+        let is_outdated =
+            pull.is_open() && scan.status == ScanStatus::Completed && scan.version == OUTDATED;
+        !scan.is_of(pull) || is_lost || is_outdated
+    }
+
+    /// Counts the open critical security findings of pull requests, by their numbers.
+    async fn count_critical(
+        &self,
+        repository: &Repository,
+        numbers: &[u64],
+    ) -> Result<HashMap<u64, u64>, DbError> {
         let filter = Filter {
             state: Some(State::Open),
             severity: Some(Severity::Critical),
             is_security: Some(true),
             ..Filter::default()
         };
-        let critical = self
-            .list(
-                repository.key,
-                scope,
-                &filter,
-                Slice {
-                    limit: 1,
-                    offset: 0,
-                },
-            )
-            .await?
-            .total;
-        let unchecked = blocking_files(&scans, policy.unchecked_files);
-        scans.retain(|scan| scan.is_partial || scan.status == ScanStatus::Failed);
-        Ok(match critical {
-            0 if !unchecked.is_empty() => Gate::Unchecked(unchecked),
-            0 if scans.is_empty() => Gate::Clear,
-            0 => Gate::Incomplete(scans.into_iter().map(|scan| scan.source).collect()),
-            count => Gate::Blocked(count),
-        })
+        let select =
+            format!("SELECT f.pull_number, count(*) FROM {JOINED} WHERE f.repository_id = $1");
+        let select = SqlBuilder::new(sql!(select, repository.key))
+            .push_in("AND f.pull_number", numbers)
+            .push(filter.conditions())
+            .push(sql!("GROUP BY f.pull_number"))
+            .build();
+        let rows: Vec<(u64, u64)> = self.db.fetch_all(select).await?;
+        Ok(rows.into_iter().collect())
     }
 
     /// Lets the unchecked files of a pull request pass the gate until they change. `commit` is the head that

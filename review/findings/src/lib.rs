@@ -22,6 +22,8 @@ mod locks;
 mod markers;
 mod model;
 mod record;
+mod recorder;
+mod run;
 mod runner;
 mod scans;
 mod schema;

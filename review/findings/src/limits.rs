@@ -19,12 +19,18 @@ pub const TEXT_CHARS: usize = 2000;
 
 /// The most findings that one batch writes.
 pub(crate) const FINDINGS_PER_BATCH: usize = 25;
+/// The most bytes of a batch that several results share.
+pub(crate) const SHARED_BATCH_BYTES: usize = 256 << 10;
+/// The most pull requests whose gates one query reads, and whose scans one batch requests.
+pub(crate) const GATES_PER_QUERY: usize = 100;
 /// The most rows that one query reads. So many of the largest findings fit in a result.
 pub(crate) const ROWS_PER_QUERY: u32 = 300;
 /// The most commits that are searched for the one that fixed a finding.
 pub(crate) const FIX_COMMITS: usize = 50;
 /// The most scans that one frontend runs at a time.
 pub(crate) const CONCURRENT_SCANS: usize = 2;
+/// The time after which a run shows its progress.
+pub(crate) const SHORT_SCAN_TIME: Duration = Duration::from_secs(5);
 /// The time limit of one scanner.
 pub(crate) const SCAN_TIME: Duration = Duration::from_secs(15 * 60);
 /// The time limit of all scanners of a scope together.

@@ -223,6 +223,8 @@ pub struct StoredFinding {
 /// The latest scan of one source in one scope.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Scan {
+    #[serde(default)]
+    pub(crate) pull_number: u64,
     /// The source, such as `sast`.
     #[serde(rename = "scan_type")]
     pub source: String,
@@ -263,7 +265,8 @@ pub struct Scan {
     pub version: String,
 }
 
-/// A scan ended, or a finding was dismissed or reopened.
+/// A scan ended, or a finding was dismissed or reopened. A scan of a default branch that changes no finding publishes
+/// it only where dependency updates wait for that scan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FindingsChanged {
     /// The repository.

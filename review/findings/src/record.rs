@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 
-use domain::{DbError, Failure};
+use domain::DbError;
 use git_id::ObjectId;
 use git_pack::ReadError;
 use git_services::{LogOptions, Services};
@@ -14,14 +14,10 @@ use scan_core::{Finding, MAX_SOURCE_BYTES, Severity, excerpt};
 use crate::announce::PENDING;
 use crate::identity::Identity;
 use crate::limits::{
-    FINDINGS_PER_BATCH, FINDINGS_PER_REPORT, FIX_COMMITS, PATH_CHARS, ROWS_PER_QUERY, TEXT_CHARS,
-    TITLE_CHARS,
+    FINDINGS_PER_REPORT, FIX_COMMITS, PATH_CHARS, ROWS_PER_QUERY, TEXT_CHARS, TITLE_CHARS,
 };
 use crate::model::to_json;
 use crate::{Extent, FindingId, Findings, Report, Scope, StoredFinding, Target, read_file};
-
-/// The attempts at a report while other sources change the same findings.
-const ATTEMPTS: u32 = 4;
 
 /// The most fixed findings of a report whose fixing commit is searched.
 const TRACED_FIXES: usize = 200;
@@ -32,6 +28,47 @@ struct Prepared {
     content_key: String,
     /// The commit whose lines it names.
     commit: ObjectId,
+}
+
+/// The report of a source, within the limits.
+pub(crate) struct PreparedReport {
+    /// The target with the base that the source scanned from.
+    target: Target,
+    pub(crate) source: String,
+    /// The version of its scanner.
+    pub(crate) version: String,
+    pub(crate) report: Report,
+    findings: Vec<Prepared>,
+}
+
+impl PreparedReport {
+    pub(crate) fn new(target: &Target, source: &str, version: String, mut report: Report) -> Self {
+        let findings = prepare(&mut report, target.commit);
+        Self {
+            target: target.clone(),
+            source: source.to_owned(),
+            version,
+            report,
+            findings,
+        }
+    }
+}
+
+/// What a report changes in the stored findings.
+#[derive(Default)]
+pub(crate) struct Plan {
+    /// The statements for each finding that changes.
+    pub(crate) changes: Vec<Vec<Statement>>,
+    /// The fingerprints of the findings that have a marker.
+    pub(crate) marked: Vec<String>,
+    /// Whether a new finding is to be announced.
+    pub(crate) has_announced: bool,
+}
+
+fn is_announced(target: &Target, finding: &Finding) -> bool {
+    target.scope == Scope::DefaultBranch
+        && finding.category.is_security()
+        && finding.severity > Severity::Info
 }
 
 /// Keeps the most severe findings of a report within the limits, and returns them with shortened texts.
@@ -150,54 +187,6 @@ fn set_sources(stored: &StoredFinding, sources: &[(&str, Severity)]) -> Result<S
 }
 
 impl Findings {
-    /// Stores the report of a source, completes its scan and publishes
-    /// [`FindingsChanged`](crate::FindingsChanged). Repeating it changes nothing. The caller makes sure that
-    /// the reports of one source and scope come in order.
-    #[boxed::future]
-    pub async fn record(
-        &self,
-        target: &Target,
-        source: &str,
-        report: Report,
-    ) -> Result<(), JobError> {
-        self.record_version(target, (source, ""), report).await
-    }
-
-    pub(crate) async fn record_version(
-        &self,
-        target: &Target,
-        (source, version): (&str, &str),
-        mut report: Report,
-    ) -> Result<(), JobError> {
-        let findings = prepare(&mut report, target.commit);
-        let mut marked = Vec::new();
-        for attempt in 1..=ATTEMPTS {
-            // The last attempt does not compete with other scopes for new fingerprints.
-            let identities = Box::pin(self.identify(target, &report, attempt == ATTEMPTS)).await?;
-            let changes =
-                Box::pin(self.plan(target, source, &report, &findings, &identities)).await?;
-            let all = findings.iter().zip(identities);
-            marked = all
-                .filter(|it| it.0.finding.is_marked)
-                .map(|it| it.1.fingerprint)
-                .collect();
-            match self.apply(target, changes).await {
-                Err(error) if error.failure() == Failure::Conflict && attempt < ATTEMPTS => {}
-                Err(error) => return Err(error.into()),
-                Ok(()) => break,
-            }
-        }
-        Box::pin(self.judge_markers(target, report.pusher, &marked)).await?;
-        Box::pin(self.complete_scan(target, (source, version), report)).await
-    }
-
-    async fn apply(&self, target: &Target, changes: Vec<Vec<Statement>>) -> Result<(), DbError> {
-        for changes in changes.chunks(FINDINGS_PER_BATCH) {
-            self.write(target, Batch::from(changes.concat())).await?;
-        }
-        Ok(())
-    }
-
     async fn all_of(&self, target: &Target) -> Result<Vec<StoredFinding>, DbError> {
         let mut all: Vec<StoredFinding> = Vec::new();
         loop {
@@ -222,22 +211,27 @@ impl Findings {
         }
     }
 
-    /// Returns the statements for each finding that changes.
-    async fn plan(
+    /// Compares a report with the stored findings. With `avoids_keys`, it competes for no new fingerprint.
+    #[boxed::future]
+    pub(crate) async fn plan(
         &self,
-        target: &Target,
-        source: &str,
-        report: &Report,
-        findings: &[Prepared],
-        identities: &[Identity],
-    ) -> Result<Vec<Vec<Statement>>, JobError> {
+        prepared: &PreparedReport,
+        avoids_keys: bool,
+    ) -> Result<Plan, JobError> {
+        let (target, source, report) = (&prepared.target, &*prepared.source, &prepared.report);
+        let identities = Box::pin(self.identify(target, report, avoids_keys)).await?;
         let (all, mut changes, mut fixed) = (self.all_of(target).await?, Vec::new(), Vec::new());
+        let mut plan = Plan::default();
         let known: HashMap<_, _> = all.iter().map(|it| (&it.fingerprint, it)).collect();
-        for (prepared, identity) in findings.iter().zip(identities) {
+        for (prepared, identity) in prepared.findings.iter().zip(&identities) {
             let (finding, stored) = (&prepared.finding, known.get(&identity.fingerprint));
+            if finding.is_marked {
+                plan.marked.push(identity.fingerprint.clone());
+            }
             // If a row has taken a new fingerprint meanwhile, the insertion fails and the report is matched again.
             let Some(stored) = stored.filter(|_| !identity.must_be_unused) else {
                 changes.push(self.insert(target, source, identity, prepared)?);
+                plan.has_announced |= is_announced(target, finding);
                 continue;
             };
             let mut sources = sources_of(stored);
@@ -286,7 +280,7 @@ impl Findings {
             }
         }
         changes.extend(self.resolve(target, fixed).await?);
-        Ok(changes)
+        Ok(Plan { changes, ..plan })
     }
 
     async fn resolve(
@@ -351,9 +345,6 @@ impl Findings {
                 finding, commit, ..
             },
         ) = (&identity.fingerprint, prepared);
-        let is_announced = target.scope == Scope::DefaultBranch
-            && finding.category.is_security()
-            && finding.severity > Severity::Info;
         let mut row = sql!(
             "",
             self.db.new_id(),
@@ -364,7 +355,7 @@ impl Findings {
             to_json(&[finding.severity])?,
             commit.to_string(),
             self.db.now(),
-            is_announced.then_some(PENDING)
+            is_announced(target, finding).then_some(PENDING)
         )
         .params;
         row.extend(details(prepared));

@@ -9,20 +9,20 @@ use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use domain::{DbError, RepositoryKey};
 use frontend_core::Module;
-use frontend_core::error::{error_chain, public_message};
-use git_id::ObjectId;
-use git_store::{View, ViewError};
+use git_store::View;
 use platform_db::{Batch, Schema, SqlBuilder, sql};
 use platform_jobs::{
     Job, JobError, Progress, RefsPushed, Registry, RepositoryChange, RepositoryChanged, Schedule,
 };
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
-use review_pulls::Pulls;
+use review_pulls::{Pulls, UPDATE_BRANCH_PREFIX};
 use tracker_core::{Change, IssueChanged};
 
 use crate::jobs::{DailySweep, ScanBranch, ScanScope, Sweep};
-use crate::limits::{RETRY_SECONDS, SCAN_TIME};
+use crate::limits::RETRY_SECONDS;
+use crate::recorder::Recorder;
+use crate::run::{Due, Run};
 use crate::{Findings, Policy, Report, Scan, ScanStatus, Scope, Target, schema};
 
 /// The number of repositories that one run of a sweep requests scans for.
@@ -111,7 +111,7 @@ impl ScanModule {
             return Ok(Progress::Done);
         };
         let scans = findings.scans(job.repository, job.scope).await?;
-        let (mut due, mut batch, mut should_retry) = (Vec::new(), Batch::new(), false);
+        let mut due = Vec::new();
         for scanner in self.scanners.iter() {
             let mut version = scanner.version(&policy).await?;
             version.push_str(&scanner.inputs_version(&target).await?);
@@ -119,14 +119,15 @@ impl ScanModule {
                 .iter()
                 .find(|scan| scan.source == scanner.source() && scan.version == version);
             if !last.is_some_and(|scan| is_current(scan, &target)) {
-                batch.push(findings.set_status(&target, scanner.source(), ScanStatus::Queued));
-                due.push((
-                    scanner,
+                due.push(Due {
+                    scanner: &**scanner,
                     version,
-                    last.and_then(|scan| scan.scanned_sha.parse().ok()),
-                ));
+                    scanned: last.and_then(|scan| scan.scanned_sha.parse().ok()),
+                });
             }
         }
+        let is_awaited = !due.is_empty() && self.is_awaited(&target, &policy, &scans).await?;
+        let mut run = Run::new(Recorder::for_scanners(findings, &target, is_awaited));
         let is_active = |scan: &Scan| self.scanners.iter().any(|it| it.source() == scan.source);
         for scan in scans
             .iter()
@@ -134,7 +135,7 @@ impl ScanModule {
         {
             let update = "UPDATE security_scans SET is_required = $1 \
                           WHERE repository_id = $2 AND pull_number = $3 AND scan_type = $4";
-            batch.push(sql!(
+            run.recorder.hold(sql!(
                 update,
                 !scan.is_required,
                 job.repository,
@@ -142,76 +143,79 @@ impl ScanModule {
                 scan.source
             ));
         }
-        for (scanner, version, scanned) in due {
-            batch.push(findings.set_status(&target, scanner.source(), ScanStatus::Scanning));
-            findings.write(&target, std::mem::take(&mut batch)).await?;
-            let result =
-                Box::pin(self.scan(&**scanner, (&target, &policy), &version, scanned)).await;
-            should_retry |= self.conclude(&target, scanner.source(), result).await?;
+        if !due.is_empty() && self.must_show_start(&job, &target, &scans).await? {
+            run.show_progress(&due).await?;
         }
+        run.scan(&due, &policy).await?;
+        let mut batch = Batch::new();
         // Failing the job instead would make the scan of a new push wait for the job's backoff.
-        if let Some(seconds) = RETRY_SECONDS.get(job.retries).filter(|_| should_retry) {
+        if let Some(seconds) = RETRY_SECONDS.get(job.retries).filter(|_| run.should_retry) {
             let (retries, delay) = (job.retries + 1, Duration::from_secs(*seconds));
             ScanScope { retries, ..job }.request(db, &mut batch, delay)?;
         }
-        self.commit(batch).await
+        run.recorder.commit(batch).await?;
+        for (source, status) in run.ended {
+            let labels = [("source", source), ("status", status.as_str().to_owned())];
+            self.scans.get_or_create(&labels).inc();
+        }
+        Ok(Progress::Done)
     }
 
-    /// Counts a scan and stores its failure. Returns whether another attempt may succeed.
-    async fn conclude(
+    /// Returns whether subscribers need the end of a scan even if it changes no finding. Reviews and merges wait for
+    /// that of a pull request, and dependency updates follow that of the default branch.
+    async fn is_awaited(
         &self,
         target: &Target,
-        source: &str,
-        result: Result<(), JobError>,
+        policy: &Policy,
+        scans: &[Scan],
     ) -> Result<bool, DbError> {
-        let status = match result {
-            Ok(()) => ScanStatus::Completed,
-            Err(_) => ScanStatus::Failed,
-        };
-        let labels = [
-            ("source", source.to_owned()),
-            ("status", status.as_str().to_owned()),
-        ];
-        self.scans.get_or_create(&labels).inc();
-        let Err(error) = result else {
-            return Ok(false);
-        };
-        tracing::warn!(repo.key = %target.repository.key, source, error = %error_chain(&*error), "a scan failed");
-        let (message, should_retry) = match (
-            error.downcast_ref::<ViewError>(),
-            error.downcast_ref::<DbError>(),
-        ) {
-            (Some(ViewError::TimedOut), _) => {
-                ("The scan exceeded its time limit.".to_owned(), false)
-            }
-            (Some(error), _) => (public_message(error), true),
-            (_, Some(error)) => (public_message(error), true),
-            _ => (error.to_string(), true),
-        };
-        self.findings.fail_scan(target, source, &message).await?;
-        Ok(should_retry)
+        // An interrupted run may have written findings without publishing them.
+        let was_interrupted = scans
+            .iter()
+            .any(|scan| scan.is_required && scan.completed_at.is_none());
+        if was_interrupted
+            || target.scope != Scope::DefaultBranch
+            || policy.dependency_updates
+            || policy.version_updates
+        {
+            return Ok(true);
+        }
+        // An update that a user asked for is renewed when the branch conflicts with it.
+        let open = "SELECT p.number FROM issues i CROSS JOIN pulls p WHERE i.repository_id = $1 AND i.is_pull = 1 \
+                    AND i.is_closed = 0 AND p.issue_id = i.id AND p.head_branch LIKE $2 LIMIT 1";
+        let open = sql!(
+            open,
+            target.repository.key,
+            format!("{UPDATE_BRANCH_PREFIX}%")
+        );
+        let found: Option<i64> = self.findings.db.fetch_optional(open).await?;
+        Ok(found.is_some())
     }
 
-    async fn scan(
+    /// Returns whether even a short run must be shown as running: because an outdated scan of the same changes would
+    /// pass the gate meanwhile, or because the last attempt of the job ended without a result.
+    async fn must_show_start(
         &self,
-        scanner: &dyn Scanner,
-        (target, policy): (&Target, &Policy),
-        version: &str,
-        scanned: Option<ObjectId>,
-    ) -> Result<(), JobError> {
-        let mut target = target.clone();
-        if target.scope == Scope::DefaultBranch {
-            // After a force-push, the commit may have been pruned.
-            let objects = target.view.objects().await?;
-            target.base = scanned.filter(|commit| objects.contains(commit));
-        }
-        let report = tokio::select! {
-            report = scanner.scan(&target, policy) => report?,
-            () = self.findings.db.runtime().clock.sleep(SCAN_TIME) => return Err(ViewError::TimedOut.into()),
+        job: &ScanScope,
+        target: &Target,
+        scans: &[Scan],
+    ) -> Result<bool, DbError> {
+        let name = match job.scope {
+            Scope::DefaultBranch => ScanBranch::NAME,
+            Scope::Pull(_)
+                if scans
+                    .iter()
+                    .any(|it| it.is_required && is_current(it, target)) =>
+            {
+                return Ok(true);
+            }
+            Scope::Pull(_) => ScanScope::NAME,
         };
-        self.findings
-            .record_version(&target, (scanner.source(), version), report)
-            .await
+        let repeated = "SELECT id FROM jobs WHERE name = $1 AND dedup_key = $2 AND state <> 'dead' \
+                        AND attempts > 1 LIMIT 1";
+        let repeated = sql!(repeated, name, job.dedup_key());
+        let found: Option<i64> = self.findings.db.fetch_optional(repeated).await?;
+        Ok(found.is_some())
     }
 
     /// Returns whether a new sweep must wait for the one under way, or that one for the scans that are due.

@@ -2,16 +2,23 @@
 
 use domain::{DbError, RepositoryKey};
 use platform_db::{Batch, Guard, Statement, sql};
-use platform_jobs::{Event, JobError};
+use platform_jobs::JobError;
 use scan_core::excerpt;
 
 use crate::limits::{PATH_CHARS, ROWS_PER_QUERY};
 use crate::model::to_json;
+use crate::record::PreparedReport;
+use crate::recorder::Recorder;
 use crate::skipped::SkippedFiles;
-use crate::{Extent, Findings, FindingsChanged, Report, Scan, ScanStatus, Scope, Target};
+use crate::{Extent, Findings, Scan, ScanStatus, Scope, Target};
 
 /// The most warnings that a scan keeps.
 const LISTED_WARNINGS: usize = 20;
+
+/// The start of a query for [`Scan`]s.
+pub(crate) const SELECT: &str = "SELECT pull_number, scan_type, commit_sha, base_sha, status, is_required, \
+    is_partial, skipped, skipped AS old_gaps, skipped_count, unchecked_count, unsupported_count, unchecked_hash, \
+    accepted_hash, warnings, started_at, completed_at, scanned_sha, version FROM security_scans";
 
 const SAME: &str = "WHERE repository_id = $1 AND pull_number = $2 AND scan_type = $3";
 
@@ -45,23 +52,26 @@ impl Findings {
         repository: RepositoryKey,
         scope: Scope,
     ) -> Result<Vec<Scan>, DbError> {
-        let query = "SELECT scan_type, commit_sha, base_sha, status, is_required, is_partial, skipped, \
-            skipped AS old_gaps, \
-            skipped_count, unchecked_count, unsupported_count, unchecked_hash, accepted_hash, \
-            warnings, started_at, completed_at, scanned_sha, version FROM security_scans \
-            WHERE repository_id = $1 AND pull_number = $2 ORDER BY is_required DESC, scan_type LIMIT $3";
+        let query = format!(
+            "{SELECT} WHERE repository_id = $1 AND pull_number = $2 ORDER BY is_required DESC, scan_type LIMIT $3"
+        );
         self.db
             .fetch_all(sql!(query, repository, scope, ROWS_PER_QUERY))
             .await
     }
 
+    /// Executes a batch. It fails if the repository was deleted, so that no row outlives its purge.
+    pub(crate) async fn write(&self, target: &Target, mut batch: Batch) -> Result<(), DbError> {
+        let exists = "SELECT id FROM repositories WHERE id = $1 AND state = 'active'";
+        batch.push(sql!(exists, target.repository.key).guarded(Guard::Rows(1)));
+        self.db.execute(batch).await.map(drop)
+    }
+}
+
+impl Recorder<'_> {
     /// Returns a statement that sets the commit and status of a source's scan.
-    pub(crate) fn set_status(
-        &self,
-        target: &Target,
-        source: &str,
-        status: ScanStatus,
-    ) -> Statement {
+    pub(crate) fn status(&self, source: &str, status: ScanStatus) -> Statement {
+        let (db, target) = (&self.findings.db, self.target);
         let has_ended = matches!(status, ScanStatus::Completed | ScanStatus::Failed);
         sql!(
             "INSERT INTO security_scans (id, repository_id, pull_number, scan_type, commit_sha, base_sha, status, \
@@ -70,37 +80,36 @@ impl Findings {
              base_sha = excluded.base_sha, status = excluded.status, completed_at = excluded.completed_at, \
              started_at = CASE WHEN excluded.completed_at IS NOT NULL AND security_scans.completed_at IS NULL \
              THEN security_scans.started_at ELSE excluded.started_at END",
-            self.db.new_id(),
+            db.new_id(),
             target.repository.key,
             target.scope,
             source,
             target.commit.to_string(),
             target.merge_base(),
             status,
-            !has_ended,
-            self.db.now(),
-            has_ended.then(|| self.db.now())
+            self.is_required,
+            self.started,
+            has_ended.then(|| db.now())
         )
     }
 
-    pub(crate) async fn complete_scan(
+    /// Returns the statements that complete the scan of a report.
+    #[boxed::future]
+    pub(crate) async fn completion(
         &self,
-        target: &Target,
-        (source, version): (&str, &str),
-        report: Report,
-    ) -> Result<(), JobError> {
-        let (key, mut skipped) = (
-            target.repository.key,
-            SkippedFiles::new(source, report.skipped),
-        );
+        prepared: &PreparedReport,
+    ) -> Result<Vec<Statement>, JobError> {
+        let (target, key) = (self.target, self.target.repository.key);
+        let (source, report) = (prepared.source.as_str(), &prepared.report);
+        let mut skipped = SkippedFiles::new(source, report.skipped.clone());
         if let Extent::Paths(paths) = &report.extent {
-            let mut scans = self.scans(key, target.scope).await?.into_iter();
+            let mut scans = self.findings.scans(key, target.scope).await?.into_iter();
             if let Some(earlier) = scans.find(|scan| scan.source == source) {
                 skipped.carry_over(earlier, paths);
             }
         }
         if target.scope != Scope::DefaultBranch {
-            skipped.old_gaps = report.old_gaps;
+            skipped.old_gaps = report.old_gaps.clone();
         }
         let hash = skipped.hash(target).await?;
         let warnings = report.warnings.iter().take(LISTED_WARNINGS);
@@ -118,7 +127,7 @@ impl Findings {
             target.scope,
             source,
             scanned.unwrap_or_default(),
-            version,
+            prepared.version,
             report.is_partial,
             skipped.encode()?,
             skipped.total,
@@ -127,17 +136,12 @@ impl Findings {
             skipped.unsupported,
             hash
         );
-        Ok(self
-            .end_scan(target, source, ScanStatus::Completed, update)
-            .await?)
+        Ok(vec![self.status(source, ScanStatus::Completed), update])
     }
 
-    pub(crate) async fn fail_scan(
-        &self,
-        target: &Target,
-        source: &str,
-        message: &str,
-    ) -> Result<(), DbError> {
+    /// Returns the statements that end a scan as failed.
+    pub(crate) fn failure(&self, source: &str, message: &str) -> Result<[Statement; 2], DbError> {
+        let target = self.target;
         // Some of its findings may be stored, so the next scan starts over.
         let update = format!("UPDATE security_scans SET warnings = $4, scanned_sha = '' {SAME}");
         let warnings = to_json(&[excerpt(message, PATH_CHARS)])?;
@@ -148,31 +152,6 @@ impl Findings {
             source,
             warnings
         );
-        self.end_scan(target, source, ScanStatus::Failed, update)
-            .await
-    }
-
-    async fn end_scan(
-        &self,
-        target: &Target,
-        source: &str,
-        status: ScanStatus,
-        update: Statement,
-    ) -> Result<(), DbError> {
-        let mut batch = Batch::from(vec![self.set_status(target, source, status), update]);
-        let event = FindingsChanged {
-            repository: target.repository.key,
-            scope: target.scope,
-        };
-        event.publish(&self.db, &mut batch)?;
-        self.request_announcement(target, &mut batch).await?;
-        self.write(target, batch).await
-    }
-
-    /// Executes a batch. It fails if the repository was deleted, so that no row outlives its purge.
-    pub(crate) async fn write(&self, target: &Target, mut batch: Batch) -> Result<(), DbError> {
-        let exists = "SELECT id FROM repositories WHERE id = $1 AND state = 'active'";
-        batch.push(sql!(exists, target.repository.key).guarded(Guard::Rows(1)));
-        self.db.execute(batch).await.map(drop)
+        Ok([self.status(source, ScanStatus::Failed), update])
     }
 }

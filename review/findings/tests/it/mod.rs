@@ -1,5 +1,6 @@
 //! Tests of the store, the scan jobs and the merge gate, with a scripted scanner.
 
+mod batches;
 mod gate;
 mod identity;
 mod scans;
