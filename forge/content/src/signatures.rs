@@ -42,16 +42,36 @@ impl CommitSignatures {
         state: &AppState,
         viewer: &Viewer,
     ) -> Result<Option<ObjectId>, DbError> {
-        let emails = self.0.iter().map(|it| it.committer.as_str()).collect();
-        let mut accounts = Accounts::load(state, viewer, emails).await?;
-        for mut entry in self.0 {
-            accounts
-                .verify(&mut entry.verification, &entry.committer)
-                .await?;
-            if entry.verification.verified_by().is_none() {
-                return Ok(Some(entry.id));
-            }
+        let mut found = Self::first_unverified_of_each(vec![self], state, viewer).await?;
+        Ok(found.pop().flatten())
+    }
+
+    /// Like [`Self::first_unverified`], for several sets of commits. It loads each account and key once.
+    #[boxed::future]
+    pub async fn first_unverified_of_each(
+        sets: Vec<CommitSignatures>,
+        state: &AppState,
+        viewer: &Viewer,
+    ) -> Result<Vec<Option<ObjectId>>, DbError> {
+        let mut emails = Vec::new();
+        for set in &sets {
+            emails.extend(set.0.iter().map(|it| it.committer.as_str()));
         }
-        Ok(None)
+        let mut accounts = Accounts::load(state, viewer, emails).await?;
+        let mut found = Vec::new();
+        for set in sets {
+            let mut first = None;
+            for mut entry in set.0 {
+                accounts
+                    .verify(&mut entry.verification, &entry.committer)
+                    .await?;
+                if entry.verification.verified_by().is_none() {
+                    first = Some(entry.id);
+                    break;
+                }
+            }
+            found.push(first);
+        }
+        Ok(found)
     }
 }

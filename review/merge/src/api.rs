@@ -254,9 +254,9 @@ async fn requirements(
         message: item.message.clone(),
     });
     Ok(Json(MergeRequirements {
-        next_step: crate::Overview::load(&merger, &repo, &[&pull])
+        next_step: crate::Overview::load(&merger, &viewer, &repo, &[&pull])
             .await?
-            .next_step(&viewer, &pull)
+            .next_step(&pull)
             .await?,
         head_commit_id: found.head.to_string(),
         ready: found.is_ready() && !found.methods.is_empty(),

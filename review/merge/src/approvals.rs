@@ -1,14 +1,16 @@
 //! A branch rule's requirements for reviews.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 
-use domain::{AccountId, Repository, Unit};
+use domain::{AccountId, Repository};
 use review_protection::{BranchSettings, Person};
 use review_pulls::{Attribution, OwnedFiles, Pull};
 use review_reviews::StandingVerdict;
 use tracker_core::{Reviewer, Verdict};
 
 use crate::error::Result;
+use crate::inputs::Inputs;
 use crate::limits::LISTED_NAMES;
 use crate::requirements::{count, naming};
 use crate::{Merger, Requirement, RequirementKind};
@@ -34,7 +36,7 @@ const TOO_FEW_APPROVERS: &str = "Too few of the rule's approvers are still membe
 struct Tally<'a> {
     rule: &'a BranchSettings,
     verdicts: Vec<StandingVerdict>,
-    people: HashMap<AccountId, Person>,
+    people: Arc<HashMap<AccountId, Person>>,
     /// Why approvals do not count, or why more are needed.
     notes: Vec<&'static str>,
 }
@@ -149,41 +151,37 @@ impl Tally<'_> {
     }
 }
 
-impl Merger {
+/// Returns whether a rule has requirements for approvals, review requests or threads.
+pub(crate) fn needs_reviews(rule: &BranchSettings) -> bool {
+    rule.required_approvals > 0
+        || rule.block_on_rejected_reviews
+        || rule.block_on_official_review_requests
+        || rule.require_code_owner_approval
+        || rule.require_last_push_approval
+        || rule.require_resolved_threads
+}
+
+impl Inputs<'_> {
     /// Returns what the rule requires of approvals, review requests and threads.
+    #[boxed::future]
     pub(crate) async fn review_items(
         &self,
-        repository: &Repository,
         pull: &Pull,
         rule: &BranchSettings,
     ) -> Result<Vec<Requirement>> {
-        let is_needed = rule.required_approvals > 0
-            || rule.block_on_rejected_reviews
-            || rule.block_on_official_review_requests
-            || rule.require_code_owner_approval
-            || rule.require_last_push_approval
-            || rule.require_resolved_threads;
-        if !is_needed {
+        if !needs_reviews(rule) {
             return Ok(Vec::new());
         }
-        let summary = self.reviews.summary(repository, pull).await?;
-        let requests = match rule.block_on_official_review_requests {
-            true => self.tracker().review_requests(&[pull.issue.id]).await?,
-            false => Vec::new(),
-        };
-        let requested = requests.iter().filter_map(|(_, reviewer)| match reviewer {
-            Reviewer::User(account) => Some(*account),
-            Reviewer::Team(_) => None,
-        });
-        let reviewers = summary.verdicts.iter().map(|it| it.reviewer);
-        let accounts = Vec::from_iter(reviewers.chain(requested).chain([pull.issue.author_id]));
+        let opinions = self.opinions(pull).await?;
         let mut tally = Tally {
             notes: Vec::new(),
             rule,
-            people: self.protection.people(repository, &accounts).await?,
-            verdicts: summary.verdicts,
+            people: opinions.people,
+            verdicts: opinions.verdicts,
         };
-        let mut items = self.approval_items(repository, pull, &mut tally).await?;
+        let mut items = self
+            .approval_items(pull, &opinions.initiators, &mut tally)
+            .await?;
         if rule.block_on_rejected_reviews {
             let objections = tally
                 .with(Verdict::ChangesRequested)
@@ -198,7 +196,7 @@ impl Merger {
             );
         }
         if rule.block_on_official_review_requests {
-            let pending = requests.iter().filter(|(_, reviewer)| match reviewer {
+            let pending = opinions.requests.iter().filter(|reviewer| match reviewer {
                 Reviewer::User(account) => tally.counts(*account),
                 Reviewer::Team(team) => rule.counts_team(*team),
             });
@@ -208,12 +206,12 @@ impl Merger {
             );
         }
         if rule.require_code_owner_approval {
-            let owned = self.pulls().code_owners(repository, pull).await?;
+            let owned = self.code_owners(pull).await?;
             items.push(tally.code_owners(&owned, pull.issue.author_id));
         }
         if rule.require_resolved_threads {
             let problem = some(
-                summary.unresolved_threads,
+                self.unresolved_threads(pull).await?,
                 "It has",
                 "unresolved conversation",
             );
@@ -225,8 +223,8 @@ impl Merger {
     /// Drops the approvals that are no second person's, and returns what the rule requires of the rest.
     async fn approval_items(
         &self,
-        repository: &Repository,
         pull: &Pull,
+        initiators: &Attribution,
         tally: &mut Tally<'_>,
     ) -> Result<Vec<Requirement>> {
         let rule = tally.rule;
@@ -240,7 +238,6 @@ impl Merger {
             .filter(|(_, person)| person.is_service_account);
         let services = services.map(|(id, _)| *id).collect();
         tally.exclude(BY_SERVICE_ACCOUNT, &services);
-        let initiators = self.pulls().initiators(pull).await?;
         tally.exclude(BY_INITIATOR, &initiators.accounts);
         if initiators.has_unknown && (required > 0 || rule.require_code_owner_approval) {
             // Any one of the approvers could be that person.
@@ -249,7 +246,7 @@ impl Merger {
         }
         let mut last_push = None;
         if rule.require_last_push_approval {
-            let pushers = self.reviews.last_pushers(repository, pull).await?;
+            let pushers = self.last_pushers(pull).await?;
             tally.exclude(BY_PUSHER, &pushers.accounts);
             last_push = Some(tally.last_push(&pushers));
         }
@@ -257,26 +254,26 @@ impl Merger {
         if is_approved
             && !initiators.has_unknown
             && (required > 0 || rule.require_code_owner_approval)
-            && self.pulls().is_automated(pull).await?
-            && tally.discount(&self.reviews.contributors(repository, pull).await?)
+            && let Some(contributors) = self.contributors(pull).await?
+            && tally.discount(&contributors)
         {
             required = required.max(1) + 1;
         }
-        if rule.enable_approvals_whitelist && required > 0 {
-            let users = Vec::from_iter(rule.approvers.users.iter().copied());
-            let teams = Vec::from_iter(rule.approvers.teams.iter().copied());
-            let repositories = &self.state().forge.repositories;
-            let left = repositories
-                .admitted(repository, Unit::Code, &users, &teams)
-                .await?;
-            if left.teams.is_empty() && (left.users.len() as u64) < required {
-                tally.notes.push(TOO_FEW_APPROVERS);
-            }
+        if rule.enable_approvals_whitelist
+            && required > 0
+            && self
+                .approvers_left(rule)
+                .await?
+                .is_some_and(|left| left < required)
+        {
+            tally.notes.push(TOO_FEW_APPROVERS);
         }
         let approvals = (required > 0).then(|| tally.approvals(required));
         Ok(approvals.into_iter().chain(last_push).collect())
     }
+}
 
+impl Merger {
     /// Dismisses the approvals of earlier changes, if the rule says so. They already do not count.
     pub(crate) async fn dismiss_stale_approvals(
         &self,

@@ -18,6 +18,7 @@ pub mod conditions;
 mod credentials;
 mod error;
 mod events;
+mod inputs;
 mod intent;
 pub mod limits;
 mod manual;

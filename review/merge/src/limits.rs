@@ -36,3 +36,6 @@ pub(crate) const JOB_TOKEN_LIFE: Duration = Duration::from_secs(600);
 
 /// The most pull requests of a stack that are shown, merged together, or moved by one push.
 pub const STACK_PULLS: usize = 50;
+
+/// The most pull requests below one, and above it, among which its stack is searched.
+pub(crate) const CHAINED_PULLS: u32 = 200;

@@ -1,6 +1,5 @@
 //! The one state of a pull request that all pages and REST show, with its next step and whose turn that is.
 
-use domain::Viewer;
 use domain::statuses::StatusState;
 use platform_db::text_enum;
 use review_pulls::{Mergeability, Pull};
@@ -108,16 +107,12 @@ impl Stage {
 impl Overview<'_> {
     /// Returns the state of a pull request. It does not depend on whether the viewer may merge.
     #[boxed::future]
-    pub async fn next_step(&self, viewer: &Viewer, pull: &Pull) -> Result<NextStep> {
+    pub async fn next_step(&self, pull: &Pull) -> Result<NextStep> {
         let parent = match self.flags(pull).may_have_parent && pull.is_open() {
-            true => self
-                .merger
-                .parent(self.repository, pull)
-                .await?
-                .map(|it| it.number()),
+            true => self.inputs.parent(pull).await?,
             false => None,
         };
-        let (state, message) = match (self.obstacle(viewer, pull).await?, parent) {
+        let (state, message) = match (self.obstacle(pull).await?, parent) {
             (Some(obstacle), _) => obstacle,
             (None, Some(parent)) => (
                 Stage::Stacked,
@@ -136,8 +131,8 @@ impl Overview<'_> {
         })
     }
 
-    /// The rules are evaluated last, because only they cost queries for each pull request.
-    async fn obstacle(&self, viewer: &Viewer, pull: &Pull) -> Result<Option<(Stage, String)>> {
+    /// The rules are evaluated last, because only they cost further queries and read git.
+    async fn obstacle(&self, pull: &Pull) -> Result<Option<(Stage, String)>> {
         if let Some(unmet) = state_items(pull).iter().find(|it| !it.is_met) {
             return Ok(Some(Stage::of(unmet, pull)));
         }
@@ -181,10 +176,7 @@ impl Overview<'_> {
             return Ok(Some((stage, message.to_owned())));
         }
         if !rules.is_empty() || flags.has_blockers {
-            let found = self
-                .merger
-                .requirements(viewer, self.repository, pull)
-                .await?;
+            let found = self.requirements(pull).await?;
             let unmet = found
                 .unmet()
                 .filter(|it| it.kind != Kind::Permission)

@@ -15,6 +15,7 @@ use tracker_core::Change;
 
 use crate::commit::contains;
 use crate::error::Result;
+use crate::inputs::Inputs;
 use crate::intent::Intent;
 use crate::pending::from_json;
 use crate::requirements::queue_item;
@@ -75,17 +76,15 @@ impl Merger {
         rules: &EffectiveRules,
         via: &str,
     ) -> Result<()> {
-        let ((_, repository, pull), mut unmet, mut labels) = (subject, Vec::new(), Vec::new());
+        let ((_, _, pull), mut unmet, mut labels) = (subject, Vec::new(), Vec::new());
+        let inputs = Inputs::of_pull(self, subject, rules, None);
         for rule in rules.iter() {
-            let mut items = self.review_items(repository, pull, rule).await?;
+            let mut items = inputs.review_items(pull, rule).await?;
             if rule.enable_status_check {
-                items.push(
-                    self.status_item(repository, pull, Some(&rule.settings))
-                        .await?,
-                );
+                items.push(inputs.status_item(pull, Some(&rule.settings)).await?);
             }
             if rule.block_on_critical_findings {
-                items.push(self.findings_item(repository, pull).await?);
+                items.push(inputs.findings_item(pull).await?);
             }
             items.extend(rule.enable_merge_queue.then(|| queue_item(pull)));
             labels.extend(items.iter().any(|item| !item.is_met).then(|| rule.label()));

@@ -1,12 +1,11 @@
 //! The merge states and review decisions of a list of pull requests.
 //!
-//! What they share is read once. A pull request is evaluated alone only where a branch rule or a blocking issue
-//! decides.
+//! They cost the same statements for one pull request as for a page of them: see `inputs.rs`.
 
 use std::collections::HashMap;
 
 use domain::statuses::StatusState;
-use domain::{Repository, Viewer};
+use domain::{Repository, RepositoryKey, Viewer};
 use git_id::ObjectId;
 use platform_db::{sql, text_enum};
 use review_protection::EffectiveRules;
@@ -15,10 +14,11 @@ use review_reviews::conditions::verdicts;
 use tracker_core::query::{concat, distinct, is_in};
 use tracker_core::{Condition, IssueId, Relation, Verdict};
 
-use crate::error::Result;
+use crate::error::{MergeError, Result};
+use crate::inputs::Inputs;
 use crate::limits::PULLS_PER_QUERY;
 use crate::requirements::state_items;
-use crate::{MergeState, Merger, RequirementKind, queued_condition};
+use crate::{MergeState, Merger, RequirementKind, Requirements, queued_condition};
 
 text_enum! {
     /// Where the reviews of a pull request stand. The names are GitHub's.
@@ -47,9 +47,7 @@ pub(crate) struct Flags {
 /// The merge state of some pull requests of one repository. Its methods take one of those.
 #[derive(Debug)]
 pub struct Overview<'a> {
-    pub(crate) merger: &'a Merger,
-    pub(crate) repository: &'a Repository,
-    rules: HashMap<String, EffectiveRules>,
+    pub(crate) inputs: Inputs<'a>,
     flags: HashMap<IssueId, Flags>,
     pub(crate) statuses: HashMap<ObjectId, StatusState>,
 }
@@ -59,42 +57,58 @@ impl<'a> Overview<'a> {
     #[boxed::future]
     pub async fn load(
         merger: &'a Merger,
+        viewer: &'a Viewer,
         repository: &'a Repository,
-        pulls: &[&Pull],
+        pulls: &[&'a Pull],
     ) -> Result<Overview<'a>> {
-        let (mut rules, mut flags, mut statuses) = (HashMap::new(), HashMap::new(), HashMap::new());
-        let branches = distinct(pulls.iter().map(|it| &it.base_branch));
-        let names = Vec::from_iter(branches.iter().map(|it| it.as_str()));
-        rules.extend(
-            branches.into_iter().cloned().zip(
-                merger
-                    .protection
-                    .rules_of_branches(repository, &names)
-                    .await?,
-            ),
-        );
-        let select = select_flags();
-        let forge = &merger.state().forge;
-        for pulls in pulls.chunks(PULLS_PER_QUERY as usize) {
-            let query = is_in(select.clone(), pulls.iter().map(|it| it.issue.id));
-            flags.extend(
-                forge
-                    .db
-                    .fetch_all::<Flags>(query)
-                    .await?
-                    .into_iter()
-                    .map(|it| (IssueId(it.id), it)),
-            );
-            let heads = Vec::from_iter(pulls.iter().map(|it| it.head()));
-            statuses.extend(forge.statuses.combined(repository.key, &heads).await?);
+        let mut all = Self::load_each(merger, viewer, vec![(repository, pulls.to_vec())]).await?;
+        all.pop().ok_or(MergeError::NotFound)
+    }
+
+    /// Like [`Self::load`], for the pull requests of several repositories, which share the queries.
+    #[boxed::future]
+    pub async fn load_each(
+        merger: &'a Merger,
+        viewer: &'a Viewer,
+        groups: Vec<(&'a Repository, Vec<&'a Pull>)>,
+    ) -> Result<Vec<Overview<'a>>> {
+        let (mut branches, mut all) = (Vec::new(), Vec::<&Pull>::new());
+        for (repository, pulls) in &groups {
+            branches.push((
+                *repository,
+                distinct(pulls.iter().map(|it| it.base_branch.as_str())),
+            ));
+            all.extend(pulls);
         }
-        Ok(Self {
-            merger,
-            repository,
-            rules,
-            flags,
-            statuses,
-        })
+        let rules = merger.protection.rules_of_repositories(&branches).await?;
+        let (db, mut flags) = (merger.db(), HashMap::new());
+        let mut states = Vec::<(RepositoryKey, String, StatusState)>::new();
+        for pulls in all.chunks(PULLS_PER_QUERY as usize) {
+            let query = is_in(select_flags(), pulls.iter().map(|it| it.issue.id));
+            let rows: Vec<Flags> = db.fetch_all(query).await?;
+            flags.extend(rows.into_iter().map(|it| (IssueId(it.id), it)));
+            states.append(&mut db.fetch_all(select_states(pulls)).await?);
+        }
+        let mut overviews = Vec::new();
+        for (((repository, pulls), (_, names)), rules) in groups.iter().zip(branches).zip(rules) {
+            let (mut own_flags, mut statuses) = (HashMap::new(), HashMap::new());
+            for pull in pulls {
+                let (id, head) = (pull.issue.id, pull.head().to_string());
+                own_flags.extend(flags.get(&id).map(|it| (id, *it)));
+                let own = states
+                    .iter()
+                    .filter(|it| it.0 == repository.key && it.1 == head);
+                statuses
+                    .extend(StatusState::combine(own.map(|it| it.2)).map(|it| (pull.head(), it)));
+            }
+            let rules = names.into_iter().map(str::to_owned).zip(rules).collect();
+            overviews.push(Self {
+                inputs: Inputs::new(merger, viewer, repository, pulls.clone(), rules),
+                flags: own_flags,
+                statuses,
+            });
+        }
+        Ok(overviews)
     }
 
     pub(crate) fn flags(&self, pull: &Pull) -> Flags {
@@ -103,7 +117,7 @@ impl<'a> Overview<'a> {
 
     /// Returns the rules of a pull request's base branch.
     pub fn rules(&self, pull: &Pull) -> &EffectiveRules {
-        &self.rules[&pull.base_branch]
+        self.inputs.rules(pull)
     }
 
     /// Returns whether a pull request is in a merge queue.
@@ -111,14 +125,20 @@ impl<'a> Overview<'a> {
         self.flags(pull).is_queued
     }
 
+    /// Returns the same as [`Merger::requirements`].
+    #[boxed::future]
+    pub async fn requirements(&self, pull: &Pull) -> Result<Requirements> {
+        self.inputs.requirements(pull).await
+    }
+
     /// Returns the same as [`Merger::merge_state`].
     #[boxed::future]
-    pub async fn merge_state(&self, viewer: &Viewer, pull: &Pull) -> Result<MergeState> {
+    pub async fn merge_state(&self, pull: &Pull) -> Result<MergeState> {
         let is_plain = self.rules(pull).is_empty()
             && !self.flags(pull).has_blockers
             && state_items(pull).iter().all(|it| it.is_met);
         if !is_plain {
-            return self.merger.merge_state(viewer, self.repository, pull).await;
+            return self.inputs.merge_state(pull).await;
         }
         Ok(match self.statuses.get(&pull.head()) {
             Some(state) if !state.has_passed() => MergeState::Unstable,
@@ -136,7 +156,7 @@ impl<'a> Overview<'a> {
         }
         let mut decision = None;
         for rule in self.rules(pull).iter() {
-            for item in Box::pin(self.merger.review_items(self.repository, pull, rule)).await? {
+            for item in self.inputs.review_items(pull, rule).await? {
                 match item.kind {
                     Approvals | CodeOwners | LastPush if !item.is_met => {
                         return Ok(Some(ReviewDecision::ReviewRequired));
@@ -149,6 +169,22 @@ impl<'a> Overview<'a> {
         }
         Ok(decision)
     }
+}
+
+/// Selects the different states of the latest statuses of each head.
+fn select_states(pulls: &[&Pull]) -> platform_db::Statement {
+    let select = "SELECT DISTINCT repository_id, commit_id, state FROM commit_statuses WHERE is_latest = 1 \
+        AND repository_id";
+    concat([
+        is_in(
+            sql!(select),
+            distinct(pulls.iter().map(|it| it.issue.repository_id)),
+        ),
+        is_in(
+            sql!("AND commit_id"),
+            pulls.iter().map(|it| it.head().to_string()),
+        ),
+    ])
 }
 
 fn select_flags() -> platform_db::Statement {

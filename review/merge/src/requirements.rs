@@ -11,6 +11,7 @@ use review_pulls::{Mergeability, Pull, shows_merge};
 use tracker_core::Kind;
 
 use crate::error::Result;
+use crate::inputs::Inputs;
 use crate::limits::LISTED_NAMES;
 use crate::merge::{Candidate, authorize};
 use crate::{Merger, Requirement, RequirementKind, Requirements};
@@ -82,18 +83,11 @@ impl Merger {
         repository: &Repository,
         pull: &Pull,
     ) -> Result<Requirements> {
-        tracker_core::authorize(viewer, repository, Kind::Pull, Action::Read)?;
-        let candidate = Candidate {
-            rules: self
-                .protection
-                .branch_rules(repository, &pull.base_branch)
-                .await?,
-            view: self.view(repository).await?,
-            pull: pull.clone(),
-        };
-        Box::pin(self.evaluate(viewer, repository, &candidate, Purpose::default())).await
+        let inputs = Inputs::load(self, viewer, repository, vec![pull]).await?;
+        inputs.requirements(pull).await
     }
 
+    #[boxed::future]
     pub(crate) async fn evaluate(
         &self,
         viewer: &Viewer,
@@ -101,9 +95,31 @@ impl Merger {
         candidate: &Candidate,
         purpose: Purpose,
     ) -> Result<Requirements> {
-        let (pull, rules) = (&candidate.pull, &candidate.rules);
-        let lacks_key = rules.iter().any(|rule| rule.require_signed_commits)
-            && self.state().forge.secrets.signing_key().await?.is_none();
+        let Candidate { pull, rules, view } = candidate;
+        let inputs = Inputs::of_pull(self, (viewer, repository, pull), rules, Some(view));
+        inputs.evaluate(pull, purpose).await
+    }
+
+    pub(crate) async fn gate(&self, repository: &Repository, pull: &Pull) -> Result<Gate> {
+        match &self.findings {
+            Some(findings) => Ok(findings.gate(repository, pull).await?),
+            None => Ok(Gate::Disabled),
+        }
+    }
+}
+
+impl Inputs<'_> {
+    pub(crate) async fn requirements(&self, pull: &Pull) -> Result<Requirements> {
+        tracker_core::authorize(self.viewer, self.repository, Kind::Pull, Action::Read)?;
+        self.evaluate(pull, Purpose::default()).await
+    }
+
+    /// The one evaluator of the rules, for merges and for lists.
+    #[boxed::future]
+    async fn evaluate(&self, pull: &Pull, purpose: Purpose) -> Result<Requirements> {
+        let (viewer, repository, rules) = (self.viewer, self.repository, self.rules(pull));
+        let lacks_key =
+            rules.iter().any(|rule| rule.require_signed_commits) && self.lacks_key().await?;
         let mut found = Requirements {
             head: pull.head(),
             items: state_items(pull),
@@ -118,18 +134,18 @@ impl Merger {
             return Ok(found);
         }
         let method = purpose.method.or(found.methods.first().copied());
-        let blockers = async { Ok(self.tracker().open_blockers(viewer, &pull.issue).await?) };
+        let blockers = self.open_blockers(pull);
         let statuses = async {
             match purpose.awaits_all_statuses && !rules.requires_statuses() {
-                true => self.status_item(repository, pull, None).await.map(Some),
+                true => self.status_item(pull, None).await.map(Some),
                 false => Ok(None),
             }
         };
         let person = async {
-            Ok(match rules.is_empty() {
-                true => Person::default(),
-                false => self.protection.person(viewer, repository).await?,
-            })
+            match rules.is_empty() {
+                true => Ok(Person::default()),
+                false => self.person().await,
+            }
         };
         let (blockers, statuses, person) = tokio::try_join!(blockers, statuses, person)?;
         if blockers > 0 {
@@ -141,9 +157,7 @@ impl Merger {
         found.items.extend(statuses);
         let mut overrides_all = !rules.is_empty();
         for rule in rules.iter() {
-            let items =
-                Box::pin(self.rule_items(viewer, repository, candidate, rule, method, lacks_key));
-            let items = items.await?;
+            let items = self.rule_items(pull, rule, method, lacks_key).await?;
             found
                 .unmet_rules
                 .extend(items.iter().any(|item| !item.is_met).then(|| rule.label()));
@@ -169,39 +183,38 @@ impl Merger {
         Ok(found)
     }
 
+    #[boxed::future]
     async fn rule_items(
         &self,
-        viewer: &Viewer,
-        repository: &Repository,
-        Candidate { pull, view, rules }: &Candidate,
+        pull: &Pull,
         rule: &BranchRule,
         method: Option<MergeMethod>,
         lacks_key: bool,
     ) -> Result<Vec<Requirement>> {
+        let (rules, view) = (self.rules(pull), self.view().await?);
         let range = [pull.analysis.merge_base, pull.analysis.base, pull.head()];
         let statuses = async {
             match rule.enable_status_check {
-                true => self
-                    .status_item(repository, pull, Some(&rule.settings))
-                    .await
-                    .map(Some),
+                true => self.status_item(pull, Some(&rule.settings)).await.map(Some),
                 false => Ok(None),
             }
         };
-        let (statuses, violations, reviews) = tokio::try_join!(
-            statuses,
-            async {
-                Ok(self
-                    .protection
-                    .violations(viewer, view, rule, range)
-                    .await?)
-            },
-            self.review_items(repository, pull, rule),
-        )?;
+        let violations = async {
+            let protection = &self.merger.protection;
+            let mut found = protection
+                .violations(self.viewer, view, rule, range)
+                .await?;
+            if rule.require_signed_commits {
+                found.unsigned_commit = self.unsigned_commit(pull).await?;
+            }
+            Ok(found)
+        };
+        let (statuses, violations, reviews) =
+            tokio::try_join!(statuses, violations, self.review_items(pull, rule))?;
         let mut items = Vec::from_iter(statuses.into_iter().chain(reviews));
         items.extend(commit_items(rule, &violations, method, lacks_key));
         if rule.block_on_critical_findings {
-            items.push(self.findings_item(repository, pull).await?);
+            items.push(self.findings_item(pull).await?);
         }
         let is_as_shown = view
             .run(move |services| shows_merge(services, range))
@@ -229,19 +242,8 @@ impl Merger {
         Ok(items)
     }
 
-    pub(crate) async fn gate(&self, repository: &Repository, pull: &Pull) -> Result<Gate> {
-        match &self.findings {
-            Some(findings) => Ok(Box::pin(findings.gate(repository, pull)).await?),
-            None => Ok(Gate::Disabled),
-        }
-    }
-
-    pub(crate) async fn findings_item(
-        &self,
-        repository: &Repository,
-        pull: &Pull,
-    ) -> Result<Requirement> {
-        let problem = match self.gate(repository, pull).await? {
+    pub(crate) async fn findings_item(&self, pull: &Pull) -> Result<Requirement> {
+        let problem = match self.gate(pull).await? {
             Gate::Clear => None,
             Gate::Disabled => {
                 Some("The branch rule needs security scans, but scanning is off.".to_owned())
@@ -262,17 +264,10 @@ impl Merger {
     /// Returns the requirement for the statuses that a rule names, or else for all reported ones.
     pub(crate) async fn status_item(
         &self,
-        repository: &Repository,
         pull: &Pull,
         rule: Option<&BranchSettings>,
     ) -> Result<Requirement> {
-        let head = pull.head();
-        let statuses = self
-            .state()
-            .forge
-            .statuses
-            .latest(repository.key, &head)
-            .await?;
+        let statuses = self.statuses(pull).await?;
         let checks: Vec<(String, Option<StatusState>)> = match rule {
             Some(rule) => rule
                 .required_checks(&statuses)

@@ -11,6 +11,7 @@ use tracker_core::query::fetch_in;
 use tracker_core::{Condition, IssueId};
 
 use crate::error::Result;
+use crate::inputs::Inputs;
 use crate::limits::PULLS_PER_QUERY;
 use crate::pending::from_json;
 use crate::{MergeOptions, Merger, RequirementKind};
@@ -109,7 +110,18 @@ impl Merger {
         if let Some(state) = MergeState::of_row(pull) {
             return Ok(state);
         }
-        let found = self.requirements(viewer, repository, pull).await?;
+        let inputs = Inputs::load(self, viewer, repository, vec![pull]).await?;
+        inputs.merge_state(pull).await
+    }
+}
+
+impl Inputs<'_> {
+    #[boxed::future]
+    pub(crate) async fn merge_state(&self, pull: &Pull) -> Result<MergeState> {
+        if let Some(state) = MergeState::of_row(pull) {
+            return Ok(state);
+        }
+        let found = self.requirements(pull).await?;
         if found.lacks(RequirementKind::UpToDate) {
             return Ok(MergeState::Behind);
         }
@@ -119,8 +131,7 @@ impl Merger {
         {
             return Ok(MergeState::Blocked);
         }
-        let statuses = &self.state().forge.statuses;
-        let statuses = statuses.latest(repository.key, &pull.head()).await?;
+        let statuses = self.statuses(pull).await?;
         Ok(match statuses.iter().all(|it| it.state.has_passed()) {
             true => MergeState::Clean,
             false => MergeState::Unstable,

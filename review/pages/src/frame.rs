@@ -158,9 +158,10 @@ impl PullPage {
             ),
             statuses.latest(self.repo().key, &head)
         );
-        let overview = Overview::load(&self.merger, self.repo(), &[&self.pull]).await?;
+        let overview =
+            Overview::load(&self.merger, self.viewer(), self.repo(), &[&self.pull]).await?;
         Ok(Frame {
-            step: overview.next_step(self.viewer(), &self.pull).await?,
+            step: overview.next_step(&self.pull).await?,
             stack: self.merger.stack(self.repo(), &self.pull).await?,
             conversation: conversation?,
             branch: branch?,

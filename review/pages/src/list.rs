@@ -1,6 +1,6 @@
 //! Supplies the tracker's lists with the branches, checks and reviews of pull requests.
 //!
-//! A page costs a few queries for each repository on it. Only a pull request that may be ready is evaluated alone.
+//! A page costs a few queries, and some more for each repository in which a rule decides about a pull request.
 
 use std::collections::HashMap;
 
@@ -89,12 +89,16 @@ impl ListSource {
             .iter()
             .map(|it| (it.repository.key, &it.repository))
             .collect();
+        let mut groups = Vec::new();
         for (key, repository) in repositories {
-            let pulls = Vec::from_iter(pulls.iter().filter(|it| it.issue.repository_id == key));
-            let overview = Overview::load(&self.0, repository, &pulls).await?;
+            let own = pulls.iter().filter(|it| it.issue.repository_id == key);
+            groups.push((&**repository, Vec::from_iter(own)));
+        }
+        let overviews = Overview::load_each(&self.0, viewer, groups.clone()).await?;
+        for (overview, (_, pulls)) in overviews.iter().zip(groups) {
             for pull in pulls {
                 let (step, summary) = (
-                    overview.next_step(viewer, pull).await?,
+                    overview.next_step(pull).await?,
                     summaries.entry(pull.issue.id).or_default(),
                 );
                 summary.required_approvals = overview

@@ -29,12 +29,12 @@ pub(crate) async fn rows(page: &PullPage, stack: &Stack) -> Result<Markup, PageE
     if all.len() == 1 {
         return Ok(html! {});
     }
-    let overview = Overview::load(&page.merger, page.repo(), &all).await?;
+    let overview = Overview::load(&page.merger, page.viewer(), page.repo(), &all).await?;
     Ok(
         html! { ol.list.merge-stack aria-label="Stack" { @for it in &all {
             li.row aria-current=[(it.number() == page.pull.number()).then_some("true")] {
                 a.grow.wrap href=(it.path(page.repo())) { "#" (it.number()) " " (it.issue.title) }
-                (crate::state::badge(&overview.next_step(page.viewer(), it).await?))
+                (crate::state::badge(&overview.next_step(it).await?))
             }
         } } },
     )

@@ -125,9 +125,9 @@ fn changed_paths(
 }
 
 impl Protection {
-    /// Checks the commits that `head` would add to the branch at `base` against the branch's rule.
-    /// Its files are compared with those of `start`. It reads nothing if the rule has no requirements for
-    /// commits and files.
+    /// Checks the commits that `head` would add to the branch at `base` against the branch's rule, except for their
+    /// [signatures](Self::unsigned_commits). Its files are compared with those of `start`. It runs no query, and reads
+    /// nothing if the rule has no requirements for commits and files.
     #[boxed::future]
     pub async fn violations(
         &self,
@@ -136,11 +136,11 @@ impl Protection {
         rule: &BranchSettings,
         [start, base, head]: [ObjectId; 3],
     ) -> Result<Violations, ProtectionError> {
-        let has_protected_files = !rule.protected_file_patterns.is_empty();
-        if !rule.require_signed_commits && !rule.require_linear_history && !has_protected_files {
+        if !rule.require_linear_history && rule.protected_file_patterns.is_empty() {
             return Ok(Violations::default());
         }
-        let rule = rule.clone();
+        let mut rule = rule.clone();
+        rule.require_signed_commits = false;
         let read = view.run(move |services| {
             let (objects, cancel) = (services.objects, services.cancel);
             let range = Range {
@@ -151,5 +151,30 @@ impl Protection {
             Inspection::read(objects, &rule, range, cancel)
         });
         read.await?.finish(&self.state, viewer).await
+    }
+
+    /// Returns for each base and head a commit between them that has no verified signature.
+    #[boxed::future]
+    pub async fn unsigned_commits(
+        &self,
+        viewer: &Viewer,
+        view: &View,
+        ranges: Vec<[ObjectId; 2]>,
+    ) -> Result<Vec<Option<ObjectId>>, ProtectionError> {
+        let mut sets = Vec::new();
+        for [base, head] in ranges {
+            let read = view.run(move |services| {
+                let options = LogOptions {
+                    not: vec![base],
+                    limit: INSPECTED_COMMITS,
+                    ..LogOptions::default()
+                };
+                let page = log(services.objects, &head, &options, services.cancel)?;
+                let read = || CommitSignatures::read(services.objects, &page.commits);
+                (!page.more).then(read).transpose()
+            });
+            sets.push(read.await?.ok_or(ProtectionError::TooManyCommits)?);
+        }
+        Ok(CommitSignatures::first_unverified_of_each(sets, &self.state, viewer).await?)
     }
 }

@@ -107,6 +107,20 @@ impl Protection {
         Ok(branches.iter().map(|it| rules.effective(it)).collect())
     }
 
+    /// Returns the rules of some branches of several repositories, which share the queries.
+    #[boxed::future]
+    pub async fn rules_of_repositories(
+        &self,
+        branches: &[(&Repository, Vec<&str>)],
+    ) -> Result<Vec<Vec<EffectiveRules>>, DbError> {
+        let repositories = Vec::from_iter(branches.iter().map(|it| it.0));
+        let (all, mut found) = (self.store.rules_of_each(&repositories).await?, Vec::new());
+        for (rules, (_, names)) in all.iter().zip(branches) {
+            found.push(names.iter().map(|it| rules.effective(it)).collect());
+        }
+        Ok(found)
+    }
+
     /// Returns the number of approvals that each of some branches requires. It reads the rules once.
     #[boxed::future]
     pub async fn required_approvals(

@@ -38,3 +38,6 @@ pub(crate) const SHOWN_PATHS: usize = 5;
 
 /// The most recently reported contexts that the form of a branch rule names.
 pub(crate) const SUGGESTED_CONTEXTS: usize = 20;
+
+/// The most repositories whose rules one query reads.
+pub(crate) const REPOSITORIES_PER_QUERY: usize = 50;

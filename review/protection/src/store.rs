@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde_json::json;
 use storage_node_api::metadata::QueryError;
 
-use crate::limits::RULES;
+use crate::limits::{REPOSITORIES_PER_QUERY, RULES};
 use crate::rule::{RepositoryRules, Rules, Settings};
 use crate::scope::Scope;
 use crate::{Allowlist, BranchRule, BranchSettings, Rule, RuleId};
@@ -73,8 +73,11 @@ pub(crate) struct RuleStore {
     pub(crate) repositories: Repositories,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 struct Row {
+    /// Its repository or organisation, in a query for several.
+    #[serde(default)]
+    holder: i64,
     id: RuleId,
     kind: String,
     pattern: String,
@@ -145,8 +148,12 @@ impl RuleStore {
     }
 
     async fn load(&self, query: Statement) -> Result<Rules, DbError> {
+        Self::decode(self.db.fetch_all(query).await?)
+    }
+
+    fn decode(rows: Vec<Row>) -> Result<Rules, DbError> {
         let mut rules = Rules::default();
-        for row in self.db.fetch_all::<Row>(query).await? {
+        for row in rows {
             match row.kind.as_str() {
                 BranchSettings::KIND => {
                     match row.pattern.strip_prefix(RULESET_MARK).map(str::to_owned) {
@@ -181,11 +188,15 @@ impl RuleStore {
         if !repository.owner.is_organization {
             return Ok(Rules::default());
         }
-        let mut rules = self.of_organization(repository.owner.id).await?;
+        let rules = self.of_organization(repository.owner.id).await?;
+        Ok(Self::selecting(rules, repository))
+    }
+
+    fn selecting(mut rules: Rules, repository: &Repository) -> Rules {
         rules.branches.retain(|rule| rule.selects(&repository.name));
         rules.tags.retain(|rule| rule.selects(&repository.name));
         rules.sets.retain(|rule| rule.selects(&repository.name));
-        Ok(rules)
+        rules
     }
 
     pub(crate) async fn rules(&self, repository: &Repository) -> Result<RepositoryRules, DbError> {
@@ -193,8 +204,64 @@ impl RuleStore {
         if repository.is_wiki() {
             return Ok(RepositoryRules::default());
         }
-        let (own, mut inherited) =
-            tokio::try_join!(self.own(repository), self.inherited(repository))?;
+        let (own, inherited) = tokio::try_join!(self.own(repository), self.inherited(repository))?;
+        self.join(repository, own, inherited).await
+    }
+
+    /// Like [`Self::rules`], for several repositories that are no wikis, in their order.
+    #[boxed::future]
+    pub(crate) async fn rules_of_each(
+        &self,
+        repositories: &[&Repository],
+    ) -> Result<Vec<RepositoryRules>, DbError> {
+        const COLUMNS: &str = "id, kind, pattern, priority, settings, created, updated, revision";
+        let mut all = Vec::new();
+        for repositories in repositories.chunks(REPOSITORIES_PER_QUERY) {
+            let own = format!(
+                "SELECT repository_id AS holder, {COLUMNS}, '' AS selection FROM protection_rules"
+            );
+            let own = SqlBuilder::new(sql!(own))
+                .push_in("WHERE repository_id", repositories.iter().map(|it| it.key))
+                .push(sql!("ORDER BY priority, created, id"))
+                .build();
+            let own: Vec<Row> = self.db.fetch_all(own).await?;
+            let mut owners = Vec::from_iter(repositories.iter().map(|it| &it.owner));
+            owners.retain(|it| it.is_organization);
+            let mut inherited = Vec::<Row>::new();
+            if !owners.is_empty() {
+                let select = format!(
+                    "SELECT organization_id AS holder, {COLUMNS}, selection FROM organization_rules"
+                );
+                let select = SqlBuilder::new(sql!(select))
+                    .push_in("WHERE organization_id", owners.iter().map(|it| it.id))
+                    .push(sql!("ORDER BY priority, created, id"))
+                    .build();
+                inherited = self.db.fetch_all(select).await?;
+            }
+            let of_holder = |rows: &[Row], holder: i64| {
+                Self::decode(
+                    rows.iter()
+                        .filter(|it| it.holder == holder)
+                        .cloned()
+                        .collect(),
+                )
+            };
+            for repository in repositories {
+                let own = of_holder(&own, repository.key.0)?;
+                let inherited = of_holder(&inherited, repository.owner.id.0)?;
+                let inherited = Self::selecting(inherited, repository);
+                all.push(self.join(repository, own, inherited).await?);
+            }
+        }
+        Ok(all)
+    }
+
+    async fn join(
+        &self,
+        repository: &Repository,
+        own: Rules,
+        mut inherited: Rules,
+    ) -> Result<RepositoryRules, DbError> {
         inherited.branches.extend(
             inherited
                 .sets

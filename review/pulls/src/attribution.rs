@@ -4,7 +4,7 @@
 //! job, so a job's push is recorded before it takes effect, under the people behind its run. So is
 //! a maintainer's push to a fork, because the fork's CI must not trust it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -12,11 +12,12 @@ use domain::tokens::ACTIONS_ACCOUNT;
 use domain::{AccountId, DbError, Forge, RepositoryKey, Viewer};
 use git_id::ObjectId;
 use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict};
-use platform_db::{Batch, Db, Statement, sql};
+use platform_db::{Batch, Db, SqlBuilder, Statement, sql};
 use platform_jobs::RefsPushed;
+use tracker_core::IssueId;
+use tracker_core::query::{distinct, fetch_in, is_in};
 
-use crate::limits::HEAD_PUSHERS;
-use crate::update_commits::for_commits;
+use crate::limits::{CHUNK, HEAD_PUSHERS};
 use crate::{Pull, Pulls, Revision, UPDATE_BRANCH_PREFIX};
 
 /// An `account_id` of 0 stands for a person who is not known.
@@ -51,6 +52,12 @@ pub(crate) const RETENTION: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 /// The most rows that one batch adds, and the most expired ones that it removes.
 const ROWS_PER_BATCH: usize = 100;
 
+/// The most commits whose pushers one query reads.
+const COMMITS_PER_QUERY: usize = 500;
+
+/// The accounts that are recorded as pushers, by repository and commit.
+type Pushers = HashMap<(RepositoryKey, String), Vec<AccountId>>;
+
 /// The people who are responsible for a push or a pull request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Attribution {
@@ -60,37 +67,60 @@ pub struct Attribution {
     pub has_unknown: bool,
 }
 
+/// The push that gave a pull request a head.
+#[derive(Clone, Copy, Debug)]
+pub struct Push {
+    /// The commit.
+    pub head: ObjectId,
+    /// The pusher that the pull request recorded, which may be known before the event is delivered.
+    pub seen: Option<AccountId>,
+}
+
 impl Pulls {
-    /// Returns the author of a pull request and, if that is a job or a service account, the people
+    /// Returns the author of each pull request and, if that is a job or a service account, the people
     /// behind it.
     #[boxed::future]
-    pub async fn initiators(&self, pull: &Pull) -> Result<Attribution, DbError> {
-        let mut accounts = vec![pull.issue.author_id];
-        if [ACTIONS_ACCOUNT, crate::PATCH_BOT].contains(&pull.issue.author_id) {
-            let query =
-                "SELECT account_id FROM pull_initiators WHERE repository_id = $1 AND number = $2";
-            accounts = self
-                .db()
-                .fetch_all(sql!(query, pull.issue.repository_id, pull.number()))
-                .await?;
-        }
-        // The people behind a patch are recorded just after its pull request is opened.
-        if accounts.is_empty() && pull.issue.author_id == crate::PATCH_BOT {
-            accounts.push(UNKNOWN);
-        }
-        // The people who asked for a patch are also behind the pull request into which it was merged.
-        let patches = "SELECT x.account_id FROM pulls p CROSS JOIN pull_initiators x CROSS JOIN issues i \
-            WHERE p.repository_id = $1 AND p.base_branch = $2 AND p.number > $3 AND p.merge_commit IS NOT NULL \
-            AND x.repository_id = $1 AND x.number = p.number AND i.id = p.issue_id AND i.author_id = $4";
-        let patches = sql!(
-            patches,
-            pull.head_repository,
-            pull.head_branch,
-            pull.number(),
-            crate::PATCH_BOT
+    pub async fn initiators(&self, pulls: &[&Pull]) -> Result<Vec<Attribution>, DbError> {
+        let is_by_bot =
+            |pull: &Pull| [ACTIONS_ACCOUNT, crate::PATCH_BOT].contains(&pull.issue.author_id);
+        let own = "SELECT o.issue_id, x.account_id FROM pulls o CROSS JOIN pull_initiators x \
+            WHERE x.repository_id = o.repository_id AND x.number = o.number AND o.issue_id";
+        let of_bots = Vec::from_iter(
+            pulls
+                .iter()
+                .filter(|it| is_by_bot(it))
+                .map(|it| it.issue.id),
         );
-        accounts.extend(self.db().fetch_all::<AccountId>(patches).await?);
-        self.attribute(accounts).await
+        let own: Vec<(IssueId, AccountId)> =
+            fetch_in(self.db(), [own, ""], &of_bots, CHUNK).await?;
+        // The people who asked for a patch are also behind the pull request into which it was merged.
+        let select = "SELECT o.issue_id, x.account_id FROM pulls o CROSS JOIN pulls p CROSS JOIN pull_initiators x \
+            CROSS JOIN issues i WHERE p.repository_id = o.head_repository_id AND p.base_branch = o.head_branch \
+            AND p.number > o.number AND p.merge_commit IS NOT NULL AND x.repository_id = p.repository_id \
+            AND x.number = p.number AND i.id = p.issue_id AND i.author_id = $1 AND o.issue_id";
+        let mut patches: Vec<(IssueId, AccountId)> = Vec::new();
+        for pulls in pulls.chunks(CHUNK) {
+            let select = is_in(
+                sql!(select, crate::PATCH_BOT),
+                pulls.iter().map(|it| it.issue.id),
+            );
+            patches.append(&mut self.db().fetch_all(select).await?);
+        }
+        let mut lists = Vec::new();
+        for pull in pulls {
+            let issue = &pull.issue;
+            let mut accounts =
+                Vec::from_iter(own.iter().filter(|it| it.0 == issue.id).map(|it| it.1));
+            if !is_by_bot(pull) {
+                accounts.push(issue.author_id);
+            } else if accounts.is_empty() && issue.author_id == crate::PATCH_BOT {
+                // The people behind a patch are recorded just after its pull request is opened.
+                accounts.push(UNKNOWN);
+            }
+            accounts.extend(patches.iter().filter(|it| it.0 == issue.id).map(|it| it.1));
+            lists.push(accounts);
+        }
+        self.attribute(lists).await
     }
 
     /// Records the people who asked for a patch, so that their approvals do not count.
@@ -109,67 +139,110 @@ impl Pulls {
         self.db().execute(Vec::from_iter(rows)).await.map(drop)
     }
 
-    /// Returns whether a bot or a service account opened a pull request, or it began as a dependency update.
+    /// Returns those of some pull requests that a bot or a service account opened, or that began as a dependency update.
     #[boxed::future]
-    pub async fn is_automated(&self, pull: &Pull) -> Result<bool, DbError> {
-        if pull.head_branch.starts_with(UPDATE_BRANCH_PREFIX) {
-            return Ok(true);
+    pub async fn automated(&self, pulls: &[&Pull]) -> Result<HashSet<IssueId>, DbError> {
+        let select = "SELECT i.id FROM issues i CROSS JOIN pulls p WHERE p.issue_id = i.id \
+            AND (EXISTS (SELECT 1 FROM users u WHERE u.id = i.author_id AND u.name LIKE '%[bot]') \
+            OR EXISTS (SELECT 1 FROM service_token_issuers t WHERE t.account_id = i.author_id) \
+            OR EXISTS (SELECT 1 FROM pull_revisions r CROSS JOIN update_commits c WHERE r.issue_id = i.id \
+            AND r.number = 1 AND c.repository_id = p.head_repository_id AND c.kind = 'update' \
+            AND c.commit_id = r.head)) AND i.id";
+        let (mut found, mut others) = (HashSet::new(), Vec::new());
+        for pull in pulls {
+            match pull.head_branch.starts_with(UPDATE_BRANCH_PREFIX) {
+                true => found.extend([pull.issue.id]),
+                false => others.push(pull.issue.id),
+            }
         }
-        let query = "SELECT id FROM users WHERE id = $1 AND name LIKE '%[bot]' \
-             UNION ALL SELECT account_id FROM service_token_issuers WHERE account_id = $1 \
-             UNION ALL SELECT c.id FROM pull_revisions r JOIN update_commits c ON c.repository_id = $2 \
-             AND c.kind = 'update' AND c.commit_id = r.head WHERE r.issue_id = $3 AND r.number = 1 LIMIT 1";
-        let query = sql!(
-            query,
-            pull.issue.author_id,
-            pull.head_repository,
-            pull.issue.id
-        );
-        Ok(self.db().fetch_optional::<i64>(query).await?.is_some())
+        let others: Vec<IssueId> = fetch_in(self.db(), [select, ""], &others, CHUNK).await?;
+        found.extend(others);
+        Ok(found)
     }
 
-    /// Returns the people who pushed some revisions of a pull request, or any of `commits` as a branch's tip.
+    /// Returns for each pull request the people who pushed some of its revisions, or any of some commits as a
+    /// branch's tip.
     #[boxed::future]
     pub async fn pushers_of(
         &self,
-        pull: &Pull,
-        revisions: &[Revision],
-        mut commits: Vec<ObjectId>,
-    ) -> Result<Attribution, DbError> {
-        commits.extend(revisions.iter().map(|it| it.head));
-        let select = "SELECT commit_id, account_id FROM commit_pushers WHERE repository_id = $1";
-        let mut rows: Vec<(String, AccountId)> = Vec::new();
-        for query in for_commits(&sql!(select, pull.head_repository), "commit_id", &commits) {
-            rows.append(&mut self.db().fetch_all(query).await?);
+        changes: Vec<(&Pull, Vec<Revision>, Vec<ObjectId>)>,
+    ) -> Result<Vec<Attribution>, DbError> {
+        let mut keys = Vec::new();
+        for (pull, revisions, commits) in &changes {
+            let commits = revisions.iter().map(|it| &it.head).chain(commits);
+            keys.push(Vec::from_iter(
+                commits.map(|it| (pull.head_repository, it.to_string())),
+            ));
         }
-        let mut accounts = Vec::from_iter(rows.iter().map(|row| row.1));
-        // The first revision names the author, who need not have pushed it.
-        for revision in revisions.iter().filter(|it| it.number > 1) {
-            let head = revision.head.to_string();
-            match revision.actor.filter(|id| *id != ACTIONS_ACCOUNT) {
-                Some(actor) => accounts.push(actor),
-                None if rows.iter().any(|row| row.0 == head) => {}
-                None => accounts.push(UNKNOWN),
+        let (recorded, mut lists) = (self.recorded_pushers(keys.concat()).await?, Vec::new());
+        for ((pull, revisions, _), keys) in changes.iter().zip(keys) {
+            let mut accounts = Vec::from_iter(
+                keys.iter()
+                    .filter_map(|it| recorded.get(it))
+                    .flatten()
+                    .copied(),
+            );
+            // The first revision names the author, who need not have pushed it.
+            for revision in revisions.iter().filter(|it| it.number > 1) {
+                let head = (pull.head_repository, revision.head.to_string());
+                match revision.actor.filter(|id| *id != ACTIONS_ACCOUNT) {
+                    Some(actor) => accounts.push(actor),
+                    None if recorded.contains_key(&head) => {}
+                    None => accounts.push(UNKNOWN),
+                }
             }
+            lists.push(accounts);
         }
-        self.attribute(accounts).await
+        self.attribute(lists).await
     }
 
-    /// Returns the people who pushed `head` to a branch of a pull request's head repository. `seen` is
-    /// the pusher that the pull request recorded, which may be known before the event is delivered.
+    /// Returns for each pull request the people who made a push to a branch of its head repository.
     #[boxed::future]
     pub async fn pushed_by(
         &self,
-        pull: &Pull,
-        head: ObjectId,
-        seen: Option<AccountId>,
-    ) -> Result<Attribution, DbError> {
-        let mut accounts = pushers(self.db(), pull.head_repository, &head.to_string()).await?;
-        accounts.extend(seen.filter(|id| *id != ACTIONS_ACCOUNT));
-        if accounts.is_empty() {
-            accounts.push(UNKNOWN);
+        pushes: Vec<(&Pull, Option<Push>)>,
+    ) -> Result<Vec<Attribution>, DbError> {
+        let key = |pull: &Pull, push: &Push| (pull.head_repository, push.head.to_string());
+        let keys = Vec::from_iter(
+            pushes
+                .iter()
+                .filter_map(|(pull, push)| Some(key(pull, push.as_ref()?))),
+        );
+        let (recorded, mut lists) = (self.recorded_pushers(keys).await?, Vec::new());
+        for (pull, push) in &pushes {
+            let mut accounts: Vec<AccountId> = Vec::new();
+            if let Some(push) = push {
+                accounts.extend(recorded.get(&key(pull, push)).into_iter().flatten());
+                accounts.extend(push.seen.filter(|id| *id != ACTIONS_ACCOUNT));
+            }
+            if accounts.is_empty() {
+                accounts.push(UNKNOWN);
+            }
+            lists.push(accounts);
         }
-        self.attribute(accounts).await
+        self.attribute(lists).await
+    }
+
+    async fn recorded_pushers(
+        &self,
+        commits: Vec<(RepositoryKey, String)>,
+    ) -> Result<Pushers, DbError> {
+        let (commits, mut found) = (distinct(commits), Pushers::new());
+        for commits in commits.chunks(COMMITS_PER_QUERY) {
+            let select = sql!("SELECT repository_id, commit_id, account_id FROM commit_pushers");
+            let select = SqlBuilder::new(select)
+                .push_in(
+                    "WHERE repository_id",
+                    distinct(commits.iter().map(|it| it.0)),
+                )
+                .push_in("AND commit_id", commits.iter().map(|it| &it.1))
+                .build();
+            let rows: Vec<(RepositoryKey, String, AccountId)> = self.db().fetch_all(select).await?;
+            for (repository, commit, account) in rows {
+                found.entry((repository, commit)).or_default().push(account);
+            }
+        }
+        Ok(found)
     }
 
     /// Returns the first heads of a pull request, oldest first, each with the accounts that are known to
@@ -231,23 +304,27 @@ impl Pulls {
         .await
     }
 
-    /// Adds the people who hold the tokens of service accounts.
-    async fn attribute(&self, accounts: Vec<AccountId>) -> Result<Attribution, DbError> {
-        let mut accounts = BTreeSet::from_iter(accounts);
-        let has_unknown = accounts.remove(&UNKNOWN);
-        for account in accounts.clone() {
+    /// Adds the people who hold the tokens of service accounts to each list.
+    async fn attribute(&self, lists: Vec<Vec<AccountId>>) -> Result<Vec<Attribution>, DbError> {
+        let select = "SELECT account_id, issuer_id FROM service_token_issuers WHERE account_id";
+        let all = distinct(lists.concat());
+        let issuers: Vec<(AccountId, AccountId)> =
+            fetch_in(self.db(), [select, ""], &all, CHUNK).await?;
+        let attribute = |list: Vec<AccountId>| {
+            let mut accounts = BTreeSet::from_iter(list.iter().copied());
+            let has_unknown = accounts.remove(&UNKNOWN);
             accounts.extend(
-                self.state()
-                    .forge
-                    .organizations
-                    .token_issuers(account)
-                    .await?,
+                issuers
+                    .iter()
+                    .filter(|it| list.contains(&it.0))
+                    .map(|it| it.1),
             );
-        }
-        Ok(Attribution {
-            accounts,
-            has_unknown,
-        })
+            Attribution {
+                accounts,
+                has_unknown,
+            }
+        };
+        Ok(lists.into_iter().map(attribute).collect())
     }
 
     /// Returns the statements that record the people behind a new pull request, if a job opens it.

@@ -16,6 +16,7 @@ mod attribution;
 mod branch;
 mod by_branch;
 mod by_commit;
+mod chains;
 mod codeowners;
 pub mod conditions;
 mod conflicts;
@@ -52,7 +53,7 @@ use platform_jobs::Registry;
 use tracker_core::Tracker;
 
 pub use analysis::{Analysis, FileConflict, Mergeability};
-pub use attribution::Attribution;
+pub use attribution::{Attribution, Push};
 pub use branch::{HeadBranch, UpdateStyle};
 pub use codeowners::{LineError, OwnedFiles};
 pub use conflicts::{ConflictHunk, ConflictedFile, Resolution};

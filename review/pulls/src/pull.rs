@@ -88,6 +88,8 @@ pub struct MergeResult {
 /// One head that a pull request has had.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Revision {
+    /// Its pull request.
+    pub issue_id: IssueId,
     /// Its position, from 1.
     pub number: u64,
     /// The commit. One that a force-push replaced is kept while the pull request is open.
@@ -400,7 +402,11 @@ impl Pulls {
     /// Loads the pull requests whose ids a query selects, by number.
     pub(crate) async fn select(&self, ids: Statement) -> Result<Vec<Pull>, DbError> {
         let ids: Vec<IssueId> = self.db().fetch_all(ids).await?;
-        let mut issues = self.tracker.issues_by_ids(&ids).await?;
+        self.by_ids(&ids).await
+    }
+
+    pub(crate) async fn by_ids(&self, ids: &[IssueId]) -> Result<Vec<Pull>, DbError> {
+        let mut issues = self.tracker.issues_by_ids(ids).await?;
         issues.sort_by_key(|issue| issue.number);
         self.of_issues(issues).await
     }
@@ -413,11 +419,35 @@ impl Pulls {
     /// Lists the heads that a pull request has had, newest first.
     #[boxed::future]
     pub async fn revisions(&self, pull: &Pull, slice: Slice) -> Result<Page<Revision>, DbError> {
-        let select = "SELECT number, head, merge_base, is_forced, actor, created \
+        let select = "SELECT issue_id, number, head, merge_base, is_forced, actor, created \
             FROM pull_revisions WHERE issue_id = $1 ORDER BY number DESC";
         self.db()
             .fetch_page(sql!(select, pull.issue.id), slice)
             .await
+    }
+
+    /// Returns the last `limit` revisions of each pull request, newest first.
+    #[boxed::future]
+    pub async fn last_revisions(
+        &self,
+        pulls: &[&Pull],
+        limit: u32,
+    ) -> Result<Vec<Vec<Revision>>, DbError> {
+        let select = "SELECT r.issue_id, r.number, r.head, r.merge_base, r.is_forced, r.actor, r.created \
+            FROM pull_revisions r WHERE r.number + $1 > \
+            (SELECT max(l.number) FROM pull_revisions l WHERE l.issue_id = r.issue_id)";
+        let mut found = HashMap::<IssueId, Vec<Revision>>::new();
+        for pulls in pulls.chunks(CHUNK) {
+            let select = SqlBuilder::new(sql!(select, limit))
+                .push_in("AND r.issue_id", pulls.iter().map(|it| it.issue.id))
+                .push(sql!("ORDER BY r.issue_id, r.number DESC"))
+                .build();
+            for revision in self.db().fetch_all::<Revision>(select).await? {
+                found.entry(revision.issue_id).or_default().push(revision);
+            }
+        }
+        let of_pull = |pull: &&Pull| found.get(&pull.issue.id).cloned().unwrap_or_default();
+        Ok(pulls.iter().map(of_pull).collect())
     }
 
     /// Returns a statement that appends the current head to the revisions.

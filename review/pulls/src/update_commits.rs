@@ -48,7 +48,7 @@ fn is_update(name: &RefName) -> bool {
 }
 
 /// Returns a statement for each chunk of commits, which compares them with the column `column`.
-pub(crate) fn for_commits(start: &Statement, column: &str, commits: &[ObjectId]) -> Vec<Statement> {
+fn for_commits(start: &Statement, column: &str, commits: &[ObjectId]) -> Vec<Statement> {
     let statement = |commits: &[ObjectId]| {
         SqlBuilder::new(start.clone())
             .push_in(

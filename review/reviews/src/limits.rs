@@ -31,5 +31,7 @@ pub(crate) const HUNK_LINE_BYTES: usize = 240;
 pub(crate) const QUOTED_BYTES: usize = 16 << 10;
 /// The most reviews in one query, since each may hold a whole body.
 pub(crate) const REVIEWS_PER_QUERY: usize = 50;
+/// The most pull requests whose reviews one query summarises.
+pub(crate) const PULLS_PER_QUERY: usize = 100;
 /// The most rows that one batch of a job updates.
 pub(crate) const UPDATES_PER_BATCH: usize = 100;

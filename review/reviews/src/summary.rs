@@ -5,9 +5,10 @@ use std::collections::HashSet;
 use domain::{AccountId, DbError, Repository};
 use platform_db::sql;
 use review_pulls::Pull;
+use tracker_core::query::{concat, is_in};
 
 use crate::error::Result;
-use crate::limits::REVIEWERS;
+use crate::limits::{PULLS_PER_QUERY, REVIEWERS};
 use crate::span::has_same_changes;
 use crate::{Review, ReviewSummary, Reviews, Span, StandingVerdict};
 
@@ -21,11 +22,52 @@ impl Reviews {
              GROUP BY author_id ORDER BY min(sequence) LIMIT $3",
             issue.id, issue.author_id, REVIEWERS
         ));
-        let unresolved = self.unresolved_threads(pull);
-        let (mut reviews, mut commenters, unresolved_threads) =
-            futures_util::try_join!(self.latest(pull), reviewers, unresolved)?;
+        let pulls = [pull];
+        let (mut commenters, mut unresolved, reviews) = futures_util::try_join!(
+            reviewers,
+            self.unresolved_threads(&pulls),
+            self.latest(pull)
+        )?;
+        let verdicts = self.standing(repository, pull, reviews).await?;
+        commenters.retain(|account| verdicts.iter().all(|it| it.reviewer != *account));
+        Ok(ReviewSummary {
+            verdicts,
+            commenters,
+            unresolved_threads: unresolved.pop().unwrap_or(0),
+        })
+    }
+
+    /// Returns the [verdicts](ReviewSummary::verdicts) on each of some pull requests. Checks no permission.
+    #[boxed::future]
+    pub async fn verdicts(
+        &self,
+        repository: &Repository,
+        pulls: &[&Pull],
+    ) -> Result<Vec<Vec<StandingVerdict>>> {
+        let mut all = Vec::new();
+        for pulls in pulls.chunks(PULLS_PER_QUERY) {
+            let reviews = self.latest_of_all(pulls).await?;
+            for pull in pulls {
+                let own = Vec::from_iter(
+                    reviews
+                        .iter()
+                        .filter(|it| it.issue_id == pull.issue.id)
+                        .cloned(),
+                );
+                all.push(self.standing(repository, pull, own).await?);
+            }
+        }
+        Ok(all)
+    }
+
+    /// Picks the verdicts that stand from a pull request's latest reviews. It runs no query.
+    async fn standing(
+        &self,
+        repository: &Repository,
+        pull: &Pull,
+        mut reviews: Vec<Review>,
+    ) -> Result<Vec<StandingVerdict>> {
         reviews.retain(|review| review.is_latest && !review.is_dismissed);
-        commenters.retain(|account| reviews.iter().all(|review| review.author_id != *account));
         let fresh = self.fresh_spans(repository, pull, &reviews).await?;
         let verdicts = reviews.iter().filter_map(|review| {
             Some(StandingVerdict {
@@ -36,24 +78,31 @@ impl Reviews {
                 is_stale: !fresh.contains(&review.span()),
             })
         });
-        Ok(ReviewSummary {
-            verdicts: verdicts.collect(),
-            commenters,
-            unresolved_threads,
-        })
+        Ok(verdicts.collect())
     }
 
     /// Returns each author's last verdict and last review, without their texts and counts.
     pub(crate) async fn latest(&self, pull: &Pull) -> Result<Vec<Review>, DbError> {
-        let query = sql!(
-            "SELECT id, issue_id, author_id, verdict, '' AS body, commit_id, is_latest, is_official, is_dismissed, \
-             submitted, updated, carried_head, carried_base, 0 AS comment_count FROM reviews r \
-             WHERE issue_id = $1 AND (is_latest = 1 OR NOT EXISTS (SELECT 1 FROM reviews later \
-             WHERE later.issue_id = r.issue_id AND later.author_id = r.author_id AND later.sequence > r.sequence)) \
-             ORDER BY is_latest DESC, is_official DESC, sequence LIMIT $2",
-            pull.issue.id,
-            REVIEWERS
+        self.latest_of_all(&[pull]).await
+    }
+
+    #[boxed::future]
+    async fn latest_of_all(&self, pulls: &[&Pull]) -> Result<Vec<Review>, DbError> {
+        const COLUMNS: &str = "id, issue_id, author_id, verdict, commit_id, is_latest, is_official, is_dismissed, \
+            submitted, updated, carried_head, carried_base";
+        let select = format!(
+            "SELECT {COLUMNS}, '' AS body, 0 AS comment_count FROM (SELECT {COLUMNS}, row_number() OVER \
+             (PARTITION BY issue_id ORDER BY is_latest DESC, is_official DESC, sequence) AS place FROM reviews r \
+             WHERE (is_latest = 1 OR NOT EXISTS (SELECT 1 FROM reviews later WHERE later.issue_id = r.issue_id \
+             AND later.author_id = r.author_id AND later.sequence > r.sequence)) AND issue_id"
         );
+        let query = concat([
+            is_in(sql!(select), pulls.iter().map(|it| it.issue.id)),
+            sql!(
+                ") ranked WHERE place <= $1 ORDER BY issue_id, place",
+                REVIEWERS
+            ),
+        ]);
         self.db().fetch_all(query).await
     }
 

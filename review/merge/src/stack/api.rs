@@ -75,7 +75,7 @@ async fn show(
 ) -> Result<Json<Vec<StackEntry>>, ApiError> {
     let pull = merger.pulls().get(&viewer, &repo, index).await?;
     let (stack, mut entries) = (merger.stack(&repo, &pull).await?, Vec::new());
-    let overview = Overview::load(&merger, &repo, &stack.around(&pull)).await?;
+    let overview = Overview::load(&merger, &viewer, &repo, &stack.around(&pull)).await?;
     for it in stack.around(&pull) {
         entries.push(StackEntry {
             number: it.number(),
@@ -83,7 +83,7 @@ async fn show(
             base_branch: it.base_branch.clone(),
             head_branch: it.head_branch.clone(),
             head_commit_id: it.head().to_string(),
-            next_step: overview.next_step(&viewer, it).await?,
+            next_step: overview.next_step(it).await?,
         });
     }
     Ok(Json(entries))

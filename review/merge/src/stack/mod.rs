@@ -11,10 +11,12 @@ use domain::Repository;
 use git_id::RefName;
 use platform_db::sql;
 use review_pulls::{By, Pull};
+use tracker_core::IssueId;
+use tracker_core::query::{distinct, fetch_in};
 
 use crate::Merger;
 use crate::error::Result;
-use crate::limits::{PULLS_PER_QUERY, STACK_PULLS};
+use crate::limits::{CHAINED_PULLS, PULLS_PER_QUERY, STACK_PULLS};
 
 /// The usual names of branches that outlive their pull requests.
 const LONG_LIVED: [&str; 11] = [
@@ -50,34 +52,55 @@ impl Stack {
 impl Merger {
     /// Returns whether a pull request's branch is a default, protected or customary one, or has lived on after a merge.
     async fn is_long_lived(&self, repository: &Repository, pull: &Pull) -> Result<bool> {
-        let branch = &pull.head_branch;
-        if LONG_LIVED.contains(&branch.to_ascii_lowercase().as_str())
-            || branch.starts_with("release/")
-        {
-            return Ok(true);
+        Ok(self
+            .short_lived(repository, vec![pull.clone()])
+            .await?
+            .is_empty())
+    }
+
+    /// Keeps the pull requests whose branches are not [long-lived](Self::is_long_lived).
+    #[boxed::future]
+    async fn short_lived(
+        &self,
+        repository: &Repository,
+        mut pulls: Vec<Pull>,
+    ) -> Result<Vec<Pull>> {
+        pulls.retain(|pull| {
+            let branch = &pull.head_branch;
+            !LONG_LIVED.contains(&branch.to_ascii_lowercase().as_str())
+                && !branch.starts_with("release/")
+        });
+        if pulls.is_empty() {
+            return Ok(pulls);
         }
-        let select = "SELECT head_commit FROM pulls WHERE head_repository_id = $1 AND head_branch = $2 AND number <> $3 \
-            AND merge_commit IS NOT NULL AND has_head_branch = 1 ORDER BY number DESC LIMIT 1";
-        let merged: Option<String> = self
-            .db()
-            .fetch_optional(sql!(select, repository.key, branch, pull.number()))
+        let select = "SELECT o.issue_id, (SELECT p.head_commit FROM pulls p WHERE p.head_repository_id = o.repository_id \
+            AND p.head_branch = o.head_branch AND p.number <> o.number AND p.merge_commit IS NOT NULL \
+            AND p.has_head_branch = 1 ORDER BY p.number DESC LIMIT 1) AS merged FROM pulls o WHERE o.issue_id";
+        let ids = Vec::from_iter(pulls.iter().map(|it| it.issue.id));
+        let merged: Vec<(IssueId, Option<String>)> =
+            fetch_in(self.db(), [select, ""], &ids, PULLS_PER_QUERY as usize).await?;
+        let branches = Vec::from_iter(pulls.iter().map(|it| it.head_branch.as_str()));
+        let rules = self
+            .protection
+            .rules_of_branches(repository, &branches)
             .await?;
-        let (view, head) = (self.view(repository).await?, pull.head());
-        if let Some(merged) = merged.and_then(|it| it.parse().ok())
-            && view
-                .run(move |services| crate::commit::contains(services, head, merged))
-                .await?
-        {
-            return Ok(true);
-        }
-        Ok(
-            view.refs().head_target().and_then(RefName::as_branch) == Some(branch)
-                || !self
-                    .protection
-                    .branch_rules(repository, branch)
+        let (view, mut kept) = (self.view(repository).await?, Vec::new());
+        for (pull, rules) in pulls.into_iter().zip(rules) {
+            let default = view.refs().head_target().and_then(RefName::as_branch);
+            if !rules.is_empty() || default == Some(pull.head_branch.as_str()) {
+                continue;
+            }
+            let (head, row) = (pull.head(), merged.iter().find(|it| it.0 == pull.issue.id));
+            if let Some(merged) = row.and_then(|it| it.1.as_ref()?.parse().ok())
+                && view
+                    .run(move |services| crate::commit::contains(services, head, merged))
                     .await?
-                    .is_empty(),
-        )
+            {
+                continue;
+            }
+            kept.push(pull);
+        }
+        Ok(kept)
     }
 
     /// Returns why a pull request's branch must not be rewritten.
@@ -130,20 +153,29 @@ impl Merger {
         repository: &Repository,
         pull: &Pull,
     ) -> Result<Option<Pull>> {
+        Ok(self.parents(repository, &[pull]).await?.pop().flatten())
+    }
+
+    /// Returns the [parent](Self::parent) of each pull request.
+    #[boxed::future]
+    pub(crate) async fn parents(
+        &self,
+        repository: &Repository,
+        pulls: &[&Pull],
+    ) -> Result<Vec<Option<Pull>>> {
+        let bases = distinct(pulls.iter().map(|it| it.base_branch.as_str()));
         let found = self
             .pulls()
-            .open_pulls(
-                repository.key,
-                By::Head(repository.key, &pull.base_branch),
-                0,
-                1,
-            )
-            .await?
-            .pop();
-        Ok(match found {
-            Some(it) if !self.is_long_lived(repository, &it).await? => Some(it),
-            _ => None,
-        })
+            .oldest_from_branches(repository.key, &bases)
+            .await?;
+        let found = self.short_lived(repository, found).await?;
+        let parent = |pull: &&Pull| {
+            found
+                .iter()
+                .find(|it| it.head_branch == pull.base_branch)
+                .cloned()
+        };
+        Ok(pulls.iter().map(parent).collect())
     }
 
     #[boxed::future]
@@ -178,21 +210,44 @@ impl Merger {
         if !pull.is_open() {
             return Ok(stack);
         }
+        let chained = self.pulls().chained_to(pull, CHAINED_PULLS).await?;
+        if chained.is_empty() {
+            return Ok(stack);
+        }
+        let mut parents = Vec::from_iter(chained.iter().chain([pull]).cloned());
+        // Only a branch on which another pull request builds needs a closer look.
+        parents.retain(|it| {
+            let mut all = chained.iter().chain([pull]);
+            !it.is_from_fork() && all.any(|child| child.base_branch == it.head_branch)
+        });
+        let parents = self.short_lived(repository, parents).await?;
+        let is_parent = |pull: &Pull| parents.iter().any(|it| it.number() == pull.number());
         let fits = |stack: &Stack, next: &Pull| {
             let all = stack.around(pull);
             all.len() < STACK_PULLS && all.iter().all(|it| it.number() != next.number())
         };
-        while let Some(parent) = self
-            .parent(repository, stack.below.first().unwrap_or(pull))
-            .await?
-            && fits(&stack, &parent)
-        {
-            stack.below.insert(0, parent);
+        loop {
+            let base = &stack.below.first().unwrap_or(pull).base_branch;
+            let oldest = chained
+                .iter()
+                .find(|it| !it.is_from_fork() && it.head_branch == *base);
+            match oldest.filter(|it| is_parent(it) && fits(&stack, it)) {
+                Some(parent) => stack.below.insert(0, parent.clone()),
+                None => break,
+            }
         }
-        let mut pending = self.children(repository, pull).await?;
+        let children = |parent: &Pull| {
+            // A pull request that brings the base back into the branch is no child.
+            let found = chained.iter().filter(|it| {
+                it.base_branch == parent.head_branch
+                    && (it.is_from_fork() || it.head_branch != parent.base_branch)
+            });
+            Vec::from_iter(found.filter(|_| is_parent(parent)).cloned())
+        };
+        let mut pending = children(pull);
         while let Some(child) = pending.pop() {
             if fits(&stack, &child) {
-                pending.extend(self.children(repository, &child).await?);
+                pending.extend(children(&child));
                 stack.above.push(child);
             }
         }

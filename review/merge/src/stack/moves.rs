@@ -289,7 +289,11 @@ impl Merger {
             };
             if !step.has_same_changes {
                 // Otherwise the merger would count as the only last pusher.
-                let people = self.reviews.last_pushers(&repository, &step.pull).await?;
+                let mut people = self
+                    .reviews
+                    .last_pushers(&repository, &[&step.pull])
+                    .await?;
+                let people = people.pop().unwrap_or_default();
                 self.pulls()
                     .attribute_head(&step.pull, new, &people)
                     .await?;

@@ -21,6 +21,7 @@ use matching::match_paths;
 use parse::{Effect, Line, is_owner, role};
 use resolve::Owners;
 use tracker_core::Reviewer;
+use tracker_core::query::distinct;
 
 use crate::error::Result;
 use crate::limits::{CODEOWNERS_ERRORS, REVIEWERS};
@@ -165,19 +166,34 @@ impl Pulls {
         repository: &Repository,
         pull: &Pull,
     ) -> Result<Vec<OwnedFiles>> {
+        let mut all = self.code_owners_of(repository, &[pull]).await?;
+        Ok(all.pop().unwrap_or_default())
+    }
+
+    /// Like [`Self::code_owners`], for several pull requests in their order.
+    #[boxed::future]
+    pub async fn code_owners_of(
+        &self,
+        repository: &Repository,
+        pulls: &[&Pull],
+    ) -> Result<Vec<Vec<OwnedFiles>>> {
         let view = View::open(&self.state().git, repository).await?;
-        let mut owned = self
-            .owners_of(repository, &view, &view, &pull.analysis)
+        let analyses = Vec::from_iter(pulls.iter().map(|it| it.analysis.clone()));
+        let mut all = self
+            .owners_of_each(repository, &view, &view, analyses)
             .await?;
-        let author = pull.issue.author_id;
-        let teams = Vec::from_iter(owned.iter().flat_map(|files| &files.teams).copied());
-        let staffed = self.teams_with_members(&teams, author).await?;
-        for files in &mut owned {
-            if !files.teams.iter().any(|team| staffed.contains(team)) {
-                files.check_approvers(author);
+        let teams = distinct(all.iter().flatten().flat_map(|files| &files.teams).copied());
+        let members = self.member_ranges(&teams).await?;
+        for (pull, owned) in pulls.iter().zip(&mut all) {
+            let author = pull.issue.author_id;
+            let is_staffed = |team: &TeamId| members.get(team).is_some_and(|it| *it != [author; 2]);
+            for files in owned {
+                if !files.teams.iter().any(is_staffed) {
+                    files.check_approvers(author);
+                }
             }
         }
-        Ok(owned)
+        Ok(all)
     }
 
     /// Like [`Self::code_owners`], with the base and the head in different views.
@@ -188,46 +204,66 @@ impl Pulls {
         head: &View,
         analysis: &Analysis,
     ) -> Result<Vec<OwnedFiles>> {
-        let analysis = analysis.clone();
-        let commit = analysis.base;
-        let Some(file) = base
-            .read(move |objects| File::read(objects, commit))
-            .await?
-        else {
-            return Ok(Vec::new());
-        };
-        let (location, sections) = (file.location, file.parsed.sections);
-        let matched = head.run(move |services| {
-            let changes = analysis.changes(services)?;
-            let sides = changes.iter().flat_map(|it| [&it.before, &it.after]);
-            let paths = BTreeSet::from_iter(sides.flatten().map(|side| decode_path(&side.path)));
-            match_paths(sections, &paths, services.cancel)
-        });
-        let matches = matched.await?;
-        let mut lines = Vec::from_iter(matches.iter().filter_map(|it| match &it.rule.effect {
-            Effect::Own(line) => Some(Arc::clone(line)),
-            Effect::Exclude | Effect::Block(_) => None,
-        }));
-        lines.sort_by_key(|line| line.number);
-        lines.dedup_by_key(|line| line.number);
-        let owners = self.resolve(repository, base, &location, &lines).await?;
-        let mut owned = Vec::new();
-        for matched in matches {
-            let mut files = OwnedFiles {
-                line: matched.rule.line,
-                approvals: matched.approvals,
-                ..OwnedFiles::default()
+        let all = self.owners_of_each(repository, base, head, vec![analysis.clone()]);
+        Ok(all.await?.pop().unwrap_or_default())
+    }
+
+    #[boxed::future]
+    async fn owners_of_each(
+        &self,
+        repository: &Repository,
+        base: &View,
+        head: &View,
+        analyses: Vec<Analysis>,
+    ) -> Result<Vec<Vec<OwnedFiles>>> {
+        let mut all = vec![Vec::new(); analyses.len()];
+        let (mut files, mut found) = (Vec::new(), Vec::new());
+        for (index, analysis) in analyses.into_iter().enumerate() {
+            let commit = analysis.base;
+            let Some(file) = base
+                .read(move |objects| File::read(objects, commit))
+                .await?
+            else {
+                continue;
             };
-            match matched.rule.effect {
-                Effect::Own(line) if !line.owners.is_empty() => {
-                    files.add_owners(&location.path, &line, &owners);
-                }
-                Effect::Block(reason) => files.problem = Some(reason),
-                Effect::Own(_) | Effect::Exclude => continue,
-            }
-            owned.extend(files.with_paths(&location, matched.paths));
+            let (location, sections) = (file.location, file.parsed.sections);
+            let matched = head.run(move |services| {
+                let changes = analysis.changes(services)?;
+                let sides = changes.iter().flat_map(|it| [&it.before, &it.after]);
+                let paths =
+                    BTreeSet::from_iter(sides.flatten().map(|side| decode_path(&side.path)));
+                match_paths(sections, &paths, services.cancel)
+            });
+            let matches = matched.await?;
+            let mut lines = Vec::from_iter(matches.iter().filter_map(|it| match &it.rule.effect {
+                Effect::Own(line) => Some(Arc::clone(line)),
+                Effect::Exclude | Effect::Block(_) => None,
+            }));
+            lines.sort_by_key(|line| line.number);
+            lines.dedup_by_key(|line| line.number);
+            files.push((location, lines));
+            found.push((index, matches));
         }
-        Ok(owned)
+        let owners = self.resolve(repository, base, &files).await?;
+        for (((index, matches), (location, _)), owners) in found.into_iter().zip(files).zip(owners)
+        {
+            for matched in matches {
+                let mut files = OwnedFiles {
+                    line: matched.rule.line,
+                    approvals: matched.approvals,
+                    ..OwnedFiles::default()
+                };
+                match matched.rule.effect {
+                    Effect::Own(line) if !line.owners.is_empty() => {
+                        files.add_owners(&location.path, &line, &owners);
+                    }
+                    Effect::Block(reason) => files.problem = Some(reason),
+                    Effect::Own(_) | Effect::Exclude => continue,
+                }
+                all[index].extend(files.with_paths(&location, matched.paths));
+            }
+        }
+        Ok(all)
     }
 
     /// Returns the path of the CODEOWNERS file at a commit and its errors, if there is such a file.
@@ -248,8 +284,9 @@ impl Pulls {
         let Some(File { location, parsed }) = read.await? else {
             return Ok(None);
         };
-        let (lines, mut errors) = (parsed.lines, parsed.errors);
-        let owners = self.resolve(repository, &view, &location, &lines).await?;
+        let (files, mut errors) = ([(location, parsed.lines)], parsed.errors);
+        let mut owners = self.resolve(repository, &view, &files).await?;
+        let ([(location, lines)], owners) = (files, owners.pop().unwrap_or_default());
         let words = lines
             .iter()
             .flat_map(|line| line.owners.iter().map(move |word| (line, word)));

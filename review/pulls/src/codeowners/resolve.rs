@@ -14,6 +14,7 @@ use git_services::{BlameError, LogOptions, Services};
 use git_store::View;
 use platform_db::{SqlBuilder, sql};
 use tracker_core::Reviewer;
+use tracker_core::query::fetch_in;
 
 use crate::Pulls;
 use crate::analysis::read_commit;
@@ -32,9 +33,9 @@ pub(super) struct Owners {
     cutoff: Option<String>,
     /// When each line was committed. It is read only if a name was reused.
     written: HashMap<usize, u64>,
-    writers: HashSet<Reviewer>,
+    writers: Arc<HashSet<Reviewer>>,
     /// The level of each user with access. It is read only if a line names a role.
-    levels: BTreeMap<AccountId, AccessLevel>,
+    levels: Arc<BTreeMap<AccountId, AccessLevel>>,
 }
 
 impl Owners {
@@ -89,58 +90,71 @@ impl Owners {
 }
 
 impl Pulls {
-    /// Finds the owners that lines of the file at `location` name.
+    /// Finds the owners that some lines name, for each of several files. They share its queries.
     #[boxed::future]
     pub(super) async fn resolve(
         &self,
         repository: &Repository,
         view: &View,
-        location: &Location,
-        lines: &[Arc<Line>],
-    ) -> Result<Owners> {
-        let words = BTreeSet::from_iter(
-            lines
-                .iter()
-                .flat_map(|line| &line.owners)
-                .map(|(_, word)| word.clone()),
-        );
-        let has_roles = words.iter().any(|word| role(word).is_some());
-        let mut words = Vec::from_iter(words.into_iter().filter(|word| is_owner(word)));
-        let cutoff = words.get(CODE_OWNERS).cloned();
-        words.truncate(CODE_OWNERS);
-        let (names, addresses): (Vec<_>, Vec<_>) =
-            words.into_iter().partition(|word| word.starts_with('@'));
-        let mut owners = Owners {
-            names: self.find_names(repository, &names).await?,
-            addresses: self.find_addresses(&addresses).await?,
-            cutoff,
-            ..Owners::default()
-        };
-        if owners.names.values().any(Holders::is_reused) {
-            let (location, lines) = (
-                location.clone(),
-                Vec::from_iter(lines.iter().map(|line| line.number)),
-            );
-            owners.written = view
-                .run(move |services| line_times(services, &location, &lines))
-                .await?;
-            // A date in the future would give the line to every later holder.
-            let now = self.db().now().seconds();
-            owners.written.retain(|_, time| *time <= now);
+        files: &[(Location, Vec<Arc<Line>>)],
+    ) -> Result<Vec<Owners>> {
+        let (mut all, mut named, mut has_roles) = (Vec::new(), Vec::new(), false);
+        for (_, lines) in files {
+            let mut words = BTreeSet::new();
+            for line in lines {
+                words.extend(line.owners.iter().map(|(_, word)| word.clone()));
+            }
+            has_roles |= words.iter().any(|word| role(word).is_some());
+            let mut words = Vec::from_iter(words.into_iter().filter(|word| is_owner(word)));
+            all.push(Owners {
+                cutoff: words.get(CODE_OWNERS).cloned(),
+                ..Owners::default()
+            });
+            words.truncate(CODE_OWNERS);
+            named.push(words);
         }
-        let mut meant = HashSet::new();
-        for line in lines {
-            meant.extend(
-                line.owners
-                    .iter()
-                    .filter_map(|(_, word)| owners.meant(line.number, word)),
-            );
+        let (names, addresses): (Vec<_>, Vec<_>) = BTreeSet::from_iter(named.concat())
+            .into_iter()
+            .partition(|word| word.starts_with('@'));
+        let names = self.find_names(repository, &names).await?;
+        let (addresses, mut meant) = (self.find_addresses(&addresses).await?, HashSet::new());
+        for ((owners, words), (location, lines)) in all.iter_mut().zip(named).zip(files) {
+            for word in words {
+                if let Some(holders) = names.get(&word) {
+                    owners.names.insert(word, holders.clone());
+                } else if let Some(id) = addresses.get(&word) {
+                    owners.addresses.insert(word, *id);
+                }
+            }
+            if owners.names.values().any(Holders::is_reused) {
+                let (location, lines) = (
+                    location.clone(),
+                    Vec::from_iter(lines.iter().map(|line| line.number)),
+                );
+                owners.written = view
+                    .run(move |services| line_times(services, &location, &lines))
+                    .await?;
+                // A date in the future would give the line to every later holder.
+                let now = self.db().now().seconds();
+                owners.written.retain(|_, time| *time <= now);
+            }
+            for line in lines {
+                meant.extend(
+                    line.owners
+                        .iter()
+                        .filter_map(|(_, word)| owners.meant(line.number, word)),
+                );
+            }
         }
-        owners.writers = self.writers_among(repository, meant).await?;
-        if has_roles {
-            owners.levels = self.access_levels(repository).await?;
+        let writers = Arc::new(self.writers_among(repository, meant).await?);
+        let levels = Arc::new(match has_roles {
+            true => self.access_levels(repository).await?,
+            false => BTreeMap::new(),
+        });
+        for owners in &mut all {
+            (owners.writers, owners.levels) = (Arc::clone(&writers), Arc::clone(&levels));
         }
-        Ok(owners)
+        Ok(all)
     }
 
     /// Returns the highest level of access to the code that each active user was granted.
@@ -168,23 +182,18 @@ impl Pulls {
         Ok(levels)
     }
 
-    /// Returns those of the teams that have an active member besides `author`, also in a child team.
-    pub(super) async fn teams_with_members(
+    /// Returns the lowest and the highest id among the active members of each team and its child teams. That tells
+    /// whether it has a member besides any one account. A team without members is left out.
+    pub(super) async fn member_ranges(
         &self,
         teams: &[TeamId],
-        author: AccountId,
-    ) -> Result<HashSet<TeamId>, DbError> {
-        let select = "SELECT t.id FROM teams t WHERE EXISTS (SELECT 1 FROM team_ancestors c \
+    ) -> Result<HashMap<TeamId, [AccountId; 2]>, DbError> {
+        let select = "SELECT c.ancestor_id, min(u.id), max(u.id) FROM team_ancestors c \
             JOIN team_members m ON m.team_id = c.team_id JOIN users u ON u.id = m.account_id \
-            WHERE c.ancestor_id = t.id AND u.is_active = 1 AND u.id <> $1)";
-        let mut found = HashSet::new();
-        for teams in teams.chunks(CHUNK) {
-            let select = SqlBuilder::new(sql!(select, author))
-                .push_in("AND t.id", teams)
-                .build();
-            found.extend(self.db().fetch_all::<TeamId>(select).await?);
-        }
-        Ok(found)
+            WHERE u.is_active = 1 AND c.ancestor_id";
+        let rows: Vec<(TeamId, AccountId, AccountId)> =
+            fetch_in(self.db(), [select, "GROUP BY c.ancestor_id"], teams, CHUNK).await?;
+        Ok(rows.into_iter().map(|it| (it.0, [it.1, it.2])).collect())
     }
 
     async fn find_names(

@@ -10,7 +10,7 @@ use github_core::NodeId;
 use github_models::issues::known_lock_reason;
 use platform_db::sql;
 use runtime::Timestamp;
-use tracker_core::query::concat;
+use tracker_core::query::{concat, is_in};
 use tracker_core::{Issue, IssueId, Kind, Post, Relation, readable_condition, readable_sub_issues};
 
 use super::text::{self, Text};
@@ -19,6 +19,7 @@ use super::{
 };
 use crate::context::Context;
 use crate::engine::{Field, Object, Record, Result, Value};
+use crate::limits::IDS_PER_QUERY;
 use crate::links::{Link, Loaded};
 use crate::listing::{Listing, SortKey};
 
@@ -187,11 +188,9 @@ impl Object for IssueNode {
                         .with("percentCompleted", it.percent())
                 }));
             }
-            "projectItems"
-            | "projectsV2"
-            | "projectV2"
-            | "isReadByViewer"
-            | "issueDependenciesSummary" => load_each(items, field),
+            "projectItems" | "projectsV2" | "projectV2" => projects(items, field),
+            "isReadByViewer" => read_marks(items, field.cx),
+            "issueDependenciesSummary" => dependency_summaries(items, field.cx),
             "labels" => label::of_issues(items, field),
             "milestone" => milestone::of_issues(items, cx),
             "timelineItems" | "timeline" => timeline::load(items, &[], field),
@@ -260,24 +259,56 @@ fn listing(field: &Field<'_>) -> Option<(Listing<'static>, Link)> {
 }
 
 #[boxed::future]
-async fn load_each(items: &[&IssueNode], field: &Field<'_>) -> Result<Vec<Value>> {
-    let (cx, mut values) = (field.cx, Vec::new());
+async fn projects(items: &[&IssueNode], field: &Field<'_>) -> Result<Vec<Value>> {
+    let mut values = Vec::new();
     for node in items {
-        cx.budget.load(1)?;
-        values.push(match field.name {
-// Reading is recorded only where there is a notification.
-"isReadByViewer" => {
-let query = sql!("SELECT status FROM notifications WHERE issue_id = $1 AND account_id = $2", node.issue.id, cx.user()?.id);
-cx.db().fetch_optional::<String>(query).await?.map(|it| it != "unread").into()
-}
-"issueDependenciesSummary" => {
-let select = "SELECT x.relation, i.is_closed FROM issue_relations x JOIN issues i ON i.id = x.other_id WHERE x.issue_id = $1 AND i.is_pull = 0 AND";
-let rows: Vec<(Relation, bool)> = cx.db().fetch_all(concat([sql!(select, node.issue.id), readable_condition(&cx.viewer)])).await?;
-let count = |relation, with_closed| rows.iter().filter(|it| it.0 == relation && (with_closed || !it.1)).count();
-Record::new().with("blockedBy", count(Relation::BlockedBy, false)).with("totalBlockedBy", count(Relation::BlockedBy, true)).with("blocking", count(Relation::Blocks, false)).with("totalBlocking", count(Relation::Blocks, true)).into()
-}
-_ => crate::projects::of_issue(node, field).await.into(),
-});
+        field.cx.budget.load(1)?;
+        values.push(crate::projects::of_issue(node, field).await.into());
     }
     Ok(values)
+}
+
+/// Reading is recorded only where there is a notification.
+#[boxed::future]
+async fn read_marks(items: &[&IssueNode], cx: &Context) -> Result<Vec<Value>> {
+    let select = "SELECT issue_id, status FROM notifications WHERE account_id = $1 AND issue_id";
+    let (ids, mut found) = (
+        Vec::from_iter(items.iter().map(|it| it.issue.id)),
+        HashMap::new(),
+    );
+    for ids in ids.chunks(IDS_PER_QUERY) {
+        let select = is_in(sql!(select, cx.user()?.id), ids);
+        found.extend(cx.db().fetch_all::<(IssueId, String)>(select).await?);
+    }
+    Ok(each(&ids, |id| found.get(id).map(|it| it != "unread")))
+}
+
+#[boxed::future]
+async fn dependency_summaries(items: &[&IssueNode], cx: &Context) -> Result<Vec<Value>> {
+    let select = "SELECT x.issue_id, x.relation, i.is_closed, count(*) FROM issue_relations x \
+        JOIN issues i ON i.id = x.other_id WHERE i.is_pull = 0 AND x.issue_id";
+    let ids = Vec::from_iter(items.iter().map(|it| it.issue.id));
+    let mut rows = Vec::<(IssueId, Relation, bool, usize)>::new();
+    for ids in ids.chunks(IDS_PER_QUERY) {
+        let select = concat([
+            is_in(sql!(select), ids),
+            sql!("AND"),
+            readable_condition(&cx.viewer),
+            sql!("GROUP BY x.issue_id, x.relation, i.is_closed"),
+        ]);
+        rows.append(&mut cx.db().fetch_all(select).await?);
+    }
+    Ok(each(&ids, |id| {
+        let count = |relation: Relation, with_closed: bool| {
+            let own = rows.iter().filter(|it| it.0 == *id && it.1 == relation);
+            own.filter(|it| with_closed || !it.2)
+                .map(|it| it.3)
+                .sum::<usize>()
+        };
+        Record::new()
+            .with("blockedBy", count(Relation::BlockedBy, false))
+            .with("totalBlockedBy", count(Relation::BlockedBy, true))
+            .with("blocking", count(Relation::Blocks, false))
+            .with("totalBlocking", count(Relation::Blocks, true))
+    }))
 }

@@ -1,10 +1,13 @@
 //! Merge queues and their entries.
 
+use std::collections::HashMap;
+
 use async_trait::async_trait;
 use domain::{Action, Repository, Unit};
 use git_store::View;
 use github_core::NodeId;
-use review_merge::PendingMerge;
+use review_merge::{Overview, PendingMerge};
+use review_protection::EffectiveRules;
 
 use super::PullNode;
 use super::pull::merge_method;
@@ -28,6 +31,10 @@ pub(super) async fn of_branch(
         .protection
         .branch_rules(repository, branch)
         .await?;
+    Ok(under_rules(repository, branch, &rules))
+}
+
+fn under_rules(repository: &Repository, branch: &str, rules: &EffectiveRules) -> Value {
     let queue = rules.queue().map(|rule| Queue {
         repository: repository.clone(),
         branch: branch.to_owned(),
@@ -36,7 +43,35 @@ pub(super) async fn of_branch(
             .with("checkResponseTimeout", rule.merge_queue_timeout_minutes)
             .with("maximumEntriesToBuild", rule.merge_queue_builds),
     });
-    Ok(queue.map(Value::object).into())
+    queue.map(Value::object).into()
+}
+
+/// Resolves the queues of pull requests, or their entries. It reads each queue once.
+#[boxed::future]
+pub(super) async fn of_pulls(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Value>> {
+    let (cx, mut values) = (field.cx, vec![Value::Null; items.len()]);
+    let groups = super::by_repository(items.iter().map(|it| &it.repository));
+    for (repository, indexes) in groups {
+        let pulls = Vec::from_iter(indexes.iter().map(|it| &items[*it].pull));
+        let overview = Overview::load(&cx.merger, &cx.viewer, repository, &pulls).await?;
+        let mut queues = HashMap::new();
+        for (index, pull) in indexes.into_iter().zip(pulls) {
+            cx.budget.load(1)?;
+            let branch = pull.base_branch.as_str();
+            let queue = under_rules(repository, branch, overview.rules(pull));
+            if field.name == "mergeQueue" {
+                values[index] = queue;
+            } else if pull.is_open() && overview.is_queued(pull) {
+                if !queues.contains_key(branch) {
+                    let entries = cx.merger.queue(&cx.viewer, repository, branch).await?;
+                    queues.insert(branch, entries);
+                }
+                let entry = queues[branch].iter().find(|it| it.number == pull.number());
+                values[index] = entry.map(|it| describe(repository, it, queue)).into();
+            }
+        }
+    }
+    Ok(values)
 }
 
 #[async_trait]

@@ -1,12 +1,16 @@
 //! Pull requests.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use domain::repositories::MergeMethod;
+use domain::repositories::{MergeMethod, MergeOption};
 use domain::{Action, Repository, Unit};
+use platform_db::sql;
 use review_merge::{Overview, auto_merges};
 use review_pulls::{Mergeability, Pull};
+use tracker_core::query::{concat, is_in};
+use tracker_core::{IssueId, Reviewer};
 
 use super::account::actor;
 use super::{
@@ -15,6 +19,7 @@ use super::{
 use crate::context::Context;
 use crate::engine::{Field, Object, Record, Result, Value};
 use crate::git;
+use crate::limits::IDS_PER_QUERY;
 use crate::links::Link;
 
 pub(crate) struct PullNode {
@@ -99,9 +104,13 @@ impl Object for PullNode {
             "headRepository" | "headRepositoryOwner" => heads(items, field),
             "files" => pull_files::load(items, field),
             "autoMergeRequest" => auto_merge_requests(items, field.cx),
-            "mergeStateStatus" | "reviewDecision" | "isInMergeQueue" | "isMergeQueueEnabled" => {
-                merge_states(items, field)
-            }
+            "mergeStateStatus"
+            | "reviewDecision"
+            | "isInMergeQueue"
+            | "isMergeQueueEnabled"
+            | "viewerCanMergeAsAdmin"
+            | "viewerCanEnableAutoMerge"
+            | "viewerCanDisableAutoMerge" => merge_states(items, field),
             "viewerMergeHeadlineText" | "viewerMergeBodyText" => merge_messages(items, field),
             "closingIssuesReferences" => closing::issues_of(items, field),
             "reviews" | "latestReviews" | "latestOpinionatedReviews" => {
@@ -110,18 +119,13 @@ impl Object for PullNode {
             "reviewRequests" => review::requests(items, field),
             "reviewThreads" => thread::of_pulls(items, field),
             "timelineItems" | "timeline" => timeline::load(&conversations, items, field),
-            "mergeQueue"
-            | "viewerCanMergeAsAdmin"
-            | "canBeRebased"
-            | "viewerLatestReviewRequest"
-            | "viewerLatestReview"
-            | "viewerCanEditFiles"
-            | "viewerCanUpdateBranch"
-            | "viewerCanDeleteHeadRef"
-            | "mergeQueueEntry"
-            | "suggestedReviewers"
-            | "viewerCanEnableAutoMerge"
-            | "viewerCanDisableAutoMerge" => load_each(items, field),
+            "mergeQueue" | "mergeQueueEntry" => super::merge_queue::of_pulls(items, field),
+            "viewerLatestReview" => own_reviews(items, field.cx),
+            "viewerLatestReviewRequest" => own_requests(items, field.cx),
+            "viewerCanEditFiles" | "viewerCanUpdateBranch" | "viewerCanDeleteHeadRef" => {
+                head_permissions(items, field)
+            }
+            "canBeRebased" | "suggestedReviewers" => load_each(items, field),
             _ if field.is_also_on("Issue") => IssueNode::load(&conversations, field),
             _ => return git::pull_field(items, field).await,
         };
@@ -173,7 +177,12 @@ async fn merge_states(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Valu
     let groups = by_repository(items.iter().map(|it| &it.repository));
     for (repository, indexes) in groups {
         let pulls = Vec::from_iter(indexes.iter().map(|it| &items[*it].pull));
-        let overview = Overview::load(&cx.merger, repository, &pulls).await?;
+        let overview = Overview::load(&cx.merger, &cx.viewer, repository, &pulls).await?;
+        let mut automatic = HashMap::new();
+        if field.name == "viewerCanDisableAutoMerge" {
+            let ids = Vec::from_iter(pulls.iter().map(|it| it.issue.id));
+            automatic = auto_merges(cx.db(), &ids).await?;
+        }
         for (index, pull) in indexes.into_iter().zip(pulls) {
             cx.budget.load(1)?;
             values[index] = match field.name {
@@ -184,12 +193,23 @@ async fn merge_states(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Valu
                     .await?
                     .map(|it| it.as_str())
                     .into(),
-                _ => overview
-                    .merge_state(&cx.viewer, pull)
+                "mergeStateStatus" => overview
+                    .merge_state(pull)
                     .await?
                     .as_str()
                     .to_ascii_uppercase()
                     .into(),
+                _ if !may_merge(cx, repository, pull) => false.into(),
+                "viewerCanMergeAsAdmin" => overview.requirements(pull).await?.may_override.into(),
+                "viewerCanDisableAutoMerge" => {
+                    (overview.is_queued(pull) || automatic.contains_key(&pull.issue.id)).into()
+                }
+                _ => {
+                    let found = overview.requirements(pull).await?;
+                    let is_allowed = repository.merge_settings.has(MergeOption::AutoMerge);
+                    (is_allowed && found.may_merge() && !found.is_ready() && !pull.issue.is_draft)
+                        .into()
+                }
             };
         }
     }
@@ -220,47 +240,22 @@ async fn merge_messages(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Va
     Ok(values)
 }
 
-/// Resolves the fields that clients ask of one pull request at a time.
+fn may_merge(cx: &Context, repository: &Repository, pull: &Pull) -> bool {
+    pull.is_open() && repository.allows(&cx.viewer, Action::Write, Unit::Code)
+}
+
+/// Resolves the fields that need each pull request's history.
 #[boxed::future]
 async fn load_each(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Value>> {
     let (cx, mut values) = (field.cx, Vec::new());
     for node in items {
         cx.budget.load(1)?;
-        let PullNode {
-            repository, pull, ..
-        } = node;
-        let may_merge = pull.is_open() && repository.allows(&cx.viewer, Action::Write, Unit::Code);
         values.push(match field.name {
-            "mergeQueueEntry" => super::merge_queue::entry(cx, node).await?.into(),
-            "mergeQueue" => {
-                super::merge_queue::of_branch(cx, repository, &pull.base_branch).await?
-            }
-            "viewerLatestReview" => own_review(cx, node).await?,
-            "viewerLatestReviewRequest" => own_request(cx, node).await?,
             "canBeRebased" => git::can_be_rebased(cx, node).await?,
-            "viewerCanEditFiles" | "viewerCanUpdateBranch" | "viewerCanDeleteHeadRef" => {
-                may_change_head(node, field).await?.into()
+            _ if may_merge(cx, &node.repository, &node.pull) => {
+                suggested_reviewers(cx, node).await?
             }
-            "viewerCanMergeAsAdmin" if may_merge => cx
-                .merger
-                .requirements(&cx.viewer, repository, pull)
-                .await?
-                .may_override
-                .into(),
-            "suggestedReviewers" if may_merge => suggested_reviewers(cx, node).await?,
-            "suggestedReviewers" => Value::List(Vec::new()),
-            _ if !may_merge => false.into(),
-            "viewerCanDisableAutoMerge" => {
-                cx.merger.pending(repository, pull).await?.is_some().into()
-            }
-            _ => {
-                let found = cx.merger.requirements(&cx.viewer, repository, pull).await?;
-                let is_allowed = repository
-                    .merge_settings
-                    .has(domain::repositories::MergeOption::AutoMerge);
-                (is_allowed && found.may_merge() && !found.is_ready() && !pull.issue.is_draft)
-                    .into()
-            }
+            _ => Value::List(Vec::new()),
         });
     }
     Ok(values)
@@ -279,49 +274,81 @@ async fn suggested_reviewers(cx: &Context, node: &PullNode) -> Result<Value> {
     })))
 }
 
-async fn may_change_head(node: &PullNode, field: &Field<'_>) -> Result<bool> {
-    let (cx, pull) = (field.cx, &node.pull);
-    let Some(head) = cx.repository(pull.head_repository).await? else {
-        return Ok(false);
-    };
-    let (rules, person) = (
-        cx.merger
-            .protection
-            .branch_rules(&head, &pull.head_branch)
-            .await?,
-        cx.merger.protection.person(&cx.viewer, &head).await?,
+/// Resolves what the viewer may do with the head branches. It reads the rules of each head repository once.
+#[boxed::future]
+async fn head_permissions(items: &[&PullNode], field: &Field<'_>) -> Result<Vec<Value>> {
+    let (cx, protection) = (field.cx, &field.cx.merger.protection);
+    let (mut values, mut groups) = (
+        vec![Value::from(false); items.len()],
+        HashMap::<_, Vec<usize>>::new(),
     );
+    for (index, node) in items.iter().enumerate() {
+        groups
+            .entry(node.pull.head_repository)
+            .or_default()
+            .push(index);
+    }
     let writes = |it: &Repository| it.allows(&cx.viewer, Action::Write, Unit::Code);
-    let may_push = pull.is_open()
-        && rules.iter().all(|it| it.may_push(&person))
-        && (writes(&head) || pull.allow_maintainer_edit && writes(&node.repository));
-    Ok(match field.name {
-        "viewerCanDeleteHeadRef" => {
-            !pull.is_open() && writes(&head) && rules.iter().all(|it| it.may_delete(&person))
+    for (key, indexes) in groups {
+        cx.budget.load(1)?;
+        let Some(head) = cx.repository(key).await? else {
+            continue;
+        };
+        let branches = Vec::from_iter(
+            indexes
+                .iter()
+                .map(|it| items[*it].pull.head_branch.as_str()),
+        );
+        let rules = protection.rules_of_branches(&head, &branches).await?;
+        let person = protection.person(&cx.viewer, &head).await?;
+        for (index, rules) in indexes.into_iter().zip(rules) {
+            let (repository, pull) = (&items[index].repository, &items[index].pull);
+            let may_push = pull.is_open()
+                && rules.iter().all(|it| it.may_push(&person))
+                && (writes(&head) || pull.allow_maintainer_edit && writes(repository));
+            let is_allowed = match field.name {
+                "viewerCanDeleteHeadRef" => {
+                    !pull.is_open()
+                        && writes(&head)
+                        && rules.iter().all(|it| it.may_delete(&person))
+                }
+                "viewerCanUpdateBranch" => may_push && pull.analysis.behind > 0,
+                _ => may_push,
+            };
+            values[index] = is_allowed.into();
         }
-        "viewerCanUpdateBranch" => may_push && pull.analysis.behind > 0,
-        _ => may_push,
-    })
+    }
+    Ok(values)
 }
 
-async fn own_review(cx: &Context, node: &PullNode) -> Result<Value> {
-    let select = "SELECT id FROM reviews WHERE issue_id = $1 AND author_id = $2 ORDER BY sequence DESC LIMIT 1";
-    let found = cx
-        .db()
-        .fetch_optional(platform_db::sql!(select, node.pull.issue.id, cx.user()?.id))
-        .await?;
-    Ok(found.map(|it| Value::Link(Link::Review, it)).into())
+#[boxed::future]
+async fn own_reviews(items: &[&PullNode], cx: &Context) -> Result<Vec<Value>> {
+    let select = "SELECT r.issue_id, r.id FROM reviews r WHERE r.author_id = $1 AND r.issue_id";
+    let is_last = "AND NOT EXISTS (SELECT 1 FROM reviews l WHERE l.issue_id = r.issue_id \
+        AND l.author_id = r.author_id AND l.sequence > r.sequence)";
+    let ids = Vec::from_iter(items.iter().map(|it| it.pull.issue.id));
+    let mut found = HashMap::new();
+    for ids in ids.chunks(IDS_PER_QUERY) {
+        let select = concat([is_in(sql!(select, cx.user()?.id), ids), sql!(is_last)]);
+        found.extend(cx.db().fetch_all::<(IssueId, i64)>(select).await?);
+    }
+    Ok(each(&ids, |id| {
+        found.get(id).map(|it| Value::Link(Link::Review, *it))
+    }))
 }
 
-async fn own_request(cx: &Context, node: &PullNode) -> Result<Value> {
-    let (id, user) = (node.pull.issue.id, cx.user()?.id);
-    let all = cx.tracker().review_requests(&[id]).await?;
-    let request = Record::new()
-        .with("requestedReviewer", Value::Link(Link::User, user.0))
-        .with("pullRequest", Value::Link(Link::Issue, id.0));
-    Ok(all
-        .iter()
-        .any(|it| it.1 == tracker_core::Reviewer::User(user))
-        .then_some(request)
-        .into())
+#[boxed::future]
+async fn own_requests(items: &[&PullNode], cx: &Context) -> Result<Vec<Value>> {
+    let (ids, user) = (
+        Vec::from_iter(items.iter().map(|it| it.pull.issue.id)),
+        cx.user()?.id,
+    );
+    let all = cx.tracker().review_requests(&ids).await?;
+    Ok(each(&ids, |id| {
+        all.contains(&(*id, Reviewer::User(user))).then(|| {
+            Record::new()
+                .with("requestedReviewer", Value::Link(Link::User, user.0))
+                .with("pullRequest", Value::Link(Link::Issue, id.0))
+        })
+    }))
 }
