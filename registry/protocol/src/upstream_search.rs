@@ -14,11 +14,12 @@ use crate::{Context, Result};
 type Parser<T> = fn(&[u8]) -> Result<Vec<(String, T)>>;
 
 impl Context {
-    /// Returns the remotes' matches in order, and the number of remotes that could not be searched.
-    /// Names that the registry would not serve from a remote are left out.
+    /// Returns the remotes' matches in order, and the number of remotes that were not searched.
+    /// Names that the registry would not serve from a remote are left out. `location` has the `text`,
+    /// so it is not requested if one of those words is a local or denied name.
     pub async fn search_upstreams<T>(
         &self,
-        location: &str,
+        (text, location): (&str, &str),
         parse: Parser<T>,
     ) -> Result<(Vec<T>, usize)> {
         let (source, mut matches, mut failures) = (&self.source, Vec::new(), 0);
@@ -29,6 +30,11 @@ impl Context {
             .registry()
             .taken_names(&source.owners, self.format.name());
         let taken: HashSet<String> = taken.await?.into_iter().collect();
+        let is_private =
+            |word: &str| taken.contains(&similar_key(word)) || source.policy.denies(word);
+        if text.split_whitespace().any(is_private) {
+            return Ok((matches, source.remotes.len()));
+        }
         let mut seen = HashSet::new();
         let searches = source
             .remotes

@@ -35,7 +35,12 @@ impl Policy {
 
     /// Whether a package may come from a remote.
     pub fn allows(&self, name: &str) -> bool {
-        (self.allow.is_empty() || any_matches(&self.allow, name)) && !any_matches(&self.deny, name)
+        (self.allow.is_empty() || any_matches(&self.allow, name)) && !self.denies(name)
+    }
+
+    /// Whether a pattern of `deny` matches a name.
+    pub fn denies(&self, name: &str) -> bool {
+        any_matches(&self.deny, name)
     }
 
     /// Whether a package's versions may come from several sources.

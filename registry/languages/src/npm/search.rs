@@ -33,9 +33,10 @@ pub(super) async fn search(context: &Context) -> Result<Response> {
     );
     let text = context.query("text").unwrap_or_default();
     let local = context.search(&text, offset, size).await?;
-    let text = encode_segment(&text);
-    let location = format!("-/v1/search?text={text}&size={UPSTREAM_RESULTS}");
-    let (upstream, failures) = Box::pin(context.search_upstreams(&location, parse)).await?;
+    let encoded = encode_segment(&text);
+    let location = format!("-/v1/search?text={encoded}&size={UPSTREAM_RESULTS}");
+    let (upstream, failures) =
+        Box::pin(context.search_upstreams((&text, &location), parse)).await?;
 
     let total = local.total + upstream.len() as u64;
     let [start, end] =
@@ -46,7 +47,7 @@ pub(super) async fn search(context: &Context) -> Result<Response> {
     let mut response = context.respond(Document::json(&page)?).await?;
     if failures > 0 {
         let notice =
-            format!("results may be missing: {failures} of the upstreams could not be searched");
+            format!("results may be missing: {failures} of the upstreams were not searched");
         add_notice(&mut response, &notice);
     }
     Ok(response)
