@@ -10,7 +10,7 @@ use crate::model::COLUMNS;
 use crate::{Deployment, DeploymentStatus, Deployments};
 
 const SELECT_STATUSES: &str = "SELECT id, deployment_id, state, description, environment, environment_url, \
-    log_url, creator_id, created FROM ci_deployment_statuses WHERE deployment_id = $1";
+    log_url, creator_id, created FROM ci_deployment_statuses s";
 
 /// The deployments to list. The default is all.
 #[derive(Debug, Default, Deserialize)]
@@ -110,8 +110,24 @@ impl Deployments {
         deployment: &Deployment,
         slice: Slice,
     ) -> Result<Page<DeploymentStatus>, DbError> {
-        let query = format!("{SELECT_STATUSES} ORDER BY number DESC");
+        let query = format!("{SELECT_STATUSES} WHERE deployment_id = $1 ORDER BY number DESC");
         self.db.fetch_page(sql!(query, deployment.id), slice).await
+    }
+
+    /// Returns the newest status of each deployment of a page that has one.
+    #[boxed::future]
+    pub async fn latest_statuses(
+        &self,
+        deployments: &[Deployment],
+    ) -> Result<Vec<DeploymentStatus>, DbError> {
+        let select = format!(
+            "{SELECT_STATUSES} WHERE number = \
+             (SELECT max(l.number) FROM ci_deployment_statuses l WHERE l.deployment_id = s.deployment_id)"
+        );
+        let select = SqlBuilder::new(sql!(select))
+            .push_in("AND deployment_id", deployments.iter().map(|it| it.id))
+            .build();
+        self.db.fetch_all(select).await
     }
 
     /// Finds a status of a deployment.
@@ -121,7 +137,7 @@ impl Deployments {
         deployment: &Deployment,
         id: i64,
     ) -> Result<Option<DeploymentStatus>, DbError> {
-        let query = format!("{SELECT_STATUSES} AND id = $2");
+        let query = format!("{SELECT_STATUSES} WHERE deployment_id = $1 AND id = $2");
         self.db.fetch_optional(sql!(query, deployment.id, id)).await
     }
 }

@@ -2,8 +2,12 @@
 
 use axum::Json;
 use axum::response::Response;
-use ci_engine::{Environment, Error, Result};
-use ci_management::{Reviewer, environment_path, environment_segment, severity, wait_minutes};
+use ci_engine::{Environment, EnvironmentRules, Error, Result};
+use ci_management::{
+    Names, Reviewer, environment_path, environment_segment, severity, wait_minutes,
+};
+use domain::permissions::Admitted;
+use domain::{AccountId, TeamId};
 use frontend_core::api::json::{Body, parse};
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::api::{ApiError, Unsupported};
@@ -117,7 +121,53 @@ enum ReviewerType {
     Team,
 }
 
+/// The reviewers of some environments.
+struct Reviewers {
+    names: Names,
+    remaining: Admitted,
+}
+
+impl Reviewers {
+    async fn load(context: &Context, environments: &[Environment]) -> Result<Self> {
+        let mut all = EnvironmentRules::default();
+        for environment in environments {
+            all.users.extend(&environment.rules.users);
+            all.teams.extend(&environment.rules.teams);
+        }
+        Ok(Self {
+            remaining: context
+                .engine
+                .reviewers(context.repository()?, &all)
+                .await?,
+            names: context.reviewer_names(&all).await?,
+        })
+    }
+
+    /// Returns those of one environment.
+    fn of(&self, rules: &EnvironmentRules) -> (Names, Admitted) {
+        let (mut users, mut teams) = (self.names.users.clone(), self.names.teams.clone());
+        users.retain(|it| rules.users.contains(&AccountId(it.0)));
+        teams.retain(|it| rules.teams.contains(&TeamId(it.0)));
+        let mut remaining = Admitted {
+            users: self.remaining.users.clone(),
+            teams: self.remaining.teams.clone(),
+        };
+        remaining.users.retain(|id| rules.users.contains(id));
+        remaining.teams.retain(|id| rules.teams.contains(id));
+        (Names { users, teams }, remaining)
+    }
+}
+
 async fn model(context: &Context, environment: Environment) -> Result<EnvironmentModel> {
+    let reviewers = Reviewers::load(context, std::slice::from_ref(&environment)).await?;
+    describe(context, environment, &reviewers)
+}
+
+fn describe(
+    context: &Context,
+    environment: Environment,
+    reviewers: &Reviewers,
+) -> Result<EnvironmentModel> {
     let (
         Environment {
             id,
@@ -128,8 +178,7 @@ async fn model(context: &Context, environment: Environment) -> Result<Environmen
         },
         repository,
     ) = (environment, context.repository()?);
-    let remaining = context.engine.reviewers(repository, &rules).await?;
-    let names = context.reviewer_names(&rules).await?;
+    let (names, remaining) = reviewers.of(&rules);
     let users = names
         .users
         .into_iter()
@@ -189,8 +238,10 @@ async fn list(context: Context, paging: Paging) -> Result<Response, ApiError> {
         total_count: page.total,
         environments: Vec::new(),
     };
+    let reviewers = Reviewers::load(&context, &page.items).await?;
     for environment in page.items {
-        list.environments.push(model(&context, environment).await?);
+        list.environments
+            .push(describe(&context, environment, &reviewers)?);
     }
     Ok(paging.respond(&list, page.total))
 }

@@ -1,14 +1,13 @@
 //! The deployments of a repository.
 
 use ci_deployments::{Deployment, DeploymentStatus, Deployments, Filter, State};
-use domain::{Repository, Slice};
+use domain::Repository;
 use frontend_core::permission::{Read, Repo};
 use frontend_ui::components::{Button, EmptyState, Heading, Pager, Tone, badge, relative_time};
 use frontend_ui::format::encode_query;
 use frontend_ui::icons;
 use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
-use futures_util::future::try_join_all;
 use maud::{Markup, html};
 
 use super::Reply;
@@ -41,18 +40,14 @@ pub(super) async fn show(visitor: Visitor, caller: Caller, repo: Repo<Read>) -> 
             pager.slice(),
         )
         .await?;
-    let latest = Slice {
-        limit: 1,
-        offset: 0,
-    };
-    let statuses =
-        try_join_all(page.items.iter().map(|it| deployments.statuses(it, latest))).await?;
+    let statuses = deployments.latest_statuses(&page.items).await?;
+    let latest = |of: &Deployment| statuses.iter().find(|it| it.deployment_id == of.id);
     let content = html! {
         (heading)
         @if page.items.is_empty() {
             (EmptyState::new(icons::LuRocket, "No deployments", "A job with an environment records one, and so can other tools."))
         } @else {
-            div.card { ul.list { @for (deployment, statuses) in page.items.iter().zip(&statuses) { (row(&visitor, &repo, deployment, statuses.items.first())) } } }
+            div.card { ul.list { @for deployment in &page.items { (row(&visitor, &repo, deployment, latest(deployment))) } } }
         }
         (pager.links(page.total))
     };
