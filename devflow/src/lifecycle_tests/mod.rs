@@ -10,6 +10,7 @@ mod failed_queries;
 mod forms;
 mod fuzz;
 mod interfaces;
+mod lists;
 mod outside;
 mod published_files;
 mod script;
