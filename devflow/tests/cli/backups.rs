@@ -65,16 +65,13 @@ async fn overview(server: &Process) -> String {
 }
 
 #[tokio::test]
-async fn a_schedule_needs_a_choice_about_the_key() {
+async fn a_schedule_without_a_choice_about_the_key_takes_backups_and_reports_that_they_lack_it() {
     let sandbox = Sandbox::new();
     configure(&sandbox, "plain", "");
-    let error = sandbox.fail(&format!("{SERVE} --data @/data"), &[]);
-    assert!(error.contains("backup.passphrase_file"), "{error}");
-    assert!(error.contains("backup.encryption_key"), "{error}");
-    configure(&sandbox, "plain", "encryption_key = 'omit'");
     let mut server = start(&sandbox, "data");
+    assert!(overview(&server).await.contains("lack the encryption key"));
     let run = back_up(&server, |it| it["backup"].is_string());
-    assert!(run["error"].is_null());
+    assert!(run["error"].as_str().unwrap().contains("passphrase_file"));
     assert!(!sandbox.root().join("plain/secrets").exists());
 
     // The runs of the first destination say nothing about the second.

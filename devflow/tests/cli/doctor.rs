@@ -140,7 +140,6 @@ fn a_wrong_directory_or_setting_is_named() {
         ("DEVFLOW_NEO4J__URL", "ftp://graph", "neo4j"),
         ("DEVFLOW_CLUSTER__NODES", "localhost,localhost", "twice"),
         ("DEVFLOW_CLUSTER__NODES", "localhost", "join_secret"),
-        ("DEVFLOW_BACKUP__DESTINATION", "backups", "encryption key"),
     ] {
         check(&[(name, value)]).has("failure configuration", expected);
     }

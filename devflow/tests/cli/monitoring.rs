@@ -160,13 +160,10 @@ fn get(address: SocketAddr, path: &str) -> Option<String> {
 #[tokio::test]
 async fn every_metric_in_dashboards_and_alerts_exists_and_none_names_a_private_package() {
     let backups = tempfile::tempdir().unwrap();
-    let site = Site::start(&[
-        (
-            "DEVFLOW_BACKUP__DESTINATION",
-            backups.path().to_str().unwrap(),
-        ),
-        ("DEVFLOW_BACKUP__ENCRYPTION_KEY", "omit"),
-    ])
+    let site = Site::start(&[(
+        "DEVFLOW_BACKUP__DESTINATION",
+        backups.path().to_str().unwrap(),
+    )])
     .await;
     site.make_traffic(1, "README.md").await;
     let late = ["org.example:open", "audit_recent_events", "jobs_depth"];

@@ -9,12 +9,6 @@ use serde::Deserialize;
 
 use crate::KeyChoice;
 
-/// The error of a schedule whose backups could not restore the site's secrets.
-const CHOOSE: &str = "a restore of scheduled backups needs the encryption key of SSH host keys, CI secrets and other secrets; set one:
-  backup.passphrase_file = \"FILE\"     encrypt the backups, which then contain the key; an unencrypted destination cannot take it
-  backup.encryption_key = \"include\"   store the key in plain text in the backups
-  backup.encryption_key = \"omit\"      keep a copy of the file that `devflow admin secrets status` names yourself";
-
 /// The `[backup]` settings.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -72,12 +66,16 @@ impl Config {
                 Ok(None)
             }
             "" => Err("set backup.destination, or remove the other backup settings".to_owned()),
-            _ if self.key_choice().is_none() => Err(CHOOSE.to_owned()),
             text => text
                 .parse()
                 .map(Some)
                 .map_err(|error| format!("backup.destination: {error}")),
         }
+    }
+
+    /// Returns whether backups are scheduled with neither a passphrase nor a choice about the key.
+    pub fn lacks_key_choice(&self) -> bool {
+        !self.destination.trim().is_empty() && self.key_choice().is_none()
     }
 
     pub(crate) fn key_choice(&self) -> Option<KeyChoice> {

@@ -24,7 +24,12 @@ impl KeyChoice {
 /// The reason why a destination lacks the key that a restore needs.
 #[derive(Debug, thiserror::Error)]
 pub enum KeyError {
-    /// This process does not have the current key.
+    /// A schedule has neither a passphrase nor a choice.
+    #[error(
+        "the backups lack the encryption key, so they cannot restore SSH host keys, CI secrets or other secrets: set backup.passphrase_file with a new backup.destination, or set backup.encryption_key to \"include\" or \"omit\""
+    )]
+    Undecided,
+    /// This process does not have the current key either.
     #[error(
         "the backup lacks the encryption key {0}, which this data directory and its settings do not have: back up with those of a frontend that has it, or choose to omit the key"
     )]

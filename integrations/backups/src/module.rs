@@ -16,7 +16,7 @@ use runtime::Timestamp;
 use crate::alert::{self, Level};
 use crate::history::{self, Run};
 use crate::run::Task;
-use crate::{Config, routes};
+use crate::{Config, KeyError, routes};
 
 const METRICS_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -54,8 +54,14 @@ impl Backups {
 
     pub(crate) fn warning(&self, runs: &[Run]) -> Option<String> {
         self.location.as_ref()?;
-        let status = self.status(runs)?;
-        (status.level != Level::Working).then_some(status.text)
+        match self.status(runs) {
+            Some(status) if status.level != Level::Working => Some(status.text),
+            _ if self.config.lacks_key_choice() => Some(format!(
+                "Scheduled backups have a configuration error: {}.",
+                KeyError::Undecided
+            )),
+            _ => None,
+        }
     }
 
     /// Keeps the metrics up to date, and reports backups that become overdue.
@@ -119,11 +125,12 @@ impl BackupsModule {
         })))
     }
 
-    /// Returns whether this frontend schedules backups, and a recent one exists.
+    /// Returns whether this frontend schedules backups, and a recent one exists that can be restored.
     #[boxed::future]
     pub async fn is_current(&self) -> Result<bool, DbError> {
         let runs = self.0.runs().await?;
         Ok(self.0.location.is_some()
+            && !self.0.config.lacks_key_choice()
             && history::last_success(&runs).is_some()
             && !self.0.is_overdue(&runs))
     }
@@ -210,6 +217,9 @@ impl Module for BackupsModule {
     async fn run_background(&self) {
         if self.0.location.is_none() {
             return;
+        }
+        if self.0.config.lacks_key_choice() {
+            tracing::warn!("{}", KeyError::Undecided);
         }
         let assign = async {
             if let Err(error) = Arc::clone(&self.0).run_on_thread(Task::AssignRuns).await {

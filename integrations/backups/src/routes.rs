@@ -98,12 +98,16 @@ async fn show(
                 dt { "Encryption" }
                 dd { @if config.passphrase.is_some() { "On" } @else { "Off" } }
                 dt { "Site's encryption key" }
-                dd { @if config.key_choice() == Some(KeyChoice::Omit) { "Omitted. Keep a copy of it elsewhere." } @else { "Included" } }
+                dd { @match config.key_choice() {
+                    Some(KeyChoice::Include) => "Included",
+                    Some(KeyChoice::Omit) => "Omitted. Keep a copy of it elsewhere.",
+                    None => "Missing",
+                } }
             } } }
         } @else {
             (Heading::page(title))
             (EmptyState::new(frontend_ui::icons::LuArchive, "This frontend schedules no backups",
-                "Set backup.destination in the configuration file to a directory or a bucket, and backup.passphrase_file.")
+                "Set backup.destination in the configuration file to a directory or a bucket.")
                 .action(Button::link("Read how", "/-/help/backups#schedule")))
         }
         @if !runs.is_empty() {

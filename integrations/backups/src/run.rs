@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::{self, Run};
 use crate::module::Backups;
-use crate::{KeyChoice, store_keys};
+use crate::{KeyChoice, KeyError, store_keys};
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct TakeBackup;
@@ -142,7 +142,7 @@ impl Backups {
     }
 
     async fn store_keys(&self, destination: &Destination) -> Result<(), JobError> {
-        if self.config.key_choice() == Some(KeyChoice::Omit) {
+        if self.config.key_choice().ok_or(KeyError::Undecided)? == KeyChoice::Omit {
             return Ok(());
         }
         let keyring = &self.state.config.keyring;

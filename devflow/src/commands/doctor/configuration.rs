@@ -36,6 +36,11 @@ pub(super) fn check(subject: &Subject, report: &mut Report) {
         let fix = format!("run `chmod o= {}`", file.display());
         report.warn(Check::Configuration, message, &fix);
     }
+    if subject.role != Role::Node && config.backup.lacks_key_choice() {
+        let message = "scheduled backups lack the encryption key, so they cannot restore secrets";
+        let fix = "set backup.passphrase_file with a new backup.destination, or set backup.encryption_key";
+        report.warn(Check::Configuration, message, fix);
+    }
     if config.metrics.address.is_some() && matches!(config.metrics.read_token(), Ok(None)) {
         let message = "metrics.address is set, but /metrics has no token for Prometheus";
         let fix = "set metrics.token_file, and give Prometheus that token";
