@@ -16,8 +16,16 @@ pub const SCHEMA: Schema = Schema {
             "CREATE INDEX webhooks_scope ON webhooks (scope, holder_id)",
         ),
         ("quotas unless turned off", DEFAULT_QUOTAS),
+        ("order within an issue", ORDER),
     ],
 };
+
+/// `topic` names the issue or pull request of an event, and `ordinal` orders its deliveries that were not tried yet.
+const ORDER: &str = "
+ALTER TABLE webhook_deliveries ADD COLUMN topic TEXT;
+ALTER TABLE webhook_deliveries ADD COLUMN ordinal BIGINT;
+CREATE INDEX webhook_deliveries_order ON webhook_deliveries (hook_id, topic, attempts, ordinal) WHERE topic IS NOT NULL
+";
 
 /// Only a site with the row had hooks without a quota by default. A hook that somebody has edited may be a choice.
 const DEFAULT_QUOTAS: &str = "

@@ -23,7 +23,7 @@ const COLUMNS: &str = "id, hook_id, guid, event, event_action, repository_id, ca
 
 const INSERT: &str = "INSERT INTO webhook_deliveries (state, attempts, millis, status_code, error, \
     exchange, id, cause, created, next_attempt, hook_id, guid, event, event_action, repository_id, \
-    payload) SELECT 'pending', 0, 0, 0, '', '{}', $1, $2, $3,";
+    payload, topic, ordinal) SELECT 'pending', 0, 0, 0, '', '{}', $1, $2, $3,";
 
 /// The action of an entry that lists the refs for which no events were sent.
 const SKIPPED: &str = "skipped";
@@ -77,6 +77,9 @@ pub(crate) struct Delivery {
     exchange: String,
     #[serde(default)]
     pub(crate) payload: String,
+    /// Whether a later event of its issue waits for it. Only [`WebhooksModule::due`] sets it.
+    #[serde(default)]
+    pub(super) is_awaited: bool,
 }
 
 /// The request and response of the last attempt, without secrets.
@@ -156,7 +159,19 @@ impl WebhooksModule {
         } else {
             0
         };
-        let rest = "$10, id, $5, $6, $7, $8, $9 FROM webhooks WHERE id = $4 ON CONFLICT DO NOTHING";
+        // Even if this frontend's clock is behind, the delivery is not due before those that it must follow.
+        let last = "FROM webhook_deliveries o WHERE o.hook_id = $4 AND o.topic = $11 AND o.attempts = 0 \
+                    ORDER BY o.ordinal DESC LIMIT 1";
+        let rest = format!(
+            "coalesce((SELECT CASE WHEN o.next_attempt > $10 THEN o.next_attempt END {last}), $10), \
+             id, $5, $6, $7, $8, $9, $11, coalesce((SELECT o.ordinal + 1 {last}), 0) \
+             FROM webhooks WHERE id = $4 ON CONFLICT DO NOTHING"
+        );
+        let body = &payload.body;
+        let number = body["issue"]["number"]
+            .as_u64()
+            .or(body["pull_request"]["number"].as_u64());
+        let topic = number.map(|number| format!("{}/{number}", body["repository"]["id"]));
         let insert = sql!(
             format!("{INSERT} {rest}"),
             id,
@@ -169,6 +184,7 @@ impl WebhooksModule {
             payload.body["repository"]["id"].as_i64(),
             text,
             self.db.now().plus(Duration::from_secs(delay.into())),
+            topic,
         );
         (insert, text.len())
     }
@@ -207,7 +223,7 @@ impl WebhooksModule {
                 "lists skipped refs and has no payload; send a test push for a ref instead";
             return Err(HookError::invalid("delivery", problem));
         }
-        let rest = "$3, hook_id, guid, event, event_action, repository_id, payload \
+        let rest = "$3, hook_id, guid, event, event_action, repository_id, payload, NULL, NULL \
                     FROM webhook_deliveries WHERE id = $4 AND hook_id = $5";
         let (text, db) = (format!("{INSERT} {rest}"), &self.db);
         let insert = sql!(text, db.new_id(), Cause::Replay, db.now(), id, hook.id);
@@ -286,9 +302,16 @@ impl WebhooksModule {
         delivery.ok_or(HookError::NotFound)
     }
 
-    /// Loads the deliveries to send next.
+    /// Loads the deliveries to send next. Of each issue, only the oldest that was not tried yet is among them.
     pub(super) async fn due(&self, hook: &Hook) -> Result<Vec<Delivery>, DbError> {
-        let query = select_whole("next_attempt <= $2 ORDER BY next_attempt LIMIT $3");
+        const UNTRIED: &str = "SELECT 1 FROM webhook_deliveries o WHERE o.hook_id = d.hook_id \
+            AND o.topic = d.topic AND o.attempts = 0 AND d.attempts = 0 AND o.ordinal";
+        let query = format!(
+            "SELECT {COLUMNS}, exchange, payload, \
+             CASE WHEN EXISTS ({UNTRIED} > d.ordinal) THEN 1 ELSE 0 END AS is_awaited \
+             FROM webhook_deliveries d WHERE hook_id = $1 AND next_attempt <= $2 \
+             AND NOT EXISTS ({UNTRIED} < d.ordinal) ORDER BY next_attempt LIMIT $3"
+        );
         let query = sql!(query, hook.id, self.db.now(), CONCURRENT_DELIVERIES);
         self.db.fetch_all(query).await
     }

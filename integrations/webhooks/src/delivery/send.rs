@@ -119,10 +119,11 @@ impl WebhooksModule {
             let attempts = deliveries.iter().map(|it| self.attempt(hook, secrets, it));
             let results = join_all(Vec::from_iter(attempts)).await;
             last_state = results.last().map(|(state, _)| *state).or(last_state);
-            let is_full = results.len() == CONCURRENT_DELIVERIES as usize;
+            let has_more = results.len() == CONCURRENT_DELIVERIES as usize
+                || deliveries.iter().any(|it| it.is_awaited);
             let has_failed = results.iter().any(|(state, _)| *state != State::Succeeded);
             batch.extend(results.into_iter().map(|(_, update)| update));
-            if !is_full || has_failed || round == ROUNDS_PER_LEASE || !has_time() {
+            if !has_more || has_failed || round == ROUNDS_PER_LEASE || !has_time() {
                 break;
             }
             self.db.execute(std::mem::take(&mut batch)).await?;

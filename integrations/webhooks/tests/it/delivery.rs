@@ -278,3 +278,38 @@ async fn an_owner_with_many_silent_targets_delays_no_other() {
     world.wait_until(async || received() == 129).await;
     assert_eq!(world.sink.received.lock().unwrap()[128].path, "/fast");
 }
+
+#[tokio::test]
+async fn the_events_of_an_issue_are_sent_in_order_also_after_their_sender_is_lost() {
+    let world = World::start().await;
+    let issues = "POST /repos/alice/project/issues";
+    world.api(issues, json!({ "title": "Busy" }), 201).await;
+    world.forge.run_jobs().await;
+    let events = json!({ "events": ["issue_comment"] });
+    let hook = world.hook(HOOKS, "/slow", events).await;
+    let texts = Vec::from_iter((0..30).map(|number| number.to_string()));
+    for text in &texts {
+        world
+            .api(
+                &format!("{issues}/1/comments"),
+                json!({ "body": text }),
+                201,
+            )
+            .await;
+    }
+    world
+        .wait_until(async || !world.sink.received.lock().unwrap().is_empty())
+        .await;
+    // The first sender never reports back, like that of a killed process.
+    let url = json!({ "config": { "url": format!("{}/fast", world.sink.url) } });
+    world.api(&format!("PATCH {hook}"), url, 200).await;
+    world.forge.run_jobs().await;
+    world.clock.advance(Duration::from_secs(306));
+    let received = world.take().await;
+    let texts_at = |path: &str| {
+        let requests = received.iter().filter(|it| it.path == path);
+        Vec::from_iter(requests.map(|it| it.json()["comment"]["body"].as_str().unwrap().to_owned()))
+    };
+    assert_eq!(texts_at("/slow"), texts[..1]);
+    assert_eq!(texts_at("/fast"), texts);
+}
