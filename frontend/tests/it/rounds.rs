@@ -114,8 +114,14 @@ fn is_far(point: ReadPoint) -> bool {
 /// Returns whether a statement comes from the job worker, the relay or the periodic check of the
 /// encryption key, for which no request waits.
 fn is_background(statement: &Statement) -> bool {
-    const TABLES: [&str; 4] = [" jobs", " events", " feed_", " current_encryption_key"];
-    TABLES.iter().any(|table| statement.sql.contains(table))
+    const TEXTS: [&str; 5] = [
+        " jobs",
+        " events",
+        " feed_",
+        "SELECT owner_id FROM repositories WHERE storage",
+        " current_encryption_key",
+    ];
+    TEXTS.iter().any(|text| statement.sql.contains(text))
 }
 
 #[async_trait]

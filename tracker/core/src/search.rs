@@ -30,10 +30,10 @@ const SUBJECT_PREFIX: &str = "issue.";
 /// The `id` in the position of an index that has read all issues.
 const COMPLETE: i64 = i64::MAX;
 
-/// The last row of `issue_revisions` that the event log has. Only frontends of 1.1.0 write that table.
+/// The event log has the rows of `issue_revisions` up to the highest of these. Only frontends of 1.1.0 write that table.
 pub(crate) const MIGRATION: &str =
     "CREATE TABLE copied_revisions (revision BIGINT NOT NULL PRIMARY KEY);
-INSERT INTO copied_revisions (revision) SELECT coalesce(max(revision), 0) FROM issue_revisions";
+INSERT INTO copied_revisions (revision) SELECT revision FROM issue_revisions ORDER BY revision DESC LIMIT 1";
 
 /// The [extension](Tracker::add_extension) with the texts of issues that another module stores. Each query selects an
 /// issue's id, a position and a text, and ends with the column of that id.
@@ -147,8 +147,7 @@ impl Tracker {
 
     /// Records what frontends of 1.1.0 have changed during an upgrade.
     async fn copy_revisions(&self) -> Result<(), DbError> {
-        const NEW: &str =
-            "FROM issue_revisions WHERE revision > (SELECT revision FROM copied_revisions)";
+        const NEW: &str = "FROM issue_revisions WHERE revision > (SELECT coalesce(max(c.revision), 0) FROM copied_revisions c)";
         let last = format!(
             "SELECT max(revision) FROM (SELECT revision {NEW} ORDER BY revision LIMIT $1) AS page"
         );
@@ -163,7 +162,7 @@ impl Tracker {
             );
             reindex_selected(&self.db, &mut batch, sql!(ids, last));
             batch.push(sql!(
-                "UPDATE copied_revisions SET revision = $1 WHERE revision < $1",
+                "INSERT INTO copied_revisions (revision) VALUES ($1) ON CONFLICT DO NOTHING",
                 last
             ));
             self.db.execute(batch).await?;

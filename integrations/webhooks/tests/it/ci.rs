@@ -41,6 +41,7 @@ fn events(received: &[Received], path: &str) -> (Vec<String>, Vec<Value>) {
 #[tokio::test]
 async fn runs_and_jobs_are_reported_in_each_state_and_chats_get_their_results() {
     let h = Harness::start(|_| {}, |it| modules(&it.state, "127.0.0.1/32")).await;
+    h.forge.run_jobs().await;
     let sink = Sink::start().await;
     for (format, path, events) in [
         ("gitea", "/gitea", json!(["*"])),
