@@ -102,6 +102,12 @@ pub trait Format: Debug + Send + Sync {
         None
     }
 
+    /// Whether publishers choose the dates in an upstream's index. A version that appears after the first
+    /// reading is then no older than the first index that listed it.
+    fn has_claimed_dates(&self) -> bool {
+        false
+    }
+
     /// The state in which clients install a version that they name, but otherwise avoid it. Cached
     /// versions get it when their upstream removes them.
     fn removed_state(&self) -> Option<VersionState> {

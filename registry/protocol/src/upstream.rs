@@ -283,8 +283,12 @@ impl Context {
             .fold(remote.updated, Ord::max);
         if needs_times {
             let existed = found().map(Cached::existed).max().unwrap_or(self.now());
-            self.estimate_times(remote, subject, &mut packages, existed)
+            self.estimate_times(remote, subject, &mut packages, (existed, false))
                 .await?;
+            if format.has_claimed_dates() {
+                self.estimate_times(remote, subject, &mut packages, (existed, true))
+                    .await?;
+            }
         }
         let digest =
             |(fetch, found): (Fetch, Option<Cached>)| (fetch, found.map(|entry| entry.blob.digest));
@@ -326,21 +330,27 @@ impl Context {
     }
 
     /// Dates each undated version by the first index that listed it, which it cannot be newer than.
+    ///
+    /// With `doubts_dates`, it moves stated dates forward to that time instead. Those of the first index that
+    /// is read stand, or a new remote would withhold everything.
     async fn estimate_times(
         &self,
         remote: &Remote,
         subject: Subject<'_>,
         packages: &mut [PackageIndex],
-        existed: Timestamp,
+        (existed, doubts_dates): (Timestamp, bool),
     ) -> Result<()> {
         if packages
             .iter()
             .flat_map(|index| &index.releases)
-            .all(|it| it.published.is_some())
+            .all(|it| it.published.is_some() && !doubts_dates)
         {
             return Ok(());
         }
-        let key = format!("first-seen {}", subject.key());
+        let key = match doubts_dates {
+            true => format!("first-listed {} {}", remote.settings.url, subject.key()),
+            false => format!("first-seen {}", subject.key()),
+        };
         let (upstreams, blobs) = (&self.server.upstreams, &self.registry().state.forge.blobs);
         let mut before: BTreeMap<String, Timestamp> = BTreeMap::new();
         if let Some(entry) = upstreams.cached(&remote.scope, &key).await? {
@@ -349,16 +359,20 @@ impl Context {
                 .await?;
             before = serde_json::from_slice(&bytes).unwrap_or_default();
         }
+        let appeared = match doubts_dates && before.is_empty() {
+            true => Timestamp(0),
+            false => existed,
+        };
         let mut after = BTreeMap::new();
         for index in packages {
             for release in index
                 .releases
                 .iter_mut()
-                .filter(|it| it.published.is_none())
+                .filter(|it| it.published.is_none() || doubts_dates)
             {
                 let name = format!("{} {}", index.name, release.version);
-                let time = before.get(&name).copied().unwrap_or(existed);
-                release.published = Some(time);
+                let time = before.get(&name).copied().unwrap_or(appeared);
+                release.published = release.published.max(Some(time));
                 after.insert(name, time);
             }
         }

@@ -39,6 +39,10 @@ impl Format for Helm {
         version::compare(a, b)
     }
 
+    fn has_claimed_dates(&self) -> bool {
+        true
+    }
+
     fn release_key(&self, version: &str) -> String {
         chart::version_key(version)
     }

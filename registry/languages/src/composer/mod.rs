@@ -44,6 +44,10 @@ impl Format for Composer {
         version::compare(a, b)
     }
 
+    fn has_claimed_dates(&self) -> bool {
+        true
+    }
+
     fn release_key(&self, version: &str) -> String {
         version::normalize(version).unwrap_or_else(|| version.to_owned())
     }

@@ -1,13 +1,14 @@
-//! The files below `repodata/`: `repomd.xml`, its signature, and the three lists that it names.
+//! The files below `repodata/`: `repomd.xml`, its signature, and the lists that it names.
 
 use registry_common::distro::{Index, IndexWriter, placed};
 use registry_common::parse::{escape_xml, from_metadata};
 use registry_protocol::{Catalog, Document, IndexFiles, Release, ReleaseFile, Result, Signer};
 
+use super::advisories;
 use super::metadata::{FileEntry, Header, Metadata, RELATIONS, is_primary, unpack};
 use super::names::{self, Evr};
 
-const DECLARATION: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
+pub(super) const DECLARATION: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
 const NAMESPACES: &str = "http://linux.duke.edu/metadata";
 
 /// Each list's type, root element and namespace.
@@ -34,7 +35,9 @@ pub(super) fn render(catalog: &Catalog, group: &str, signer: &Signer) -> Result<
     );
     let mut files = IndexFiles::new();
     let name = |kind: &str, index: &Index| format!("{}-{kind}.xml.gz", index.gzipped_sha256);
-    for ((kind, ..), index) in LISTS.iter().zip(write_lists(&entries)?) {
+    let lists = LISTS.iter().map(|it| it.0).zip(write_lists(&entries)?);
+    let updates = advisories::write(catalog, group)?.map(|index| ("updateinfo", index));
+    for (kind, index) in lists.chain(updates) {
         repomd += &format!(
             "<data type=\"{kind}\">\n<checksum type=\"sha256\">{}</checksum>\n\
              <open-checksum type=\"sha256\">{}</open-checksum>\n<location href=\"repodata/{}\"/>\n\

@@ -24,7 +24,7 @@ pub(super) const RELATIONS: [&str; 8] = [
     "supplements",
 ];
 
-/// The metadata of a file. Both parts are results of [`pack`].
+/// The metadata of a file. `header` and `files` are results of [`pack`].
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Metadata {
@@ -32,6 +32,18 @@ pub(super) struct Metadata {
     pub(super) header: String,
     /// A list of [`FileEntry`].
     pub(super) files: String,
+    /// The advisories that an upstream's file is the first to fix.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) fixes: Vec<Fix>,
+}
+
+/// An advisory about a package.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Fix {
+    /// Its `update` element up to the list of packages, as a result of [`pack`].
+    pub(super) advisory: String,
+    /// The version that it names, which the upstream may have replaced with a later one.
+    pub(super) version: String,
 }
 
 #[derive(Default, Serialize, Deserialize)]

@@ -1,5 +1,6 @@
 //! RPM packages, served as signed repositories for dnf and yum.
 
+mod advisories;
 mod index;
 mod layout;
 mod metadata;
@@ -80,6 +81,10 @@ impl Format for Rpm {
     }
 
     fn verifies_upstream_signatures(&self) -> bool {
+        true
+    }
+
+    fn has_claimed_dates(&self) -> bool {
         true
     }
 

@@ -58,7 +58,11 @@ pub(super) fn read(upload: Upload) -> Result<(Parsed, bool)> {
     let header = header(&package, &files)?;
     let encode = |files: &[FileEntry]| {
         let (header, files) = (pack(&header)?, pack(&files)?);
-        to_metadata(&Metadata { header, files })
+        to_metadata(&Metadata {
+            header,
+            files,
+            fixes: Vec::new(),
+        })
     };
     let mut metadata = encode(&files)?;
     let is_cut = metadata.len() > MAX_METADATA_BYTES;

@@ -11,6 +11,7 @@ use registry_protocol::{
 };
 use runtime::Timestamp;
 
+use super::advisories;
 use super::metadata::{FileEntry, Header, Metadata, RELATIONS, Relation, pack};
 use super::names::{self, Evr};
 use super::xml::{Element, scan};
@@ -64,10 +65,18 @@ pub(super) async fn fetch_catalog(upstream: &Upstream, group: &str) -> Result<Ve
         Some(fetch) => Some((upstream.get(fetch).await?).or_invalid("its file lists are missing")?),
         None => None,
     };
+    let updates = match lists.remove("updateinfo") {
+        Some(fetch) => Some((upstream.get(fetch).await?).or_invalid("its advisories are missing")?),
+        None => None,
+    };
     let group = group.to_owned();
     let parse = move || {
         let files = filelists.map(|bytes| read_filelists(&bytes)).transpose()?;
-        read_primary(&primary, &group, files.unwrap_or_default())
+        let mut packages = read_primary(&primary, &group, files.unwrap_or_default())?;
+        if let Some(bytes) = updates {
+            advisories::attach(&bytes, &group, &mut packages)?;
+        }
+        Ok(packages)
     };
     upstream.blocking(parse).await
 }
@@ -81,7 +90,7 @@ fn read_repomd(bytes: &[u8], group: &str) -> Result<HashMap<String, Fetch>> {
             "location" => path = format!("{group}/{}", element.get("href")),
             "data" => {
                 let (kind, hash, path) = (element.get("type"), take(&mut hash), take(&mut path));
-                if matches!(kind, "primary" | "filelists") {
+                if matches!(kind, "primary" | "filelists" | "updateinfo") {
                     let expected =
                         checksum(&hash).or_invalid("repomd.xml has no SHA-256 hashes")?;
                     let path = upstream_location(&path).or_invalid("repomd.xml has a bad path")?;
@@ -135,11 +144,12 @@ fn read_primary(bytes: &[u8], group: &str, mut lists: FileLists) -> Result<Vec<P
     Ok(packages.finish(""))
 }
 
-fn version(element: &Element) -> String {
+/// Returns the version in an element's `epoch` and two other attributes.
+pub(super) fn version(element: &Element, [version, release]: [&str; 2]) -> String {
     let evr = Evr {
         epoch: element.get("epoch"),
-        version: element.get("ver"),
-        release: element.get("rel"),
+        version: element.get(version),
+        release: element.get(release),
     };
     evr.text()
 }
@@ -150,7 +160,7 @@ impl Entry {
         match element.name.as_str() {
             "name" => self.name = element.text,
             "arch" => self.architecture = element.text,
-            "version" => self.version = version(&element),
+            "version" => self.version = version(&element, ["ver", "rel"]),
             "checksum" => self.hash = element.text.trim().to_owned(),
             "location" => self.location = element.get("href").to_owned(),
             "time" => {
@@ -169,7 +179,7 @@ impl Entry {
                 list.push(Relation {
                     name: element.get("name").to_owned(),
                     flags: element.get("flags").to_owned(),
-                    version: version(&element),
+                    version: version(&element, ["ver", "rel"]),
                     pre: element.get("pre") == "1",
                 });
             }
@@ -188,6 +198,7 @@ impl Entry {
         let metadata = Metadata {
             header: pack(&self.header).ok()?,
             files: files.or_else(|| pack(&self.files).ok())?,
+            fixes: Vec::new(),
         };
         let name = names::file_name(&self.name, &self.version, &self.architecture);
         let added = Timestamp(0).plus(Duration::from_secs(self.added));

@@ -1,8 +1,12 @@
 //! Remote and virtual registries in front of a repository in createrepo's shape.
 
+use std::time::Duration;
+
+use platform_openpgp::SigningKey;
 use registry_testkit::harness::archive::gzip;
-use registry_testkit::harness::expect;
 use registry_testkit::harness::upstream::StaticUpstream;
+use registry_testkit::harness::{Harness, expect};
+use registry_upstream::VirtualSettings;
 
 use super::{list, locations};
 use crate::registry_systems::distro::{
@@ -171,4 +175,89 @@ async fn unverified_content_is_never_signed() {
     assert_bad_gateway(&without_key, &path, "give the remote a signing key").await;
     let file = without_key.get(&format!("{REMOTE}/9/os.repo")).await.text();
     assert!(file.ends_with("\nrepo_gpgcheck=0\ngpgcheck=1\n"), "{file}");
+}
+
+#[tokio::test]
+async fn a_virtual_registry_lists_the_advisories_of_its_packages() {
+    let (upstream, key) = (StaticUpstream::start().await, new_key());
+    let entries = ["tool", "denied"].map(|name| entry(name, "a.rpm", &sha256(name)));
+    let primary = format!("<metadata xmlns:rpm=\"x\">{}</metadata>", entries.concat());
+    let update = |(id, name, version, module): (&str, &str, &str, &str)| {
+        format!(
+            r#"<update status="final" type="security"><id>{id}</id><title>A &amp; B</title>
+  <severity>Important</severity><issued date="2024-01-01 00:00:00"/>
+  <references><reference id="CVE-1-1" type="cve"/></references><pkglist><collection><name>9</name>{module}
+  <package name="{name}" epoch="0" version="{version}" release="1.el9" arch="x86_64"><filename>a.rpm</filename></package>
+  </collection></pkglist></update>"#
+        )
+    };
+    let updates = [
+        ("EXACT", "tool", "1.0", ""),
+        ("REPLACED", "tool", "0.9", ""),
+        ("UNLISTED", "tool", "2.0", ""),
+        ("MODULAR", "tool", "1.0", "<module name=\"tool\"/>"),
+        ("DENIED", "denied", "1.0", ""),
+    ];
+    let updates = format!("<updates>{}</updates>", updates.map(update).concat());
+    let repomd = serve_lists(&upstream, &[("primary", primary), ("updateinfo", updates)]);
+    let signature = key.sign(repomd.as_bytes(), SIGNED_AT).unwrap();
+    upstream.put(&format!("{REPOMD}.asc"), signature);
+    upstream.put(REPOMD, repomd);
+    let rules = VirtualSettings {
+        deny: vec!["denied".to_owned()],
+        ..VirtualSettings::default()
+    };
+    let h = Harness::start(crate::registry_systems::ALL).await;
+    let key = key.public_text().unwrap();
+    (h.virtual_registry_with_key("rpm", &upstream.url, &key, rules)).await;
+
+    let ours = list(&h, &format!("{ALL}/9/os"), "updateinfo").await;
+    let document = roxmltree::Document::parse(&ours).unwrap();
+    let ids = document.descendants().filter(|it| it.has_tag_name("id"));
+    let mut ids = Vec::from_iter(ids.filter_map(|it| it.text()));
+    ids.sort_unstable();
+    assert_eq!(ids, ["EXACT", "REPLACED"]);
+    for expected in [
+        r#"<update status="final" type="security">"#,
+        "<title>A &amp; B</title>\n<severity>Important</severity>",
+        r#"<issued date="2024-01-01 00:00:00"/>"#,
+        r#"<reference id="CVE-1-1" type="cve"/>"#,
+        r#"<package name="tool" epoch="0" version="0.9" release="1.el9" arch="x86_64">"#,
+    ] {
+        assert!(ours.contains(expected), "{expected} in {ours}");
+    }
+}
+
+#[tokio::test]
+async fn a_backdated_version_waits_for_the_minimum_age() {
+    let (h, clock) = Harness::start_with_manual_clock(crate::registry_systems::ALL).await;
+    let (upstream, now) = (
+        StaticUpstream::start().await,
+        h.forge.forge.db.now().seconds(),
+    );
+    let key = SigningKey::generate("Upstream", now).unwrap();
+    let serve = |names: &[&str]| {
+        let entries = String::from_iter(names.iter().map(|it| entry(it, "a.rpm", &sha256(it))));
+        // All entries claim to be very old.
+        let entries = entries.replace("1700000000", "1");
+        let primary = format!("<metadata xmlns:rpm=\"x\">{entries}</metadata>");
+        let repomd = serve_lists(&upstream, &[("primary", primary)]);
+        let signature = key.sign(repomd.as_bytes(), now).unwrap();
+        upstream.put(&format!("{REPOMD}.asc"), signature);
+        upstream.put(REPOMD, repomd);
+    };
+    let rules = VirtualSettings {
+        minimum_age_hours: 2,
+        ..VirtualSettings::default()
+    };
+    let key_text = key.public_text().unwrap();
+    (h.virtual_registry_with_key("rpm", &upstream.url, &key_text, rules)).await;
+    let group = format!("{ALL}/9/os");
+    for (published, count) in [(1, 1), (2, 1), (2, 2)] {
+        serve(&["old", "new"][..published]);
+        let listed = locations(&list(&h, &group, "primary").await);
+        assert_eq!(listed.len(), count, "{listed:?}");
+        h.forge.run_jobs().await;
+        clock.advance(Duration::from_secs(3 * 3600));
+    }
 }
