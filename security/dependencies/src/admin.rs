@@ -113,6 +113,9 @@ impl Advisories {
     async fn import_upload(&self, file: tokio::fs::File) -> Result<Outcome, ImportError> {
         let mut source = self.load_source(UPLOAD).await?;
         source.outcome = Box::pin(self.import_file(file, u64::MAX)).await?;
+        // A sync shows that its source has nothing newer. An upload shows only when its file was current.
+        self.mark_refreshed(&source.outcome.ecosystems, source.outcome.current_at)
+            .await?;
         let audit =
             Event::new("advisories.import", UPLOAD).detail("changed", source.outcome.changed);
         self.db

@@ -105,7 +105,8 @@ impl Advisories {
         }
         lines[0].0.clone_into(&mut source.mark.modified);
         (source.outcome.changed, source.outcome.unchanged) = (outcome.changed, outcome.unchanged);
-        self.mark_refreshed(&source.outcome.ecosystems).await?;
+        self.mark_refreshed(&source.outcome.ecosystems, self.db.now())
+            .await?;
         Ok(true)
     }
 

@@ -19,7 +19,7 @@ pub struct Config {
     pub osv_url: Option<Address>,
     /// The ecosystems that are synced from OSV.
     pub osv_ecosystems: Vec<String>,
-    /// The days after its last sync or import at which an ecosystem is stale; 0 for never.
+    /// The days after its last sync, or the newest record of an upload, at which an ecosystem is stale; 0 for never.
     pub max_age_days: u32,
     /// Further files of OSV records that are kept in sync.
     pub urls: Vec<Address>,

@@ -15,7 +15,7 @@ use crate::{Advisories, Config};
 const UNTRACKED: &str = "*";
 const DAY_MILLIS: u64 = 86_400_000;
 
-/// Returns the time before which a sync or an import is stale.
+/// Returns the time before which a sync or an uploaded file's newest record is stale.
 fn oldest_fresh(now: Timestamp, config: &Config) -> Timestamp {
     match u64::from(config.max_age_days) {
         0 => Timestamp(0),
@@ -134,10 +134,12 @@ impl Advisories {
         Ok(files)
     }
 
-    /// Records that the advisories of some ecosystems are up to date. Call [`Self::announce`] next.
+    /// Records that the advisories of some ecosystems were up to date at `time`, unless a later time is
+    /// known. Call [`Self::announce`] next.
     pub(crate) async fn mark_refreshed(
         &self,
         ecosystems: &BTreeSet<String>,
+        time: Timestamp,
     ) -> Result<(), DbError> {
         if ecosystems.is_empty() {
             return Ok(());
@@ -148,10 +150,11 @@ impl Advisories {
         .push_values(
             ecosystems
                 .iter()
-                .map(|name| sql!("", name, self.db.now(), true).params),
+                .map(|name| sql!("", name, time, true).params),
         )
         .push(sql!(
-            "ON CONFLICT (ecosystem) DO UPDATE SET refreshed = excluded.refreshed"
+            "ON CONFLICT (ecosystem) DO UPDATE SET refreshed = excluded.refreshed \
+             WHERE advisory_ecosystems.refreshed < excluded.refreshed"
         ))
         .build();
         self.db.execute(upsert).await.map(drop)

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs::File;
 use std::io::{self, Read, Seek};
+use std::time::Duration;
 
 use domain::{DbError, Failure};
 use frontend_core::error::ToFailure;
+use frontend_core::time::parse_rfc3339;
 use platform_db::{Batch, SqlBuilder, Value, sql};
 use platform_jobs::JobError;
-use runtime::{TaskFailed, run_blocking};
+use runtime::{TaskFailed, Timestamp, run_blocking};
 use scan_core::{TextFile, excerpt};
 use scan_dependencies::{Record, SharedRating};
 use serde::{Deserialize, Serialize};
@@ -28,6 +30,8 @@ const BATCH_BYTES: usize = 820 << 10;
 const ROWS: usize = 300;
 /// The most bad records that are named.
 const NAMED_ERRORS: usize = 20;
+/// How far a record's time may lie ahead of this server's clock and still date its file.
+const CLOCK_SKEW: Duration = Duration::from_secs(24 * 3600);
 
 /// The reason why an import stopped.
 #[derive(Debug, thiserror::Error)]
@@ -72,6 +76,16 @@ pub(crate) struct Outcome {
     /// The latest time of change among the records.
     #[serde(skip)]
     pub(crate) modified: String,
+    /// The latest of those times that is credible, or zero.
+    #[serde(skip)]
+    pub(crate) current_at: Timestamp,
+}
+
+/// Parses a record's time of change, unless it lies in the future.
+fn credible_time(modified: &str, now: Timestamp) -> Option<Timestamp> {
+    let (seconds, _) = parse_rfc3339(&format!("{modified}Z"))?;
+    let time = Timestamp(u64::try_from(seconds).ok()? * 1000);
+    (time <= now.plus(CLOCK_SKEW)).then_some(time.min(now))
 }
 
 /// A record in its stored form.
@@ -187,12 +201,14 @@ fn open(mut file: File) -> Result<Records, String> {
 }
 
 impl Advisories {
-    /// Stores OSV records and publishes [`AdvisoriesChanged`](crate::AdvisoriesChanged). It fails if any
-    /// is invalid, after storing the others.
+    /// Stores OSV records as a sync does, and publishes [`AdvisoriesChanged`](crate::AdvisoriesChanged).
+    /// It fails if any is invalid, after storing the others.
     #[boxed::future]
     pub async fn import(&self, records: Vec<serde_json::Value>) -> Result<(), JobError> {
         let outcome = self
-            .write_all(numbered(records.into_iter()), u64::MAX)
+            .write_records(numbered(records.into_iter()), u64::MAX)
+            .await?;
+        self.mark_refreshed(&outcome.ecosystems, self.db.now())
             .await?;
         self.announce().await?;
         outcome
@@ -230,7 +246,8 @@ impl Advisories {
         Ok(tokio::io::AsyncWriteExt::write_all(file, bytes).await?)
     }
 
-    /// Stores a file's records, and stops early once `limit` have changed. Call [`Self::announce`] next.
+    /// Stores a file's records, and stops early once `limit` have changed. Call
+    /// [`Self::mark_refreshed`] next.
     pub(crate) async fn import_file(
         &self,
         mut file: tokio::fs::File,
@@ -240,7 +257,7 @@ impl Advisories {
         let file = file.into_std().await;
         let records = run_blocking(&*self.db.runtime().tasks, "advisories", || open(file)).await?;
         let outcome = self
-            .write_all(records.map_err(ImportError::Invalid)?, limit)
+            .write_records(records.map_err(ImportError::Invalid)?, limit)
             .await?;
         if outcome.changed + outcome.unchanged == 0 {
             let cause = outcome.invalid_records.first().map(|it| format!(" ({it})"));
@@ -249,14 +266,6 @@ impl Advisories {
                 cause.unwrap_or_default()
             );
             return Err(ImportError::Invalid(message));
-        }
-        Ok(outcome)
-    }
-
-    async fn write_all(&self, records: Records, limit: u64) -> Result<Outcome, ImportError> {
-        let outcome = self.write_records(records, limit).await?;
-        if outcome.changed < limit {
-            self.mark_refreshed(&outcome.ecosystems).await?;
         }
         Ok(outcome)
     }
@@ -301,6 +310,8 @@ impl Advisories {
                 if *modified > outcome.modified {
                     outcome.modified.clone_from(modified);
                 }
+                let time = credible_time(modified, self.db.now()).unwrap_or_default();
+                outcome.current_at = outcome.current_at.max(time);
                 match ecosystems.len() {
                     1 => outcome.ecosystems.extend(ecosystems.iter().cloned()),
                     _ => shared.extend(ecosystems.iter().cloned()),

@@ -180,7 +180,8 @@ impl Advisories {
             StatusCode::OK => {}
             StatusCode::NOT_MODIFIED => {
                 source.mark.archive_read = self.db.now();
-                self.mark_refreshed(&source.outcome.ecosystems).await?;
+                self.mark_refreshed(&source.outcome.ecosystems, self.db.now())
+                    .await?;
                 return Ok(Progress::Done);
             }
             status => return Err(format!("the server responded with {status}").into()),
@@ -192,6 +193,10 @@ impl Advisories {
         let limit = self.config.records_per_round.get();
         source.outcome = self.import_file(file, limit).await?;
         let is_done = source.outcome.changed < limit;
+        if is_done {
+            self.mark_refreshed(&source.outcome.ecosystems, self.db.now())
+                .await?;
+        }
         source.mark = match is_done {
             true => Mark {
                 modified: source.outcome.modified.clone(),

@@ -282,6 +282,29 @@ async fn files_are_unchecked_until_the_osv_switch_brings_fresh_advisories() {
 }
 
 #[tokio::test]
+async fn an_upload_is_as_fresh_as_its_newest_record() {
+    let (harness, advisories) = start(json!({})).await;
+    harness.forge.account("admin", true).await;
+    let now = frontend_core::time::rfc3339(harness.findings.db.now());
+    let stale = Some(SkipReason::StaleAdvisories);
+    for (modified, reason) in [
+        ("2001-01-01T00:00:00Z", stale),
+        ("", stale),
+        ("2999-01-01T00:00:00Z", stale),
+        (now.as_str(), None),
+        // An old file does not age newer data.
+        ("2001-01-01T00:00:00Z", None),
+    ] {
+        let mut records = ["X-1", "X-2"].map(|id| record(id, ("npm", "a"), ["0", "2.0.0"]));
+        records[0]["modified"] = json!(modified);
+        records[1]["modified"] = json!("2000-01-01T00:00:00Z");
+        import(&harness.forge, &archive(&records)).await;
+        let found = advisories.unchecked_reason("npm").await.unwrap();
+        assert_eq!(found, reason, "{modified}");
+    }
+}
+
+#[tokio::test]
 async fn records_of_earlier_releases_share_their_ratings_until_they_are_withdrawn() {
     let (harness, advisories) = start(json!({})).await;
     let [mut unrated, mut rated] = [("GO-1", "Go"), ("X-1", "Debian:12")]
