@@ -37,7 +37,7 @@ def ping(retries=None):
 
 const ADVISORY = {
   id: 'TEST-1',
-  modified: '2026-01-01T00:00:00Z',
+  modified: new Date().toISOString(),
   summary: 'Templates can run <img src=x onerror=alert(1)>',
   database_specific: { severity: 'HIGH' },
   affected: [{ package: { ecosystem: 'PyPI', name: 'example' }, ranges: [{ type: 'ECOSYSTEM', events: [{ introduced: '0' }, { fixed: '2.0' }] }] }],

@@ -20,7 +20,14 @@ fn advisory() -> Value {
 fn a_critical_finding_blocks_the_merge_until_it_is_fixed() {
     let sandbox = Sandbox::new();
     let line = "serve --data @/data --http localhost:0 --ssh localhost:0";
-    let server = sandbox.start(line, &[("DEVFLOW_SECURITY__PUSH_PROTECTION", "block")], 2);
+    let server = sandbox.start(
+        line,
+        &[
+            ("DEVFLOW_SECURITY__PUSH_PROTECTION", "block"),
+            ("DEVFLOW_ADVISORIES__MAX_AGE_DAYS", "0"),
+        ],
+        2,
+    );
     let (base, git) = (
         server.listener("http").unwrap(),
         Git::init(sandbox.root().join("app"), false).unwrap(),
