@@ -11,15 +11,14 @@ use domain::{AccountId, Repository, TeamId, Unit, Viewer};
 use frontend_core::error::error_chain;
 use git_id::ObjectId;
 use git_store::View;
-use platform_db::sql;
 use review_findings::Gate;
 use review_protection::{BranchSettings, EffectiveRules, Person};
 use review_pulls::{Attribution, OwnedFiles, Pull};
 use review_reviews::StandingVerdict;
 use runtime::BoxFuture;
 use tokio::sync::{Mutex, OnceCell};
-use tracker_core::query::{concat, distinct, is_in};
-use tracker_core::{IssueId, Relation, Reviewer, Verdict, readable_condition};
+use tracker_core::query::distinct;
+use tracker_core::{IssueId, Reviewer, Verdict};
 
 use crate::Merger;
 use crate::approvals::needs_reviews;
@@ -318,17 +317,14 @@ impl<'a> Inputs<'a> {
         self.get(pull, &self.cache.parents, need, load).await
     }
 
-    /// One query suffices for usual commits, whereas `Statuses::latest_of_all` allows for the most contexts on each.
     #[boxed::future]
     async fn load_statuses(&self, pulls: &[&Pull]) -> Result<Vec<Vec<Status>>> {
-        let select = "SELECT id, commit_id, number, context, state, description, target_url, creator_id, created, \
-            check_run_id, job_name FROM commit_statuses WHERE repository_id = $1 AND is_latest = 1 AND commit_id";
-        let heads = Vec::from_iter(pulls.iter().map(|it| it.head().to_string()));
-        let select = concat([
-            is_in(sql!(select, self.repository.key), &heads),
-            sql!("ORDER BY commit_id, context, coalesce(check_run_id, 0)"),
-        ]);
-        let all: Vec<Status> = self.merger.db().fetch_all(select).await?;
+        let commits = Vec::from_iter(pulls.iter().map(|it| it.head()));
+        let statuses = &self.merger.state().forge.statuses;
+        let all = statuses
+            .latest_in_one_query(self.repository.key, &commits)
+            .await?;
+        let heads = Vec::from_iter(commits.iter().map(ObjectId::to_string));
         let of_head =
             |head: &String| Vec::from_iter(all.iter().filter(|it| it.commit_id == *head).cloned());
         Ok(heads.iter().map(of_head).collect())
@@ -336,23 +332,12 @@ impl<'a> Inputs<'a> {
 
     #[boxed::future]
     async fn load_blockers(&self, pulls: &[&Pull]) -> Result<Vec<u64>> {
-        // A token's scopes limit what it shows, not which rules apply to its account.
-        let account = self.viewer.user().cloned().map(|mut user| {
-            (user.chosen_repositories, user.aged_token) = (None, None);
-            Viewer::with_password(user)
-        });
-        let select = "SELECT x.issue_id, count(*) FROM issue_relations x JOIN issues i ON i.id = x.other_id \
-            WHERE x.relation = $1 AND i.is_closed = 0 AND x.issue_id";
         let ids = Vec::from_iter(pulls.iter().map(|it| it.issue.id));
-        let select = concat([
-            is_in(sql!(select, Relation::BlockedBy), &ids),
-            sql!("AND"),
-            readable_condition(account.as_ref().unwrap_or(self.viewer)),
-            sql!("GROUP BY x.issue_id"),
-        ]);
-        let rows: Vec<(IssueId, u64)> = self.merger.db().fetch_all(select).await?;
-        let count = |id: &IssueId| rows.iter().find(|it| it.0 == *id).map_or(0, |it| it.1);
-        Ok(ids.iter().map(count).collect())
+        Ok(self
+            .merger
+            .tracker()
+            .open_blockers_of_all(self.viewer, &ids)
+            .await?)
     }
 
     #[boxed::future]

@@ -6,7 +6,7 @@ use platform_db::{Batch, Guard, Statement, sql};
 use crate::access::{authorize_participant, readable_condition};
 use crate::error::Result;
 use crate::limits::RELATIONS;
-use crate::query::{concat, has_room};
+use crate::query::{concat, has_room, is_in};
 use crate::{Change, Issue, IssueDetails, IssueId, Relation, Tracker, TrackerError};
 
 /// Finds `$2` among the issues that block `$1`, directly or not.
@@ -151,22 +151,31 @@ impl Tracker {
     /// Counts the open issues that block an issue. One that the viewer may not read does not count.
     #[boxed::future]
     pub async fn open_blockers(&self, viewer: &Viewer, issue: &Issue) -> Result<u64, DbError> {
+        Ok(self.open_blockers_of_all(viewer, &[issue.id]).await?[0])
+    }
+
+    /// Returns that count for each of some issues.
+    #[boxed::future]
+    pub async fn open_blockers_of_all(
+        &self,
+        viewer: &Viewer,
+        issues: &[IssueId],
+    ) -> Result<Vec<u64>, DbError> {
         // A token's scopes limit what it shows, not which rules apply to its account.
         let account = viewer.user().cloned().map(|mut user| {
             (user.chosen_repositories, user.aged_token) = (None, None);
             Viewer::with_password(user)
         });
-        let others = readable_others(
-            account.as_ref().unwrap_or(viewer),
-            issue,
-            Relation::BlockedBy,
-        );
-        self.db
-            .fetch_one(concat([
-                sql!("SELECT count(*)"),
-                others,
-                sql!("AND i.is_closed = 0"),
-            ]))
-            .await
+        let select = "SELECT x.issue_id, count(*) FROM issue_relations x JOIN issues i ON i.id = x.other_id \
+            WHERE x.relation = $1 AND i.is_closed = 0 AND x.issue_id";
+        let select = concat([
+            is_in(sql!(select, Relation::BlockedBy), issues),
+            sql!("AND"),
+            readable_condition(account.as_ref().unwrap_or(viewer)),
+            sql!("GROUP BY x.issue_id"),
+        ]);
+        let rows: Vec<(IssueId, u64)> = self.db.fetch_all(select).await?;
+        let count = |id: &IssueId| rows.iter().find(|it| it.0 == *id).map_or(0, |it| it.1);
+        Ok(issues.iter().map(count).collect())
     }
 }

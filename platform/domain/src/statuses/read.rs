@@ -88,13 +88,25 @@ impl Statuses {
     ) -> Result<Vec<Status>, DbError> {
         let mut all = Vec::new();
         for commits in commits.chunks(MAX_ROWS / STATUS_CONTEXTS_PER_COMMIT as usize) {
-            let query = select(sql!("WHERE repository_id = $1", repository))
-                .push_in("AND commit_id", commits.iter().map(ObjectId::to_string))
-                .push(sql!("AND is_latest = 1 ORDER BY commit_id, context"))
-                .build();
-            all.extend(self.db.fetch_all::<Status>(query).await?);
+            all.extend(self.latest_in_one_query(repository, commits).await?);
         }
         Ok(all)
+    }
+
+    /// Like [`Self::latest_of_all`], for a caller that handles a result with too many rows.
+    #[boxed::future]
+    pub async fn latest_in_one_query(
+        &self,
+        repository: RepositoryKey,
+        commits: &[ObjectId],
+    ) -> Result<Vec<Status>, DbError> {
+        let query = select(sql!("WHERE repository_id = $1", repository))
+            .push_in("AND commit_id", commits.iter().map(ObjectId::to_string))
+            .push(sql!(
+                "AND is_latest = 1 ORDER BY commit_id, context, coalesce(check_run_id, 0)"
+            ))
+            .build();
+        self.db.fetch_all(query).await
     }
 
     /// Returns the [combined](StatusState::combine) state of each commit that has statuses.
