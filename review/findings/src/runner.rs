@@ -141,7 +141,15 @@ impl ScanModule {
                 scan.source
             ));
         }
-        if !due.is_empty() && self.must_show_start(&job, &target, &scans).await? {
+        // A gate judges only the scanners that have a row, so each needs one before any result is stored.
+        let has_row = |due: &Due<'_>| {
+            scans
+                .iter()
+                .any(|it| it.is_required && it.source == due.scanner.source())
+        };
+        if !due.iter().all(has_row)
+            || !due.is_empty() && self.must_show_start(&job, &target, &scans).await?
+        {
             run.show_progress(&due).await?;
         }
         run.scan(&due, &policy).await?;

@@ -196,3 +196,20 @@ async fn a_long_scan_is_shown_as_running_with_the_results_so_far() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_first_scan_stores_no_result_before_every_scanner_has_a_row() {
+    let site = Box::pin(Site::start()).await;
+    let forget = platform_db::sql!("DELETE FROM security_scans WHERE scan_type = 'third'");
+    site.harness.findings.db.execute(forget).await.unwrap();
+    drop(site.log.take_batches());
+    scan(&site.harness, &[("a", "BAD\n")]).await;
+    let mut batches = site.log.take_batches();
+    batches.retain(|it| it.iter().any(|sql| sql == GUARD));
+    let stores_findings =
+        |it: &Vec<String>| it.iter().any(|sql| sql.contains("INTO security_findings"));
+    assert_eq!(
+        Vec::from_iter(batches.iter().map(stores_findings)),
+        [false, true]
+    );
+}
