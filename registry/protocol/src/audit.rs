@@ -1,16 +1,19 @@
 //! Audits: this server's advisories, and the names that an upstream may be asked about.
 
 use std::cmp::Ordering;
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use axum::response::Response;
 use bytes::Bytes;
+use domain::AccountId;
+use domain::permissions::{Rights, granted_owners};
 use futures_util::future::{Either, select};
 use http::StatusCode;
-use registry_core::Owners;
+use platform_db::{SqlBuilder, sql};
+use registry_core::{Owners, similar_key};
 use registry_upstream::Remote;
 use serde_json::{Map, Value};
 
@@ -24,8 +27,8 @@ pub const MAX_AUDIT_BYTES: usize = 16 << 20;
 /// The most packages of an audit.
 const MAX_AUDIT_NAMES: usize = 20_000;
 
-/// The reason why packages may have no source of advisories.
-const ONLY_SERVED: &str = "an upstream is asked only about the packages that it has served here";
+/// The names that one query looks up.
+const NAMES_PER_QUERY: usize = 300;
 
 /// How long an upstream may delay a response that can be given without it. Composer waits 10 s.
 const OPTIONAL_WAIT: Duration = Duration::from_secs(5);
@@ -116,6 +119,19 @@ pub struct Audit {
     pub relayed: Vec<(String, Value)>,
     /// The reasons why advisories may be missing.
     pub warnings: Vec<String>,
+}
+
+/// The names of an audit that are packages on this server, as [`similar_key`]s.
+#[derive(Default)]
+struct HostedNames {
+    all: HashSet<String>,
+    /// Those that are reported as not audited. That must not reveal a hidden package.
+    reported: HashSet<String>,
+}
+
+/// Returns the similar keys under which [`registry_core`] can store a package of a lower-case name.
+fn stored_keys(name: &str) -> [String; 3] {
+    [similar_key(name), name.to_owned(), format!("={name}")]
 }
 
 impl Upstream {
@@ -262,12 +278,15 @@ impl Context {
                 "an audit takes at most {MAX_AUDIT_NAMES} names, without control characters"
             )));
         }
-        let own = self.advisories(Some(names)).await?;
+        let (own, hosted) = (
+            self.advisories(Some(names)).await?,
+            self.hosted(names).await?,
+        );
         let (mut audit, mut checked) = (Audit::default(), HashSet::new());
         let mut pending = Vec::from_iter(names.iter().map(String::as_str));
         pending.retain(|name| self.source.policy.allows(name));
         for upstream in self.upstreams() {
-            let relay = Box::pin(self.relay_audit(&upstream, query, &mut pending));
+            let relay = Box::pin(self.relay_audit(&upstream, query, &hosted, &mut pending));
             let result = match own {
                 Some(_) => upstream.briefly(relay).await,
                 None => relay.await,
@@ -291,47 +310,46 @@ impl Context {
         match (own, names.len() - checked.len()) {
             (Some(own), _) => audit.own = own,
             (None, 0) => {}
-            (None, _) if checked.is_empty() => {
-                let error = self.no_advisories();
-                return Err(match self.has_remotes() {
-                    true => Error::new(error.status, format!("{}; {ONLY_SERVED}", error.message)),
-                    false => error,
-                });
-            }
+            (None, _) if checked.is_empty() => return Err(self.no_advisories()),
             (None, count) => audit.warnings.push(format!(
-                "{count} of the packages were not audited: {ONLY_SERVED}."
+                "{count} of the packages were not audited: their names are not sent to upstreams."
             )),
         }
         Ok(audit)
     }
 
-    /// Asks one upstream about the names that it is known to have, and returns their advisories. Any other name
-    /// could be a private one, which somebody who learns it could publish there.
+    /// Asks one upstream about the names that it may learn, and returns those that count as checked.
     /// The packages of an upstream with credentials are private, so they are taken out of `pending`.
     async fn relay_audit<'a>(
         &self,
         upstream: &Upstream,
         query: &dyn AuditQuery,
+        hosted: &HostedNames,
         pending: &mut Vec<&'a str>,
     ) -> Result<Vec<(&'a str, Vec<Value>)>> {
         let (remote, names) = (&upstream.remote, std::mem::take(pending));
         let is_last = (self.source.remotes.last()).is_some_and(|it| it.id == remote.id);
         let is_private = remote.settings.has_password && !is_last;
+        let (mut sent, mut answers) = (Vec::new(), Vec::new());
         let indexes = query.indexes(upstream, &names).await?;
-        let permit = self.admit().await?;
-        let known = self.server.upstreams.are_stored(remote, &indexes).await?;
-        drop(permit);
-        let mut sent = Vec::new();
-        for (name, is_known) in names.into_iter().zip(known) {
-            if is_known {
+        for (name, index) in names.into_iter().zip(indexes) {
+            let key = similar_key(name);
+            let is_hosted = hosted.all.contains(&key);
+            // A local copy of a package that the upstream has must not exempt it from audits.
+            let is_upstreams = (is_hosted || is_private)
+                && self.server.upstreams.is_cached(remote, &index).await?;
+            if is_upstreams || !is_hosted {
                 sent.push(name);
+            } else if !hosted.reported.contains(&key) {
+                // A hidden package of the registry's own owner looks like a name that nobody has.
+                answers.push((name, Vec::new()));
             }
-            if !(is_private && is_known) {
+            if !(is_private && is_upstreams) {
                 pending.push(name);
             }
         }
-        if sent.is_empty() {
-            return Ok(Vec::new());
+        if sent.is_empty() && answers.is_empty() {
+            return Ok(answers);
         }
         let Some(mut found) = query.ask(upstream, &sent).await? else {
             return Ok(Vec::new());
@@ -341,10 +359,66 @@ impl Context {
         if !found.values().all(is_list) {
             return Err(Error::invalid("its audit is not lists of advisories"));
         }
-        let answers = sent.into_iter().map(|name| match found.remove(name) {
+        answers.extend(sent.into_iter().map(|name| match found.remove(name) {
             Some(Value::Array(list)) => (name, list),
             _ => (name, Vec::new()),
-        });
-        Ok(answers.collect())
+        }));
+        Ok(answers)
+    }
+
+    /// Finds the names of the registry's owners, and scoped names that the client may get from another address here.
+    ///
+    /// Those are the scopes of accounts with such packages, and the packages of the viewer's own accounts. So an
+    /// unrelated account cannot hide a public package's advisories by publishing its name.
+    async fn hosted(&self, names: &[String]) -> Result<HostedNames> {
+        let mut hosted = HostedNames::default();
+        let Some(named) = self.source.named.as_ref().filter(|_| self.has_remotes()) else {
+            return Ok(hosted);
+        };
+        let (_permit, db) = (self.admit().await?, &self.registry().db);
+        for names in names.chunks(NAMES_PER_QUERY) {
+            let keys =
+                BTreeSet::from_iter(names.iter().flat_map(|it| stored_keys(&it.to_lowercase())));
+            let viewer = self.viewer.account().unwrap_or(AccountId(0));
+            let query = SqlBuilder::new(sql!("SELECT name, owner_id, CASE WHEN"))
+                .push(granted_owners(viewer, "p.owner_id", Rights::READ_PACKAGES))
+                .push(sql!(
+                    "THEN 1 ELSE 0 END AS is_own FROM registry_packages p WHERE type = $1",
+                    self.format.name()
+                ))
+                .push_in("AND similar_key", &keys)
+                .build();
+            for (name, owner, is_own) in db.fetch_all::<(String, AccountId, bool)>(query).await? {
+                let key = similar_key(&name);
+                if self.source.rank(owner).is_some() || is_own && key.contains('/') {
+                    hosted.reported.insert(key);
+                } else if owner == named.owner_id {
+                    hosted.all.insert(key);
+                }
+            }
+            let scope = |name: &String| {
+                Some(
+                    name.split_once('/')?
+                        .0
+                        .trim_start_matches('@')
+                        .to_lowercase(),
+                )
+            };
+            let select = "SELECT name_key FROM users u WHERE \
+                          EXISTS (SELECT 1 FROM registry_packages p WHERE p.owner_id = u.id AND p.type = $1)";
+            let query = SqlBuilder::new(sql!(select, self.format.name()))
+                .push_in(
+                    "AND name_key",
+                    BTreeSet::from_iter(names.iter().filter_map(scope)),
+                )
+                .build();
+            let accounts: Vec<String> = db.fetch_all(query).await?;
+            let scoped = names
+                .iter()
+                .filter(|it| scope(it).is_some_and(|it| accounts.contains(&it)));
+            hosted.reported.extend(scoped.map(|it| similar_key(it)));
+        }
+        hosted.all.extend(hosted.reported.iter().cloned());
+        Ok(hosted)
     }
 }
