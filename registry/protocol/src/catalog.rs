@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::response::Response;
 use registry_core::{CatalogState, Owners, PackageHead, similar_key};
-use registry_upstream::CacheScope;
+use registry_upstream::{CacheScope, NamedRegistry};
 use runtime::Timestamp;
 
 use crate::limits::{MAX_CATALOG_ATTEMPTS, RETAINED_FOR};
@@ -13,6 +14,9 @@ use crate::package::{Origin, older_than};
 use crate::server::{Fingerprint, Weighed};
 use crate::upstream::{Listing, Subject};
 use crate::{Context, Error, IndexFiles, Package, Result, Site};
+
+/// How often all bindings are read while the upstreams' indexes stay the same.
+const BINDINGS_PERIOD: Duration = Duration::from_secs(60);
 
 /// The packages of a registry that a viewer sees.
 #[derive(Debug)]
@@ -32,6 +36,15 @@ struct Inputs {
     now: Timestamp,
     /// The files, if they are cached.
     rendered: Option<Arc<IndexFiles>>,
+}
+
+/// The bound names that another remote would supply, as of the last reading of all bindings.
+struct Contested(Vec<String>);
+
+impl Weighed for Contested {
+    fn bytes(&self) -> usize {
+        self.0.iter().map(|name| name.len() + 32).sum()
+    }
 }
 
 fn contended() -> Error {
@@ -140,18 +153,53 @@ impl Context {
     }
 
     /// Finds the packages that would take a bound name. Other bindings change nothing, so they cause no rendering.
+    ///
+    /// A request reads only the bindings of contested names, so that freeing one takes effect at once. A name
+    /// rarely becomes contested without a change of a listing, and a download checks its binding anyway.
     async fn withheld(
         &self,
         section: &str,
         listings: &[Arc<Listing>],
     ) -> Result<BTreeSet<(usize, String)>> {
-        let (remotes, mut withheld) = (&self.source.remotes, BTreeSet::new());
-        let has_choice = remotes.len() > 1 && listings.iter().any(|it| !it.packages.is_empty());
+        let has_choice = listings.len() > 1 && listings.iter().any(|it| !it.packages.is_empty());
         let Some(named) = self.source.named.as_ref().filter(|_| has_choice) else {
-            return Ok(withheld);
+            return Ok(BTreeSet::new());
         };
+        let period = self.now().seconds() / BINDINGS_PERIOD.as_secs();
+        let fingerprints = Vec::from_iter(listings.iter().map(|it| it.fingerprint));
+        let key = Fingerprint::of((
+            "contested",
+            named.id,
+            named.updated,
+            section,
+            fingerprints,
+            period,
+        ));
+        let read = async {
+            let all = self.read_withheld(named, section, listings, &[]).await?;
+            let names = BTreeSet::from_iter(all.into_iter().map(|(_, name)| name));
+            Ok(Contested(Vec::from_iter(names)))
+        };
+        let contested = self.server.cached(key, read).await?;
+        if contested.0.is_empty() {
+            return Ok(BTreeSet::new());
+        }
+        self.read_withheld(named, section, listings, &contested.0)
+            .await
+    }
+
+    /// Reads the bindings of `only`, or all if that is empty, and compares them with the listings.
+    async fn read_withheld(
+        &self,
+        named: &NamedRegistry,
+        section: &str,
+        listings: &[Arc<Listing>],
+        only: &[String],
+    ) -> Result<BTreeSet<(usize, String)>> {
+        let (remotes, mut withheld) = (&self.source.remotes, BTreeSet::new());
         let (upstreams, described) = (&self.server.upstreams, self.section(section));
-        for (candidates, names) in upstreams.all_candidates(named, remotes, &described).await? {
+        let groups = upstreams.all_candidates(named, remotes, &described, only);
+        for (candidates, names) in groups.await? {
             for name in names.iter().filter(|name| !self.merges(name)) {
                 for (at, (remote, listing)) in remotes.iter().zip(listings).enumerate() {
                     if listing.find(Subject::Catalog(section), name).is_none() {

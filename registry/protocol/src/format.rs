@@ -108,6 +108,11 @@ pub trait Format: Debug + Send + Sync {
         false
     }
 
+    /// Whether the upstream's document at a location can list a version. Only such documents date it.
+    fn may_list(&self, _location: &str, _version: &str) -> bool {
+        true
+    }
+
     /// The state in which clients install a version that they name, but otherwise avoid it. Cached
     /// versions get it when their upstream removes them.
     fn removed_state(&self) -> Option<VersionState> {

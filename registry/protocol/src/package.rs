@@ -335,8 +335,11 @@ impl Context {
 
     /// Describes a section of the catalog for the binding of its names.
     pub(crate) fn section(&self, section: &str) -> Section {
+        let whole = self.split_subject(Subject::Catalog(section)).0;
+        let (Subject::Catalog(name) | Subject::Package(name)) = whole;
         Section {
-            listing: self.split_subject(Subject::Catalog(section)).0.key(),
+            name: name.to_owned(),
+            listing: whole.key(),
             repository: self.format.repository_of(section).map(str::to_owned),
         }
     }

@@ -277,16 +277,16 @@ impl Context {
         let refused = Box::pin(self.yank_refused(remote, subject, &mut packages)).await?;
         let (denials, created) = (self.server.upstreams.denials(remote).await?, self.now());
         let reads = std::mem::take(&mut *upstream.reads());
-        let found = || reads.iter().filter_map(|(_, found)| found.as_ref());
-        let changed = found()
+        let changed = reads
+            .iter()
+            .filter_map(|(_, found)| found.as_ref())
             .map(|entry| entry.stored)
             .fold(remote.updated, Ord::max);
         if needs_times {
-            let existed = found().map(Cached::existed).max().unwrap_or(self.now());
-            self.estimate_times(remote, subject, &mut packages, (existed, false))
+            self.estimate_times(remote, subject, &mut packages, (reads.as_slice(), false))
                 .await?;
             if format.has_claimed_dates() {
-                self.estimate_times(remote, subject, &mut packages, (existed, true))
+                self.estimate_times(remote, subject, &mut packages, (reads.as_slice(), true))
                     .await?;
             }
         }
@@ -329,22 +329,29 @@ impl Context {
         self.blocking(finish).await
     }
 
+    /// Returns a time at which all documents that can list a version existed.
+    fn listed_since(&self, reads: &[(Fetch, Option<Cached>)], version: &str) -> Timestamp {
+        let lists = reads
+            .iter()
+            .filter(|(fetch, _)| self.format.may_list(&fetch.location, version));
+        let times = lists.filter_map(|(_, found)| found.as_ref().map(Cached::existed));
+        times.max().unwrap_or_else(|| self.now())
+    }
+
     /// Dates each undated version by the first index that listed it, which it cannot be newer than.
     ///
     /// With `doubts_dates`, it moves stated dates forward to that time instead. Those of the first index that
-    /// is read stand, or a new remote would withhold everything.
+    /// is read stand, or a new remote would withhold everything. An empty or missing index counts as read.
     async fn estimate_times(
         &self,
         remote: &Remote,
         subject: Subject<'_>,
         packages: &mut [PackageIndex],
-        (existed, doubts_dates): (Timestamp, bool),
+        (reads, doubts_dates): (&[(Fetch, Option<Cached>)], bool),
     ) -> Result<()> {
-        if packages
-            .iter()
-            .flat_map(|index| &index.releases)
-            .all(|it| it.published.is_some() && !doubts_dates)
-        {
+        let is_dated =
+            |index: &PackageIndex| index.releases.iter().all(|it| it.published.is_some());
+        if !doubts_dates && packages.iter().all(is_dated) {
             return Ok(());
         }
         let key = match doubts_dates {
@@ -353,16 +360,14 @@ impl Context {
         };
         let (upstreams, blobs) = (&self.server.upstreams, &self.registry().state.forge.blobs);
         let mut before: BTreeMap<String, Timestamp> = BTreeMap::new();
-        if let Some(entry) = upstreams.cached(&remote.scope, &key).await? {
+        let record = upstreams.cached(&remote.scope, &key).await?;
+        let is_first = record.is_none();
+        if let Some(entry) = record {
             let bytes = blobs
                 .read_to_bytes(&entry.blob, MAX_UPSTREAM_INDEX_BYTES)
                 .await?;
             before = serde_json::from_slice(&bytes).unwrap_or_default();
         }
-        let appeared = match doubts_dates && before.is_empty() {
-            true => Timestamp(0),
-            false => existed,
-        };
         let mut after = BTreeMap::new();
         for index in packages {
             for release in index
@@ -371,12 +376,17 @@ impl Context {
                 .filter(|it| it.published.is_none() || doubts_dates)
             {
                 let name = format!("{} {}", index.name, release.version);
-                let time = before.get(&name).copied().unwrap_or(appeared);
+                let time = match before.get(&name) {
+                    Some(time) => *time,
+                    None if doubts_dates && is_first => Timestamp(0),
+                    None => self.listed_since(reads, &release.version),
+                };
                 release.published = release.published.max(Some(time));
                 after.insert(name, time);
             }
         }
-        if after != before {
+        // An upstream that briefly lists nothing must not lose its dates.
+        if is_first || !after.is_empty() && after != before {
             let bytes = serde_json::to_vec(&after).map_err(Error::internal)?;
             upstreams
                 .cache_bytes(&remote.scope, &key, "", bytes.into())

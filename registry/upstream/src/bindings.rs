@@ -19,23 +19,37 @@ const SCOPED_TYPE: &str = "npm";
 /// The names that one query reads.
 const NAMES_PER_PAGE: usize = 5000;
 
+/// The most names that a query selects. With more, it reads all.
+const MAX_SELECTED_NAMES: usize = 150;
+
 /// An upstream's index of all its packages, or of one part of them.
 #[derive(Debug)]
 pub struct Section {
+    /// Its name, such as a platform's; empty if the upstream has one index. A public remote binds names only within it.
+    pub name: String,
     /// Its name in [`Tracking::Index`](crate::Tracking::Index).
     pub listing: String,
-    /// The repository of a distribution that it lists. Each binds its own names, and the order of remotes stays a
-    /// priority, because a distribution's updates come from other upstreams than its release.
+    /// The repository of a distribution that it lists. Each binds its own names, and only a private remote keeps
+    /// them, because a distribution's packages move between the upstreams of its updates and of its release.
     pub repository: Option<String>,
+}
+
+fn suffix_of(place: &str) -> String {
+    match place {
+        "" => String::new(),
+        place => format!(" in {}", name_key(place)),
+    }
 }
 
 impl Section {
     /// Returns the end of the keys of its bindings.
     fn suffix(&self) -> String {
-        match self.repository.as_deref() {
-            None | Some("") => String::new(),
-            Some(repository) => format!(" in {}", name_key(repository)),
-        }
+        suffix_of(self.repository.as_deref().unwrap_or(""))
+    }
+
+    /// Returns the end of the keys of its bindings to public remotes, if those have their own.
+    fn public_suffix(&self) -> Option<String> {
+        (self.repository.is_none() && !self.name.is_empty()).then(|| suffix_of(&self.name))
     }
 
     /// Returns the query for the names of which a remote has cached files that this index listed.
@@ -49,15 +63,27 @@ impl Section {
 /// Returns the remotes that may serve a name which is bound to `remotes[at]`.
 ///
 /// A private remote keeps its names. Any other loses one only to a private remote before it, as it would to a local
-/// package. In a distribution, only a private remote is protected from earlier ones, unless they are private too.
+/// package. In a distribution, a public remote keeps nothing, and a private one yields to earlier private ones.
 fn successors<'a>(remotes: &'a [Remote], at: usize, section: Option<&Section>) -> Vec<&'a Remote> {
     let is_public = !remotes[at].has_private_settings();
-    let may_take = |earlier: &&Remote| match section.is_some_and(|it| it.repository.is_some()) {
-        true => is_public || earlier.has_private_settings(),
-        false => is_public && earlier.has_private_settings(),
-    };
+    let is_distribution = section.is_some_and(|it| it.repository.is_some());
+    if is_distribution && is_public {
+        return remotes.iter().collect();
+    }
+    let may_take =
+        |earlier: &&Remote| (is_public || is_distribution) && earlier.has_private_settings();
     let earlier = remotes[..at].iter().filter(may_take);
     earlier.chain([&remotes[at]]).collect()
+}
+
+/// Restricts a query to some values of `name_key`, if there are any.
+fn select_keys(query: Statement, keys: &[String]) -> Statement {
+    if keys.is_empty() {
+        return query;
+    }
+    SqlBuilder::new(query)
+        .push_in("AND name_key", keys.iter().cloned())
+        .build()
 }
 
 /// The remotes that may serve one name, in order.
@@ -67,6 +93,8 @@ pub struct Candidates<'a> {
     pub remotes: Vec<&'a Remote>,
     /// The name to bind, with the id of the remote that it is bound to.
     binding: Option<(Name, Option<i64>)>,
+    /// The one that a public remote binds instead.
+    public_binding: Option<(Name, Option<i64>)>,
 }
 
 impl<'a> Candidates<'a> {
@@ -75,6 +103,7 @@ impl<'a> Candidates<'a> {
         Self {
             remotes: remotes.iter().collect(),
             binding: None,
+            public_binding: None,
         }
     }
 }
@@ -127,10 +156,22 @@ impl Upstreams {
         };
         let stored = key.find(&self.registry.db).await?;
         let bound = stored.filter(|it| !it.is_free).map(|it| it.source_id);
-        let source = match stored {
-            Some(_) => bound,
-            None => self.private_source(remotes, name, section).await?,
-        };
+        let mut source = bound.filter(|id| settings.remotes.iter().any(|it| it.0 == *id));
+        let (mut is_stored, mut public_binding) = (stored.is_some(), None);
+        if let Some(suffix) = section.and_then(Section::public_suffix) {
+            let public = Name {
+                key: name_key(name) + suffix.as_str(),
+                ..key.clone()
+            };
+            let stored = public.find(&self.registry.db).await?;
+            let bound = stored.filter(|it| !it.is_free).map(|it| it.source_id);
+            source = source.or(bound);
+            is_stored |= stored.is_some();
+            public_binding = Some((public, bound));
+        }
+        if !is_stored {
+            source = self.private_source(remotes, name, section).await?;
+        }
         if let Some(at) = remotes.iter().position(|it| Some(it.id.0) == source) {
             candidates.remotes = successors(remotes, at, section);
         } else if settings.remotes.iter().any(|id| Some(id.0) == source) {
@@ -138,30 +179,51 @@ impl Upstreams {
             return Ok(candidates);
         }
         candidates.binding = Some((key, bound));
+        candidates.public_binding = public_binding;
         Ok(candidates)
     }
 
     /// Returns the [`candidates`](Self::candidates) of all bound names of a section, each list with its names in
-    /// lower case.
+    /// lower case. Unless `only` is empty, other names may be left out.
     #[boxed::future]
     pub async fn all_candidates<'a>(
         &self,
         named: &NamedRegistry,
         remotes: &'a [Remote],
         section: &Section,
+        only: &[String],
     ) -> Result<Vec<(Vec<&'a Remote>, Vec<String>)>, UpstreamError> {
         let select = "SELECT name_key, source_id * (1 - is_free) AS source_id FROM name_bindings \
              WHERE kind = $1 AND scope_id = $2 AND type = $3";
         let stored = sql!(select, Kind::Remote, named.id, named.package_type);
-        let (mut sources, suffix) = (HashMap::new(), section.suffix());
-        for (key, source) in self.read_sources(stored).await? {
-            if let Some(name) = key.strip_suffix(suffix.as_str()) {
+        let (suffix, public_suffix) = (section.suffix(), section.public_suffix());
+        let mut keys = Vec::new();
+        if only.len() <= MAX_SELECTED_NAMES {
+            for name in only {
+                keys.push(format!("{name}{suffix}"));
+                keys.extend(public_suffix.as_ref().map(|end| format!("{name}{end}")));
+            }
+        }
+        let (mut sources, mut public) = (HashMap::new(), Vec::new());
+        for (key, source) in self.read_sources(select_keys(stored, &keys)).await? {
+            let end = public_suffix.as_deref();
+            if let Some(name) = end.and_then(|end| key.strip_suffix(end)) {
+                public.push((name.to_owned(), source));
+            } else if let Some(name) = key.strip_suffix(suffix.as_str()) {
                 sources.insert(name.to_owned(), source);
             }
         }
+        for (name, source) in public {
+            let bound = sources.entry(name).or_insert(source);
+            if !remotes.iter().any(|it| it.id.0 == *bound) {
+                *bound = source;
+            }
+        }
+        let only = if keys.is_empty() { &only[..0] } else { only };
         for remote in remotes {
             if remote.has_private_settings() {
-                for (name, source) in self.read_sources(section.served_by(remote)).await? {
+                let served = select_keys(section.served_by(remote), only);
+                for (name, source) in self.read_sources(served).await? {
                     sources.entry(name).or_insert(source);
                 }
             }
@@ -229,7 +291,10 @@ impl Upstreams {
         candidates: &Candidates<'_>,
         remote: &Remote,
     ) -> Result<(), UpstreamError> {
-        let binding = candidates.binding.as_ref();
+        let binding = match &candidates.public_binding {
+            Some(public) if !remote.has_private_settings() => Some(public),
+            _ => candidates.binding.as_ref(),
+        };
         let Some((name, _)) = binding.filter(|(_, bound)| *bound != Some(remote.id.0)) else {
             return Ok(());
         };

@@ -48,6 +48,10 @@ impl Format for Composer {
         true
     }
 
+    fn may_list(&self, location: &str, version: &str) -> bool {
+        location != "packages.json" && (version::is_dev(version) || !location.contains("~dev"))
+    }
+
     fn release_key(&self, version: &str) -> String {
         version::normalize(version).unwrap_or_else(|| version.to_owned())
     }

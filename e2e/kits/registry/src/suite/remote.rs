@@ -215,6 +215,11 @@ async fn assert_names_stay_with_their_remotes<F: Fixture>(h: &Harness, public: &
             .await,
     );
     for all in [&first, &private] {
+        if is_distribution && *all == first {
+            // As when a package moves from the updates to the release.
+            assert_eq!(offered::<F>(h, all, SOLD).await, ["99.0.0"]);
+            continue;
+        }
         assert!(offered::<F>(h, all, SOLD).await.is_empty(), "{all}");
         expect(404, h.get(&download::<F>(all, SOLD, "99.0.0")).await);
     }

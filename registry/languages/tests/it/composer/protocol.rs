@@ -1,7 +1,10 @@
 //! Metadata, searches, bad input and upstreams over HTTP.
 
+use std::time::Duration;
+
 use platform_testkit::Request;
 use registry_testkit::harness::archive::{tar_gz, zip, zip_bomb};
+use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
 use registry_upstream::VirtualSettings;
 use serde_json::{Value, json};
@@ -197,4 +200,47 @@ async fn packagist_is_expanded_and_its_archives_come_from_other_hosts() {
             "{cause}"
         );
     }
+}
+
+#[tokio::test]
+async fn a_version_is_as_old_as_the_first_document_that_listed_it() {
+    let (h, clock) = Harness::start_with_manual_clock(crate::registry_languages::ALL).await;
+    let upstream = StaticUpstream::start().await;
+    let root = json!({"metadata-url": "/p2/%package%.json"});
+    upstream.put("/packages.json", root.to_string());
+    let rules = VirtualSettings {
+        minimum_age_hours: 2,
+        ..VirtualSettings::default()
+    };
+    let all = h.virtual_registry("composer", &upstream.url, rules).await;
+    let path = "/p2/public/log.json";
+    let metadata = |count: usize| {
+        let entry = |version| json!({"version": version, "time": "1970-01-02T00:00:00+00:00"});
+        let versions = ["1.0.0", "2.0.0"].map(entry);
+        json!({"packages": {"public/log": &versions[..count]}}).to_string()
+    };
+    let count_and_wait = async || {
+        let response = h.get(&format!("{all}{path}")).await;
+        h.forge.run_jobs().await;
+        clock.advance(Duration::from_secs(3 * 3600));
+        if response.status != 200 {
+            return 0;
+        }
+        let index = response.json();
+        index["packages"]["public/log"]
+            .as_array()
+            .map_or(0, Vec::len)
+    };
+    assert_eq!(count_and_wait().await, 0);
+    // The name was missing, so its first version waits. An empty document does not make it wait again.
+    for (published, offered) in [(1, 0), (1, 1), (0, 0), (1, 1)] {
+        upstream.put(path, metadata(published));
+        assert_eq!(count_and_wait().await, offered);
+    }
+
+    upstream.put("/packages.json", format!("{root} "));
+    upstream.put("/p2/public/log~dev.json", metadata(0));
+    let modified = [("last-modified", "Fri, 02 Jan 1970 00:00:00 GMT")];
+    upstream.put_with(path, &modified, metadata(2));
+    assert_eq!(count_and_wait().await, 2);
 }

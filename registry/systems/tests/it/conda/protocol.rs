@@ -5,7 +5,7 @@ use registry_common::parse::decompress_to_vec;
 use registry_testkit::harness::checks::{assert_ascending, put};
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
-use registry_upstream::VirtualSettings;
+use registry_upstream::{RemoteSettings, Settings, VirtualSettings};
 use serde_json::{Value, json};
 
 use super::{BASE, conda_package, manifest, tar_bz2};
@@ -138,4 +138,39 @@ async fn an_upstream_index_is_filtered_by_build_and_leads_to_no_other_host() {
     assert_eq!(h.get(&at("lib-1-0.conda")).await.text(), "content");
     upstream.set_down(true);
     assert_eq!(index(&h, &at("repodata.json.zst")).await, served);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_public_remote_binds_a_name_only_in_one_subdir() {
+    let h = Harness::start(crate::registry_systems::ALL).await;
+    let (vendor, public) = (StaticUpstream::start().await, StaticUpstream::start().await);
+    let mut rules = VirtualSettings::default();
+    for (name, upstream) in [("vendor", &vendor), ("public", &public)] {
+        let settings = RemoteSettings {
+            url: upstream.url.clone(),
+            max_age_seconds: 0,
+            ..RemoteSettings::default()
+        };
+        let remote = h.create_registry(name, "conda", Settings::Remote(settings));
+        rules.remotes.push(remote.await.id);
+    }
+    rules.owners.push(h.alice.id);
+    h.create_registry("all", "conda", Settings::Virtual(rules))
+        .await;
+    let files = json!({"lib-1-0.conda": {"name": "lib"}});
+    let listed = json!({"packages.conda": files}).to_string();
+    vendor.put("/linux-aarch64/repodata.json", "{}");
+    public.put("/linux-64/repodata.json", "{}");
+    let sources = [("linux-64", &vendor), ("linux-aarch64", &public)];
+    for (subdir, upstream) in sources {
+        upstream.put(&format!("/{subdir}/repodata.json"), listed.clone());
+        upstream.put(&format!("/{subdir}/lib-1-0.conda"), subdir);
+    }
+    for (subdir, _) in sources.repeat(2) {
+        let at = |file: &str| format!("/api/registries/alice/all/{subdir}/{file}");
+        let served = index(&h, &at("repodata.json")).await;
+        assert_eq!(served["packages.conda"], files, "{subdir}");
+        assert_eq!(h.get(&at("lib-1-0.conda")).await.text(), subdir);
+    }
+    assert_eq!(h.count("name_bindings").await, 2);
 }
