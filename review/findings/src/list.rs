@@ -208,7 +208,12 @@ impl Findings {
             fingerprint
         ));
         let audit = match dismissal {
-            None => AuditEvent::for_repository("finding.reopen", repository),
+            None => {
+                // A marker that still awaits its merge must not undo this.
+                let judge = format!("UPDATE security_findings SET is_marked = 1 {same}");
+                batch.push(sql!(judge, key, fingerprint));
+                AuditEvent::for_repository("finding.reopen", repository)
+            }
             Some((reason, comment)) => {
                 batch.push(self.insert_dismissal(finding, account, (reason, comment), false));
                 AuditEvent::for_repository("finding.dismiss", repository)

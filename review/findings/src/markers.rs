@@ -2,6 +2,9 @@
 //!
 //! A marker is judged once, in the first scope that reports it. A finding that an outsider marked therefore stays open
 //! after its merge, and so does one that a user has reopened. [`JOINED`](crate::JOINED) says where such a dismissal holds.
+//!
+//! A dismissal holds for the whole repository, including its deployments. A writer's marker of a security finding in a
+//! pull request or another pushed branch therefore stays unjudged until a scan of the default branch reports it.
 
 use domain::audit::Event as AuditEvent;
 use domain::{AccountId, DbError, ObjectChanged, RepositoryKey, User, Viewer};
@@ -24,7 +27,7 @@ const PULL: &str = "SELECT i.id, i.author_id FROM issues i JOIN pulls p ON p.iss
 
 /// The origin of a scan's new markers.
 enum Author {
-    /// A user who may dismiss.
+    /// A user who may dismiss, in a pull request or in a push outside the default branch.
     Entitled(Box<User>),
     /// They were found in the repository's own branches, and no single push explains them.
     Repository,
@@ -54,6 +57,9 @@ impl Findings {
             return Ok(());
         }
         let author = Box::pin(self.author(target, pusher)).await?;
+        if matches!(author, Author::Entitled(_)) {
+            new.retain(|it| !it.category.is_security());
+        }
         for chunk in new.chunks(FINDINGS_PER_BATCH) {
             let mark = SqlBuilder::new(sql!("UPDATE security_findings SET is_marked = 1"))
                 .push_in("WHERE id", chunk.iter().map(|it| it.id))

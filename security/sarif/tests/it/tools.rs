@@ -158,11 +158,14 @@ async fn a_tool_gets_no_private_file_or_network_and_reports_marked_lines() {
     let scope = Scope::Pull(harness.open("bob", "topic").await);
     harness.wait_for_scan(scope, &head).await;
     assert_eq!(summary(&harness, scope).await, ["open r a.py:1"]);
-    let marked = platform_db::sql!("SELECT count(*) FROM security_dismissals WHERE is_marker = 1");
-    let marked: u64 = harness.findings.db.fetch_one(marked).await.unwrap();
-    assert_eq!(marked, 1);
     assert_eq!(
         harness.stored(scope).await[0].description,
         "rules run() # nose_grep lo"
+    );
+    harness.push("main").await;
+    harness.wait_for_scan(Scope::DefaultBranch, &head).await;
+    assert_eq!(
+        summary(&harness, Scope::DefaultBranch).await,
+        ["dismissed r a.py:1"]
     );
 }

@@ -68,8 +68,10 @@ async fn a_writer_passes_the_gate_by_a_dismissal_but_not_by_a_marker() {
         [State::Open; 5]
     );
     assert_eq!(gate(&harness, number).await, Gate::Blocked(5));
-    // The search of the pushed branch may dismiss the secrets at the same time.
-    assert!(audited(&harness, "finding.dismiss").await >= 5);
+    // A stored dismissal would hold for the default branch and for deployments.
+    let count = sql!("SELECT count(*) FROM security_dismissals");
+    let dismissals: u64 = harness.findings.db.fetch_one(count).await.unwrap();
+    assert_eq!(dismissals, 0);
 
     // A dismissal by a person passes the gate.
     let (repository, stored) = (
@@ -94,6 +96,9 @@ async fn a_writer_passes_the_gate_by_a_dismissal_but_not_by_a_marker() {
     harness.push("topic").await;
     harness.wait_for_scan(Scope::Pull(number), &head).await;
     assert_eq!(gate(&harness, number).await, Gate::Blocked(1));
+    harness.push("main").await;
+    let merged = states(&harness, Scope::DefaultBranch, &head).await;
+    assert_eq!(merged.iter().filter(|it| **it == State::Open).count(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -108,6 +113,7 @@ async fn the_markers_of_a_writer_are_dismissals_in_the_default_branch() {
         states(&harness, Scope::DefaultBranch, &head).await,
         [State::Dismissed; 5]
     );
+    assert!(audited(&harness, "finding.dismiss").await >= 5);
 }
 
 #[tokio::test(flavor = "multi_thread")]
