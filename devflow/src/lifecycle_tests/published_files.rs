@@ -1,13 +1,20 @@
 //! A token is revoked in whichever kind of file it is published.
 
+use std::io::Write;
 use std::time::Duration;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use ci_protocol::runner::{
     FetchTaskResponse, LogRow, TaskResult, TaskState, UpdateLogRequest, UpdateTaskRequest,
 };
 use ci_protocol::{TOKEN_HEADER, UUID_HEADER};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use platform_db::{Batch, sql};
 use platform_testkit::{Request, TestForge};
 use prost::Message;
+use serde_json::json;
 use sha2::{Digest, Sha256};
 
 use super::script::{Interpreter, runner_request};
@@ -28,6 +35,16 @@ struct Leaks {
 }
 
 impl Leaks {
+    async fn start() -> Self {
+        let script = Interpreter::new(Box::pin(Site::start(TestForge::builder())).await);
+        let mut it = Self { script, count: 0 };
+        for name in ["owner", "member"] {
+            it.script.site.forge.user(name).await;
+        }
+        it.run(SETUP).await;
+        it
+    }
+
     async fn run(&mut self, script: &str) {
         self.script.run(script).await.unwrap();
     }
@@ -104,12 +121,7 @@ settle"#;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_token_is_revoked_in_whichever_kind_of_file_it_is_published() {
-    let script = Interpreter::new(Box::pin(Site::start(TestForge::builder())).await);
-    let mut it = Leaks { script, count: 0 };
-    for name in ["owner", "member"] {
-        it.script.site.forge.user(name).await;
-    }
-    it.run(SETUP).await;
+    let mut it = Box::pin(Leaks::start()).await;
 
     for holder in ["open/issues/1", "open/releases/$release"] {
         let token = it.token().await;
@@ -162,5 +174,56 @@ async fn a_token_is_revoked_in_whichever_kind_of_file_it_is_published() {
     it.expect(401, "an attachment that became public").await;
 
     assert_eq!(it.script.site.job_errors().await, [""; 0]);
+    it.script.site.forge.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_files_from_before_an_upgrade_are_searched_with_their_repository() {
+    let mut it = Box::pin(Leaks::start()).await;
+    let token = it.token().await;
+    it.upload("open/issues/1", token.as_bytes()).await;
+    it.script.site.settle().await;
+    let (db, mut batch) = (it.script.site.forge.forge.db.clone(), Batch::new());
+    batch.push(sql!("DELETE FROM credential_cursors"));
+    batch.push(sql!("DELETE FROM credential_searches"));
+    db.execute(batch).await.unwrap();
+    let uploaded = db.now().millis();
+
+    it.expect(401, "an old attachment").await;
+    let cursors = sql!(
+        "SELECT count(*) FROM credential_cursors WHERE pos > $1",
+        uploaded
+    );
+    assert_eq!(db.fetch_one::<u64>(cursors).await.unwrap(), 3);
+    it.script.site.forge.stop().await;
+}
+
+fn gzip(content: &[u8]) -> Vec<u8> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+    encoder.write_all(content).unwrap();
+    encoder.finish().unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: searches 256 MiB"]
+async fn a_commit_with_many_archives_is_searched_to_its_end_without_unpacking_all() {
+    let mut it = Box::pin(Leaks::start()).await;
+    let (packed, plain) = (it.token().await, it.token().await);
+    let mebibyte = gzip(&vec![0; 1 << 20]);
+    let large = (32..40).map(|size| mebibyte.repeat(size));
+    let last = [
+        gzip(format!("{packed} ").repeat(20).as_bytes()),
+        plain.into_bytes(),
+    ];
+    let files = large.chain(last).enumerate().map(|(index, content)| {
+        json!({"operation": "create", "path": format!("f{index}"), "content": STANDARD.encode(content)})
+    });
+    let body = json!({"files": Vec::from_iter(files)});
+    let request = Request::new("POST", "/api/v1/repos/owner/open/contents").by("owner");
+    it.send(request.json(&body)).await;
+
+    it.expect(401, "a plain file behind the archives").await;
+    it.script.set("leaked", &packed);
+    it.expect(200, "an archive past the limit").await;
     it.script.site.forge.stop().await;
 }

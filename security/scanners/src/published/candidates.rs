@@ -15,6 +15,10 @@ use sha2::{Digest, Sha256};
 /// The largest file that is searched, and the most that is unpacked from it.
 pub(super) const FILE_BYTES: u64 = 32 << 20;
 
+/// The most that is unpacked from all files of one commit. Further ones are searched as they are, so that many archives
+/// cannot make its search time out.
+const COMMIT_UNPACKED_BYTES: u64 = 256 << 20;
+
 /// The most files that are unpacked from one file, and the levels of archives within it.
 const MEMBERS: usize = 10_000;
 const LEVELS: u32 = 2;
@@ -72,6 +76,8 @@ pub(super) struct Candidates {
     pub(super) public_keys: BTreeSet<String>,
     /// The ids of LFS files, which have yet to be searched.
     pub(super) lfs_files: BTreeSet<String>,
+    /// The bytes that were unpacked to find them.
+    unpacked: u64,
 }
 
 /// What may still be unpacked from a file.
@@ -88,17 +94,19 @@ impl Candidates {
     /// Searches a file, and unpacks it if it is in gzip or zip format. A tar archive has its files as they are. Returns
     /// the number of bytes that were searched.
     pub(super) fn search_file(&mut self, content: &[u8]) -> u64 {
+        let bytes = FILE_BYTES.min(COMMIT_UNPACKED_BYTES - self.unpacked);
         let mut left = Allowance {
-            bytes: FILE_BYTES,
+            bytes,
             members: MEMBERS,
         };
         self.search_level(content, 0, &mut left);
-        content.len() as u64 + FILE_BYTES - left.bytes
+        self.unpacked += bytes - left.bytes;
+        content.len() as u64 + bytes - left.bytes
     }
 
     fn search_level(&mut self, content: &[u8], level: u32, left: &mut Allowance) {
         self.search(content);
-        if level == LEVELS {
+        if level == LEVELS || left.bytes == 0 {
             return;
         }
         if content.starts_with(&[0x1f, 0x8b]) {

@@ -1,7 +1,8 @@
 //! Searches attachments, release assets, the logs of jobs and LFS files.
 //!
 //! An upload does nothing for this search. A scheduled job follows the tables in the order of time instead, and the
-//! search of commits names the LFS files.
+//! search of commits names the LFS files. The job starts at the present, and leaves older files to the search of whole
+//! repositories.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use runtime::run_blocking;
 use serde::{Deserialize, Serialize};
 
 use super::candidates::{Candidates, FILE_BYTES};
-use super::{IS_EXPOSED, PublishedModule};
+use super::{IS_EXPOSED, PublishedModule, Sweep};
 
 /// How often new files are looked for, and how old they must be. A row's time is taken before its batch commits, and by
 /// any frontend's clock.
@@ -101,7 +102,7 @@ pub(super) enum File {
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct FindNewFiles {}
 
-/// Requests the search of existing files that have got more readers.
+/// Requests the search of existing files that were never searched or have got more readers.
 #[derive(Serialize, Deserialize)]
 pub(super) struct ListFiles {
     repository: RepositoryKey,
@@ -180,13 +181,33 @@ impl PublishedModule {
         self.db.execute(batch).await.map(drop)
     }
 
+    /// Returns the time up to which all files are in their tables.
+    fn settled_time(&self) -> u64 {
+        let now = self.db.now().millis();
+        now.saturating_sub(INTERVAL.as_secs() * 1000)
+    }
+
+    /// Starts the missing cursors at the present. It must not follow the first [`ListFiles`] of a repository, or the files
+    /// between the two are never searched.
+    pub(super) fn start_cursors(&self, batch: &mut Batch) {
+        let insert = "INSERT INTO credential_cursors (kind, pos, last_id) VALUES ($1, $2, 0) \
+                      ON CONFLICT (kind) DO NOTHING";
+        for source in Source::EACH {
+            batch.push(sql!(insert, source, self.settled_time()));
+        }
+    }
+
     pub(super) async fn find_new_files(self, _: FindNewFiles) -> Result<Progress, JobError> {
         let (mut batch, mut has_more) = (Batch::new(), false);
-        let until = self.db.now().millis();
-        let until = until.saturating_sub(INTERVAL.as_secs() * 1000);
+        let until = self.settled_time();
         for source in Source::EACH {
             let cursor = "SELECT pos, last_id FROM credential_cursors WHERE kind = $1";
             let cursor: Option<(i64, i64)> = self.db.fetch_optional(sql!(cursor, source)).await?;
+            let Some(cursor) = cursor else {
+                self.start_cursors(&mut batch);
+                Sweep::default().enqueue(&self.db, &mut batch)?;
+                break;
+            };
             let Table { from, time, .. } = source.table();
             // Private files are selected too, so that the cursor passes them.
             let select = format!(
@@ -194,7 +215,7 @@ impl PublishedModule {
                  WHERE r.id = f.repository_id AND {IS_EXPOSED}) AS exposed {from} WHERE {time} <= $1"
             );
             let query = SqlBuilder::new(sql!(select, until))
-                .push(next_rows(time, cursor.unwrap_or_default()))
+                .push(next_rows(time, cursor))
                 .build();
             let rows: Vec<(i64, i64, Option<RepositoryKey>)> = self.db.fetch_all(query).await?;
             let Some(&(position, last, _)) = rows.last() else {

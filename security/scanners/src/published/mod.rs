@@ -161,17 +161,11 @@ impl PublishedModule {
         Ok(())
     }
 
-    /// The scheduled job has passed over the files of a repository that `was_hidden`.
-    fn request_search(
-        &self,
-        repository: RepositoryKey,
-        was_hidden: bool,
-        batch: &mut Batch,
-    ) -> Result<(), DbError> {
-        if was_hidden {
-            for source in Source::EACH {
-                ListFiles::new(repository, source, None).enqueue(&self.db, batch)?;
-            }
+    /// Requests the search of a whole repository, with the files that are older than the cursors or were private. The
+    /// batch must also [start the cursors](Self::start_cursors).
+    fn request_search(&self, repository: RepositoryKey, batch: &mut Batch) -> Result<(), DbError> {
+        for source in Source::EACH {
+            ListFiles::new(repository, source, None).enqueue(&self.db, batch)?;
         }
         let insert = "INSERT INTO credential_searches (id, repository_id) SELECT $1, id FROM repositories WHERE id = $2 \
                       ON CONFLICT (repository_id) DO NOTHING";
@@ -190,7 +184,8 @@ impl PublishedModule {
             }
             AudienceWidened::Repository(key) => {
                 let mut batch = Batch::new();
-                self.request_search(key, true, &mut batch)?;
+                self.start_cursors(&mut batch);
+                self.request_search(key, &mut batch)?;
                 self.db.execute(batch).await?;
                 Ok(Progress::Done)
             }
@@ -211,7 +206,7 @@ impl PublishedModule {
         let (keys, mut batch): (Vec<RepositoryKey>, _) =
             (self.db.fetch_all(query).await?, Batch::new());
         for key in &keys {
-            self.request_search(*key, job.owner.is_some(), &mut batch)?;
+            self.request_search(*key, &mut batch)?;
         }
         if let Some(last) = keys.get(SWEEP_BATCH - 1) {
             Sweep {
@@ -221,6 +216,7 @@ impl PublishedModule {
             .enqueue(&self.db, &mut batch)?;
         }
         if !batch.is_empty() {
+            self.start_cursors(&mut batch);
             self.db.execute(batch).await?;
         }
         Ok(Progress::Done)
