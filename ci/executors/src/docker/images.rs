@@ -1,7 +1,10 @@
 //! Pulls and builds images.
 //!
-//! An image that was pulled with credentials gets a tag in [`PRIVATE`]. The engine keeps that record, so it holds for all
-//! its runners and for every name of the image. The registry then decides on each use.
+//! An image that its registry serves only with credentials gets a tag in [`PRIVATE`]. The engine keeps that record, so it
+//! holds for all its runners and for every name of the image. The registry then decides on each job's use.
+//!
+//! The tag moves with the image's name, so that an earlier version dangles and can be pruned. While the engine has a
+//! private image, those without any tag therefore count as private too.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -10,11 +13,13 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 
 use bollard::auth::DockerCredentials;
+use bollard::errors::Error::DockerResponseServerError;
 use bollard::query_parameters::{
     BuildImageOptions, CreateImageOptions, InspectImageOptions, ListImagesOptions, TagImageOptions,
 };
 use futures_util::StreamExt;
 use rustix::fs::{Mode, OFlags};
+use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
 use super::buildkit::Buildx;
@@ -29,7 +34,7 @@ const MAX_CONTEXT_DEPTH: usize = 64;
 /// The microseconds in which a build's CPU quota is measured.
 const CPU_PERIOD: i32 = 100_000;
 
-/// The repository in which the images that were pulled with credentials have their id as a tag.
+/// The repository in which private images have the hash of their name as a tag.
 const PRIVATE: &str = "localhost/devflow-private";
 
 fn is_private(tags: &[String]) -> bool {
@@ -45,47 +50,27 @@ impl Containers {
         output: &Output,
         stop: &CancellationToken,
     ) -> Result<(), Error> {
-        let (docker, image) = (self.docker().await?, &container.image);
-        if container.credentials.is_none()
-            && let Ok(present) = docker
-                .inspect_image(image, None::<InspectImageOptions>)
-                .await
-            && (self.label_image.as_ref() == Some(image)
-                || !is_private(present.repo_tags.as_deref().unwrap_or_default()))
-        {
+        let image = &container.image;
+        if container.credentials.is_none() && Box::pin(self.is_usable(image)).await? {
             return Ok(());
         }
         output.send(format!("Pulling {image}")).await.ok();
-        // Without a tag, Docker pulls all tags.
-        let has_tag = image.rsplit('/').next().is_some_and(|it| it.contains(':'));
-        let options = CreateImageOptions {
-            from_image: Some(image.clone()),
-            tag: (!has_tag).then(|| "latest".into()),
-            ..CreateImageOptions::default()
+        let Some((user, password)) = container.credentials.clone() else {
+            return until(stop, self.download(image, None)).await;
         };
-        let credentials = container
-            .credentials
-            .clone()
-            .map(|(user, password)| DockerCredentials {
-                username: Some(user),
-                password: Some(password),
-                ..DockerCredentials::default()
-            });
-        let pulled = until(stop, async {
-            let mut progress = pin!(docker.create_image(Some(options), None, credentials));
-            while let Some(message) = progress.next().await {
-                message
-                    .map_err(explain)
-                    .map_err(cannot(format!("pull {image}")))?;
-            }
-            Ok(())
-        })
-        .await;
-        if container.credentials.is_none() {
-            return pulled;
+        let credentials = DockerCredentials {
+            username: Some(user),
+            password: Some(password),
+            ..DockerCredentials::default()
+        };
+        // Asking first keeps the time short in which a private image has no tag.
+        let is_public = until(stop, self.is_public(image)).await?;
+        let pulled = until(stop, self.download(image, Some(credentials))).await;
+        if pulled.is_ok() {
+            self.pulled.lock().await.insert(image.clone());
         }
         // An interrupted pull may have stored the image too.
-        let is_due = pulled.is_ok() || stop.is_cancelled();
+        let is_due = !is_public && (pulled.is_ok() || stop.is_cancelled());
         let tagged = match is_due {
             true => Box::pin(self.tag_as_private(image)).await,
             false => Ok(()),
@@ -93,20 +78,67 @@ impl Containers {
         pulled.and(tagged)
     }
 
-    async fn tag_as_private(&self, image: &str) -> Result<(), Error> {
-        let (docker, action) = (self.docker().await?, format!("record {image} as private"));
+    /// Returns whether the engine has an image that the job may use without asking the registry.
+    async fn is_usable(&self, image: &str) -> Result<bool, Error> {
+        let docker = self.docker().await?;
         let details = docker.inspect_image(image, None::<InspectImageOptions>);
-        let id = details
-            .await
-            .map_err(cannot(&action))?
-            .id
-            .unwrap_or_default();
+        let Ok(tags) = details.await.map(|it| it.repo_tags.unwrap_or_default()) else {
+            return Ok(false);
+        };
+        if self.label_image.as_deref() == Some(image) || self.pulled.lock().await.contains(image) {
+            return Ok(true);
+        }
+        if tags.is_empty() {
+            // It may be an earlier version of a private image.
+            return Ok(!self.has_private_images().await?);
+        }
+        Ok(!is_private(&tags))
+    }
+
+    /// Returns whether the registry serves an image without credentials. Any failure counts as a refusal.
+    async fn is_public(&self, image: &str) -> Result<bool, Error> {
+        let docker = self.docker().await?;
+        match docker.inspect_registry_image(image, None).await {
+            Ok(_) => return Ok(true),
+            // Podman does not have this request.
+            Err(DockerResponseServerError {
+                status_code: 404, ..
+            }) => {}
+            Err(_) => return Ok(false),
+        }
+        Ok(self.download(image, None).await.is_ok())
+    }
+
+    async fn download(
+        &self,
+        image: &str,
+        credentials: Option<DockerCredentials>,
+    ) -> Result<(), Error> {
+        let docker = self.docker().await?;
+        // Without a tag, Docker pulls all tags.
+        let has_tag = image.rsplit('/').next().is_some_and(|it| it.contains(':'));
+        let options = CreateImageOptions {
+            from_image: Some(image.to_owned()),
+            tag: (!has_tag).then(|| "latest".into()),
+            ..CreateImageOptions::default()
+        };
+        let mut progress = pin!(docker.create_image(Some(options), None, credentials));
+        while let Some(message) = progress.next().await {
+            message
+                .map_err(explain)
+                .map_err(cannot(format!("pull {image}")))?;
+        }
+        Ok(())
+    }
+
+    async fn tag_as_private(&self, image: &str) -> Result<(), Error> {
+        let name = image.strip_suffix(":latest").unwrap_or(image);
         let options = TagImageOptions {
             repo: Some(PRIVATE.into()),
-            tag: Some(id.trim_start_matches("sha256:").into()),
+            tag: Some(format!("name-{}", hex::encode(Sha256::digest(name)))),
         };
-        let tagged = docker.tag_image(image, Some(options)).await;
-        tagged.map_err(cannot(&action))
+        let tagged = self.docker().await?.tag_image(image, Some(options)).await;
+        tagged.map_err(cannot(format!("record {image} as private")))
     }
 
     async fn has_private_images(&self) -> Result<bool, Error> {

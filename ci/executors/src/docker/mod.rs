@@ -12,7 +12,7 @@ mod ownership;
 mod ports;
 mod services;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -92,6 +92,8 @@ pub(crate) struct Containers {
     engine_image: Option<String>,
     /// The image of the job's label, which the operator gives to every job.
     label_image: Option<String>,
+    /// The images that the job's container and services have pulled with credentials.
+    pulled: Mutex<HashSet<String>>,
     docker: OnceCell<Docker>,
     /// `container` and `services` of the `job` context.
     pub(crate) context: Value,
@@ -116,6 +118,7 @@ impl Containers {
                 _ => None,
             },
             label_image: kind.image().map(str::to_owned),
+            pulled: Mutex::default(),
             docker: OnceCell::new(),
             context: json!({}),
             counter: AtomicU64::new(0),

@@ -73,8 +73,8 @@ async fn options_are_checked_before_the_engine_is_used() {
     }
 }
 
-/// Serves an engine that has one image under any name, and whose registry serves it only to a password. Creating a
-/// container and building end with an error that repeats the request.
+/// Serves an engine that has one image under any name, and whose registry serves it only to a password, except as
+/// `public`. The id `sha256:old` has no tags. Creating a container and building end with an error that repeats the request.
 async fn engine_with_one_image() -> Settings {
     let tags = Arc::new(Mutex::new(Vec::<String>::new()));
     let respond = move |uri: Uri, headers: HeaderMap| {
@@ -94,12 +94,17 @@ async fn engine_with_one_image() -> Settings {
                 "Created": 0, "Size": 0, "SharedSize": 0, "Containers": 0,
             });
             (200, json!([summary]))
+        } else if path.contains("/distribution/") && path.contains("public") {
+            (200, json!({"Descriptor": {}, "Platforms": []}))
+        } else if path.ends_with("old/json") {
+            (200, json!({"Id": "sha256:old", "RepoTags": []}))
         } else if path.contains("/images/") && path.ends_with("/json") {
             (200, json!({"Id": "sha256:abc", "RepoTags": *tags}))
         } else if path.ends_with("/images/create") && has_password {
             (200, json!({}))
         } else if path.ends_with("/tag") {
             let tag = query.replace("repo=", "").replace("&tag=", ":");
+            assert!(!tag.ends_with(":abc"), "a tag by id would never move");
             tags.push(tag.replace("%2F", "/"));
             (201, json!({}))
         } else {
@@ -135,8 +140,12 @@ async fn an_image_that_was_pulled_with_credentials_is_checked_for_each_other_job
         capture(run).await.0.unwrap_err().0
     };
     let (name, used) = ("example.org/acme/app", "/containers/create");
-    let error = start(Kind::Host, name, None).await;
+    let error = start(Kind::Host, "example.org/acme/public", Some("secret")).await;
     assert!(error.contains(used), "{error}");
+    for name in [name, "sha256:old"] {
+        let error = start(Kind::Host, name, None).await;
+        assert!(error.contains(used), "{error}");
+    }
     let error = build().await;
     assert!(
         error.contains("/build") && !error.contains("pull=true"),
@@ -145,7 +154,7 @@ async fn an_image_that_was_pulled_with_credentials_is_checked_for_each_other_job
 
     let error = start(Kind::Host, name, Some("secret")).await;
     assert!(error.contains(used), "{error}");
-    for name in [name, "sha256:abc", "localhost/devflow-private:abc"] {
+    for name in [name, "sha256:abc", "sha256:old"] {
         let error = start(Kind::Host, name, None).await;
         assert!(error.contains("cannot pull"), "{error}");
     }
@@ -400,6 +409,17 @@ async fn failures_leave_nothing(podman: &Podman) {
     let refused = podman.job(&Kind::Host, "1", own, &[]).await;
     let error = refused.expect_err("a private image");
     assert!(error.0.contains("cannot pull"), "{error}");
+    // A job's own pull holds for its container actions.
+    let own = Container {
+        credentials: Some(("alice".into(), "secret".into())),
+        ..container(&podman.image, "")
+    };
+    let job = podman.job(&Kind::Host, "1", Some(own), &[]).await;
+    let job = job.expect("a job with credentials");
+    let (image, command) = (Image::Named(podman.image.clone()), job.command("", &[]));
+    let run = |output, stop| job.executor.run_container(image, command, output, stop);
+    assert_eq!(capture(run).await.0.expect("an action"), 0);
+    job.stop().await;
     // The operator shares it with the following jobs.
     let details = podman
         .api
