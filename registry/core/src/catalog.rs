@@ -159,7 +159,7 @@ fn head_columns() -> String {
 }
 
 /// Returns the similar keys under which a package of a lower-case name can be stored.
-fn stored_keys(name: &str) -> [String; 3] {
+pub fn stored_keys(name: &str) -> [String; 3] {
     let exact = format!("{EXACT_KEY_PREFIX}{name}");
     [similar_key(name), name.to_owned(), exact]
 }

@@ -47,7 +47,7 @@ mod tag_patterns;
 mod version;
 
 pub use access::{Authorized, Guarded, OwnerAccess};
-pub use catalog::{CatalogState, NameMatches, Owners, PackageHead};
+pub use catalog::{CatalogState, NameMatches, Owners, PackageHead, stored_keys};
 pub use change::{Change, PackageChanged};
 pub use commit::NewCommit;
 pub use config::Config;

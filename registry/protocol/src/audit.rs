@@ -13,7 +13,7 @@ use domain::permissions::{Rights, granted_owners};
 use futures_util::future::{Either, select};
 use http::StatusCode;
 use platform_db::{SqlBuilder, sql};
-use registry_core::{Owners, similar_key};
+use registry_core::{Owners, similar_key, stored_keys};
 use registry_upstream::Remote;
 use serde_json::{Map, Value};
 
@@ -127,11 +127,6 @@ struct HostedNames {
     all: HashSet<String>,
     /// Those that are reported as not audited. That must not reveal a hidden package.
     reported: HashSet<String>,
-}
-
-/// Returns the similar keys under which [`registry_core`] can store a package of a lower-case name.
-fn stored_keys(name: &str) -> [String; 3] {
-    [similar_key(name), name.to_owned(), format!("={name}")]
 }
 
 impl Upstream {

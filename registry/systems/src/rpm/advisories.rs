@@ -36,9 +36,12 @@ fn start_tag(element: &Element, attributes: &[&str]) -> String {
     tag
 }
 
+/// The fixed versions of each package name.
+type FixedByName = HashMap<String, Vec<Fixed>>;
+
 /// Returns the packed advisories, and the packages that they name.
-fn read(bytes: &[u8]) -> Result<(Vec<String>, HashMap<String, Vec<Fixed>>)> {
-    let (mut advisories, mut fixed) = (Vec::new(), HashMap::<String, Vec<Fixed>>::new());
+fn read(bytes: &[u8]) -> Result<(Vec<String>, FixedByName)> {
+    let (mut advisories, mut fixed) = (Vec::new(), FixedByName::new());
     let (mut body, mut references) = (String::new(), String::new());
     let (mut collection, mut is_modular) = (Vec::new(), false);
     scan("updateinfo.xml", bytes, MAX_BYTES, |parent, element| {

@@ -5,7 +5,7 @@ use crate::github_repositories::fixture::Fixture as Table;
 
 /// Returns a site where alice owns `acme` with the private repositories `app` and `lib`. bob and carol are members.
 pub(super) async fn organization() -> Table {
-    let mut site = Table::of(Fixture::new().await.project).await;
+    let mut site = Box::pin(Table::of(Box::pin(Fixture::new()).await.project)).await;
     site.set("$app", "/repos/acme/app".to_owned());
     site.set("$file", r#"{"message":"m","content":"eA=="}"#.to_owned());
     let requests = r#"
