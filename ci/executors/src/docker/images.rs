@@ -56,7 +56,7 @@ impl Containers {
         }
         output.send(format!("Pulling {image}")).await.ok();
         let Some((user, password)) = container.credentials.clone() else {
-            return until(stop, self.download(image, None)).await;
+            return until(stop, self.fetch_image(image, None)).await;
         };
         let credentials = DockerCredentials {
             username: Some(user),
@@ -65,7 +65,7 @@ impl Containers {
         };
         // Asking first keeps the time short in which a private image has no tag.
         let is_public = until(stop, self.is_public(image)).await?;
-        let pulled = until(stop, self.download(image, Some(credentials))).await;
+        let pulled = until(stop, self.fetch_image(image, Some(credentials))).await;
         if pulled.is_ok() {
             self.pulled.lock().await.insert(image.clone());
         }
@@ -106,10 +106,10 @@ impl Containers {
             }) => {}
             Err(_) => return Ok(false),
         }
-        Ok(self.download(image, None).await.is_ok())
+        Ok(self.fetch_image(image, None).await.is_ok())
     }
 
-    async fn download(
+    async fn fetch_image(
         &self,
         image: &str,
         credentials: Option<DockerCredentials>,
