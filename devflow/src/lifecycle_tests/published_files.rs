@@ -187,7 +187,7 @@ async fn the_files_from_before_an_upgrade_are_searched_with_their_repository() {
     batch.push(sql!("DELETE FROM credential_cursors"));
     batch.push(sql!("DELETE FROM credential_searches"));
     db.execute(batch).await.unwrap();
-    let uploaded = db.now().millis();
+    let uploaded = runtime::Clock::now(&it.script.site.clock).millis();
 
     it.expect(401, "an old attachment").await;
     let cursors = sql!(

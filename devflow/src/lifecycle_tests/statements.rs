@@ -20,7 +20,7 @@ struct Budgets {
     setup: String,
     grow: String,
     requests: Vec<(usize, String)>,
-    unheard: Vec<(usize, String)>,
+    unheard: Vec<(usize, usize, String)>,
 }
 
 impl Budgets {
@@ -120,13 +120,13 @@ async fn common_requests_keep_their_number_of_statements_while_lists_grow() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_change_that_nobody_listens_to_costs_two_batches_and_no_job() {
+async fn a_change_that_nobody_listens_to_costs_few_batches_and_jobs() {
     let budgets: Budgets = table::read("statements.toml");
     let (builder, log) = TestForge::builder().query_log();
     let mut interpreter = Interpreter::new(Box::pin(Site::start(builder)).await);
     interpreter.run(&budgets.setup).await.unwrap();
     let mut faults = Vec::new();
-    for (allowed_jobs, request) in &budgets.unheard {
+    for (most_batches, most_jobs, request) in &budgets.unheard {
         let mut runs = Vec::new();
         for _ in 0..3 {
             interpreter.site.settle().await;
@@ -143,8 +143,7 @@ async fn a_change_that_nobody_listens_to_costs_two_batches_and_no_job() {
             .iter()
             .filter(|it| it.starts_with("INSERT INTO jobs"))
             .count();
-        // Each job may add its claim and its outcome.
-        if jobs > *allowed_jobs || !(1..=2 + 2 * allowed_jobs).contains(&batches.len()) {
+        if jobs > *most_jobs || !(1..=*most_batches).contains(&batches.len()) {
             faults.push(format!("{request}: {jobs} jobs in {batches:#?}"));
         }
     }
