@@ -136,7 +136,15 @@ impl Metadata for Faulty {
         if self.fails() {
             return Err(ExecuteError::Full);
         }
-        match self.inner.execute(batch).await {
+        // PostgreSQL would refuse a deadline from the simulated clock, and the repeat would count as a write.
+        match self
+            .inner
+            .execute(Batch {
+                deadline: None,
+                ..batch
+            })
+            .await
+        {
             Ok(_) if self.is_unheard() => Err(ExecuteError::Interrupted),
             done => done,
         }

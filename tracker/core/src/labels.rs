@@ -265,17 +265,20 @@ impl Tracker {
         }
     }
 
-    /// Inserts the labels whose names are free, and returns their number.
+    /// Inserts the labels whose names are free, with the statements in `rest`, and returns their number.
     pub(crate) async fn insert_labels(
         &self,
         owner: LabelOwner<'_>,
         labels: &[Label],
+        rest: Batch,
     ) -> Result<u64> {
         let room = has_room(
             concat([sql!("labels WHERE"), owner.condition()]),
             LABELS_PER_OWNER + 1,
         );
-        match self.db.execute(vec![owner.insert(labels), room]).await {
+        let mut batch = Batch::from(vec![owner.insert(labels), room]);
+        batch.append(rest);
+        match self.db.execute(batch).await {
             Err(error) if error.failed_guard().is_some() => Err(TrackerError::invalid(
                 "name",
                 format!("there can be at most {LABELS_PER_OWNER} labels"),
@@ -294,17 +297,19 @@ impl Tracker {
     ) -> Result<Label> {
         owner.authorize(viewer, Action::Write)?;
         let label = self.new_label(owner, ("", "", "")).apply(edit)?;
+        let mut batch = Batch::new();
+        if let Some(event) = event("created", owner, &label) {
+            let inserted = sql!("SELECT 1 FROM labels WHERE id = $1", label.id);
+            event
+                .if_exists(true, inserted)
+                .add_to(&self.db, &mut batch)?;
+        }
         match self
-            .insert_labels(owner, std::slice::from_ref(&label))
+            .insert_labels(owner, std::slice::from_ref(&label), batch)
             .await?
         {
             0 => Err(label.name_is_taken()),
-            _ => {
-                if let Some(event) = event("created", owner, &label) {
-                    event.record(&self.db).await?;
-                }
-                Ok(label)
-            }
+            _ => Ok(label),
         }
     }
 
@@ -333,7 +338,9 @@ impl Tracker {
             .iter()
             .map(|it| self.new_label(owner, *it))
             .collect();
-        self.insert_labels(owner, &labels).await.map(drop)
+        self.insert_labels(owner, &labels, Batch::new())
+            .await
+            .map(drop)
     }
 
     /// Copies a template repository's own labels to a new repository.

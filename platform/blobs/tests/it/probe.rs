@@ -154,7 +154,15 @@ impl Metadata for Probe {
 
     async fn execute(&self, batch: Batch) -> Result<Executed, ExecuteError> {
         match self.admit(Some(Step::Batch)).await {
-            true => self.inner.execute(batch).await,
+            // PostgreSQL would refuse a deadline from the simulated clock, and the repeat would count as a write.
+            true => {
+                self.inner
+                    .execute(Batch {
+                        deadline: None,
+                        ..batch
+                    })
+                    .await
+            }
             false => Err(ExecuteError::Full),
         }
     }

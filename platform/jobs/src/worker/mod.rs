@@ -232,14 +232,16 @@ impl Worker {
     /// Returns whether no event waits, and no job that this worker handles is due or running, here or elsewhere.
     #[boxed::future]
     pub async fn is_idle(&self) -> Result<bool, DbError> {
-        let busy = SqlBuilder::new(sql!("SELECT id FROM jobs"))
+        let select = "SELECT min(due) FROM (SELECT CASE state WHEN 'running' THEN 0 ELSE run_at END AS due FROM jobs";
+        let select = SqlBuilder::new(sql!(select))
             .push_in("WHERE name", self.job_names())
             .push(sql!(
-                "AND (state = 'running' OR run_at <= $1) UNION ALL SELECT id FROM events WHERE position = 0 LIMIT 1",
-                self.db.now()
+                "UNION ALL SELECT position FROM events WHERE position = 0) AS waiting"
             ))
             .build();
-        Ok(self.db.fetch_optional::<JobId>(busy).await?.is_none())
+        // The clock is read last, since a job that ends during the query may be queued again for that moment.
+        let next: Option<Timestamp> = self.db.fetch_one(select).await?;
+        Ok(next.is_none_or(|at| at > self.db.now()))
     }
 
     /// Reads the earliest jobs with one of these names, due or not.

@@ -212,11 +212,15 @@ impl Metadata for Observed {
 
     async fn execute(&self, batch: metadata::Batch) -> Result<Executed, ExecuteError> {
         drop(self.stall.read().await);
-        self.sql_writes.fetch_add(1, Ordering::Relaxed);
         let _call = SQL_CALLS.with(Arc::clone);
         let select = vec![sql!("SELECT 1")];
         let hint = metadata::Batch::new(batch.id, select).with_topics(batch.topics.clone());
-        let executed = self.inner.execute(batch).await?;
+        let result = self.inner.execute(batch).await;
+        // PostgreSQL refuses the first deadline, because it does not follow the simulated clock.
+        let is_counted = !matches!(result, Err(ExecuteError::Deadline { .. }));
+        self.sql_writes
+            .fetch_add(usize::from(is_counted), Ordering::Relaxed);
+        let executed = result?;
         self.hints.execute(hint).await?;
         Ok(executed)
     }

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 /// The password of the role `devflow`, which owns the test databases and is no superuser.
 pub const PASSWORD: &str = "s3cret-of-the-test";
 
-const SETTINGS: &str = "fsync = off\nfull_page_writes = off\nmax_connections = 400\n\
+const SETTINGS: &str = "fsync = off\nfull_page_writes = off\nmax_connections = 1500\n\
     shared_buffers = 32MB\ndynamic_shared_memory_type = mmap\nlisten_addresses = ''\n";
 
 const ACCESS: &str = "local all postgres trust\nlocal all all password\n\
