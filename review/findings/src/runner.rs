@@ -83,7 +83,14 @@ impl ScanModule {
             },
         };
         // The view is opened last, so that it has the pull request's commits.
-        let view = Arc::new(View::open(&state.git, &repository).await?);
+        let mut view = Arc::new(View::open(&state.git, &repository).await?);
+        if let Some(pull) = pull.as_ref().filter(|it| it.is_from_fork())
+            && !view.objects().await?.contains(&pull.head())
+        {
+            // A new pull request is announced before its commits are copied from the fork.
+            self.pulls.refresh(&repository, pull.clone()).await?;
+            view = Arc::new(View::open(&state.git, &repository).await?);
+        }
         let commit = pull
             .as_ref()
             .map(|pull| pull.head())
