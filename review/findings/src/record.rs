@@ -54,7 +54,7 @@ impl PreparedReport {
     }
 }
 
-/// What a report changes in the stored findings.
+/// The changes that a report makes to the stored findings.
 #[derive(Default)]
 pub(crate) struct Plan {
     /// The statements for each finding that changes.

@@ -37,7 +37,7 @@ pub const MAX_STAGED_UPLOADS: u64 = 1024;
 /// push id.
 pub const EVENT_CHANGES: usize = 128;
 
-/// How many request ids a group remembers at least. A later retry is refused for its
+/// The minimum number of request ids that a group stores. A later retry is refused for its
 /// [`Window`](crate::order::Window), or on the metadata group for its deadline.
 pub const REMEMBERED_REQUESTS: u64 = 16_384;
 

@@ -26,7 +26,7 @@ pub const MAX_BATCH_RESULT_BYTES: usize = 1 << 20;
 /// [`REMEMBERED_REQUESTS`](storage_node_api::limits::REMEMBERED_REQUESTS) alone take more.
 pub(crate) const MAX_REPLY_BYTES: u64 = 256 << 20;
 
-/// What a remembered reply counts for beside its bytes.
+/// The overhead that is added to the size of each stored reply.
 pub(crate) const REPLY_OVERHEAD_BYTES: u64 = 64;
 
 /// The most expired replies that one entry deletes.

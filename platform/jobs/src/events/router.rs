@@ -51,7 +51,7 @@ pub(crate) enum Pass {
     Lost,
 }
 
-/// What is left to do for one subscriber of one event.
+/// The delivery of one event to one subscriber.
 struct Route<'a> {
     event: &'a NewEvent,
     subscriber: &'a Subscriber,

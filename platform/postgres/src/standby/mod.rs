@@ -52,7 +52,7 @@ struct Confirmation {
     position: u64,
 }
 
-/// What is known of the position of a snapshot, during whose taking the standby goes on replaying.
+/// The bounds of a snapshot's WAL position. The standby keeps replaying while the snapshot is taken.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bounds {
     /// The snapshot includes all commits up to here.

@@ -35,7 +35,7 @@ use crate::pool::{Lease, Pool};
 
 pub(crate) type Outcome = Result<Executed, ExecuteError>;
 
-/// What a batch does if a row stays locked.
+/// The behaviour of a batch when a row stays locked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum IfBlocked {
     Repeat,
@@ -57,7 +57,7 @@ pub(crate) struct Writer {
     runtime: Runtime,
 }
 
-/// What the earlier attempts at a batch have met.
+/// The failures of a batch's earlier attempts.
 #[derive(Default)]
 struct History {
     /// The conflicts since the exclusive lock was last unavailable.

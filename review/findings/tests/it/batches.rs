@@ -1,4 +1,4 @@
-//! What a run of several scanners writes, and when.
+//! The batches that a run of several scanners commits.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};

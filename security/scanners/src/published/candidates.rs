@@ -80,7 +80,7 @@ pub(super) struct Candidates {
     unpacked: u64,
 }
 
-/// What may still be unpacked from a file.
+/// The remaining limits on unpacking a file.
 struct Allowance {
     bytes: u64,
     members: usize,

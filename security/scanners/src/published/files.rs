@@ -51,7 +51,7 @@ struct Table {
     from: &'static str,
     /// The time from which a file no longer changes.
     time: &'static str,
-    /// What an index orders a repository's rows by, before their id.
+    /// The index column that orders a repository's rows before their id.
     order: &'static str,
     parent: &'static str,
     /// Selects a file's page by its id and repository, unless it is a draft's.

@@ -31,7 +31,7 @@ pub(super) trait WriteError: Error + Sized + 'static {
     /// The effect is unknown.
     fn interrupted(group: GroupId) -> Self;
     fn full() -> Self;
-    /// What a failure without effect becomes if an earlier attempt may have had its effect.
+    /// Converts a failure without effect for the case that an earlier attempt may have applied.
     fn after_unknown(self, group: GroupId) -> Self {
         Self::interrupted(group)
     }

@@ -23,11 +23,11 @@ fn repository_column(table: &str) -> &'static str {
     }
 }
 
-/// What the compilation of a statement has reported, by table in lower case.
+/// The accesses reported while a statement compiles, by lower-case table name.
 #[derive(Debug, Default)]
 pub(crate) struct Compiled(BTreeMap<String, Use>);
 
-/// What a query reads of a table, or what a write changes.
+/// The parts of a table that a query reads or a write changes.
 #[derive(Debug, Default)]
 pub(crate) struct Use {
     columns: BTreeSet<String>,
@@ -35,7 +35,7 @@ pub(crate) struct Use {
     pub(crate) deletes: bool,
 }
 
-/// What a statement reads or writes, apart from its parameters and rows.
+/// A statement's reads or writes, apart from its parameters and rows.
 #[derive(Debug)]
 pub(crate) enum Footprint {
     /// The same parts in every run.

@@ -40,7 +40,7 @@ pub(crate) struct Gate {
     changed: Mutex<BTreeSet<String>>,
     /// Held by the caller of the running query, if that query may be abandoned.
     caller: Mutex<Option<Weak<()>>>,
-    /// What queries read and batches write, as their compilation reports it.
+    /// The reads of queries and the writes of batches, as their compilation reports them.
     compiled: Mutex<Compiled>,
     written: Mutex<WrittenRows>,
     plans: Mutex<Plans>,

@@ -29,7 +29,7 @@ pub(super) struct Outline<'a> {
 /// One `SELECT` with a `FROM`.
 struct Select<'a> {
     tokens: Tokens<'a>,
-    /// What precedes `FROM`.
+    /// The tokens before `FROM`.
     head: Tokens<'a>,
     sources: Vec<Source<'a>>,
 }

@@ -21,7 +21,7 @@ pub(crate) struct Plan {
     pub(crate) parameters: usize,
     /// The part of the text that SQLite gets.
     pub(crate) text: Range<usize>,
-    /// What a query reads, or what a statement of a batch writes.
+    /// The reads of a query, or the writes of a batch's statement.
     pub(crate) footprint: Footprint,
 }
 

@@ -62,7 +62,7 @@ pub(super) struct Agreed {
     pub(super) index: u64,
     /// Windows that begin before this number are refused.
     pub(super) first_request: u64,
-    /// How many attempts came with a window or a deadline.
+    /// The number of attempts with a window or a deadline.
     pub(super) bounded: usize,
 }
 
