@@ -85,7 +85,7 @@ pub(crate) async fn request_if_stale(
         repository: repository.key,
     }
     .enqueue(db, &mut batch)?;
-    db.execute(batch).await?;
+    db.record_use(batch).await?;
     Ok(true)
 }
 
