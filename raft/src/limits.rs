@@ -93,6 +93,12 @@ pub const GROUP_QUEUE_CALLS: u64 = 4096;
 /// Groups that are put to sleep at a time.
 pub const DOZING_GROUPS: usize = 256;
 
+/// The longest pause between two runs of a node's periodic task while all its replicas hibernate.
+pub const IDLE_PAUSE: Duration = Duration::from_secs(6);
+
+/// The beats that a node sends within the longest election timeout while all its replicas hibernate.
+pub const IDLE_BEATS: u32 = 3;
+
 /// Entries by which a new member may be behind when it becomes a voter.
 pub const CAUGHT_UP_ENTRIES: u64 = 64;
 

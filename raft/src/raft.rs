@@ -2,19 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, select};
 use kv::{Batch, Durability, KeyValue};
 use openraft::SnapshotPolicy;
-use runtime::{Runtime, run_blocking};
+use runtime::{BoxFuture, Runtime, run_blocking};
 
 use crate::error::{OpenError, StartError};
 use crate::format::{decode, encode, v1};
 use crate::group::Parts;
 use crate::hibernate::{Boot, Nodes, Watch};
-use crate::limits::{GROUP_QUEUE_CALLS, MAX_APPEND_ENTRIES};
+use crate::limits::{GROUP_QUEUE_CALLS, IDLE_PAUSE, MAX_APPEND_ENTRIES};
 use crate::log::{self, GroupLog, LoadError, LogWriter, STATE, WriterTask, fence_key, node_key};
 use crate::net::{Connections, Outboxes, Sending, Timeouts};
 use crate::state_machine::{SharedMachine, StateMachine};
@@ -209,6 +210,26 @@ impl Raft {
         self.may_beat() && !self.config.hibernate_after.is_zero()
     }
 
+    /// Returns the pause of a periodic task: `interval` while a replica is awake or being opened. While all hibernate, it
+    /// lasts until one wakes, and at most [`IDLE_PAUSE`].
+    pub fn pause(&self, interval: Duration) -> BoxFuture<'static, ()> {
+        let (mut wakes, clock) = (self.watch.wakes.subscribe(), &self.runtime.clock);
+        if !self.is_idle() {
+            return clock.sleep(interval);
+        }
+        let timeout = clock.sleep(interval.max(IDLE_PAUSE.min(self.config.hibernate_after)));
+        Box::pin(async move {
+            select(pin!(wakes.changed()), timeout).await;
+        })
+    }
+
+    /// Returns whether the node has replicas, and all of them hibernate.
+    pub(crate) fn is_idle(&self) -> bool {
+        let groups = self.groups();
+        let is_asleep = |slot: &Slot| matches!(slot, Slot::Open(group) if group.is_asleep());
+        !groups.is_empty() && groups.values().all(is_asleep)
+    }
+
     pub(crate) fn nodes(&self) -> &Arc<Nodes> {
         &self.watch.nodes
     }
@@ -367,6 +388,7 @@ impl Raft {
             machine,
             outboxes: self.outboxes.clone(),
             nodes: self.watch.nodes.clone(),
+            wakes: self.watch.wakes.clone(),
             config: self.config.clone(),
             runtime: self.runtime.clone(),
             metrics: self.metrics.clone(),

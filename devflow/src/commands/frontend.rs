@@ -27,9 +27,6 @@ use crate::cli::FrontendArguments;
 use crate::config::{AdminConfig, Config};
 use crate::telemetry;
 
-/// How often the map is looked at for a recovery.
-const LOOK: Duration = Duration::from_millis(100);
-
 /// Serves until asked to stop, or until the cluster was recovered with loss.
 pub(crate) fn run(arguments: &FrontendArguments) -> anyhow::Result<()> {
     let config = Config::load_forge(&arguments.common, Some(&arguments.listen))?;
@@ -63,12 +60,16 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
     let links = routed(&config.data, &runtime, route, seeds, &mut registry)?;
     let directory = DataDirectory::open(&config.data)?;
     let sockets = Sockets::bind(&config).await?;
-    let storage = Arc::new(Client::new(links.clone(), runtime.clone(), client_config));
+    let client = Arc::new(Client::new(links.clone(), runtime.clone(), client_config));
     let offline_bound = Duration::from_secs(config.frontend.offline_reads_seconds);
     let mut startup =
-        Startup::with_reads(&runtime, ScopedReads::new(storage.clone(), offline_bound)).await;
+        Startup::with_reads(&runtime, ScopedReads::new(client.clone(), offline_bound)).await;
     let start_scope = startup.scope.clone();
-    let open = Box::pin(database::open_for_frontend(&config, storage, &mut startup));
+    let open = Box::pin(database::open_for_frontend(
+        &config,
+        client.clone(),
+        &mut startup,
+    ));
     let open = scope::enter(start_scope.clone(), open);
     let Some(storage) = shutdown.run_until_cancelled(open).await.transpose()? else {
         return Ok(());
@@ -102,24 +103,9 @@ async fn connect(mut config: Config, arguments: &FrontendArguments) -> anyhow::R
         served = scope::enter(start_scope, Box::pin(served)) => served,
         never = record => match never {},
         error = database::moved(&storage) => Err(error),
-        () = recovered(&*storage, &runtime) => anyhow::bail!(
+        () = client.recovered() => anyhow::bail!(
             "the cluster was recovered with data loss, and this frontend may have cached refs and packs that no longer exist: restart it"
         ),
-    }
-}
-
-/// Ends when the cluster is recovered from a survivor. Versions of repositories may go back then, and all
-/// that a frontend keeps in memory counts on their only rising.
-async fn recovered(storage: &dyn Storage, runtime: &Runtime) {
-    let mut first = None;
-    loop {
-        if let Ok(map) = storage.map().await {
-            let recoveries = map.members.recoveries;
-            if *first.get_or_insert(recoveries) != recoveries {
-                return;
-            }
-        }
-        runtime.clock.sleep(LOOK).await;
     }
 }
 

@@ -33,7 +33,7 @@ pub(crate) const INDEXING_WAIT: Duration = Duration::from_millis(1500);
 /// How long a search waits to learn of recent pushes.
 pub(crate) const REFRESH_TIME: Duration = Duration::from_secs(1);
 
-/// How often the push feed is read without a search, and how long that may take.
+/// How often the push feed is read after a change, and how long that may take.
 pub(crate) const FEED_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The time without a successful read of the feed after which no repository counts as current.

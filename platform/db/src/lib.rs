@@ -40,7 +40,7 @@ pub use schema::{SCHEMA, Schema};
 pub use storage_node_api::metadata::{Constraint, Guard, MigrateError, Statement, Value};
 pub use storage_node_api::{ReadPoint, residency, scope};
 pub use value::{ToValue, random_id, time};
-pub use watch::Watch;
+pub use watch::{ACTIVE_FEED_TIME, FeedWatch, IDLE_FEED_INTERVAL, Watch};
 
 /// How long a write is retried before its error is returned.
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(15);

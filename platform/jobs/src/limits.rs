@@ -74,7 +74,7 @@ pub const ERROR_PAUSE: Duration = Duration::from_secs(5);
 /// How long a stopping worker waits for its jobs to be released.
 pub const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How often the relay reads the bounds of the push feed.
+/// How often the relay reads the bounds of the push feed after a change.
 pub const RELAY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The time between polls of the push feed after a [`RelayHint`](crate::RelayHint).
@@ -85,6 +85,8 @@ pub const HINTED_POLLS: u32 = 30;
 
 /// How long other relays stand by after one has written.
 pub const RELAY_LEASE: Duration = Duration::from_secs(10);
+
+const _: () = assert!(RELAY_LEASE.as_secs() < platform_db::ACTIVE_FEED_TIME.as_secs());
 
 /// How often relayed events are removed from the push feed, and old changes from the event log.
 pub const TRUNCATE_INTERVAL: Duration = Duration::from_secs(5 * 60);

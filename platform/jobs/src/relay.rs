@@ -1,6 +1,6 @@
 //! The relay, which turns the storage tier's push feed into events and truncates the feed.
 //!
-//! Every worker polls the feed's bounds with one stale read per group, which wakes no sleeping group,
+//! After a change, every worker polls the feed's bounds with one stale read per group, which wakes no sleeping group,
 //! and touches SQL only when a slot is ahead of its cursor. A cursor moves by compare-and-swap in the
 //! batch that routes the events, so overlapping relays publish each entry once. The lease only
 //! saves duplicate work; it is renewed by those batches, so an idle relay writes nothing.
@@ -11,7 +11,7 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::{StreamExt, stream};
-use platform_db::{Batch, CommitError, Commits, Db, DbError, Guard, ReadPoint, sql};
+use platform_db::{Batch, CommitError, Commits, Db, DbError, FeedWatch, Guard, ReadPoint, sql};
 use storage_node_api::Slot;
 use storage_node_api::backup::{FeedBounds, SlotSpan};
 use storage_node_api::event::Events;
@@ -101,7 +101,7 @@ impl Relay {
     pub(crate) async fn run(&self, router: Router<'_>) {
         let clock = &self.db.runtime().clock;
         let relay = async {
-            let mut hinted_polls = 0;
+            let (mut feed, mut hinted_polls) = (FeedWatch::new(&self.db, RELAY_INTERVAL), 0);
             loop {
                 match self.pass(router, hinted_polls > 0).await {
                     Ok(true) => {}
@@ -112,7 +112,7 @@ impl Relay {
                     Ok(false) => tokio::select! {
                         biased;
                         () = self.hint.0.notified() => hinted_polls = HINTED_POLLS,
-                        () = clock.sleep(RELAY_INTERVAL) => {}
+                        () = feed.wait() => {}
                     },
                     Err(error) => {
                         tracing::warn!(%error, "push feed relay failed, retrying");

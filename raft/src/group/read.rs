@@ -114,11 +114,8 @@ impl Replica {
     ///
     /// Nothing commits without the only voter, and a change of the voters starts as an entry in its
     /// log. The metrics may lag, but the log does not: if it ends at the entry that the metrics show
-    /// as applied, their voters are current and no write is missing.
+    /// as applied, their voters are current and no write is missing. That also holds while the group hibernates.
     fn read_as_sole_voter(&self) -> Option<u64> {
-        if self.sleep.rests() {
-            return None;
-        }
         let applied = {
             let metrics = self.core.metrics();
             let metrics = metrics.borrow_watched();
@@ -128,11 +125,7 @@ impl Replica {
             let leads = metrics.running_state.is_ok() && metrics.current_leader == Some(self.node);
             metrics.last_applied.filter(|_| is_alone && leads)?
         };
-        if self.log.last() != Some(applied) {
-            return None;
-        }
-        self.sleep.called();
-        Some(applied.index())
+        (self.log.last() == Some(applied)).then(|| applied.index())
     }
 
     /// By the word of a quorum if that can be had, which is quicker where the leader is far.

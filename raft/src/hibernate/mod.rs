@@ -5,7 +5,9 @@
 //! whose members have all that it has, stops its clock and tells them ([`Message::Sleep`]: the
 //! leadership and the last entry). A member that finds the same stops its clock too; if one does not,
 //! the group stays awake. Instead, nodes send each other a [`Message::Beat`] each heartbeat
-//! interval, one for a pair of nodes and direction, whatever the number of groups.
+//! interval, one for a pair of nodes and direction, whatever the number of groups. While all replicas of a node sleep, it
+//! sends only [`IDLE_BEATS`](crate::limits::IDLE_BEATS) in each election timeout, and its periodic tasks
+//! [pause](crate::Raft::pause).
 //!
 //! What wakes a group ([`Wake`]): a proposal, a read that needs the leader, a change of members or a transfer
 //! wakes the leader, which has its leadership confirmed by a quorum in one round. That round, like

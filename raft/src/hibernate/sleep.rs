@@ -5,6 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use prometheus_client::encoding::EncodeLabelSet;
+use tokio::sync::watch;
 
 use super::nodes::{Boot, Nodes};
 use crate::{Metrics, NodeId};
@@ -84,6 +85,7 @@ pub(crate) struct Sleep {
     calls: AtomicU64,
     inner: Mutex<Inner>,
     metrics: Metrics,
+    wakes: watch::Sender<()>,
 }
 
 #[derive(Debug)]
@@ -107,8 +109,11 @@ pub(crate) enum Due {
 }
 
 impl Sleep {
-    pub(crate) fn new(metrics: Metrics) -> Self {
+    /// Creates the state of an awake replica. It signals `wakes` now, and whenever a sleep ends.
+    pub(crate) fn new(metrics: Metrics, wakes: watch::Sender<()>) -> Self {
+        wakes.send_replace(());
         Self {
+            wakes,
             rests: AtomicBool::new(false),
             calls: AtomicU64::new(0),
             inner: Mutex::new(Inner {
@@ -291,6 +296,7 @@ impl Sleep {
             }
             (true, false) => {
                 self.metrics.asleep.dec();
+                self.wakes.send_replace(());
             }
             _ => {}
         }
@@ -320,7 +326,7 @@ mod tests {
     fn world() -> World {
         let metrics = Metrics::default();
         World {
-            sleep: Sleep::new(metrics.clone()),
+            sleep: Sleep::new(metrics.clone(), watch::Sender::default()),
             metrics,
             nodes: Nodes::new(Boot(1), PATIENCE),
         }

@@ -2,7 +2,6 @@
 //! was heard of them written down.
 
 use std::collections::BTreeMap;
-use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
@@ -11,10 +10,11 @@ use futures_util::StreamExt;
 use futures_util::future::{Either, join_all, select};
 use futures_util::stream::FuturesUnordered;
 use runtime::{BoxFuture, TaskHandle};
+use tokio::sync::watch;
 
 use super::nodes::{Boot, Nodes};
 use super::sleep::Due;
-use crate::limits::DOZING_GROUPS;
+use crate::limits::{DOZING_GROUPS, IDLE_BEATS};
 use crate::net::Lane;
 use crate::net::message::{Answer, Message, NODE};
 use crate::{Group, NodeId, Raft};
@@ -29,6 +29,8 @@ const STEP: Duration = Duration::from_millis(5);
 #[derive(Debug)]
 pub(crate) struct Watch {
     pub(crate) nodes: Arc<Nodes>,
+    /// Signalled when a replica is opened or wakes.
+    pub(crate) wakes: watch::Sender<()>,
     allowed: AtomicBool,
     task: Mutex<Option<TaskHandle>>,
 }
@@ -37,6 +39,7 @@ impl Watch {
     pub(crate) fn new(boot: Boot, patience: Duration) -> Self {
         Self {
             nodes: Arc::new(Nodes::new(boot, patience)),
+            wakes: watch::Sender::default(),
             allowed: AtomicBool::new(false),
             task: Mutex::new(None),
         }
@@ -88,9 +91,14 @@ async fn run(raft: Weak<Raft>) {
         let groups = strong.open_groups();
         let may_sleep = strong.may_sleep();
         if now >= next_beat {
-            next_beat = now + strong.timing().heartbeat;
+            let timing = strong.timing();
+            next_beat = now
+                + match strong.is_idle() {
+                    true => timing.heartbeat.max(timing.election_max / IDLE_BEATS),
+                    false => timing.heartbeat,
+                };
             if strong.may_beat() {
-                if beats.is_multiple_of(BEATS_PER_CENSUS) {
+                if peers.is_empty() || beats.is_multiple_of(BEATS_PER_CENSUS) {
                     peers = groups.iter().flat_map(Group::others).collect();
                 }
                 beats += 1;
@@ -103,9 +111,12 @@ async fn run(raft: Weak<Raft>) {
         }
         let next = look(&strong, groups, now, may_sleep, &under_way);
         let next = next.map_or(next_beat, |at| at.min(next_beat));
-        drop(strong);
         let pause = next.saturating_sub(clock.monotonic()).max(STEP);
-        let mut pause = pin!(clock.sleep(pause));
+        let mut pause = match peers.is_empty() {
+            true => strong.pause(pause),
+            false => clock.sleep(pause),
+        };
+        drop(strong);
         loop {
             match select(&mut pause, under_way.next()).await {
                 Either::Left(_) => break,

@@ -54,6 +54,33 @@ async fn a_quiet_group_sleeps_everywhere_and_a_proposal_wakes_all_of_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_proposal_ends_the_pause_of_every_idle_node() {
+    let cluster = Cluster::of(3).await;
+    let leader = cluster.propose("before").await;
+    cluster.asleep().await;
+    let nodes = cluster.nodes.values();
+    let pauses = Vec::from_iter(nodes.map(|node| node.raft.pause(Duration::from_secs(3600))));
+    let group = cluster.group(leader, GROUP);
+    group.propose(Bytes::from("after")).await.unwrap();
+    let pauses = futures_util::future::join_all(pauses);
+    tokio::time::timeout(Duration::from_secs(60), pauses)
+        .await
+        .unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sole_voter_is_read_without_waking() {
+    let cluster = Cluster::of(1).await;
+    let leader = cluster.propose("before").await;
+    cluster.asleep().await;
+    let group = cluster.group(leader, GROUP);
+    assert_eq!(group.read_index().await.unwrap(), group.applied_index());
+    assert!(group.is_asleep());
+    cluster.propose("after").await;
+    assert_eq!(cluster.converged().await.len(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sleep_longer_than_the_lease_causes_no_election() {
     let cluster = Cluster::of(3).await;
     let leader = cluster.propose("before").await;

@@ -20,6 +20,7 @@ pub mod content;
 pub mod dump;
 mod effect;
 pub mod event;
+pub mod feed_signal;
 pub mod freshness;
 pub mod health;
 mod ids;

@@ -3,6 +3,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use storage_node_api::ReadPoint;
 use storage_node_api::dump::Dump;
+use storage_node_api::feed_signal::FEED_TOPIC;
 use storage_node_api::metadata::{
     Batch, ExecuteError, Executed, Metadata, MigrateError, Migration, QueryError, Rows, Statement,
     WatchCursor,
@@ -37,6 +38,11 @@ impl Metadata for MemoryStorage {
     }
 
     async fn watch(&self, topic: &str, after: WatchCursor, timeout: Duration) -> WatchCursor {
-        self.metadata.watch(topic, after, timeout).await
+        if topic != FEED_TOPIC {
+            return self.metadata.watch(topic, after, timeout).await;
+        }
+        // No batch follows the last cursor, so this waits for the timeout on the database's clock.
+        let timeout = self.metadata.watch(topic, WatchCursor(u64::MAX), timeout);
+        self.feed.wait(after, timeout).await
     }
 }

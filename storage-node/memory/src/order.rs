@@ -30,6 +30,7 @@ impl Order for MemoryStorage {
         let reply = locked
             .apply(&entry)
             .map_err(|_| ProposeError::NoLeader { group })?;
+        self.feed.notify(request.time);
         let index = locked.index();
         let token = Token { group, index };
         Ok(Committed { token, reply })

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use bytes::Bytes;
 use chunking::ChunkId;
 use runtime::Runtime;
+use storage_node_api::feed_signal::FeedSignal;
 use storage_node_api::map::{ClusterMap, MACHINE_VERSION, Node, Policies};
 use storage_node_api::{
     ClusterId, DedupDomain, Generation, GroupId, Incarnation, MapEpoch, Metadata, NodeId,
@@ -23,6 +24,7 @@ pub struct MemoryStorage {
     pub(crate) groups: BTreeMap<GroupId, Mutex<Group>>,
     pub(crate) chunks: Mutex<BTreeMap<(DedupDomain, ChunkId), Bytes>>,
     pub(crate) metadata: Arc<dyn Metadata>,
+    pub(crate) feed: FeedSignal,
 }
 
 impl MemoryStorage {
@@ -44,6 +46,7 @@ impl MemoryStorage {
             groups,
             chunks: Mutex::default(),
             metadata,
+            feed: FeedSignal::default(),
         }
     }
 }

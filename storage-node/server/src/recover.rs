@@ -118,6 +118,7 @@ fn candidate(stores: &Stores) -> Result<Candidate, RecoverError> {
         states: Arc::new(States::new(Arc::clone(&stores.state))),
         facts: facts(&stores.metadata)?,
         map: watch::channel(None).0,
+        notify_feed: Arc::new(|| {}),
     };
     let (mut groups, mut rescues) = (Vec::new(), Vec::new());
     for group in all_groups(&map) {

@@ -102,6 +102,7 @@ impl Indexer {
 
     async fn follow(&self) {
         let (mut fingerprint, mut next_listing) = (None, Duration::ZERO);
+        let mut feed = platform_db::FeedWatch::new(&self.state.forge.db, FEED_INTERVAL);
         loop {
             // An unreachable group is reported elsewhere, and shows in the results.
             if let Some(Err(error)) = self.within(FEED_INTERVAL, self.read_feed()).await {
@@ -118,7 +119,10 @@ impl Indexer {
             let (pending, omitted) = lock(&self.schedule).totals();
             self.metrics.pending.set(pending as i64);
             self.metrics.omitted.set(omitted as i64);
-            self.sleep(FEED_INTERVAL).await;
+            match pending {
+                0 => feed.wait().await,
+                _ => self.sleep(FEED_INTERVAL).await,
+            }
         }
     }
 

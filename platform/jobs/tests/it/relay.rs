@@ -2,6 +2,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
 use git_id::{HashKind, ObjectId, RefName};
+use platform_db::{ACTIVE_FEED_TIME, IDLE_FEED_INTERVAL};
 use platform_db::{Commits, Db, ReadPoint};
 use platform_jobs::limits::{RELAY_INTERVAL, RELAY_LEASE, ROUTED_EVENTS, TRUNCATE_INTERVAL};
 use platform_jobs::{
@@ -103,6 +104,23 @@ async fn a_push_reaches_a_running_subscriber() {
     assert_eq!((event.repository, event.actor), (repository, 7));
     assert_eq!(event.updates, [update]);
     assert_eq!(event.options, ["ci.skip"]);
+}
+
+#[tokio::test]
+async fn an_idle_relay_sleeps_until_the_next_push() {
+    let world = World::new().await;
+    let seen = Seen::<RefsPushed>::default();
+    start(&subscriber(&world.db, &seen));
+    let repository = create(&world, 1000).await;
+    world.pass(3 * ACTIVE_FEED_TIME).await;
+    let reads = || world.storage.group_reads.load(Ordering::Relaxed);
+    let (before, groups) = (reads(), world.storage.map().await.unwrap().groups.len());
+    world.pass(2 * IDLE_FEED_INTERVAL).await;
+    assert_eq!(reads() - before, 2 * groups);
+    push(&world, repository, "main").await;
+    // The clock stands still.
+    settle().await;
+    assert_eq!(numbers(&seen), [2]);
 }
 
 #[tokio::test]

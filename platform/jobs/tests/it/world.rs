@@ -11,6 +11,7 @@ use platform_jobs::{Config, Job, JobError, Progress, Registry, SCHEMA, Worker};
 use runtime::{ManualClock, Runtime};
 use serde::{Deserialize, Serialize};
 use storage_node_api::content::{BeginError, GetError, Held, PutError, Session};
+use storage_node_api::feed_signal::FEED_TOPIC;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::metadata::{
     self, ExecuteError, Executed, QueryError, Rows, Statement, WatchCursor,
@@ -179,6 +180,7 @@ pub(crate) struct Observed {
     pub(crate) sql_writes: AtomicUsize,
     /// Proposals and linearizable reads: the requests that wake a sleeping group.
     pub(crate) group_wakes: AtomicUsize,
+    pub(crate) group_reads: AtomicUsize,
     /// SQL writes wait while this is locked for writing.
     pub(crate) stall: RwLock<()>,
     /// Sends stale SQL reads to a database without tables, like that of a node that has just joined.
@@ -193,6 +195,7 @@ impl Observed {
             inner,
             sql_writes: AtomicUsize::new(0),
             group_wakes: AtomicUsize::new(0),
+            group_reads: AtomicUsize::new(0),
             stall: RwLock::new(()),
             has_empty_replica: AtomicBool::new(false),
             hints: MemoryStorage::new(runtime),
@@ -226,7 +229,10 @@ impl Metadata for Observed {
     }
 
     async fn watch(&self, topic: &str, after: WatchCursor, timeout: Duration) -> WatchCursor {
-        self.hints.watch(topic, after, timeout).await
+        match topic {
+            FEED_TOPIC => self.inner.watch(topic, after, timeout).await,
+            _ => self.hints.watch(topic, after, timeout).await,
+        }
     }
 }
 
@@ -238,6 +244,7 @@ impl Order for Observed {
     }
 
     async fn read(&self, slot: Slot, point: ReadPoint, query: Query) -> Result<Answer, ReadError> {
+        self.group_reads.fetch_add(1, Ordering::Relaxed);
         if point != ReadPoint::Stale {
             self.group_wakes.fetch_add(1, Ordering::Relaxed);
         }

@@ -11,6 +11,7 @@ use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_api::content::{BeginError, GetError, Held, Lease, PutError, Session};
 use storage_node_api::dump::{AppliedMigration, Dump, TableRows};
+use storage_node_api::feed_signal::FEED_TOPIC;
 use storage_node_api::limits::MAX_STATEMENTS;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::metadata::{
@@ -220,7 +221,10 @@ impl Metadata for ForgeStorage {
     }
 
     async fn watch(&self, topic: &str, after: WatchCursor, timeout: Duration) -> WatchCursor {
-        self.database.watch(topic, after, timeout).await
+        match topic {
+            FEED_TOPIC => self.tier.watch(topic, after, timeout).await,
+            _ => self.database.watch(topic, after, timeout).await,
+        }
     }
 }
 

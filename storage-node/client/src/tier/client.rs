@@ -69,6 +69,12 @@ impl Client {
         }
     }
 
+    /// Returns once the client learns that the cluster was recovered from a survivor. Versions of repositories may go
+    /// back then, so the caller must drop its caches.
+    pub async fn recovered(&self) {
+        self.maps.recovered().await;
+    }
+
     /// Returns the map, and waits until the deadline if there is none yet.
     pub(super) async fn wait_for_map(&self) -> Option<Arc<ClusterMap>> {
         self.maps.wait(&self.deadline(), &mut self.backoff()).await

@@ -9,7 +9,7 @@ use runtime::Runtime;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::node::Node;
 use storage_node_api::{Generation, MapEpoch};
-use tokio::sync::OwnedMutexGuard;
+use tokio::sync::{OwnedMutexGuard, watch};
 
 use super::config::Checked;
 use super::links::Links;
@@ -33,6 +33,8 @@ pub(super) struct Maps {
     known: Mutex<Known>,
     /// Held while nodes are asked, so that one asks for all.
     asking: Arc<tokio::sync::Mutex<()>>,
+    /// The number of recoveries in the newest map.
+    recoveries: watch::Sender<Option<u32>>,
 }
 
 #[derive(Debug, Default)]
@@ -60,6 +62,7 @@ impl Maps {
             config,
             known: Mutex::default(),
             asking: Arc::default(),
+            recoveries: watch::Sender::default(),
         })
     }
 
@@ -108,6 +111,14 @@ impl Maps {
     /// next use, unless that was done a moment ago.
     pub(super) fn doubt(&self) {
         self.known().doubted = true;
+    }
+
+    /// Waits for a map with more recoveries than the current one, or than the first.
+    pub(super) async fn recovered(&self) {
+        let (mut counts, mut first) = (self.recoveries.subscribe(), None);
+        let has_changed =
+            |count: &Option<u32>| count.is_some_and(|it| *first.get_or_insert(it) != it);
+        let _sender_is_alive = counts.wait_for(has_changed).await;
     }
 
     /// A node says that it knows a newer map.
@@ -216,6 +227,7 @@ impl Maps {
                 return false;
             }
         }
+        self.recoveries.send_replace(Some(map.members.recoveries));
         known.map = Some(Arc::new(map));
         true
     }

@@ -6,7 +6,7 @@
 //! point is finished by the next leader.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, MutexGuard, PoisonError, Weak};
+use std::sync::{MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use raft::{Group, Peer};
@@ -23,8 +23,8 @@ use crate::start::Addresses;
 /// How often the groups are held against the map when nothing calls for it.
 const LOOK: Duration = Duration::from_millis(500);
 
-/// After so many looks the others are asked for the map, even if nothing calls for it.
-const LOOKS_PER_QUESTION: u64 = 16;
+/// How often the other nodes are asked for the map, even if nothing calls for it.
+const MAP_CHECK_INTERVAL: Duration = Duration::from_secs(8);
 
 /// The pause after a step that another may follow at once.
 const STEP_PAUSE: Duration = Duration::from_millis(20);
@@ -142,26 +142,29 @@ impl StorageNode {
 
 /// Looks at every change of the map, and from time to time.
 pub(super) async fn run(node: Weak<StorageNode>) {
-    for look in 0_u64.. {
+    let mut next_map_check = None;
+    loop {
         let Some(strong) = node.upgrade() else { return };
-        let stepped = strong.keep(look).await;
+        let stepped = strong.keep(&mut next_map_check).await;
         let mut map = strong.parts.map.subscribe();
-        let clock = Arc::clone(&strong.parts.runtime.clock);
         if strong.has_ended() {
             return;
         }
+        let pause = match stepped {
+            true => strong.parts.runtime.clock.sleep(STEP_PAUSE),
+            false => strong.parts.raft.pause(LOOK),
+        };
         drop(strong);
-        let pause = if stepped { STEP_PAUSE } else { LOOK };
         tokio::select! {
             _ = map.changed() => {}
-            () = clock.sleep(pause) => {}
+            () = pause => {}
         }
     }
 }
 
 impl StorageNode {
     /// One look; whether more is to be done soon.
-    async fn keep(&self, look: u64) -> bool {
+    async fn keep(&self, next_map_check: &mut Option<Duration>) -> bool {
         let now = self.parts.runtime.clock.monotonic();
         self.parts.dumps.expire(now);
         self.parts.copies.expire(now);
@@ -182,7 +185,8 @@ impl StorageNode {
         let is_alone = cluster.is_none_or(|group| group.leader().is_none());
         let is_going = map.node(self.id()).is_none_or(|node| node.draining);
         let doubts = is_alone || is_going || self.parts.raft.is_removed();
-        if doubts || look % LOOKS_PER_QUESTION == LOOKS_PER_QUESTION - 1 {
+        if doubts || now >= *next_map_check.get_or_insert(now + MAP_CHECK_INTERVAL) {
+            *next_map_check = None;
             self.ask_for_map(&map).await;
         }
         self.announce(&map).await;

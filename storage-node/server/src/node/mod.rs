@@ -79,6 +79,7 @@ pub(crate) struct Parts {
     pub(crate) raft: Arc<Raft>,
     pub(crate) state: Arc<dyn KeyValue>,
     pub(crate) machines: Machines,
+    pub(crate) feed: storage_node_api::feed_signal::FeedSignal,
     pub(crate) facts: Facts,
     /// Dumps of the facts that are being read.
     pub(crate) dumps: Arc<Dumps>,

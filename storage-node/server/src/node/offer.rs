@@ -11,6 +11,7 @@ use runtime::{Tasks, run_blocking};
 use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::dump::{DumpOrder, DumpPart};
+use storage_node_api::feed_signal::FEED_TOPIC;
 use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::limits::{CHUNK_BATCH, MAX_WATCH_WAIT, PUT_BATCH_BYTES};
@@ -250,7 +251,12 @@ impl Node for StorageNode {
         }
         let _permit = self.watchers.try_acquire().map_err(|_| unavailable())?;
         let (timeout, clock) = (timeout.min(MAX_WATCH_WAIT), &*self.parts.runtime.clock);
-        let watch = self.parts.facts.watch(topic, after, timeout, clock);
+        let watch = async {
+            match topic {
+                FEED_TOPIC => self.parts.feed.wait(after, clock.sleep(timeout)).await,
+                _ => self.parts.facts.watch(topic, after, timeout, clock).await,
+            }
+        };
         self.stopping
             .run_until_cancelled(watch)
             .await

@@ -17,8 +17,9 @@ pub(super) async fn run(node: Weak<StorageNode>) {
         let Some(strong) = node.upgrade() else { return };
         let runtime = strong.parts.runtime.clone();
         let states = Arc::clone(&strong.parts.machines.states);
+        let pause = strong.parts.raft.pause(WAIT);
         drop(strong);
-        runtime.clock.sleep(WAIT).await;
+        pause.await;
         let write = move || states.write();
         let Ok(lost) = run_blocking(&*runtime.tasks, "write states", write).await else {
             // Shutting down: the log has it.

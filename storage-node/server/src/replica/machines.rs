@@ -24,6 +24,8 @@ pub(crate) struct Machines {
     pub(crate) facts: Reader,
     /// Told each map that the cluster group's replica comes to.
     pub(crate) map: watch::Sender<Option<Arc<ClusterMap>>>,
+    /// Called after a data group has applied entries.
+    pub(crate) notify_feed: Arc<dyn Fn() + Send + Sync>,
 }
 
 impl Machines {
@@ -34,7 +36,10 @@ impl Machines {
         }
         let applied = match group {
             CLUSTER_GROUP => self.publish(),
-            _ => Box::new(|| {}),
+            _ => {
+                let notify = Arc::clone(&self.notify_feed);
+                Box::new(move || notify())
+            }
         };
         Box::new(self.states.machine(raft::GroupId(group.0), applied))
     }

@@ -307,10 +307,13 @@ async fn start_on(
     }
     let distrusted = Distrusted::load(&*stores.files)?.0;
     let facts = open_facts(&stores.metadata, &raft, id, &map, &*network.links, &runtime).await?;
+    let feed = storage_node_api::feed_signal::FeedSignal::default();
+    let (signal, clock) = (feed.clone(), Arc::clone(&runtime.clock));
     let machines = Machines {
         states: Arc::new(States::new(Arc::clone(&stores.state))),
         facts: facts.clone(),
         map: map_sender.clone(),
+        notify_feed: Arc::new(move || signal.notify(clock.now())),
     };
     let rebuilds = Arc::new(Rebuilds::new(metrics.rebuild));
     open_replicas(&raft, &machines, &map, &distrusted, &rebuilds).await?;
@@ -329,6 +332,7 @@ async fn start_on(
         raft,
         state: stores.state,
         machines,
+        feed,
         facts,
         dumps: Arc::new(Dumps::new(MAX_DUMPS)),
         copies: Copies::new(MAX_REPLICA_COPIES),

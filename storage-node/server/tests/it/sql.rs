@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use futures_util::future::{join, join_all};
 use runtime::Survives;
+use storage_node_api::feed_signal::FEED_TOPIC;
 use storage_node_api::limits::MAX_WATCHERS;
 use storage_node_api::map::METADATA_GROUP;
 use storage_node_api::metadata::{Batch, QueryError, Statement, WatchCursor};
 use storage_node_api::node::{Node, NodeFailure, NodeStatus};
-use storage_node_api::{NodeId, ReadPoint, RequestId, Token};
+use storage_node_api::order::{Command, Request};
+use storage_node_api::{NodeId, ReadPoint, RepositoryId, RequestId, Token};
 
 use crate::world::World;
 
@@ -38,6 +40,28 @@ async fn a_watch_moves_to_another_node_when_its_node_stops() {
     })
     .await;
     assert_eq!(woken, WatchCursor(token.index));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_entry_of_a_data_group_wakes_the_watchers_of_the_feed_on_every_node() {
+    let world = World::of(3).await;
+    world.voting(&[NodeId(1), NodeId(2), NodeId(3)]).await;
+    let now = world.runtime.clock.now();
+    let before = WatchCursor(now.millis() * 1000);
+    let request = Request {
+        id: RequestId::random(&*world.runtime.random),
+        time: now,
+        command: Command::SealRepository(RepositoryId([1; 16])),
+    };
+    let storage = world.storage();
+    // A later millisecond than the cursor's.
+    world.runtime.clock.sleep(Duration::from_millis(2)).await;
+    let slot = RepositoryId([1; 16]).slot();
+    storage.propose(slot, request).await.unwrap();
+    for node in world.links.running() {
+        assert!(node.watch(FEED_TOPIC, before, LONG).await.unwrap() > before);
+    }
+    assert!(storage.watch(FEED_TOPIC, before, LONG).await > before);
 }
 
 #[tokio::test(flavor = "multi_thread")]

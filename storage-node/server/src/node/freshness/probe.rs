@@ -18,11 +18,14 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const INTERVAL_PER_GROUP: Duration = Duration::from_millis(50);
 const TIMEOUT: Duration = Duration::from_secs(3);
 
+/// Returns the smallest bound of recent reads.
+fn demand(state: ReplicaState, now: Moment) -> Option<Duration> {
+    let (bound, until) = state.demand?;
+    (now.monotonic < until).then_some(bound)
+}
+
 fn is_due(state: ReplicaState, idle_interval: Duration, now: Moment) -> bool {
-    let interval = match state.demand {
-        Some((bound, until)) if now.monotonic < until => idle_interval.min(bound / 4),
-        _ => idle_interval,
-    };
+    let interval = demand(state, now).map_or(idle_interval, |bound| idle_interval.min(bound / 4));
     state
         .confirmed
         .is_none_or(|(began, _)| now.since(began) >= interval)
@@ -31,7 +34,6 @@ fn is_due(state: ReplicaState, idle_interval: Duration, now: Moment) -> bool {
 pub(in crate::node) async fn run(node: Weak<StorageNode>) {
     let (mut running, mut busy) = (FuturesUnordered::new(), BTreeSet::new());
     while let Some(strong) = node.upgrade() {
-        let mut tick = strong.parts.runtime.clock.sleep(TICK);
         let groups = if strong.has_peers() {
             strong.groups()
         } else {
@@ -39,11 +41,18 @@ pub(in crate::node) async fn run(node: Weak<StorageNode>) {
         };
         let count = u32::try_from(groups.len()).unwrap_or(u32::MAX);
         let (interval, now) = (INTERVAL.max(INTERVAL_PER_GROUP * count), strong.moment());
+        let mut is_urgent = false;
         for (group, replica) in groups {
-            if is_due(strong.freshness.of(group), interval, now) && busy.insert(group) {
+            let state = strong.freshness.of(group);
+            is_urgent |= state.failing_since.is_some() || demand(state, now).is_some();
+            if is_due(state, interval, now) && busy.insert(group) {
                 running.push(probe(Arc::clone(&strong), group, replica));
             }
         }
+        let mut tick = match is_urgent {
+            true => strong.parts.runtime.clock.sleep(TICK),
+            false => strong.parts.raft.pause(TICK),
+        };
         drop(strong);
         loop {
             tokio::select! {

@@ -25,7 +25,7 @@ struct Progress {
 pub(in crate::node) async fn run(node: Weak<StorageNode>) {
     let mut progress = None;
     while let Some(strong) = node.upgrade() {
-        let tick = strong.parts.runtime.clock.sleep(TICK);
+        let tick = strong.parts.raft.pause(TICK);
         if strong.has_peers() {
             let progress = progress.get_or_insert_with(|| Progress {
                 saved: strong.freshness.restored.clone(),

@@ -14,7 +14,7 @@ mod judge;
 mod metrics;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use futures_util::future::{Either, join_all, select};
@@ -100,7 +100,7 @@ impl Health {
     }
 }
 
-/// Looks once a second for as long as the node runs.
+/// Checks the health once a second while a replica is awake, for as long as the node runs.
 pub(super) async fn run(node: Weak<StorageNode>) {
     loop {
         let Some(strong) = node.upgrade() else { return };
@@ -110,9 +110,9 @@ pub(super) async fn run(node: Weak<StorageNode>) {
         if let Some(map) = strong.current_map() {
             strong.look_at_health(&map).await;
         }
-        let clock = Arc::clone(&strong.parts.runtime.clock);
+        let pause = strong.parts.raft.pause(LOOK);
         drop(strong);
-        clock.sleep(LOOK).await;
+        pause.await;
     }
 }
 

@@ -100,9 +100,10 @@ pub(super) async fn run(node: Weak<StorageNode>) {
             }
             continue;
         }
+        let pause = strong.parts.raft.pause(LOOK);
         drop(strong);
         tokio::select! {
-            () = clock.sleep(LOOK) => {}
+            () = pause => {}
             () = rebuilds.woken() => {}
         }
     }
