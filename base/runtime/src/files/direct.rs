@@ -1,4 +1,4 @@
-//! Writes that go to the disk without passing the system's cache: `O_DIRECT` of open(2).
+//! Writes and reads that bypass the page cache: `O_DIRECT` of open(2).
 //!
 //! For bytes that are synced at once the cache saves no write. Finding pages for them can cost ten times the processor
 //! time of the write itself, and takes pages from what is being read.
@@ -9,6 +9,8 @@
 use std::fs;
 use std::io::{self, IoSlice};
 use std::os::unix::fs::FileExt;
+
+use bytes::Bytes;
 
 /// The least that is worth it. What is smaller stays in the cache, where the fetches that follow a push find it.
 pub(super) const MIN_BYTES: usize = 256 << 10;
@@ -54,6 +56,33 @@ impl Direct {
     }
 }
 
+/// Reads `length` bytes into a buffer that is not cleared first. Returns `None` for a short range, or if it did not get them
+/// all: a read through the cache then finds the end of the file, or the error.
+pub(super) fn read(cached: &fs::File, offset: u64, length: usize) -> Option<Bytes> {
+    if length < MIN_BYTES {
+        return None;
+    }
+    let page = rustix::param::page_size();
+    let skip = usize::try_from(offset % page as u64).ok()?;
+    let whole = (skip + length).next_multiple_of(page);
+    let mut buffer = Vec::<u8>::with_capacity(whole + page);
+    let padding = buffer.as_ptr().align_offset(page);
+    buffer.resize(padding, 0);
+    let target = &mut buffer.spare_capacity_mut()[..whole];
+    let file = reopen(cached).ok()?;
+    let (read, _) = rustix::io::pread(file, target, offset - skip as u64).ok()?;
+    let (start, end) = (padding + skip, padding + read.len());
+    #[expect(
+        unsafe_code,
+        reason = "clearing the buffer costs a twentieth of a download"
+    )]
+    // SAFETY: the padding was filled above, and `pread` has initialised the bytes from there to `end`.
+    unsafe {
+        buffer.set_len(end);
+    }
+    (start + length <= end).then(|| Bytes::from(buffer).slice(start..start + length))
+}
+
 /// Copies as much of `parts` as fits; returns how much that is.
 fn gather(parts: &[IoSlice<'_>], buffer: &mut [u8]) -> usize {
     let mut rest = &mut *buffer;
@@ -69,7 +98,7 @@ fn reopen(file: &fs::File) -> io::Result<fs::File> {
     use rustix::fs::{Mode, OFlags};
 
     let path = format!("/proc/self/fd/{}", file.as_raw_fd());
-    let flags = OFlags::WRONLY | OFlags::DIRECT | OFlags::CLOEXEC;
+    let flags = OFlags::RDWR | OFlags::DIRECT | OFlags::CLOEXEC;
     Ok(rustix::fs::open(path, flags, Mode::empty())?.into())
 }
 

@@ -10,6 +10,8 @@ use std::fmt;
 use std::io::{self, IoSlice};
 use std::sync::Arc;
 
+use bytes::{Bytes, BytesMut};
+
 pub use hooked::{FileHooks, HookedFiles};
 pub use memory::MemoryFiles;
 pub use path::{PathError, check_path};
@@ -54,6 +56,20 @@ pub trait Files: Send + Sync + fmt::Debug {
 pub trait File: Send + Sync + fmt::Debug {
     /// Reads from `offset` on until `buf` is full or the file ends; returns how much it read.
     fn read_at(&self, buf: &mut [u8], offset: u64) -> io::Result<usize>;
+
+    /// Reads `length` bytes, or up to the end of the file. For bytes that may not be needed again: a long read can bypass
+    /// the page cache.
+    fn read_uncached(&self, offset: u64, length: usize) -> io::Result<Bytes> {
+        self.read_bytes(offset, length)
+    }
+
+    /// Reads `length` bytes, or up to the end of the file.
+    fn read_bytes(&self, offset: u64, length: usize) -> io::Result<Bytes> {
+        let mut bytes = BytesMut::zeroed(length);
+        let read = self.read_at(&mut bytes, offset)?;
+        bytes.truncate(read);
+        Ok(bytes.freeze())
+    }
 
     /// Writes all of `bytes` at `offset`, extending the file with zeros if that is past its end.
     /// After an error any part of them may have been written.

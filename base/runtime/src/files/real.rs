@@ -6,6 +6,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use bytes::Bytes;
+
 use super::direct::{self, Direct};
 use super::{File, Files, check_path};
 
@@ -145,6 +147,13 @@ impl File for RealFile {
         Ok(done)
     }
 
+    fn read_uncached(&self, offset: u64, length: usize) -> io::Result<Bytes> {
+        match direct::read(&self.file, offset, length) {
+            Some(bytes) => Ok(bytes),
+            None => self.read_bytes(offset, length),
+        }
+    }
+
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         self.file.write_all_at(bytes, offset)
     }
@@ -224,6 +233,22 @@ mod tests {
                 reader.read_at(&mut [0; 8192], at).unwrap();
             }
         });
+    }
+
+    #[test]
+    fn an_uncached_read_equals_a_cached_one_at_any_offset_and_before_a_sync() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = RealFiles::open(dir.path()).unwrap().create("f").unwrap();
+        let size = 3 * direct::MIN_BYTES + 77;
+        let bytes = Vec::from_iter((0..size).map(|it| (it % 251) as u8));
+        file.write_at(&bytes, 0).unwrap();
+        for offset in [0, 1, 4096, 5000, size - 1, size, size + 10_000] {
+            for length in [0, 10, direct::MIN_BYTES, direct::MIN_BYTES + 1, size] {
+                let expected = &bytes[offset.min(size)..(offset + length).min(size)];
+                let read = file.read_uncached(offset as u64, length).unwrap();
+                assert!(read == expected, "{length} bytes at {offset}");
+            }
+        }
     }
 
     #[test]

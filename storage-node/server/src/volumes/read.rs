@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use chunking::{ChunkId, ChunkRef};
 use futures_util::{StreamExt, stream};
 use runtime::{Runtime, TaskFailed, is_background, run_blocking};
@@ -308,10 +308,11 @@ impl Reader {
     fn read_bytes(&self, first: Place, end: u64) -> io::Result<Bytes> {
         let file = self.handles.get(first.volume)?;
         let length = usize::try_from(end - first.offset).map_err(io::Error::other)?;
-        let mut bytes = BytesMut::zeroed(length);
-        let read = file.read_at(&mut bytes, first.offset)?;
-        bytes.truncate(read);
-        Ok(bytes.freeze())
+        // Much content is read only once, such as into a frontend's cache or a backup.
+        match self.verified.contains(&first) {
+            true => file.read_bytes(first.offset, length),
+            false => file.read_uncached(first.offset, length),
+        }
     }
 
     /// The chunk in the record that these bytes begin with, if it is the one
@@ -342,15 +343,18 @@ impl Reader {
             return None;
         }
         let payload = record.slice(HEADER_BYTES..end);
-        if crc32fast::hash(&payload) != header.payload_crc {
+        let always = from_network || self.config.verify == Verify::Always;
+        let is_hashed = always || !self.verified.contains(&wanted.place);
+        // The hash of a plain payload covers all that its checksum does.
+        if (!is_hashed || header.is_compressed()) && crc32fast::hash(&payload) != header.payload_crc
+        {
             return None;
         }
         let payload = match header.is_compressed() {
             true => decompress(&payload, header.plain_length)?,
             false => payload,
         };
-        let always = from_network || self.config.verify == Verify::Always;
-        if always || !self.verified.contains(&wanted.place) {
+        if is_hashed {
             if ChunkId::of(&payload) != wanted.id {
                 return None;
             }
