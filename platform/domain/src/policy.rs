@@ -2,9 +2,10 @@
 //!
 //! A level can only add restrictions, so whatever it sets is locked for the levels below.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
-use platform_db::{Db, DbError, Failure, sql};
+use platform_db::{Db, DbError, Failure, SqlBuilder, sql};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -129,6 +130,28 @@ impl Policies {
     #[boxed::future]
     pub async fn effective(&self, owner: &Owner) -> Result<Policy, DbError> {
         Ok(self.of_owner(owner).await?.and(*self.site.get()))
+    }
+
+    /// Like [`effective`](Self::effective), for a page of organisations.
+    #[boxed::future]
+    pub async fn effective_of_organizations(
+        &self,
+        ids: &[AccountId],
+    ) -> Result<HashMap<AccountId, Policy>, DbError> {
+        let query = SqlBuilder::new(sql!(format!("SELECT id, {COLUMNS} FROM organizations")))
+            .push_in("WHERE id", ids)
+            .build();
+        let rows: Vec<(AccountId, bool, bool, bool, u16)> = self.db.fetch_all(query).await?;
+        let policies = rows.into_iter().map(|(id, public, forks, settings, days)| {
+            let own = Policy {
+                forbid_public_repositories: public,
+                forbid_private_forks: forks,
+                lock_security_settings: settings,
+                max_token_days: days,
+            };
+            (id, own.and(*self.site.get()))
+        });
+        Ok(policies.collect())
     }
 
     /// Returns the restrictions on the tokens of a service account.

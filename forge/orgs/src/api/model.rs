@@ -1,6 +1,5 @@
 //! The JSON models of organisations and teams.
 
-use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
 
 use domain::permissions::AccessLevel;
@@ -125,16 +124,15 @@ impl Api {
         &self,
         teams: Vec<organizations::Team>,
     ) -> Result<Vec<Team>, ApiError> {
-        let (mut known, mut models) = (HashMap::new(), Vec::new());
-        for team in teams {
-            let organization = match known.entry(team.organization) {
-                Entry::Occupied(entry) => entry.into_mut(),
-                Entry::Vacant(entry) => {
-                    entry.insert(self.organization_model(team.organization).await?)
-                }
-            };
-            models.push(Team::of(team, organization.clone()));
-        }
-        Ok(models)
+        let ids = Vec::from_iter(teams.iter().map(|team| team.organization));
+        let found = self.organizations().get_all(&ids).await?.into_iter();
+        let known: HashMap<_, _> = found
+            .map(|it| (it.owner.id, Organization::of(it, &self.base)))
+            .collect();
+        let models = teams.into_iter().filter_map(|team| {
+            let organization = known.get(&team.organization)?.clone();
+            Some(Team::of(team, organization))
+        });
+        Ok(models.collect())
     }
 }

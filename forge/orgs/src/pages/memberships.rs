@@ -31,9 +31,11 @@ pub(super) async fn show(
     let page = organizations
         .list(&visitor.viewer, &filter, pager.slice())
         .await?;
+    let ids = Vec::from_iter(page.items.iter().map(|it| it.owner.id));
+    let members = organizations.memberships_among(&ids, &user).await?;
     let mut rows = Vec::new();
     for organization in &page.items {
-        let Some(member) = organizations.member(organization.owner.id, user.id).await? else {
+        let Some(member) = members.get(&organization.owner.id) else {
             continue;
         };
         let name = &organization.owner.name;
@@ -43,7 +45,7 @@ pub(super) async fn show(
             .trigger(Button::plain("Leave").danger().small().aria_label(format!("Leave {name}")));
         let controls = html! {
             (badge(Tone::Info, member.role.as_str()))
-            (visibility_button(&visitor, name, &member))
+            (visibility_button(&visitor, name, member))
             @if member.role == Role::Owner {
                 (Button::link("Settings", format!("/org/{name}/settings")).small().aria_label(format!("Settings of {name}")))
             }

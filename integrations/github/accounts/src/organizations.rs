@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use axum::extract::{Path, Request};
-use domain::AccountId;
-use domain::accounts::Owner;
-use domain::organizations::{OrganizationEdit, OrganizationFilter};
+use domain::accounts::{DirectoryFilter, Owner};
+use domain::organizations::{self, OrganizationEdit, OrganizationFilter};
 use domain::permissions::{AccessLevel, authorize_browsing};
+use domain::policy::Policy;
 use domain::tokens::Category;
+use domain::{AccountId, Slice, User};
 use frontend_core::api::json::{parse, read};
 use frontend_core::api::lookup::{self, browsing};
 use frontend_core::limits::JSON_BYTES;
@@ -18,7 +19,7 @@ use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::shared::{Since, count_public_repositories, find_by_id};
+use crate::shared::Since;
 
 /// GitHub's settings that an organisation does not have here.
 const UNSUPPORTED_SETTINGS: [&str; 19] = [
@@ -82,20 +83,59 @@ pub(crate) struct Organization {
 
 impl Organization {
     pub(crate) async fn load(cx: &Context, id: AccountId) -> Result<Self> {
+        let found = Self::load_all(cx, &[id]).await?.remove(&id);
+        found.ok_or_else(Error::not_found)
+    }
+
+    /// Loads those of a page's organisations that exist.
+    pub(crate) async fn load_all(
+        cx: &Context,
+        ids: &[AccountId],
+    ) -> Result<BTreeMap<AccountId, Self>> {
         let forge = &cx.state.forge;
-        let found = forge
-            .organizations
-            .get(id)
-            .await?
-            .ok_or_else(Error::not_found)?;
-        let mut owner = found.owner;
+        let mut found = forge.organizations.get_all(ids).await?;
+        let counts = found
+            .iter_mut()
+            .map(|it| (it.owner.id, &mut it.owner.social));
         forge
             .social()
-            .restrict_counts(&cx.viewer, vec![(id, &mut owner.social)])
+            .restrict_counts(&cx.viewer, counts.collect())
             .await?;
-        let account = find_by_id(cx, &cx.viewer, id).await?;
-        let public_repos = count_public_repositories(cx, id).await?;
-        let policy = forge.policies.effective(&owner).await?;
+        let filter = DirectoryFilter {
+            ids: Some(ids.to_vec()),
+            ..DirectoryFilter::default()
+        };
+        let slice = Slice {
+            limit: u32::try_from(ids.len()).unwrap_or(u32::MAX),
+            offset: 0,
+        };
+        let accounts = forge
+            .accounts
+            .directory(&cx.viewer, &filter, slice)
+            .await?
+            .items;
+        let public = forge.repositories.count_public(&cx.viewer, ids).await?;
+        let policies = forge.policies.effective_of_organizations(ids).await?;
+        let models = found.into_iter().filter_map(|found| {
+            let id = found.owner.id;
+            let account = accounts.iter().find(|it| it.id == id);
+            let public_repos = public.get(&id).copied().unwrap_or(0);
+            Some((
+                id,
+                Self::new(cx, found, account, public_repos, policies.get(&id)?),
+            ))
+        });
+        Ok(models.collect())
+    }
+
+    fn new(
+        cx: &Context,
+        found: organizations::Organization,
+        account: Option<&User>,
+        public_repos: u64,
+        policy: &Policy,
+    ) -> Self {
+        let owner = found.owner;
         let mut profile = BTreeMap::from([
             ("name", owner.full_name.clone()),
             ("blog", owner.website.clone()),
@@ -103,7 +143,7 @@ impl Organization {
             ("email", found.email),
         ]);
         profile.retain(|_, value| !value.is_empty());
-        Ok(Self {
+        Self {
             simple: SimpleOrganization::new(&owner, &cx.urls),
             profile,
             html_url: cx.urls.html(format_args!("/{}", owner.name)),
@@ -124,7 +164,7 @@ impl Organization {
                 .into(),
             archived_at: None,
             owner,
-        })
+        }
     }
 }
 
@@ -180,7 +220,7 @@ async fn update(cx: Context, org: Org<Owners>, request: Request) -> Result {
     let forge = &cx.state.forge;
     forge.organizations.edit(&org.owner, edit).await?;
     let old = forge.policies.of_owner(&org.owner).await?;
-    let new = domain::policy::Policy {
+    let new = Policy {
         forbid_public_repositories: body
             .members_can_create_public_repositories
             .map_or(old.forbid_public_repositories, |it| !it),

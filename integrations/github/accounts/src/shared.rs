@@ -3,7 +3,6 @@
 use axum::response::Response;
 use domain::accounts::{DirectoryFilter, Owner, UserSort};
 use domain::permissions::RepositoryRole;
-use domain::repositories::Filter;
 use domain::{AccountId, Page, Slice, User, Viewer};
 use frontend_orgs::Caller;
 use github_core::models::SimpleUser;
@@ -106,13 +105,9 @@ pub(crate) async fn find_by_id(
 
 /// Counts an account's public repositories that the caller may see.
 pub(crate) async fn count_public_repositories(cx: &Context, owner: AccountId) -> Result<u64> {
-    let filter = Filter {
-        owner: Some(owner),
-        is_private: Some(false),
-        ..Filter::default()
-    };
     let repositories = &cx.state.forge.repositories;
-    Ok(repositories.list(&cx.viewer, &filter, FIRST).await?.total)
+    let counts = repositories.count_public(&cx.viewer, &[owner]).await?;
+    Ok(counts.into_values().sum())
 }
 
 pub(crate) fn respond_with_users(cx: &Context, page: &Page<Owner>, paging: &Paging) -> Response {

@@ -1,6 +1,5 @@
 //! Creating, changing, deleting and listing teams.
 
-use std::collections::BTreeMap;
 use std::slice::from_ref;
 
 use axum::extract::Path;
@@ -8,7 +7,7 @@ use domain::accounts::Owner;
 use domain::limits::TEAMS_PER_ORGANIZATION;
 use domain::organizations::{Team, TeamFilter, TeamSettings};
 use domain::permissions::{AccessLevel, Rights};
-use domain::{AccountId, Namespace, RepositoryKey, Slice, TeamId};
+use domain::{Namespace, RepositoryKey, Slice, TeamId};
 use frontend_core::permission::{AnyUnit, Members, Org, Owners, Read, Repo};
 use github_core::{
     Body, Context, Error, Paging, Patch, Result, Routes, Time, Unsupported, created, models,
@@ -62,21 +61,30 @@ struct FullTeam {
 
 impl FullTeam {
     async fn load(cx: &Context, team: &Team) -> Result<Self> {
-        let mut all = Self::load_all(cx, team.organization, from_ref(team)).await?;
+        let mut all = Self::load_all(cx, from_ref(team)).await?;
         all.pop().ok_or_else(Error::not_found)
     }
 
-    async fn load_all(cx: &Context, organization: AccountId, teams: &[Team]) -> Result<Vec<Self>> {
-        let organization = Organization::load(cx, organization).await?;
-        let models = models::Team::load_all(cx, &organization.owner, teams).await?;
-        let full = models.into_iter().zip(teams).map(|(model, team)| Self {
-            team: model,
-            members_count: team.member_count,
-            repos_count: team.repository_count,
-            created_at: organization.owner.created.into(),
-            updated_at: organization.owner.created.into(),
-            organization: organization.clone(),
-        });
+    async fn load_all(cx: &Context, teams: &[Team]) -> Result<Vec<Self>> {
+        let ids = Vec::from_iter(teams.iter().map(|team| team.organization));
+        let organizations = Organization::load_all(cx, &ids).await?;
+        let teams = teams
+            .iter()
+            .filter_map(|team| Some((team, organizations.get(&team.organization)?)));
+        let teams = Vec::from_iter(teams);
+        let owned = Vec::from_iter(teams.iter().map(|(team, it)| (*team, &it.owner)));
+        let models = models::Team::load_with_owners(cx, &owned).await?;
+        let full = models
+            .into_iter()
+            .zip(teams)
+            .map(|(model, (team, organization))| Self {
+                team: model,
+                members_count: team.member_count,
+                repos_count: team.repository_count,
+                created_at: organization.owner.created.into(),
+                updated_at: organization.owner.created.into(),
+                organization: organization.clone(),
+            });
         Ok(full.collect())
     }
 }
@@ -147,17 +155,7 @@ async fn list_children(
 
 async fn list_own(cx: Context, paging: Paging) -> Result {
     let page = caller(&cx).own_teams(paging.slice()).await?;
-    let mut by_organization: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for team in page.items {
-        by_organization
-            .entry(team.organization)
-            .or_default()
-            .push(team);
-    }
-    let mut models = Vec::new();
-    for (organization, teams) in by_organization {
-        models.extend(FullTeam::load_all(&cx, organization, &teams).await?);
-    }
+    let models = FullTeam::load_all(&cx, &page.items).await?;
     Ok(paging.respond(&models, page.total))
 }
 

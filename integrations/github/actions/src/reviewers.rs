@@ -58,15 +58,14 @@ impl Reviewers {
         repo: &Repository,
         environments: &[Environment],
     ) -> Result<Self> {
-        let (mut users, mut ids, mut teams) = (Vec::new(), BTreeSet::<TeamId>::new(), Vec::new());
+        let (mut users, mut ids) = (Vec::new(), BTreeSet::<TeamId>::new());
         for environment in environments {
             users.extend_from_slice(&environment.rules.users);
             ids.extend(&environment.rules.teams);
         }
-        for id in ids {
-            let team = cx.state.forge.organizations.team(id).await?;
-            teams.extend(team.filter(|team| team.organization == repo.owner.id));
-        }
+        let organizations = &cx.state.forge.organizations;
+        let mut teams = organizations.teams_by_ids(&Vec::from_iter(ids)).await?;
+        teams.retain(|team| team.organization == repo.owner.id);
         let models = Team::load_all(cx, &repo.owner, &teams).await?;
         Ok(Self {
             users: Users::load(cx, users).await?,

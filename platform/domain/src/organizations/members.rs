@@ -1,5 +1,7 @@
 //! Members of organisations and their roles.
 
+use std::collections::HashMap;
+
 use platform_db::{Columns, DbError, Guard, SqlBuilder, Statement, sql, text_enum};
 
 use super::events;
@@ -109,6 +111,32 @@ impl Organizations {
         let params = [organization.into(), account.into()];
         let mut rows = self.db.query(&query, params).await?;
         rows.first_mut().map(read_member).transpose()
+    }
+
+    /// Reads a user's memberships in a page of organisations.
+    #[boxed::future]
+    pub async fn memberships_among(
+        &self,
+        organizations: &[AccountId],
+        user: &User,
+    ) -> Result<HashMap<AccountId, Member>, DbError> {
+        let select = "SELECT organization_id, role, is_public FROM organization_members WHERE account_id = $1";
+        let query = SqlBuilder::new(sql!(select, user.id))
+            .push_in("AND organization_id", organizations)
+            .build();
+        let rows: Vec<(AccountId, Role, bool)> = self.db.fetch_all(query).await?;
+        let members = rows.into_iter().map(|(organization, role, is_public)| {
+            let user = user.clone();
+            (
+                organization,
+                Member {
+                    user,
+                    role,
+                    is_public,
+                },
+            )
+        });
+        Ok(members.collect())
     }
 
     /// Returns the sum of the rights that a user's role and teams give anywhere in an organisation.

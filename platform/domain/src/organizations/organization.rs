@@ -57,9 +57,17 @@ impl Organizations {
     /// Reads an organisation's settings.
     #[boxed::future]
     pub async fn get(&self, id: AccountId) -> Result<Option<Organization>, DbError> {
-        let query = format!("SELECT {} {FROM} u.id = $1", columns());
-        let mut rows = self.db.query(&query, [id.into()]).await?;
-        rows.first_mut().map(read_organization).transpose()
+        Ok(self.get_all(&[id]).await?.pop())
+    }
+
+    /// Reads the settings of those of a page's organisations that exist.
+    #[boxed::future]
+    pub async fn get_all(&self, ids: &[AccountId]) -> Result<Vec<Organization>, DbError> {
+        let query = SqlBuilder::new(sql!(format!("SELECT {} {FROM}", columns())))
+            .push_in("u.id", ids)
+            .build();
+        let mut rows = self.db.query(&query.sql, query.params).await?;
+        rows.iter_mut().map(read_organization).collect()
     }
 
     /// Lists by name the matching organisations that the viewer may see.

@@ -177,6 +177,17 @@ impl Organizations {
         self.db.fetch_optional(query).await
     }
 
+    /// Finds those of some teams that exist.
+    #[boxed::future]
+    pub async fn teams_by_ids(&self, ids: &[TeamId]) -> Result<Vec<Team>, DbError> {
+        let mut teams = Vec::new();
+        for ids in ids.chunks(500) {
+            let query = select(sql!("")).push_in("t.id", ids).build();
+            teams.extend(self.db.fetch_all::<Team>(query).await?);
+        }
+        Ok(teams)
+    }
+
     /// Finds a team by name, in any case.
     #[boxed::future]
     pub async fn team_by_name(

@@ -185,6 +185,26 @@ impl Repositories {
         Ok(counts.into_iter().collect())
     }
 
+    /// Counts the public repositories of some owners that the viewer may see. Owners without any are left out.
+    #[boxed::future]
+    pub async fn count_public(
+        &self,
+        viewer: &Viewer,
+        owners: &[AccountId],
+    ) -> Result<HashMap<AccountId, u64>, DbError> {
+        let filter = Filter {
+            is_private: Some(false),
+            ..Filter::default()
+        };
+        let columns = format!("SELECT r.owner_id, count(*) AS repositories {FROM}");
+        let query = select(SqlBuilder::new(sql!(columns)), viewer, &filter)
+            .push_in("AND r.owner_id", owners)
+            .push(sql!("GROUP BY r.owner_id"))
+            .build();
+        let counts: Vec<(AccountId, u64)> = self.db.fetch_all(query).await?;
+        Ok(counts.into_iter().collect())
+    }
+
     async fn fetch(&self, viewer: &Viewer, query: Statement) -> Result<Vec<Repository>, DbError> {
         let rows = self
             .rows(query)

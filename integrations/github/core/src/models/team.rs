@@ -1,9 +1,7 @@
 //! Teams.
 
-use domain::Slice;
 use domain::accounts::Owner;
-use domain::limits::TEAMS_PER_ORGANIZATION;
-use domain::organizations::{self, TeamFilter};
+use domain::organizations;
 use serde::Serialize;
 
 use crate::models::{Links, Permissions, non_empty};
@@ -70,28 +68,22 @@ impl Team {
         organization: &Owner,
         teams: &[organizations::Team],
     ) -> Result<Vec<Self>> {
-        let mut all = Vec::new();
-        if teams.iter().any(|team| team.settings.parent.is_some()) {
-            let filter = TeamFilter {
-                organization: Some(organization.id),
-                ..TeamFilter::default()
-            };
-            let slice = Slice {
-                limit: TEAMS_PER_ORGANIZATION,
-                offset: 0,
-            };
-            all = cx
-                .state
-                .forge
-                .organizations
-                .teams(&filter, slice)
-                .await?
-                .items;
-        }
-        let models = teams.iter().map(|team| {
-            let parent = all
+        let teams = Vec::from_iter(teams.iter().map(|team| (team, organization)));
+        Self::load_with_owners(cx, &teams).await
+    }
+
+    /// Like [`load_all`](Self::load_all), for teams of any organisations.
+    #[boxed::future]
+    pub async fn load_with_owners(
+        cx: &Context,
+        teams: &[(&organizations::Team, &Owner)],
+    ) -> Result<Vec<Self>> {
+        let ids = Vec::from_iter(teams.iter().filter_map(|it| it.0.settings.parent));
+        let parents = cx.state.forge.organizations.teams_by_ids(&ids).await?;
+        let models = teams.iter().map(|&(team, organization)| {
+            let parent = parents
                 .iter()
-                .find(|other| Some(other.id) == team.settings.parent);
+                .find(|it| Some(it.id) == team.settings.parent);
             Self {
                 parent: parent.map(|parent| Box::new(Self::new(parent, organization, &cx.urls))),
                 ..Self::new(team, organization, &cx.urls)
