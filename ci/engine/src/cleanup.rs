@@ -63,7 +63,7 @@ pub(crate) async fn sweep(engine: Engine, _: Sweep) -> Result<Progress, JobError
     ));
     let expired = engine.db.fetch_all(expired).await?;
     for run in &expired {
-        engine.delete_run(run).await?;
+        engine.delete_run(run, None).await?;
     }
     let definitions = "DELETE FROM ci_definitions WHERE run_id IN (SELECT d.run_id FROM ci_definitions d \
         JOIN ci_runs r ON r.id = d.run_id WHERE d.created < $1 AND r.status = 'completed' LIMIT $2)";

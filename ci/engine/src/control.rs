@@ -8,8 +8,7 @@ use crate::limits::message;
 use crate::{Engine, Error, Job, Result, Run, RunDeleted};
 
 impl Engine {
-    async fn change(&self, run: &Run, update: Statement, conflict: &str) -> Result<()> {
-        let mut batch = Batch::from(update.guarded(Guard::Rows(1)));
+    async fn change(&self, run: &Run, mut batch: Batch, conflict: &str) -> Result<()> {
         self.wake(run.id, &mut batch)?;
         match self.try_execute(batch).await? {
             true => Ok(()),
@@ -25,8 +24,12 @@ impl Engine {
             cancellations = CASE WHEN cancellations > $3 THEN cancellations ELSE $3 END \
             WHERE id = $1 AND status <> 'completed'";
         let update = sql!(update, run.id, message(reason), 1 + u32::from(force));
-        self.change(run, update, "the run is already completed")
-            .await
+        self.change(
+            run,
+            update.guarded(Guard::Rows(1)).into(),
+            "the run is already completed",
+        )
+        .await
     }
 
     /// Requires a job's runner to stop it, and makes it fail for a reason that its page shows. Does
@@ -44,26 +47,25 @@ impl Engine {
 
     /// Lets a run from a fork start.
     #[boxed::future]
-    pub async fn approve_run(&self, run: &Run) -> Result<()> {
+    pub async fn approve_run(&self, run: &Run, audit: Option<Statement>) -> Result<()> {
         let update = "UPDATE ci_runs SET version = version + 1, needs_approval = 0 \
                       WHERE id = $1 AND needs_approval = 1 AND cancellations = 0";
-        self.change(
-            run,
-            sql!(update, run.id),
-            "the run does not wait for approval",
-        )
-        .await
+        let mut batch = Batch::from(sql!(update, run.id).guarded(Guard::Rows(1)));
+        batch.extend(audit);
+        self.change(run, batch, "the run does not wait for approval")
+            .await
     }
 
     /// Deletes a completed run with its jobs, logs and artifacts.
     #[boxed::future]
-    pub async fn delete_run(&self, run: &Run) -> Result<()> {
+    pub async fn delete_run(&self, run: &Run, audit: Option<Statement>) -> Result<()> {
         let is_completed = sql!(
             "SELECT id FROM ci_runs WHERE id = $1 AND status = 'completed'",
             run.id
         );
         let mut batch = Batch::from(is_completed.guarded(Guard::Rows(1)));
         batch.extend(delete_run(run.id));
+        batch.extend(audit);
         RunDeleted {
             repository: run.repository_id,
             run: run.id,

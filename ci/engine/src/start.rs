@@ -52,6 +52,8 @@ pub struct NewRun {
     pub cause: Option<RunId>,
     /// The secrets that its jobs get even though it is untrusted.
     pub named_secrets: Vec<String>,
+    /// An event that is published with the run.
+    pub change: Option<domain::ObjectChanged>,
 }
 
 impl NewRun {
@@ -170,7 +172,10 @@ impl Engine {
                     fail(&mut run, fault);
                 }
             }
-            let batch = self.insert(&run, &definition, occurrence)?;
+            let mut batch = self.insert(&run, &definition, occurrence)?;
+            if let Some(change) = new.change.clone() {
+                change.add_to(&self.db, &mut batch)?;
+            }
             match self.db.execute(batch).await {
                 Ok(_) => return Ok(Some(run)),
                 // Another run took the number, or another delivery of the event was faster.

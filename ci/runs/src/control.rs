@@ -79,24 +79,21 @@ impl Control<'_> {
             self.engine,
             self.viewer.user().map_or("", |user| &user.name),
         );
-        let action = match command {
+        let audit = |action| {
+            let event = Event::for_repository(action, self.repo).detail("run", run.id);
+            Some(event.detail("workflow", &run.path).statement(&engine.db))
+        };
+        match command {
             Command::Cancel | Command::ForceCancel => {
                 let reason = format!("The run was cancelled by {name}.");
-                return engine
+                engine
                     .cancel_run(run, &reason, command == Command::ForceCancel)
-                    .await;
+                    .await
             }
-            Command::Rerun(which) => {
-                return engine.rerun(run, which, self.viewer.account()).await;
-            }
-            Command::Approve => engine.approve_run(run).await.map(|()| "ci.run.approve")?,
-            Command::Delete => engine.delete_run(run).await.map(|()| "ci.run.delete")?,
-        };
-        let event = Event::for_repository(action, self.repo).detail("run", run.id);
-        Ok(event
-            .detail("workflow", &run.path)
-            .record(&engine.db)
-            .await?)
+            Command::Rerun(which) => engine.rerun(run, which, self.viewer.account()).await,
+            Command::Approve => engine.approve_run(run, audit("ci.run.approve")).await,
+            Command::Delete => engine.delete_run(run, audit("ci.run.delete")).await,
+        }
     }
 
     /// Deletes the logs, annotations and summaries of a completed run, for a viewer who may write.

@@ -133,15 +133,14 @@ impl Triggers {
                 .map(|(name, value)| (name.clone(), json!(value.to_text()))),
         );
         let fields = json!({ "inputs": texts, "ref": source.git_ref, "workflow": workflow.path });
-        let event = ObjectChanged::new("workflow_dispatch", "", fields.clone()).of(repository);
+        run.change =
+            Some(ObjectChanged::new("workflow_dispatch", "", fields.clone()).of(repository));
         let payload = self.payload(repository, run.actor_id, fields).await?;
         let run = self
             .start(repository, source, &[file], payload, run)
             .await?
             .pop();
-        let run = run.ok_or_else(|| Error::forbidden("the workflow is disabled"))?;
-        event.record(&self.engine.db).await?;
-        Ok(run)
+        run.ok_or_else(|| Error::forbidden("the workflow is disabled"))
     }
 
     /// Starts the workflows of the default branch that accept an event of this type.

@@ -3,13 +3,14 @@
 use domain::ObjectChanged;
 use domain::{Action, DbError, Page, Repository, RepositoryKey, Slice, Viewer};
 use platform_db::{Batch, Guard, Statement, sql};
+use runtime::Timestamp;
 use serde_json::json;
 
 use crate::access::{authorize, authorize_any};
 use crate::cleanup::CleanUp;
 use crate::error::Result;
 use crate::limits::{MILESTONE_DESCRIPTION_CHARS, ROWS_PER_QUERY, TITLE_CHARS};
-use crate::milestone_numbers::assign_number;
+use crate::milestone_numbers::{assign_number, counter};
 use crate::query::{concat, fetch_in};
 use crate::{
     Kind, Milestone, MilestoneEdit, MilestoneFilter, MilestoneId, MilestoneSort, State, Tracker,
@@ -27,6 +28,23 @@ const SELECT: &str = "SELECT m.id, m.title, m.description, m.due, m.closed, m.cr
      FROM milestones m WHERE";
 
 impl Milestone {
+    fn empty(id: MilestoneId, number: u64, now: Timestamp) -> Self {
+        Self {
+            id,
+            number,
+            title: String::new(),
+            description: String::new(),
+            due: None,
+            closed: None,
+            open_count: 0,
+            closed_count: 0,
+            open_pulls: 0,
+            closed_pulls: 0,
+            created: now,
+            updated: now,
+        }
+    }
+
     /// Returns its state.
     pub fn state(&self) -> State {
         State::of(self.closed.is_some())
@@ -169,16 +187,42 @@ impl Tracker {
     ) -> Result<Milestone> {
         authorize_any(viewer, repository, Action::Write)?;
         edit.title.get_or_insert_default();
-        let id = MilestoneId(self.db.new_id());
+        let (id, now) = (MilestoneId(self.db.new_id()), self.db.now());
         let insert = "INSERT INTO milestones (id, repository_id, title, title_key, description, created, updated) \
              VALUES ($1, $2, '', '', '', $3, $3)";
         self.store_milestone_numbers(repository).await?;
-        let mut batch = Batch::from(sql!(insert, id, repository.key, self.db.now()));
-        batch.extend(assign_number(repository, id));
-        let saved = self
-            .save_milestone(batch, viewer, repository, id, edit)
-            .await?;
-        Ok(saved.seen_by(viewer, repository))
+        // The event has the number, so that is chosen first and guarded.
+        let mut number = self.next_milestone_number(repository).await?;
+        loop {
+            let mut batch = Batch::from(sql!(insert, id, repository.key, now));
+            batch.extend(assign_number(repository, id));
+            let chosen = sql!(
+                "SELECT id FROM milestones WHERE id = $1 AND number = $2",
+                id,
+                number
+            );
+            batch.push(chosen.guarded(Guard::Rows(1)));
+            let new = Milestone::empty(id, number, now);
+            let saved = self
+                .save_milestone(batch, viewer, repository, (new, true), &edit)
+                .await;
+            if matches!(saved, Err(TrackerError::NotFound)) {
+                let next = self.next_milestone_number(repository).await?;
+                if std::mem::replace(&mut number, next) != next {
+                    continue;
+                }
+            }
+            return saved;
+        }
+    }
+
+    async fn next_milestone_number(&self, repository: &Repository) -> Result<u64, DbError> {
+        let query = concat([
+            sql!("SELECT 1 + coalesce("),
+            counter(repository).current(),
+            sql!(", 0)"),
+        ]);
+        self.db.fetch_one(query).await
     }
 
     /// Edits a milestone.
@@ -191,24 +235,27 @@ impl Tracker {
         edit: MilestoneEdit,
     ) -> Result<Milestone> {
         authorize_any(viewer, repository, Action::Write)?;
-        let saved = self
-            .save_milestone(Batch::new(), viewer, repository, id, edit)
-            .await?;
-        Ok(saved.seen_by(viewer, repository))
+        let old = self.milestones_by_ids(&[id]).await?.pop();
+        let old = old.ok_or(TrackerError::NotFound)?;
+        self.save_milestone(Batch::new(), viewer, repository, (old, false), &edit)
+            .await
     }
 
+    /// Commits an edit of `old` together with its event.
     async fn save_milestone(
         &self,
         mut batch: Batch,
         viewer: &Viewer,
         repository: &Repository,
-        id: MilestoneId,
-        edit: MilestoneEdit,
+        (old, is_new): (Milestone, bool),
+        edit: &MilestoneEdit,
     ) -> Result<Milestone> {
-        let (now, old) = (self.db.now(), self.milestones_by_ids(&[id]).await?.pop());
+        let (now, mut saved) = (self.db.now(), old.clone());
         let mut parts: Vec<Statement> = vec![sql!("UPDATE milestones SET updated = $1", now)];
+        saved.updated = now;
         if let Some(title) = &edit.title {
             let title = input::required("title", title, TITLE_CHARS)?;
+            title.clone_into(&mut saved.title);
             parts.push(sql!(
                 ", title = $1, title_key = $2",
                 title,
@@ -217,6 +264,7 @@ impl Tracker {
         }
         if let Some(description) = &edit.description {
             input::text("description", description, MILESTONE_DESCRIPTION_CHARS)?;
+            saved.description.clone_from(description);
             parts.push(sql!(", description = $1", description));
             let text = frontend_core::SavedText {
                 author: viewer.account(),
@@ -234,38 +282,34 @@ impl Tracker {
         }));
         parts.push(sql!(
             "WHERE id = $1 AND repository_id = $2",
-            id,
+            old.id,
             repository.key
         ));
         batch.push(concat(parts).guarded(Guard::Rows(1)));
-        match self.commit(batch).await {
-            Err(TrackerError::Db(error)) if error.failed_constraint().is_some() => {
-                return Err(TrackerError::invalid(
-                    "title",
-                    "a milestone with this title already exists",
-                ));
-            }
-            result => result?,
-        }
-        let saved = self
-            .milestones_by_ids(&[id])
-            .await?
-            .pop()
-            .ok_or(TrackerError::NotFound)?;
+        saved.due = edit.due.unwrap_or(old.due);
+        saved.closed = match edit.state.unwrap_or(old.state()) {
+            State::Open => None,
+            State::Closed => old.closed.or(Some(now)),
+        };
         let event = |action| {
             ObjectChanged::new("milestone", action, json!({ "milestone": saved })).of(repository)
         };
         let event = match old {
-            None => event("created"),
-            Some(old) if old.state() != saved.state() => {
+            _ if is_new => event("created"),
+            old if old.state() != saved.state() => {
                 event(saved.closed.map_or("opened", |_| "closed"))
             }
-            Some(old) => event("edited")
+            old => event("edited")
                 .changed("title", &old.title, &saved.title)
                 .changed("description", &old.description, &saved.description),
         };
-        platform_db::ReadSet::outside(event.record(&self.db)).await?;
-        Ok(saved)
+        event.add_to(&self.db, &mut batch)?;
+        match self.commit(batch).await {
+            Err(TrackerError::Db(error)) if error.failed_constraint().is_some() => Err(
+                TrackerError::invalid("title", "a milestone with this title already exists"),
+            ),
+            result => result.map(|()| saved.seen_by(viewer, repository)),
+        }
     }
 
     /// Deletes a milestone. Its issues stay.

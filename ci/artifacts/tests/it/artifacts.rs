@@ -102,7 +102,10 @@ async fn a_job_reaches_only_its_run_and_a_new_attempt_replaces_artifacts() {
 
     again.create("unfinished").await;
     again.end().await;
-    h.engine.delete_run(&h.reload(&run).await).await.unwrap();
+    h.engine
+        .delete_run(&h.reload(&run).await, None)
+        .await
+        .unwrap();
     h.forge.run_jobs().await;
     assert_eq!(rows(&h).await, [1, 0, 1]);
 }

@@ -114,7 +114,7 @@ async fn a_forks_run_waits_for_approval_and_gets_no_secrets() {
     };
     let run = from_fork().await;
     assert_eq!(states(&h, &run).await, "a=blocked run=waiting");
-    h.engine.approve_run(&run).await.unwrap();
+    h.engine.approve_run(&run, None).await.unwrap();
     assert_eq!(
         Vec::from_iter(h.take(&run, "a").await.secrets.into_keys()),
         ["GITEA_TOKEN", "GITHUB_TOKEN"]

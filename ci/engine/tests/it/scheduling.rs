@@ -314,7 +314,7 @@ async fn cancelling_spares_always_jobs_unless_it_is_forced() {
     ];
     let run = h.run(&workflow("", &jobs)).await;
     let task = h.take(&run, "a").await;
-    assert!(h.engine.delete_run(&run).await.is_err());
+    assert!(h.engine.delete_run(&run, None).await.is_err());
     h.engine.cancel_run(&run, "Enough.", false).await.unwrap();
     assert_eq!(
         states(&h, &run).await,
@@ -331,6 +331,6 @@ async fn cancelling_spares_always_jobs_unless_it_is_forced() {
         states(&h, &run).await,
         "a=cancelled b=cancelled tidy=cancelled run=cancelled"
     );
-    h.engine.delete_run(&run).await.unwrap();
+    h.engine.delete_run(&run, None).await.unwrap();
     assert!(h.engine.jobs(run.id, 1).await.unwrap().is_empty());
 }

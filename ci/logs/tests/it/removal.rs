@@ -50,7 +50,7 @@ async fn output_goes_with_its_age_its_run_and_its_repository() {
         let excerpt = logs.read(job, 0, 9).await.unwrap();
         assert_eq!((excerpt.is_expired, excerpt.rows.len()), expected);
     }
-    h.engine.delete_run(&runs[1].0).await.unwrap();
+    h.engine.delete_run(&runs[1].0, None).await.unwrap();
     assert_eq!(counts().await, [2, 1, 1, 1, 2]);
     Box::pin(h.engine.state.forge.repositories.delete(&h.repository))
         .await

@@ -317,7 +317,7 @@ async fn a_badge_shows_the_latest_result_of_a_branch() {
     end("main", Conclusion::Cancelled).await;
     end("topic", Conclusion::Failure).await;
     let fork = site.fork_run().await;
-    site.engine.approve_run(&fork).await.unwrap();
+    site.engine.approve_run(&fork, None).await.unwrap();
     site.complete(&fork, "test", Conclusion::Failure).await;
     for (query, status) in [
         ("", "passing"),

@@ -95,7 +95,7 @@ async fn a_failure_is_unread_until_the_run_passes() {
         .unwrap();
     let path = format!("/alice/app/{}", run.page_path());
     assert_eq!(alice.get(open).await.header("location"), Some(&*path));
-    ci.engine.delete_run(&run).await.unwrap();
+    ci.engine.delete_run(&run, None).await.unwrap();
     ci.forge.run_jobs().await;
     assert_eq!(alice.get(open).await.status, 404);
 }

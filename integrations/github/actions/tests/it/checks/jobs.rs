@@ -71,7 +71,10 @@ async fn a_job_is_a_check_run_with_the_annotations_of_its_log() {
         ["test=failure"; 3].join(" ")
     );
     assert!(!site.page("pulls/1/files").await.contains("Logged"));
-    ci.engine.delete_run(&ci.reload(&run).await).await.unwrap();
+    ci.engine
+        .delete_run(&ci.reload(&run).await, None)
+        .await
+        .unwrap();
     assert_eq!(site.rows().await, (0, 0, 0));
 }
 
