@@ -8,12 +8,13 @@ use async_trait::async_trait;
 use domain::{AccountId, Repository, RepositoryKey};
 use frontend_content::short_id;
 use git_id::ObjectId;
+use git_pack::not_reached;
 use git_store::View;
 use platform_db::Batch;
 use platform_jobs::{Job, JobError, Lane, Progress, RefsPushed};
 use review_findings::limits::{BYTES_PER_SCAN, FINDINGS_PER_REPORT};
 use review_findings::{Extent, Policy, Report, Scanner, Scope, Selection, Target, walk_changes};
-use scan_core::SkipReason;
+use scan_core::{Finding, SkipReason};
 use scan_secrets::CustomRules;
 use serde::{Deserialize, Serialize};
 
@@ -111,6 +112,27 @@ fn to_report(outcome: Outcome, is_partial: bool) -> Report {
         )
     }));
     report
+}
+
+/// Ignores the markers of commits that the default branch lacks. They are judged when they get there.
+async fn ignore_unmerged_markers(view: &View, report: &mut Report) -> Result<(), JobError> {
+    let marked = Vec::from_iter(report.findings.iter_mut().filter(|it| it.is_marked));
+    let commit_of = |it: &&mut Finding| report.commits.get(&it.fingerprint()).copied();
+    let (commits, tips) = (
+        Vec::from_iter(marked.iter().filter_map(commit_of)),
+        Vec::from_iter(view.refs().head_id()),
+    );
+    if commits.is_empty() {
+        return Ok(());
+    }
+    let unmerged = view.run_with_timeout(SCAN_TIMEOUT, move |services| {
+        not_reached(services.objects, tips, &commits, 1, services.cancel)
+    });
+    let unmerged: HashSet<ObjectId> = unmerged.await?.into_iter().collect();
+    for finding in marked {
+        finding.is_marked = commit_of(&finding).is_some_and(|it| !unmerged.contains(&it));
+    }
+    Ok(())
 }
 
 async fn scan_commits(
@@ -313,6 +335,9 @@ impl SecurityModule {
                 }
             };
             report.pusher = pusher;
+            if pusher.is_none() {
+                ignore_unmerged_markers(&target.view, &mut report).await?;
+            }
             if report.is_partial || !report.findings.is_empty() {
                 // A later round does not cover the commits that an earlier one left out.
                 let scans = self.findings.scans(target.repository.key, scope).await?;

@@ -1,10 +1,12 @@
 //! Comments that ask to ignore a finding.
 
+use domain::audit::Event;
 use platform_db::sql;
-use review_findings::{DismissReason, Gate, PushProtection, Scope, State};
+use review_findings::{DismissReason, Gate, Holder, PushProtection, Scope, Settings, State};
 use review_testkit::Harness;
 
 use crate::review_security::push::push;
+use crate::review_security::scans::wait_for;
 use crate::review_security::{UNSAFE, set_mode, start, token};
 
 /// Returns a file for each kind of marker. `seed` makes its secrets and names unique.
@@ -134,5 +136,48 @@ async fn the_markers_of_a_reader_dismiss_nothing_even_after_a_merge() {
     assert_eq!(
         states(&harness, Scope::DefaultBranch, &head).await,
         [State::Open; 5]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_search_of_the_whole_history_honours_only_the_markers_of_the_default_branch() {
+    let harness = start().await;
+    let holder = Holder::Owner(harness.repository().await.owner.id);
+    let set_scanning = async |is_on| {
+        let settings = Settings {
+            scanning: Some(is_on),
+            ..Settings::default()
+        };
+        let event = Event::new("test.edit", "");
+        harness
+            .findings
+            .save_settings(holder, &settings, event)
+            .await
+            .unwrap();
+    };
+    set_scanning(false).await;
+    let marked = |seed| format!("{}  # gitleaks:allow\n", token(seed).trim_end());
+    harness.commit_here(&[("main.py", &marked(1))]).await;
+    harness.push("main").await;
+    harness.commit_here(&[("topic.py", &marked(2))]).await;
+    harness.push("topic").await;
+    harness.forge.run_jobs().await;
+    // Without a stored scan, the next one searches the whole history.
+    let db = &harness.findings.db;
+    db.execute(sql!("DELETE FROM security_scans"))
+        .await
+        .unwrap();
+    set_scanning(true).await;
+    harness.git(&["reset", "-q", "--hard", "HEAD~"]).await;
+    harness.commit_here(&[("README.md", "More\n")]).await;
+    harness.push("main").await;
+    wait_for(&harness, Scope::DefaultBranch, &["topic.py:1"]).await;
+    harness.forge.run_jobs().await;
+    let stored = harness.stored(Scope::DefaultBranch).await;
+    let mut states = Vec::from_iter(stored.iter().map(|it| (&*it.path, it.state)));
+    states.sort_by_key(|it| it.0);
+    assert_eq!(
+        states,
+        [("main.py", State::Dismissed), ("topic.py", State::Open)]
     );
 }
