@@ -394,7 +394,11 @@ fn scanning(
     let mut modules: Modules = vec![
         Box::new(ScanModule::new(findings, pulls, scanners.concat())),
         Box::new(security),
-        Box::new(review_security::PublishedModule::new(&findings.state, logs)),
+        Box::new(review_security::PublishedModule::new(
+            &findings.state,
+            logs,
+            Artifacts::new(engine),
+        )),
         Box::new(GateModule::new(engine, findings, scanners[1..].concat())),
         Box::new(ActionsModule::new(engine, http.clone()).with_scanner(
             security_actions::Scanner::new(&engine.state.runtime, &advisories),

@@ -11,7 +11,7 @@ use frontend_core::api::ApiError;
 use frontend_core::request::{Peer, encode_path, set_file_policies};
 use http::request::Parts;
 use http::{HeaderValue, StatusCode, header};
-use platform_blobs::Reference;
+use platform_blobs::{Blob, BlobError, Reference};
 use platform_db::{DbError, SqlBuilder, Statement, sql, text_enum};
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -140,6 +140,22 @@ impl Artifacts {
             .await?
             .filter(fits)
             .ok_or_else(|| kind.missing())
+    }
+
+    /// Returns the content of the artifacts that a job has uploaded.
+    #[boxed::future]
+    pub async fn uploaded_by(&self, job: JobId) -> Result<Vec<Blob>, BlobError> {
+        let rest = "WHERE run_id = (SELECT run_id FROM ci_jobs WHERE id = $1) AND state = 'stored' \
+                    AND job_id = $1 AND kind = 'artifact'";
+        let mut blobs = Vec::new();
+        for archive in self
+            .db
+            .fetch_all::<Archive>(select(sql!(rest, job)))
+            .await?
+        {
+            blobs.extend(self.blobs.find_referenced(&archive.reference()).await?);
+        }
+        Ok(blobs)
     }
 
     /// Returns the statements that remove the blocks of the archives that meet a condition.

@@ -11,7 +11,7 @@ use crate::guarded::try_execute;
 use crate::tokens::ACTIONS_ACCOUNT;
 use crate::{AccountId, RepositoryKey, audit};
 
-/// Repositories that were private, deleted or being imported may have become public or internal.
+/// Repositories and their packages that were private, deleted or being imported may have become public or internal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AudienceWidened {
@@ -19,17 +19,19 @@ pub enum AudienceWidened {
     Repository(RepositoryKey),
     /// Those of an owner.
     Owner(AccountId),
+    /// Only the package with this id.
+    Package(i64),
 }
 
 impl Event for AudienceWidened {
     const NAME: &'static str = "repository.audience_widened";
 }
 
-/// A public or internal repository has text in the form of the site's credentials.
+/// A public or internal repository or package has text in the form of the site's credentials.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CredentialsPublished {
-    /// The repository.
-    pub repository: RepositoryKey,
+    /// The repository; `None` for a package that is linked to none.
+    pub repository: Option<RepositoryKey>,
     /// The path of the page that shows them, such as `/acme/app/issues/1`.
     pub page: String,
     /// The SHA-256 of each secret, in hexadecimal. Of a refresh token, it is that of its key.
@@ -47,8 +49,8 @@ impl Event for CredentialsPublished {
 pub struct CredentialRevoked {
     /// The id of the occurrence.
     pub id: i64,
-    /// The repository that shows it.
-    pub repository: RepositoryKey,
+    /// See [`CredentialsPublished::repository`].
+    pub repository: Option<RepositoryKey>,
     /// The user or organisation that it belonged to; `None` for the site.
     pub owner: Option<AccountId>,
     /// Its kind and name, such as `the access token "deploy" of alice`.

@@ -3,9 +3,10 @@
 use domain::Repository;
 use domain::audit::Event;
 use domain::permissions::{AccessLevel, Reason};
+use domain::published::AudienceWidened;
 use frontend_core::permission::{Administer, Write};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
-use platform_jobs::Job;
+use platform_jobs::{Event as _, Job};
 
 use crate::change::stamp;
 use crate::limits::MAX_REASON_BYTES;
@@ -44,7 +45,7 @@ impl Registry {
         if let Some(patterns) = immutable_tags {
             event = event.detail("immutable_tags", patterns.as_str());
         }
-        self.update_package(update, event).await?;
+        self.update_audience(id, update, event).await?;
         let changed = self.db.fetch_optional(select).await?;
         changed.ok_or(RegistryError::PackageNotFound)
     }
@@ -103,7 +104,7 @@ impl Registry {
             Some(name) => target.event("package.link").detail("repository", name),
             None => target.event("package.unlink"),
         };
-        self.update_package(sql!(link, id, package.id, stays_private), event)
+        self.update_audience(package.id, sql!(link, id, package.id, stays_private), event)
             .await
     }
 
@@ -254,9 +255,16 @@ impl Registry {
         Ok(event.statement(&self.db))
     }
 
-    async fn update_package(&self, update: Statement, event: Event) -> Result<(), RegistryError> {
-        self.execute_on_package(self.update_batch(update, event))
-            .await
+    /// Commits a change that may give a package more readers.
+    async fn update_audience(
+        &self,
+        package: PackageId,
+        update: Statement,
+        event: Event,
+    ) -> Result<(), RegistryError> {
+        let mut batch = self.update_batch(update, event);
+        AudienceWidened::Package(package.0).publish(&self.db, &mut batch)?;
+        self.execute_on_package(batch).await
     }
 
     async fn execute_on_package(&self, batch: Batch) -> Result<(), RegistryError> {

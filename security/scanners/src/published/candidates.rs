@@ -1,27 +1,24 @@
 //! Recognises text in the form of the site's own credentials. Only hashes and public keys are kept.
 
 use std::collections::BTreeSet;
-use std::io::{Cursor, Read};
+use std::io::Cursor;
 use std::sync::LazyLock;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use flate2::bufread::MultiGzDecoder;
 use regex::bytes::Regex;
 use rsa::pkcs1::{DecodeRsaPrivateKey, EncodeRsaPublicKey};
 use rsa::pkcs8::DecodePrivateKey;
 use sha2::{Digest, Sha256};
 
-/// The largest file that is searched, and the most that is unpacked from it.
+use super::unpack;
+
+/// The largest file of a commit that is searched, and the most that is unpacked from it.
 pub(super) const FILE_BYTES: u64 = 32 << 20;
 
 /// The most that is unpacked from all files of one commit. Further ones are searched as they are, so that many archives
 /// cannot make its search time out.
 const COMMIT_UNPACKED_BYTES: u64 = 256 << 20;
-
-/// The most files that are unpacked from one file, and the levels of archives within it.
-const MEMBERS: usize = 10_000;
-const LEVELS: u32 = 2;
 
 /// The most hashes, and the most keys, that are kept of one commit or text.
 const MAX_HASHES: usize = 20_000;
@@ -80,58 +77,21 @@ pub(super) struct Candidates {
     unpacked: u64,
 }
 
-/// The remaining limits on unpacking a file.
-struct Allowance {
-    bytes: u64,
-    members: usize,
-}
-
 impl Candidates {
     pub(super) fn count(&self) -> usize {
         self.hashes.len() + self.public_keys.len() + self.lfs_files.len()
     }
 
-    /// Searches a file, and unpacks it if it is in gzip or zip format. A tar archive has its files as they are. Returns
-    /// the number of bytes that were searched.
+    /// Searches a file of a commit, and unpacks it if it is an archive. Returns the number of bytes that were searched.
     pub(super) fn search_file(&mut self, content: &[u8]) -> u64 {
-        let bytes = FILE_BYTES.min(COMMIT_UNPACKED_BYTES - self.unpacked);
-        let mut left = Allowance {
-            bytes,
-            members: MEMBERS,
-        };
-        self.search_level(content, 0, &mut left);
-        self.unpacked += bytes - left.bytes;
-        content.len() as u64 + bytes - left.bytes
-    }
-
-    fn search_level(&mut self, content: &[u8], level: u32, left: &mut Allowance) {
         self.search(content);
-        if level == LEVELS || left.bytes == 0 {
-            return;
-        }
-        if content.starts_with(&[0x1f, 0x8b]) {
-            self.unpack(&mut MultiGzDecoder::new(content), level, left);
-        } else if content.starts_with(b"PK\x03\x04")
-            && let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(content))
-        {
-            for index in 0..archive.len() {
-                if left.members == 0 || left.bytes == 0 {
-                    break;
-                }
-                left.members -= 1;
-                if let Ok(mut member) = archive.by_index(index) {
-                    self.unpack(&mut member, level, left);
-                }
-            }
-        }
-    }
-
-    fn unpack(&mut self, member: &mut dyn Read, level: u32, left: &mut Allowance) {
-        let mut content = Vec::new();
-        // A damaged member still shows its beginning.
-        member.take(left.bytes).read_to_end(&mut content).ok();
-        left.bytes -= content.len() as u64;
-        self.search_level(&content, level + 1, left);
+        let limit = FILE_BYTES.min(COMMIT_UNPACKED_BYTES - self.unpacked);
+        let unpacked = match limit > 0 && unpack::is_packed(content) {
+            true => unpack::visit(Cursor::new(content), limit, &mut |it| self.search(it)),
+            false => 0,
+        };
+        self.unpacked += unpacked;
+        content.len() as u64 + unpacked
     }
 
     /// Searches a text or a binary file.

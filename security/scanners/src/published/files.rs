@@ -1,4 +1,4 @@
-//! Searches attachments, release assets, the logs of jobs and LFS files.
+//! Searches attachments, release assets, the logs and artifacts of jobs, and LFS files.
 //!
 //! An upload does nothing for this search. A scheduled job follows the tables in the order of time instead, and the
 //! search of commits names the LFS files. The job starts at the present, and leaves older files to the search of whole
@@ -10,13 +10,13 @@ use std::time::Duration;
 use ci_engine::JobId;
 use domain::{DbError, Repository, RepositoryKey};
 use futures_util::TryStreamExt;
-use platform_blobs::{Blob, Reference};
+use platform_blobs::Reference;
 use platform_db::{Batch, SqlBuilder, Statement, sql, text_enum};
 use platform_jobs::{Job, JobError, Lane, Progress};
 use runtime::run_blocking;
 use serde::{Deserialize, Serialize};
 
-use super::candidates::{Candidates, FILE_BYTES};
+use super::candidates::Candidates;
 use super::{IS_EXPOSED, PublishedModule, Sweep};
 
 /// How often new files are looked for, and how old they must be. A row's time is taken before its batch commits, and by
@@ -24,7 +24,10 @@ use super::{IS_EXPOSED, PublishedModule, Sweep};
 pub(super) const INTERVAL: Duration = Duration::from_secs(60);
 
 const ROWS_PER_QUERY: usize = 200;
-const FILES_PER_JOB: usize = 20;
+pub(super) const FILES_PER_JOB: usize = 20;
+
+/// The time limit of a job with that many large files.
+pub(super) const SEARCH_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// The time and id of the last row of each [`Source`] that [`FindNewFiles`] has seen.
 pub(super) const CURSORS: &str = "
@@ -41,7 +44,7 @@ text_enum! {
         Attachments = "attachments",
         /// The assets of releases.
         Assets = "assets",
-        /// The logs and summaries of CI jobs.
+        /// The logs, summaries and artifacts of CI jobs.
         Logs = "logs",
     }
 }
@@ -135,6 +138,7 @@ impl Job for ListFiles {
 impl Job for SearchFiles {
     const NAME: &'static str = "credentials.search_files";
     const IS_SCAN: bool = true;
+    const TIMEOUT: Duration = SEARCH_TIMEOUT;
     const LANE: Lane = Lane::Bulk;
 
     fn owner(&self) -> Option<Statement> {
@@ -299,7 +303,11 @@ impl PublishedModule {
                         let kind = frontend_releases::ASSET_REFERENCE_KIND;
                         self.search_upload(Reference::new(kind, id)).await?
                     }
-                    Source::Logs => self.search_log(JobId(id)).await?,
+                    Source::Logs => {
+                        let found = self.search_log(JobId(id)).await?;
+                        self.report(repository, &page, found).await?;
+                        return self.search_artifacts(repository, &page, JobId(id)).await;
+                    }
                 };
                 (page, found)
             }
@@ -325,18 +333,17 @@ impl PublishedModule {
         }
     }
 
-    async fn search_blob(&self, blob: Blob) -> Result<Candidates, JobError> {
-        let mut found = Candidates::default();
-        if blob.size > FILE_BYTES {
-            return Ok(found);
+    async fn search_artifacts(
+        &self,
+        repository: &Repository,
+        page: &str,
+        job: JobId,
+    ) -> Result<(), JobError> {
+        for blob in self.artifacts.uploaded_by(job).await? {
+            let found = self.search_blob(blob).await?;
+            self.report(repository, page, found).await?;
         }
-        let blobs = &self.state.forge.blobs;
-        let content = blobs.read_to_bytes(&blob, FILE_BYTES).await?;
-        let search = move || {
-            found.search_file(&content);
-            found
-        };
-        Ok(run_blocking(&*self.db.runtime().tasks, "search a file", search).await?)
+        Ok(())
     }
 
     async fn search_log(&self, job: JobId) -> Result<Candidates, JobError> {

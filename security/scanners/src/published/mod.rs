@@ -1,18 +1,22 @@
-//! Searches public and internal repositories for the site's own credentials, which [`CredentialsPublished`] revokes.
+//! Searches public and internal repositories and packages for the site's own credentials, which [`CredentialsPublished`] revokes.
 //!
 //! The search is separate from the secret scanner, so that no setting, allowed path, marker or dismissal affects it.
 //! New content is searched by its event, and new files by a scheduled job. A repository is searched whole once, and
 //! again whenever its audience widens.
 
+mod blob_file;
 mod candidates;
 mod files;
 mod git;
+mod packages;
 mod texts;
+mod unpack;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use ci_artifacts::Artifacts;
 use ci_logs::Logs;
 use domain::published::{AudienceWidened, CredentialsPublished};
 use domain::repositories::{PurgeStep, RepositoryVisibility};
@@ -21,11 +25,13 @@ use frontend_core::error::error_chain;
 use frontend_core::{AppState, Module};
 use platform_db::{Batch, Db, Schema, SqlBuilder, Statement, sql};
 use platform_jobs::{Event, Job, JobError, Progress, Registry, Schedule};
+use registry_core::{Change, PackageId};
 use review_findings::purge_rows;
 use serde::{Deserialize, Serialize};
 
 use self::candidates::Candidates;
 use self::files::{File, ListFiles, Source};
+use self::packages::{SearchPackage, SweepPackages};
 use self::texts::SearchIssues;
 
 /// The most hashes in one event.
@@ -55,6 +61,7 @@ CREATE TABLE credential_searches (
 ",
         ),
         ("cursors of files", files::CURSORS),
+        ("searched blobs", packages::SEARCHED_BLOBS),
     ],
 };
 
@@ -100,21 +107,23 @@ fn is_exposed(repository: &Repository) -> bool {
     repository.audience() != RepositoryVisibility::Private
 }
 
-/// The jobs of the search. It needs the modules of issues, reviews, releases and CI.
+/// The jobs of the search. It needs the modules of issues, reviews, releases, CI and packages.
 #[derive(Clone, Debug)]
 pub struct PublishedModule {
     state: Arc<AppState>,
     db: Db,
     logs: Logs,
+    artifacts: Artifacts,
 }
 
 impl PublishedModule {
     /// Creates the module.
-    pub fn new(state: &Arc<AppState>, logs: Logs) -> Self {
+    pub fn new(state: &Arc<AppState>, logs: Logs, artifacts: Artifacts) -> Self {
         Self {
             state: Arc::clone(state),
             db: state.forge.db.clone(),
             logs,
+            artifacts,
         }
     }
 
@@ -129,18 +138,18 @@ impl PublishedModule {
             .filter(is_exposed))
     }
 
-    /// Publishes the candidates that were found on a page below the repository's, and requests the search of its LFS files.
-    async fn report(
+    async fn publish(
         &self,
-        repository: &Repository,
-        page: &str,
-        found: Candidates,
+        repository: Option<RepositoryKey>,
+        page: String,
+        found: &Candidates,
     ) -> Result<(), DbError> {
-        let (mut hashes, mut keys) = (found.hashes.into_iter(), Vec::from_iter(found.public_keys));
+        let mut hashes = found.hashes.iter().cloned();
+        let mut keys = Vec::from_iter(found.public_keys.iter().cloned());
         while hashes.len() > 0 || !keys.is_empty() {
             let event = CredentialsPublished {
-                repository: repository.key,
-                page: format!("/{}/{page}", repository.full_name()),
+                repository,
+                page: page.clone(),
                 hashes: hashes.by_ref().take(EVENT_HASHES).collect(),
                 public_keys: std::mem::take(&mut keys),
             };
@@ -148,6 +157,18 @@ impl PublishedModule {
             event.publish(&self.db, &mut batch)?;
             self.db.execute(batch).await?;
         }
+        Ok(())
+    }
+
+    /// Publishes the candidates that were found on a page below the repository's, and requests the search of its LFS files.
+    async fn report(
+        &self,
+        repository: &Repository,
+        page: &str,
+        found: Candidates,
+    ) -> Result<(), DbError> {
+        let path = format!("/{}/{page}", repository.full_name());
+        self.publish(Some(repository.key), path, &found).await?;
         let file = |oid| File::Lfs {
             oid,
             page: page.to_owned(),
@@ -174,22 +195,34 @@ impl PublishedModule {
     }
 
     async fn audience_widened(self, event: AudienceWidened) -> Result<Progress, JobError> {
+        let (db, mut batch) = (&self.db, Batch::new());
+        let packages = |owner, repository| SweepPackages {
+            owner: Some(owner),
+            repository,
+            after: 0,
+        };
         match event {
             AudienceWidened::Owner(owner) => {
-                self.sweep(Sweep {
+                let repositories = Sweep {
                     owner: Some(owner),
                     after: None,
-                })
-                .await
+                };
+                repositories.enqueue(db, &mut batch)?;
+                packages(owner, None).enqueue(db, &mut batch)?;
             }
             AudienceWidened::Repository(key) => {
-                let mut batch = Batch::new();
                 self.start_cursors(&mut batch);
                 self.request_search(key, &mut batch)?;
-                self.db.execute(batch).await?;
-                Ok(Progress::Done)
+                if let Some(owner) = db.fetch_optional(key.owner_query()).await? {
+                    packages(owner, Some(key)).enqueue(db, &mut batch)?;
+                }
+            }
+            AudienceWidened::Package(id) => {
+                SearchPackage::new(PackageId(id)).enqueue(db, &mut batch)?
             }
         }
+        db.execute(batch).await?;
+        Ok(Progress::Done)
     }
 
     async fn sweep(self, job: Sweep) -> Result<Progress, JobError> {
@@ -217,6 +250,9 @@ impl PublishedModule {
         }
         if !batch.is_empty() {
             self.start_cursors(&mut batch);
+        }
+        self.start_packages(&mut batch).await?;
+        if !batch.is_empty() {
             self.db.execute(batch).await?;
         }
         Ok(Progress::Done)
@@ -256,6 +292,8 @@ impl Module for PublishedModule {
         registry.register(self.clone(), Self::search_issues);
         registry.register(self.clone(), Self::list_files);
         registry.register(self.clone(), Self::search_files);
+        registry.register(self.clone(), Self::sweep_packages);
+        registry.register(self.clone(), Self::search_package);
         registry.schedule(
             Schedule::every(files::INTERVAL),
             self.clone(),
@@ -273,6 +311,9 @@ impl Module for PublishedModule {
             .only_if(Self::may_expose);
         registry.subscribe("credentials", self.clone(), Self::release_changed);
         registry.subscribe("credentials", self.clone(), Self::audience_widened);
+        registry
+            .consume("credentials", self.clone(), Self::package_changed)
+            .when(|it| it.change != Change::Deleted);
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
