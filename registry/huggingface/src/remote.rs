@@ -191,8 +191,13 @@ pub(crate) async fn find(
             continue;
         };
         check_renamed(context, repo, &info).await?;
-        context.check_age(&repo.name, info.commit.published.unwrap_or_default())?;
-        let id = info.commit.version.as_str();
+        let (id, stated) = (
+            info.commit.version.as_str(),
+            info.commit.published.unwrap_or_default(),
+        );
+        context
+            .check_age(&upstream, (&repo.name, name, id), stated)
+            .await?;
         for revision in [name, id] {
             context
                 .check_upstream_version(&upstream, &repo.name, revision)

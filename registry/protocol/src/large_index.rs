@@ -1,7 +1,7 @@
 //! Indexes of hundreds of megabytes, which are parsed and sent as streams and kept compressed.
 
 use std::io::{self, BufRead, BufReader, Cursor, Read, Seek, Write};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, PoisonError};
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
@@ -11,12 +11,13 @@ use futures_util::{FutureExt, stream};
 use http::{HeaderMap, HeaderValue, header};
 use platform_resources::{Purpose, TemporaryFile};
 use runtime::Timestamp;
+use tokio::sync::OnceCell;
 
 use crate::limits::BLOCK_BYTES;
 use crate::parse_permit::ParsePermit;
 use crate::server::{Fingerprint, Weighed};
 use crate::upstream::Subject;
-use crate::{Blob, BlobId, Context, Document, Error, Fetch, Result, Upstream};
+use crate::{Blob, BlobId, Context, Document, Error, Fetch, FirstListed, Result, Upstream};
 
 /// The largest such index of an upstream, as it is transferred. It waits in the cache directory.
 const MAX_LARGE_INDEX_BYTES: u64 = 2 << 30;
@@ -28,6 +29,9 @@ pub trait LargeIndex: Sized + Send + Sync + 'static {
 
     /// Returns an estimate of its memory.
     fn bytes(&self) -> usize;
+
+    /// Calls `visit` with the name of each file.
+    fn visit_files(&self, visit: &mut dyn FnMut(&str)) -> Result<()>;
 }
 
 /// A parsed index with the digest of its document.
@@ -37,6 +41,8 @@ pub struct ParsedIndex<T> {
     pub digest: BlobId,
     /// The index.
     pub index: T,
+    /// Set once a registry with a minimum age has used the index.
+    pub first_listed: OnceCell<FirstListed>,
 }
 
 impl<T: LargeIndex> Weighed for ParsedIndex<T> {
@@ -61,6 +67,7 @@ impl Upstream {
             Ok(ParsedIndex {
                 digest: BlobId::of(&bytes),
                 index: T::parse(&mut &bytes[..])?,
+                first_listed: OnceCell::new(),
             })
         };
         Ok(Some(Arc::new(self.blocking(parse).await?)))
@@ -80,6 +87,25 @@ impl Upstream {
         if self.is_foreign() {
             return Box::pin(self.foreign_index(locations)).await;
         }
+        let parsed = self.parsed_index::<T>(locations).await?;
+        if self.needs_times && !locations.is_empty() {
+            let compare = || Box::pin(self.first_listed(locations, parsed.clone()));
+            match &parsed {
+                Some(parsed) => parsed
+                    .first_listed
+                    .get_or_try_init(compare)
+                    .await
+                    .map(|_| ())?,
+                None => drop(compare().await?),
+            }
+        }
+        Ok(parsed)
+    }
+
+    async fn parsed_index<T: LargeIndex>(
+        &self,
+        locations: &[String],
+    ) -> Result<Option<Arc<ParsedIndex<T>>>> {
         let Some(blob) = self
             .without_permit(self.first_document(locations))
             .await??
@@ -92,13 +118,7 @@ impl Upstream {
             return Ok(cached);
         }
         drop(cached);
-        let upstream = Self {
-            documents: None,
-            server: Arc::clone(&self.server),
-            remote: self.remote.clone(),
-            reads: Mutex::default(),
-            permit: None,
-        };
+        let upstream = Self::new(&self.server, &self.remote, None);
         // The work continues if the client times out, so that its retry does not start over.
         let parse = upstream.parse_once::<T>(key, blob).boxed().shared();
         let tasks = &self.server.registry.state.runtime.tasks;
@@ -117,7 +137,11 @@ impl Upstream {
                 let mut input = BufReader::new(self.copy_to_file(&blob).await?);
                 let index = self.blocking(move || T::parse(&mut input)).await;
                 let index = index.map_err(|error| remote.failed(error))?;
-                Ok(ParsedIndex { digest, index })
+                Ok(ParsedIndex {
+                    digest,
+                    index,
+                    first_listed: OnceCell::new(),
+                })
             };
             let parsed = self.server.cached(key, parse).await?;
             if parsed.digest == digest {
@@ -198,11 +222,8 @@ impl Context {
         let mut indexes = Vec::new();
         for remote in &self.source.remotes {
             let upstream = Upstream {
-                documents: None,
-                server: Arc::clone(&self.server),
-                remote: remote.clone(),
-                reads: Mutex::default(),
-                permit: Some(ParsePermit::new(self.tenant())),
+                needs_times: self.source.policy.cutoff(self.now()).is_some(),
+                ..Upstream::new(&self.server, remote, Some(ParsePermit::new(self.tenant())))
             };
             let index = Box::pin(upstream.large_index(locations)).await?;
             indexes.extend(index.map(|index| (remote.id.0, index)));

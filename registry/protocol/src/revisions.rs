@@ -180,13 +180,42 @@ impl Context {
         self.bind_remote(&candidates, &upstream.remote).await
     }
 
-    /// Fails if an upstream's version of a name is newer than the minimum age.
-    pub fn check_age(&self, name: &str, published: Timestamp) -> Result<()> {
-        match self.source.policy.cutoff_of(name, self.now()) {
-            Some(cutoff) if published > cutoff => {
-                Err(self.too_new(&format!("this revision of {name}")))
+    /// Fails if an upstream's revision of a name is newer than the minimum age. `reference` is how it was requested.
+    ///
+    /// The publisher chooses the stated time, so a revision to which a branch or tag has moved is no older than the first
+    /// request that saw it there.
+    #[boxed::future]
+    pub async fn check_age(
+        &self,
+        upstream: &Upstream,
+        (name, reference, revision): (&str, &str, &str),
+        stated: Timestamp,
+    ) -> Result<()> {
+        let Some(cutoff) = self.source.policy.cutoff_of(name, self.now()) else {
+            return Ok(());
+        };
+        let key = |kind: &str, value: &str| format!("{kind} {} {value}", name.to_lowercase());
+        let (first, arrival) = (key("first-revision", reference), key("moved-to", revision));
+        let mut arrived = upstream.record(&arrival).await?.map(|it| it.0);
+        if arrived.is_none() && reference != revision {
+            match upstream.record(&first).await? {
+                None => {
+                    upstream
+                        .save_record(&first, revision.as_bytes().to_vec())
+                        .await?
+                }
+                Some((_, known)) if known == revision => {}
+                Some(_) => {
+                    upstream
+                        .save_record(&arrival, reference.as_bytes().to_vec())
+                        .await?;
+                    arrived = Some(self.now());
+                }
             }
-            _ => Ok(()),
+        }
+        match arrived.max(Some(stated)) > Some(cutoff) {
+            true => Err(self.too_new(&format!("this revision of {name}"))),
+            false => Ok(()),
         }
     }
 

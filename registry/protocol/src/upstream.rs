@@ -27,6 +27,8 @@ pub struct Upstream {
     /// Only the reader of a whole catalog has one.
     pub(crate) permit: Option<ParsePermit>,
     pub(crate) documents: Option<Arc<dyn crate::Documents>>,
+    /// Whether it is read for a registry with a minimum age.
+    pub(crate) needs_times: bool,
 }
 
 impl Upstream {
@@ -41,6 +43,7 @@ impl Upstream {
             reads: Mutex::default(),
             permit,
             documents: None,
+            needs_times: false,
         }
     }
 
@@ -271,7 +274,11 @@ impl Context {
             Subject::Package(_) => None,
             Subject::Catalog(_) => Some(ParsePermit::new(self.tenant())),
         };
-        let (upstream, format) = (Upstream::new(&self.server, remote, permit), self.format);
+        let upstream = Upstream {
+            needs_times,
+            ..Upstream::new(&self.server, remote, permit)
+        };
+        let format = self.format;
         let mut packages = self.parse_listing(&upstream, subject).await?;
         let removed = Box::pin(self.restore_removed(remote, subject, &mut packages)).await?;
         let refused = Box::pin(self.yank_refused(remote, subject, &mut packages)).await?;

@@ -57,6 +57,9 @@ impl Subdir {
             (
                 it.digest.as_bytes(),
                 self.cutoff.map(|time| it.index.count_until(time)),
+                self.cutoff
+                    .zip(it.first_listed.get())
+                    .map(|(time, it)| it.count_until(time)),
             )
         });
         format!(
@@ -182,13 +185,17 @@ impl Subdir {
             .collect();
         let cutoff = self.cutoff.filter(|_| !(self.is_exempt)(&package.name));
         for (remote, parsed) in &self.upstreams {
-            parsed.index.visit(&package.name, format, |record| {
-                let is_old_enough = cutoff.is_none() || record.published <= cutoff;
-                match is_old_enough && remotes.get(record.version) == Some(remote) {
-                    true => output.record(record.file, record.json),
-                    false => Ok(()),
-                }
-            })?;
+            parsed.index.visit(
+                (&package.name, format),
+                parsed.first_listed.get(),
+                |record| {
+                    let is_old_enough = cutoff.is_none() || record.published <= cutoff;
+                    match is_old_enough && remotes.get(record.version) == Some(remote) {
+                        true => output.record(record.file, record.json),
+                        false => Ok(()),
+                    }
+                },
+            )?;
         }
         Ok(())
     }

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, Read};
 
 use registry_protocol::{
-    Checksums, Error, FileSource, LargeIndex, PackageIndex, Release, ReleaseFile, Result, Upstream,
-    encode_segment,
+    Checksums, Error, FileSource, FirstListed, LargeIndex, PackageIndex, Release, ReleaseFile,
+    Result, Upstream, encode_segment,
 };
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -125,6 +125,18 @@ impl LargeIndex for Repodata {
     fn bytes(&self) -> usize {
         self.bytes
     }
+
+    fn visit_files(&self, visit: &mut dyn FnMut(&str)) -> Result<()> {
+        for name in self.packages.keys() {
+            for format in 0..FORMATS.len() {
+                self.visit((name, format), None, |record| {
+                    visit(record.file);
+                    Ok(())
+                })?;
+            }
+        }
+        Ok(())
+    }
 }
 
 impl Repodata {
@@ -213,8 +225,8 @@ impl Repodata {
     /// Calls `visit` with a package's records of one of the [`FORMATS`].
     pub(super) fn visit(
         &self,
-        name: &str,
-        format: usize,
+        (name, format): (&str, usize),
+        listed: Option<&FirstListed>,
         mut visit: impl FnMut(Record<'_>) -> Result<()>,
     ) -> Result<()> {
         for (block, size) in self
@@ -228,7 +240,8 @@ impl Repodata {
                 let mut fields = line.splitn(4, ' ');
                 let [file, version, time, json] =
                     std::array::from_fn(|_| fields.next().unwrap_or_default());
-                let published = time.parse::<u64>().ok().filter(|it| *it > 0).map(Timestamp);
+                let stated = time.parse::<u64>().ok().filter(|it| *it > 0).map(Timestamp);
+                let published = listed.map_or(stated, |it| it.date(file, stated));
                 visit(Record {
                     file,
                     version,
@@ -260,7 +273,12 @@ impl Repodata {
         }
     }
 
-    fn package(&self, subdir: &str, name: &str) -> Result<PackageIndex> {
+    fn package(
+        &self,
+        subdir: &str,
+        name: &str,
+        listed: Option<&FirstListed>,
+    ) -> Result<PackageIndex> {
         let directory = match self.base_url.trim_end_matches('/') {
             "" => subdir.to_owned(),
             url if url.contains("://") || url.starts_with('/') => url.to_owned(),
@@ -268,7 +286,7 @@ impl Repodata {
         };
         let mut package = self.outline(name, "");
         for format in 0..FORMATS.len() {
-            self.visit(name, format, |record| {
+            self.visit((name, format), listed, |record| {
                 let at = package
                     .releases
                     .binary_search_by(|it| it.version.as_str().cmp(record.version));
@@ -318,19 +336,19 @@ pub(super) async fn fetch(upstream: &Upstream, section: &str) -> Result<Vec<Pack
     );
     let needs_files = upstream.is_foreign();
     let read = move || {
-        let index = &parsed.index;
+        let (index, listed) = (&parsed.index, parsed.first_listed.get());
         Ok(match name.as_str() {
             "" if needs_files => index
                 .packages
                 .keys()
-                .map(|name| index.package(&subdir, name))
+                .map(|name| index.package(&subdir, name, listed))
                 .collect::<Result<_>>()?,
             "" => index
                 .packages
                 .keys()
                 .map(|name| index.outline(name, &remote))
                 .collect(),
-            name => vec![index.package(&subdir, name)?],
+            name => vec![index.package(&subdir, name, listed)?],
         })
     };
     upstream.blocking(read).await

@@ -196,6 +196,33 @@ async fn a_name_stays_with_the_remote_that_first_served_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_backdated_commit_waits_for_the_minimum_age() {
+    let (h, clock) = Harness::start_with_manual_clock(ALL).await;
+    let upstream = StaticUpstream::start().await;
+    let rules = VirtualSettings {
+        minimum_age_hours: 2,
+        ..VirtualSettings::default()
+    };
+    let all = connect(&h, &upstream.url, rules).await;
+    for (digit, status) in [("1", 200), ("2", 403), ("2", 200)] {
+        let id = digit.repeat(40);
+        let info = json!({"sha": id, "lastModified": "2001-01-01T00:00:00Z", "siblings": []});
+        for revision in ["main", &id] {
+            upstream.put(
+                &format!("/api/models/alice/demo/revision/{revision}"),
+                info.to_string(),
+            );
+        }
+        for revision in ["main", &id] {
+            let path = format!("{all}/api/models/alice/demo/revision/{revision}");
+            expect(status, h.get(&path).await);
+        }
+        h.forge.run_jobs().await;
+        clock.advance(Duration::from_secs(3 * 3600));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_virtual_registry_applies_patterns_and_the_minimum_age() {
     let (runtime, clock) = platform_testkit::manual_clock();
     let start =

@@ -141,6 +141,37 @@ async fn an_upstream_index_is_filtered_by_build_and_leads_to_no_other_host() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_backdated_build_waits_for_the_minimum_age() {
+    let (h, clock) = Harness::start_with_manual_clock(crate::registry_systems::ALL).await;
+    let upstream = StaticUpstream::start().await;
+    let rules = VirtualSettings {
+        minimum_age_hours: 2,
+        ..VirtualSettings::default()
+    };
+    let all = h.virtual_registry("conda", &upstream.url, rules).await;
+    let files = ["lib-1-0.conda", "lib-1-1.conda", "lib-2-0.conda"];
+    for (published, count) in [(1, 1), (3, 1), (3, 3)] {
+        let mut records = json!({});
+        for file in &files[..published] {
+            records[file] = json!({"name": "lib", "timestamp": 1, "indexed_timestamp": 1});
+            upstream.put(&format!("/noarch/{file}"), "content");
+        }
+        upstream.put(
+            "/noarch/repodata.json",
+            json!({"packages.conda": records}).to_string(),
+        );
+        let served = index(&h, &format!("{all}/noarch/repodata.json")).await;
+        assert_eq!(served["packages.conda"].as_object().unwrap().len(), count);
+        for (position, file) in files.iter().enumerate() {
+            let status = if position < count { 200 } else { 404 };
+            expect(status, h.get(&format!("{all}/noarch/{file}")).await);
+        }
+        h.forge.run_jobs().await;
+        clock.advance(std::time::Duration::from_secs(3 * 3600));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_public_remote_binds_a_name_only_in_one_subdir() {
     let h = Harness::start(crate::registry_systems::ALL).await;
     let (vendor, public) = (StaticUpstream::start().await, StaticUpstream::start().await);
