@@ -56,5 +56,8 @@ pub(crate) const MAX_TAG_HISTORY: usize = 100;
 /// The entries of an upstream's index that are dated by it.
 pub(crate) const MAX_DATED_ENTRIES: usize = 100;
 
-/// The most blobs of an upstream's manifest that are purged with it.
-pub(crate) const MAX_RECORDED_BLOBS: usize = 128;
+/// The most blobs of an upstream's manifest that are purged with it, and that a firewall serves.
+pub(crate) const MAX_RECORDED_BLOBS: usize = 256;
+
+/// The most tags and digests with one blob of an upstream that are judged, until one of them passes.
+pub(crate) const MAX_JUDGED_VERSIONS: u32 = 1000;

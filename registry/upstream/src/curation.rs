@@ -47,6 +47,11 @@ pub struct DeniedVersion {
 pub struct Denials(HashMap<(String, String), String>);
 
 impl Denials {
+    /// Returns whether the remote denies nothing.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Returns the message for clients if a version is denied.
     pub fn refusal(&self, name: &str, version: &str) -> Option<String> {
         if self.0.is_empty() {

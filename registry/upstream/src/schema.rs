@@ -58,7 +58,7 @@ CREATE INDEX registry_cache_expires ON registry_cache (expires, id)
 
 /// `scope` is a remote's id. A row of `registry_cached_files` ties a cache entry to a version. If an
 /// index lists it, `listing_hash` stands for that index, and `document` is the file's part of it as
-/// JSON, with the hash `digest`. `checked` is the time of a recent use.
+/// JSON, with the hash `digest`; for a part of an image, `document` is the manifest's digest. `checked` is the time of a recent use.
 const VERSIONS: &str = "
 CREATE TABLE registry_cached_files (
     id TEXT NOT NULL PRIMARY KEY,

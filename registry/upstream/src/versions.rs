@@ -35,6 +35,13 @@ pub enum Tracking {
     Probe,
     /// Only by the revalidation of its cache entry.
     Entry,
+    /// Like `Entry`, for a part of an image.
+    Part {
+        /// The digest of the manifest that the version last stood for.
+        manifest: String,
+        /// Whether serving the part depends on the record, which is then stored before the response.
+        is_required: bool,
+    },
 }
 
 /// The tie between cached content and a package's version.
@@ -74,6 +81,7 @@ impl VersionRecord {
                 file,
                 document,
             } => (scope.entry_id(listing), file, document),
+            Tracking::Part { manifest, .. } => (String::new(), "", manifest),
             Tracking::Probe | Tracking::Entry => (String::new(), "", ""),
         }
     }
@@ -191,7 +199,16 @@ impl Upstreams {
             let upsert = record.upsert(scope, &entry, now);
             if found.is_some() {
                 db.record_use(upsert.into()).await?;
-            } else if self.registry.state.reads.is_remote() && !remote.settings.skip_when_down {
+            } else if self.registry.state.reads.is_remote()
+                && !remote.settings.skip_when_down
+                && !matches!(
+                    record.tracking,
+                    Tracking::Part {
+                        is_required: true,
+                        ..
+                    }
+                )
+            {
                 self.record_after(entry, upsert);
             } else {
                 // The record keeps another remote from standing in for this one.
@@ -216,6 +233,22 @@ impl Upstreams {
             tasks.spawn("upstream probe", Box::pin(task));
         }
         Ok(is_removed)
+    }
+
+    /// Returns up to `limit` versions of a [part](Tracking::Part) with their manifests, the most recently used first.
+    #[boxed::future]
+    pub async fn versions_of_part(
+        &self,
+        (remote, fetch): (&Remote, &Fetch),
+        limit: u32,
+    ) -> Result<Vec<(String, String)>, UpstreamError> {
+        let select = "SELECT version, document FROM registry_cached_files WHERE entry_id = $1 ORDER BY checked DESC, id LIMIT $2";
+        let entry = remote.scope.entry_id(&fetch.locate(remote)?.1);
+        Ok(self
+            .registry
+            .db
+            .fetch_all(sql!(select, entry, limit))
+            .await?)
     }
 
     /// Asks whether the upstream has removed a file, and records the result.

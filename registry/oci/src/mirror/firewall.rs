@@ -28,6 +28,9 @@ pub trait ImageFirewall: Debug + Send + Sync {
     /// Returns whether a rule on vulnerabilities or licences applies to a manifest.
     async fn checks_content(&self, image: &UpstreamImage) -> Result<bool, RegistryError>;
 
+    /// Returns whether it can refuse manifests of an upstream's image.
+    async fn is_enforced(&self, remote: &Remote, name: &str) -> Result<bool, RegistryError>;
+
     /// Returns the refusal for a client that must not pull a manifest.
     async fn refusal(&self, image: UpstreamImage) -> Result<Option<Refusal>, RegistryError>;
 }
@@ -99,6 +102,13 @@ impl SignatureSource for RemoteImage<'_> {
 }
 
 impl RemoteImage<'_> {
+    pub(super) async fn is_firewalled(&self) -> Result<bool, OciError> {
+        Ok(match &self.context.firewall {
+            Some(firewall) => firewall.is_enforced(self.remote, &self.name).await?,
+            None => false,
+        })
+    }
+
     /// Fails if the remote's firewall refuses a manifest. The response to `HEAD` could not carry the
     /// message, so only `GET` is checked.
     pub(super) async fn check_firewall(

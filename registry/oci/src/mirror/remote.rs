@@ -119,6 +119,7 @@ impl<'a> RemoteImage<'a> {
                     .await
             }
             Endpoint::Blob(digest) => {
+                Box::pin(self.check_blob(digest)).await?;
                 let (fetch, digest) = (self.by_digest("blobs", digest), digest.to_string());
                 let Some(content) = context.upstreams.open(self.remote, &fetch).await? else {
                     return Ok(None);

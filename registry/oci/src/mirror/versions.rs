@@ -1,10 +1,12 @@
 //! Tags and digests as the versions of an upstream image, which can be denied and purged.
 
-use registry_upstream::VersionRecord;
+use http::Method;
+use registry_upstream::{Tracking, VersionRecord};
 
 use super::remote::{RemoteImage, RemoteManifest};
+use crate::digest::Digest;
 use crate::error::{Code, OciError};
-use crate::limits::MAX_RECORDED_BLOBS;
+use crate::limits::{MAX_JUDGED_VERSIONS, MAX_RECORDED_BLOBS};
 use crate::name::Reference;
 
 impl RemoteImage<'_> {
@@ -50,15 +52,58 @@ impl RemoteImage<'_> {
             &self.context.upstreams,
             Vec::from_iter(blobs.chain(manifests)),
         );
+        let record = VersionRecord {
+            tracking: Tracking::Part {
+                manifest: digest.clone(),
+                is_required: self.is_firewalled().await?,
+            },
+            ..VersionRecord::new(&self.name, version)
+        };
         for fetch in &requests {
-            upstreams
-                .record_file(
-                    (self.remote, fetch),
-                    &VersionRecord::new(&self.name, version),
-                )
-                .await;
+            upstreams.record_file((self.remote, fetch), &record).await;
         }
         self.check_denied(&digest).await?;
         Box::pin(self.check_firewall(reference, manifest)).await
+    }
+
+    /// Fails if all known manifests with a blob are refused. Behind a firewall, it also fails if none is known.
+    pub(super) async fn check_blob(&self, blob: &Digest) -> Result<(), OciError> {
+        let upstreams = &self.context.upstreams;
+        let (denials, is_firewalled) = (
+            upstreams.denials(self.remote).await?,
+            self.is_firewalled().await?,
+        );
+        if self.context.parts.method != Method::GET || denials.is_empty() && !is_firewalled {
+            return Ok(());
+        }
+        let fetch = self.by_digest("blobs", blob);
+        let mut refusal = None;
+        let versions = upstreams.versions_of_part((self.remote, &fetch), MAX_JUDGED_VERSIONS);
+        for (version, manifest) in versions.await? {
+            let denial =
+                (self.denial(&denials, &version)).or_else(|| self.denial(&denials, &manifest));
+            let verdict = match (denial, manifest.parse().map(Reference::Digest)) {
+                (Some(message), _) => Err(Code::Denied.error(message)),
+                _ if !is_firewalled => Ok(()),
+                (None, Ok(reference)) if let Some(manifest) = self.manifest(&reference).await? => {
+                    Box::pin(self.check_firewall(&reference, &manifest)).await
+                }
+                _ => continue,
+            };
+            match verdict {
+                Ok(()) => return Ok(()),
+                Err(error) => refusal = refusal.or(Some(error)),
+            }
+        }
+        let unknown = || {
+            let message = format!(
+                "the firewall serves a blob of {} only after a manifest that lists it",
+                self.name
+            );
+            Code::Denied.error(message)
+        };
+        refusal
+            .or_else(|| is_firewalled.then(unknown))
+            .map_or(Ok(()), Err)
     }
 }

@@ -85,6 +85,12 @@ impl ImageFirewall for Firewall {
         Ok(policy.checks_content() && !is_exempt(&policy.exempt, &image.name, &image.digest))
     }
 
+    async fn is_enforced(&self, remote: &Remote, name: &str) -> Result<bool, RegistryError> {
+        let policy = self.policy(remote.id).await?;
+        let has_rules = policy.checks_content() || !policy.signing_keys.is_empty();
+        Ok(has_rules && !policy.report_only && !is_exempt(&policy.exempt, name, ""))
+    }
+
     async fn refusal(&self, image: UpstreamImage) -> Result<Option<Refusal>, RegistryError> {
         let policy = self.policy(image.remote.id).await?;
         let (name, digest) = (image.name.as_str(), image.digest.as_str());

@@ -253,6 +253,40 @@ async fn proxied_images_are_scanned_before_their_first_pull() {
     }
 }
 
+#[tokio::test]
+async fn a_layer_is_served_only_with_a_manifest_that_passes() {
+    let t = Test::start().await;
+    let (shared, old, new) = (layer(&[("a", "text")]), debian("1"), debian("2"));
+    t.push("old", &[shared.clone(), old.clone()]).await;
+    t.push("new", &[shared.clone(), new.clone()]).await;
+    t.mirror().await;
+    t.advise(&["CVE-1-1|Debian:12|openssl|HIGH|2"]).await;
+    let statuses = async || {
+        let mut statuses = Vec::new();
+        for layer in [&shared, &old, &new] {
+            let digest = hex::encode(Sha256::digest(layer));
+            let path = format!("/v2/alice/container/app/blobs/sha256:{digest}");
+            let request = platform_testkit::Request::get(&path).by("alice");
+            statuses.push(t.h.forge.send(request).await.status);
+        }
+        statuses
+    };
+    t.firewall("container", json!({"severity": "high"}), 200)
+        .await;
+    assert_eq!(statuses().await, [403, 403, 403]);
+    assert!(t.refusal("container/app:old").await.contains("CVE-1-1"));
+    assert_eq!(statuses().await, [403, 403, 403]);
+    assert_eq!(t.refusal("container/app:new").await, "");
+    assert_eq!(statuses().await, [200, 403, 200]);
+    for policy in [
+        json!({"severity": "high", "report_only": true}),
+        json!({"severity": "high", "exempt": ["app"]}),
+    ] {
+        t.firewall("container", policy, 200).await;
+        assert_eq!(statuses().await, [200, 200, 200]);
+    }
+}
+
 async fn upstream_with_several_versions() -> Upstream {
     let (upstream, hash) = (Upstream::start().await, "0".repeat(64));
     let each = |line: &str| {

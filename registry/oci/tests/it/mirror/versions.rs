@@ -48,6 +48,7 @@ async fn a_removed_tag_is_served_until_it_is_denied_or_purged() {
         let refused = h.bob.manifest("GET", name, "v1").await;
         assert!(refused.fails(403, "DENIED").text().contains("malware"));
         h.bob.manifest("GET", name, "v2").await.ok(other_tag);
+        h.bob.blob("GET", name, "one").await.ok(other_tag);
         h.upstreams
             .allow_version(&remote, ("app", version))
             .await
