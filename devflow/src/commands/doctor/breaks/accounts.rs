@@ -56,4 +56,9 @@ pub(super) const BREAKS: &[Break] = &[
             WHERE r.state = 'active' AND e.rules NOT LIKE '%\"users\":[],\"teams\":[]%' \
             AND e.rules NOT LIKE '%\"obeys_admin_bypass\":true%' AND e.rules NOT LIKE '%\"admins_may_review\":true%'",
     },
+    Break {
+        effect: "if these runners have a container engine, each job needs its own credentials for a private image",
+        step: "add `credentials` to such jobs, and remove the private images that the engine pulled earlier",
+        query: "SELECT name FROM ci_runners WHERE is_ephemeral = 0 AND is_disabled = 0",
+    },
 ];

@@ -44,4 +44,36 @@ pub(super) const BREAKS: &[Break] = &[
              AND EXISTS (SELECT 1 FROM registry_registries g JOIN registry_cached_files f ON f.scope = g.id \
              WHERE g.type = 'container' AND f.name_key = u.name_key || '/' || p.name_key)",
     },
+    Break {
+        effect: "the minimum age of these registries counts a new version from when it was first seen",
+        step: "add urgent packages to `minimum_age_exempt`",
+        query: "SELECT u.name || '/' || g.name AS name FROM registry_registries g JOIN users u ON u.id = g.owner_id \
+             WHERE g.type IN ('composer', 'conda', 'helm', 'huggingface', 'rpm') \
+             AND g.settings LIKE '%\"minimum_age_hours\":%' AND g.settings NOT LIKE '%\"minimum_age_hours\":0%'",
+    },
+    Break {
+        effect: "these virtual RPM registries fail if an upstream lacks the `updateinfo` that it names",
+        step: "repair such an upstream's mirror",
+        query: "SELECT u.name || '/' || g.name AS name FROM registry_registries g JOIN users u ON u.id = g.owner_id \
+             WHERE g.type = 'rpm' AND g.settings LIKE '%\"kind\":\"virtual\"%'",
+    },
+    Break {
+        effect: "these virtual npm registries keep searches for local or denied names from their upstreams",
+        step: "search without such a word",
+        query: "SELECT u.name || '/' || g.name AS name FROM registry_registries g JOIN users u ON u.id = g.owner_id \
+             WHERE g.type = 'npm' AND g.settings LIKE '%\"kind\":\"virtual\"%'",
+    },
+    Break {
+        effect: "the firewalls of these remotes serve a layer only after a manifest that passes",
+        step: "have scripts request the manifest first, or exempt the image",
+        query: "SELECT u.name || '/' || g.name AS name FROM firewall_policies f \
+             JOIN registry_registries g ON g.id = f.remote_id JOIN users u ON u.id = g.owner_id \
+             WHERE g.type = 'container' AND f.settings NOT LIKE '%\"report_only\":true%'",
+    },
+    Break {
+        effect: "the trusted publishers of these owners are pinned to the id of the repository that they name",
+        step: "create a rule again after recreating its repository",
+        query: "SELECT u.name FROM trusted_publishers t JOIN users u ON u.id = t.owner_id \
+             WHERE t.rule LIKE '%\"repository\":%' AND t.rule NOT LIKE '%\"repository_id\":%'",
+    },
 ];
