@@ -1,5 +1,6 @@
 //! The answering side.
 
+use std::collections::HashMap;
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -8,6 +9,7 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use futures_core::Stream;
 use futures_util::StreamExt;
+use futures_util::future::{AbortHandle, abortable};
 use futures_util::stream::FuturesUnordered;
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 use tonic::body::Body;
@@ -119,6 +121,7 @@ impl<A: Answering> StreamingService<Bytes> for Shared<A> {
             calls: Some(calls),
             closing: self.closing.take(),
             answers: FuturesUnordered::new(),
+            running: HashMap::new(),
             frame: Filling::new(),
             gathering: Gathering::new(self.method),
         };
@@ -137,6 +140,8 @@ struct Conversation<A> {
     calls: Option<Streaming<Bytes>>,
     closing: Option<Pin<Box<WaitForCancellationFutureOwned>>>,
     answers: FuturesUnordered<Numbered>,
+    /// Stops each of `answers`, by the number of its call.
+    running: HashMap<u64, AbortHandle>,
     /// The answers that are ready, which wait for others that are so at the same time.
     frame: Filling,
     gathering: Gathering,
@@ -157,11 +162,7 @@ impl<A: Answering> Conversation<A> {
             match calls.poll_next_unpin(context) {
                 Poll::Ready(Some(Ok(frame))) => {
                     for piece in frame::read(frame)? {
-                        let connection = Arc::clone(&self.connection);
-                        let answer = self.answering.clone().answer(connection, piece.bytes);
-                        let number = piece.number;
-                        self.answers
-                            .push(Box::pin(async move { (number, answer.await) }));
+                        self.receive(piece);
                     }
                 }
                 Poll::Ready(Some(Err(_)) | None) => self.calls = None,
@@ -169,6 +170,23 @@ impl<A: Answering> Conversation<A> {
             }
         }
         Ok(())
+    }
+
+    fn receive(&mut self, piece: frame::Piece) {
+        let number = piece.number;
+        if piece.is_cancellation() {
+            if let Some(call) = self.running.get(&number) {
+                call.abort();
+            }
+            return;
+        }
+        let connection = Arc::clone(&self.connection);
+        let (answer, handle) = abortable(self.answering.clone().answer(connection, piece.bytes));
+        self.running.insert(number, handle);
+        self.answers.push(Box::pin(async move {
+            let cancelled = |_| Err(Status::cancelled("the caller cancelled the call"));
+            (number, answer.await.unwrap_or_else(cancelled))
+        }));
     }
 }
 
@@ -187,6 +205,7 @@ impl<A: Answering> Stream for Conversation<A> {
         while this.frame.len() < FRAME_BYTES
             && let Poll::Ready(Some((number, answer))) = this.answers.poll_next_unpin(context)
         {
+            this.running.remove(&number);
             this.frame.answer(number, &answer);
         }
         if !this.frame.is_empty() {

@@ -1,6 +1,6 @@
 //! Frames: a version byte, then pieces, each a number (8 bytes), a gRPC code (1 byte, zero for
 //! calls and for answers that are not failures), a length (4 bytes) and that many bytes; integers
-//! are little-endian.
+//! are little-endian. A caller cancels a call with an empty piece of its number and the code `CANCELLED`.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use tonic::{Code, Status};
@@ -44,6 +44,10 @@ impl Filling {
         self.push(number, Code::Ok, call);
     }
 
+    pub(crate) fn cancel(&mut self, number: u64) {
+        self.push(number, Code::Cancelled, &[]);
+    }
+
     pub(crate) fn answer(&mut self, number: u64, answer: &Result<Bytes, Status>) {
         match answer {
             Ok(answer) => self.push(number, Code::Ok, answer),
@@ -65,6 +69,10 @@ impl Filling {
 }
 
 impl Piece {
+    pub(crate) fn is_cancellation(&self) -> bool {
+        self.code == Code::Cancelled as u8
+    }
+
     /// What an answer says.
     pub(crate) fn into_answer(self) -> Result<Bytes, Status> {
         match Code::from_i32(i32::from(self.code)) {

@@ -43,6 +43,8 @@ struct State {
     waiting: VecDeque<Waiting>,
     /// Those that were sent, by number.
     out: HashMap<u64, Reply>,
+    /// The numbers of sent calls whose cancellation is to be sent. `None` if the line does not cancel.
+    cancelled: Option<Vec<u64>>,
     numbers: u64,
     /// Of the stream, when nothing was waiting.
     waker: Option<Waker>,
@@ -90,6 +92,13 @@ impl Line {
             tasks,
             shared: Arc::default(),
         }
+    }
+
+    /// Makes the peer stop working on a call whose future is dropped, as it does for a unary call.
+    #[must_use]
+    pub fn cancelling(self) -> Self {
+        self.shared.lock().cancelled = Some(Vec::new());
+        self
     }
 
     /// Makes one call. A call whose answer may be long goes by
@@ -268,6 +277,7 @@ impl Shared {
             Ended::Unknown => Phase::Unknown,
             Ended::Failed(_) => Phase::Closed,
         };
+        state.cancelled.iter_mut().for_each(Vec::clear);
         let sent = std::mem::take(&mut state.out).into_values();
         let waiting = std::mem::take(&mut state.waiting).into_iter();
         let replies: Vec<Reply> = sent.chain(waiting.map(|waiting| waiting.reply)).collect();
@@ -304,6 +314,13 @@ impl Stream for Outgoing {
             return Poll::Pending;
         }
         let mut frame = Filling::new();
+        if let Some(cancelled) = &mut state.cancelled {
+            while frame.len() < FRAME_BYTES
+                && let Some(number) = cancelled.pop()
+            {
+                frame.cancel(number);
+            }
+        }
         while frame.len() < FRAME_BYTES
             && let Some(waiting) = state.waiting.pop_front()
         {
@@ -338,8 +355,17 @@ impl Answer {
 
 impl Drop for Answer {
     fn drop(&mut self) {
-        if !self.received {
-            self.shared.lock().out.remove(&self.number);
+        if self.received {
+            return;
+        }
+        let mut state = self.shared.lock();
+        if state.out.remove(&self.number).is_some()
+            && let Some(cancelled) = &mut state.cancelled
+        {
+            cancelled.push(self.number);
+            let waker = state.waker.take();
+            drop(state);
+            waker.into_iter().for_each(Waker::wake);
         }
     }
 }

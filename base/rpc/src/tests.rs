@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use runtime::Runtime;
 use tokio::net::TcpListener;
 use tokio::sync::{Barrier, Notify};
+use tokio_util::sync::CancellationToken;
 use tonic::body::Body;
 use tonic::codegen::{BoxFuture, Service, http};
 use tonic::server::NamedService;
@@ -36,6 +37,8 @@ struct Echo {
     shared: Arc<AtomicUsize>,
     pair: Arc<Barrier>,
     reached: Arc<Notify>,
+    /// Cancelled when the answer to `hang` is dropped.
+    stopped: CancellationToken,
     conversations: Conversations,
 }
 
@@ -47,6 +50,7 @@ impl Echo {
             shared: Arc::default(),
             pair: Arc::new(Barrier::new(2)),
             reached: Arc::default(),
+            stopped: CancellationToken::new(),
             conversations: Conversations::default(),
         }
     }
@@ -69,6 +73,7 @@ impl Answering for Echo {
             }
             b"hang" => {
                 self.reached.notify_one();
+                let _stopped = self.stopped.clone().drop_guard();
                 std::future::pending().await
             }
             _ => Ok(call),
@@ -286,4 +291,17 @@ async fn a_call_that_is_given_up_leaves_nothing_behind() {
     }
     assert_eq!(line.calls_out(), 0);
     assert_eq!(line.call(numbered(1)).await.unwrap(), numbered(1));
+}
+
+#[tokio::test]
+async fn a_cancelling_line_stops_the_work_on_a_dropped_call() {
+    let echo = Echo::new(true);
+    let line = line(serving(&echo).await).cancelling();
+    tokio::select! {
+        _ = line.call(Bytes::from_static(b"hang")) => panic!("the call was answered"),
+        () = echo.reached.notified() => assert!(!echo.stopped.is_cancelled()),
+    }
+    echo.stopped.cancelled().await;
+    assert_eq!(line.call(numbered(1)).await.unwrap(), numbered(1));
+    assert_eq!(echo.requests(), (0, 1));
 }

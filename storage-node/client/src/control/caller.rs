@@ -25,6 +25,8 @@ const CALL_DEADLINE: Duration = Duration::from_secs(30);
 pub struct Caller {
     node: NodeId,
     line: Line,
+    /// Queries have a stream of their own, so that a write never waits behind a long result.
+    queries: Line,
     runtime: Runtime,
 }
 
@@ -33,7 +35,8 @@ impl Caller {
     pub fn new(node: NodeId, channel: Channel, runtime: Runtime) -> Self {
         Self {
             node,
-            line: Line::new(&METHOD, channel, Arc::clone(&runtime.tasks)),
+            line: Line::new(&METHOD, channel.clone(), Arc::clone(&runtime.tasks)),
+            queries: Line::new(&METHOD, channel, Arc::clone(&runtime.tasks)).cancelling(),
             runtime,
         }
     }
@@ -54,9 +57,10 @@ impl Caller {
         if bytes.len() > MAX_CALL_BYTES {
             return Err(NodeError::Malformed { node });
         }
-        // Reads may have long answers, which the small writes are not to wait behind.
         let exchange = if call.is_write() {
             self.line.call(bytes).boxed()
+        } else if call.is_query() {
+            self.queries.call(bytes).boxed()
         } else {
             self.line.call_alone(bytes).boxed()
         };

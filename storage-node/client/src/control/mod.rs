@@ -1,8 +1,8 @@
 //! What is asked of a node besides chunks, over gRPC.
 //!
 //! One method whose messages are a version byte and postcard, so there is no
-//! schema and no generated code; writes share a stream ([`rpc`]). The gRPC server is the caller's, so that Raft
-//! shares it: [`Incoming`] is what it serves, [`service`] what answers.
+//! schema and no generated code; writes share one stream and queries another ([`rpc`]). The gRPC server is the
+//! caller's, so that Raft shares it: [`Incoming`] is what it serves, [`service`] what answers.
 //!
 //! What it keeps true:
 //! - Only a peer whose certificate TLS has checked is answered.

@@ -133,6 +133,14 @@ impl Call {
         }
     }
 
+    /// Whether it is a query of the metadata, or the confirmation that precedes a cached one.
+    pub(crate) fn is_query(&self) -> bool {
+        matches!(
+            self,
+            Self::QueryIndexed { .. } | Self::QueryCacheable { .. } | Self::Confirm { .. }
+        )
+    }
+
     /// Whether it writes, so that its answer is short.
     pub(crate) fn is_write(&self) -> bool {
         matches!(
