@@ -18,7 +18,7 @@ use anyhow::{Context, Result, anyhow};
 use clap::Args;
 use platform_db::sql;
 
-use self::operations::{MIX, Operation};
+use self::operations::{MIX, Mix, Operation};
 use self::peer::Peer;
 use self::population::{MEMBERS, Population};
 use super::site::Site;
@@ -37,8 +37,11 @@ const MAX_DELAY: Duration = Duration::from_secs(5);
 pub(crate) struct Options {
     /// The users, rounded down to organisations of 50. Each has 5 repositories, 500 issues and 500
     /// package versions.
-    #[arg(long, default_value_t = 5000, value_parser = clap::value_parser!(u16).range(50..=10_000))]
+    #[arg(long, default_value_t = 5000, value_parser = clap::value_parser!(u16).range(50..=25_000))]
     users: u16,
+    /// The shares of the operations.
+    #[arg(long, value_enum, default_value_t = Mix::Team)]
+    mix: Mix,
     /// The number of frontends.
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..))]
     frontends: u8,
@@ -81,7 +84,13 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         let numbers = first..first + usize::from(rate) * usize::from(options.seconds);
         first = numbers.end;
         let (before, start) = (cpu_times(&processes)?, Instant::now());
-        let samples = drive(&site.addresses()?, None, population, numbers, rate)?;
+        let samples = drive(
+            &site.addresses()?,
+            None,
+            (population, options.mix),
+            numbers,
+            rate,
+        )?;
         let (after, elapsed) = (cpu_times(&processes)?, start.elapsed());
         users.extend(samples.iter().map(|sample| sample.user));
         println!("\n### {rate} operations per second, which took {elapsed:.1?}\n");
@@ -119,7 +128,7 @@ fn run_peer(options: &Options, program: &Path, directory: &Path) -> Result<()> {
         let samples = drive(
             std::slice::from_ref(&peer.target.address),
             Some(&peer),
-            peer::POPULATION,
+            (peer::POPULATION, options.mix),
             numbers,
             rate,
         )?;
@@ -160,7 +169,7 @@ fn cpu_times(processes: &[(String, u32)]) -> Result<Vec<Duration>> {
 fn drive(
     frontends: &[String],
     peer: Option<&Peer>,
-    population: Population,
+    load: (Population, Mix),
     numbers: Range<usize>,
     rate: u16,
 ) -> Result<Vec<Sample>> {
@@ -173,7 +182,7 @@ fn drive(
             if index >= numbers.len() {
                 return Ok(samples);
             }
-            let operation = Operation::new(numbers.start + index, population, frontends, &package);
+            let operation = Operation::new(numbers.start + index, load, frontends, &package);
             let operation = peer.into_iter().fold(operation, Operation::on_peer);
             let due = start + Duration::from_secs(index as u64) / u32::from(rate);
             sleep(due.saturating_duration_since(Instant::now()));
@@ -190,7 +199,8 @@ fn drive(
 
 fn print_latencies(samples: &[Sample]) {
     println!("| operation | done | failed | p50 | p95 | first error |\n|---|---|---|---|---|---|");
-    for (index, kind) in MIX.iter().enumerate() {
+    let has_samples = |index| samples.iter().any(|it| it.kind == index);
+    for (index, kind) in MIX.iter().enumerate().filter(|it| has_samples(it.0)) {
         print_row(kind.name, samples.iter().filter(|it| it.kind == index));
     }
     print_row("all", samples.iter());

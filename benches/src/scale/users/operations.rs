@@ -14,46 +14,63 @@ use crate::git::protocol::{self, Visit};
 use crate::packages::site::{ABBREVIATED, Package, get};
 use crate::web::client;
 
+/// The shares of the kinds of operation.
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub(super) enum Mix {
+    /// Pages, REST, git and npm.
+    Team,
+    /// GitLab's reference load: 500 API, 50 web, 50 fetch and 10 push requests in 610.
+    Reference,
+}
+
 /// A kind of operation.
 pub(super) struct Kind {
     pub(super) name: &'static str,
-    /// Its share of all operations.
-    percent: usize,
+    /// Its weight in each [`Mix`].
+    weights: [usize; 2],
     pub(super) run: fn(&Operation<'_>) -> Result<()>,
 }
 
-const fn kind(name: &'static str, percent: usize, run: fn(&Operation<'_>) -> Result<()>) -> Kind {
-    Kind { name, percent, run }
+const fn kind(
+    name: &'static str,
+    weights: [usize; 2],
+    run: fn(&Operation<'_>) -> Result<()>,
+) -> Kind {
+    Kind { name, weights, run }
 }
 
 pub(super) const MIX: [Kind; 17] = [
-    kind("page: dashboard", 6, |it| it.page("/")),
-    kind("page: repository", 8, |it| it.repository_page("")),
-    kind("page: file", 6, |it| {
+    kind("page: dashboard", [6, 8], |it| it.page("/")),
+    kind("page: repository", [8, 11], |it| it.repository_page("")),
+    kind("page: file", [6, 8], |it| {
         it.repository_page("/src/branch/main/file.txt")
     }),
-    kind("page: issue list", 6, |it| it.repository_page("/issues")),
-    kind("page: issue", 8, |it| it.repository_page(&it.issue())),
-    kind("page: packages", 2, |it| {
+    kind("page: issue list", [6, 8], |it| {
+        it.repository_page("/issues")
+    }),
+    kind("page: issue", [8, 11], |it| it.repository_page(&it.issue())),
+    kind("page: packages", [2, 4], |it| {
         it.page(&format!("/org{}/-/packages", it.organization))
     }),
-    kind("REST: repository", 6, |it| {
+    kind("REST: repository", [6, 143], |it| {
         it.rest(&format!("/repos/{}", it.repository))
     }),
-    kind("REST: issue list", 6, |it| {
+    kind("REST: issue list", [6, 143], |it| {
         it.rest(&format!("/repos/{}/issues", it.repository))
     }),
-    kind("REST: notifications", 6, |it| it.rest("/notifications")),
-    kind("REST: new issue", 1, |it| it.write("/issues")),
-    kind("REST: comment", 2, |it| {
+    kind("REST: notifications", [6, 143], |it| {
+        it.rest("/notifications")
+    }),
+    kind("REST: new issue", [1, 24], |it| it.write("/issues")),
+    kind("REST: comment", [2, 47], |it| {
         it.write(&format!("{}/comments", it.issue()))
     }),
-    kind("git: fetch without news", 12, |it| it.poll()),
-    kind("git: clone", 4, |it| it.clone_repository()),
-    kind("git: push", 2, |it| it.push()),
-    kind("npm: index of 100 versions", 10, |it| it.index()),
-    kind("npm: download", 14, |it| it.download()),
-    kind("npm: publish", 1, |it| it.publish()),
+    kind("git: fetch without news", [12, 38], |it| it.poll()),
+    kind("git: clone", [4, 12], |it| it.clone_repository()),
+    kind("git: push", [2, 10], |it| it.push()),
+    kind("npm: index of 100 versions", [10, 0], |it| it.index()),
+    kind("npm: download", [14, 0], |it| it.download()),
+    kind("npm: publish", [1, 0], |it| it.publish()),
 ];
 
 /// One user's action in their own organisation, on a new connection.
@@ -74,17 +91,19 @@ pub(super) struct Operation<'a> {
 }
 
 impl<'a> Operation<'a> {
-    /// Returns the operation of a number. Every 100 numbers hold the whole mix, and users take turns.
+    /// Returns the operation of a number. Each round of numbers holds the whole mix, and users take turns.
     pub(super) fn new(
         number: usize,
-        population: Population,
+        (population, mix): (Population, Mix),
         frontends: &[String],
         package: &'a Package,
     ) -> Self {
         let kinds = MIX.iter().enumerate();
-        let mut slots = kinds.flat_map(|(at, kind)| std::iter::repeat_n(at, kind.percent));
+        let mut slots =
+            kinds.flat_map(|(at, kind)| std::iter::repeat_n(at, kind.weights[mix as usize]));
+        let round = slots.clone().count();
         // The round shifts the slots, so that a kind meets all organisations and frontends.
-        let slot = (number * 37 + number / 100) % 100;
+        let slot = (number * 37 + number / round) % round;
         let user = 1 + number % population.users();
         let organization = (user - 1) % population.organizations;
         let choice = number / population.organizations % REPOSITORIES;
