@@ -37,7 +37,8 @@ pub(crate) const REFRESH_TIME: Duration = Duration::from_secs(1);
 pub(crate) const FEED_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The time without a successful read of the feed after which no repository counts as current.
-pub(crate) const FEED_MAX_AGE: Duration = Duration::from_secs(15);
+pub(crate) const FEED_MAX_AGE: Duration =
+    platform_db::IDLE_FEED_INTERVAL.saturating_add(Duration::from_secs(15));
 
 /// The most groups whose feeds are read at once.
 pub(crate) const CONCURRENT_FEEDS: usize = 16;

@@ -16,6 +16,11 @@ fn key_of(file: &str) -> FileKey {
     BlobId::of(file.as_bytes()).as_bytes().as_chunks().0[0]
 }
 
+/// Returns the keys of two records: the files of the first index, and the later ones.
+fn record_keys(locations: &[String]) -> [String; 2] {
+    ["first-files", "later-files"].map(|kind| format!("{kind} {}", locations.join(" ")))
+}
+
 /// The files that have appeared since an index was first read, with the times at which they did.
 #[derive(Debug, Default)]
 pub struct FirstListed(BTreeMap<FileKey, Timestamp>);
@@ -53,10 +58,14 @@ impl FirstListed {
 }
 
 impl Upstream {
+    fn record_key(&self, key: &str) -> String {
+        format!("{key} {}", self.url())
+    }
+
     /// Reads a record about the upstream from the remote's cache, with the time at which it was stored.
     #[boxed::future]
     pub(crate) async fn record(&self, key: &str) -> Result<Option<(Timestamp, Bytes)>> {
-        let (server, key) = (&self.server, format!("{key} {}", self.url()));
+        let (server, key) = (&self.server, self.record_key(key));
         let Some(entry) = server.upstreams.cached(&self.remote.scope, &key).await? else {
             return Ok(None);
         };
@@ -69,10 +78,22 @@ impl Upstream {
 
     #[boxed::future]
     pub(crate) async fn save_record(&self, key: &str, content: Vec<u8>) -> Result<()> {
-        let (upstreams, key) = (&self.server.upstreams, format!("{key} {}", self.url()));
+        let (upstreams, key) = (&self.server.upstreams, self.record_key(key));
         Ok(upstreams
             .cache_bytes(&self.remote.scope, &key, "", content.into())
             .await?)
+    }
+
+    /// Keeps the records of an index from expiring while it does not change.
+    #[boxed::future]
+    pub(crate) async fn keep_first_listed(&self, locations: &[String]) -> Result<()> {
+        for key in record_keys(locations) {
+            self.server
+                .upstreams
+                .cached(&self.remote.scope, &self.record_key(&key))
+                .await?;
+        }
+        Ok(())
     }
 
     /// Compares an index with the first one that was read at its locations. A missing index counts as an empty one.
@@ -90,20 +111,17 @@ impl Upstream {
             }
             Ok(keys)
         };
-        self.compare_with_first(&locations.join(" "), self.blocking(list).await?)
+        self.compare_with_first(locations, self.blocking(list).await?)
             .await
     }
 
     #[boxed::future]
     async fn compare_with_first(
         &self,
-        index: &str,
+        locations: &[String],
         files: BTreeSet<FileKey>,
     ) -> Result<FirstListed> {
-        let (first_key, later_key) = (
-            format!("first-files {index}"),
-            format!("later-files {index}"),
-        );
+        let [first_key, later_key] = record_keys(locations);
         let Some((_, first)) = self.record(&first_key).await? else {
             self.save_record(&first_key, files.into_iter().flatten().collect())
                 .await?;

@@ -91,6 +91,9 @@ impl Upstream {
         if self.needs_times && !locations.is_empty() {
             let compare = || Box::pin(self.first_listed(locations, parsed.clone()));
             match &parsed {
+                Some(parsed) if parsed.first_listed.initialized() => {
+                    self.keep_first_listed(locations).await?
+                }
                 Some(parsed) => parsed
                     .first_listed
                     .get_or_try_init(compare)

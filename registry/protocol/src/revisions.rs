@@ -182,8 +182,8 @@ impl Context {
 
     /// Fails if an upstream's revision of a name is newer than the minimum age. `reference` is how it was requested.
     ///
-    /// The publisher chooses the stated time, so a revision to which a branch or tag has moved is no older than the first
-    /// request that saw it there.
+    /// The publisher chooses the stated time, so a branch or tag that has moved is no older than the first request that
+    /// saw that. A request by id names content that the publisher cannot change.
     #[boxed::future]
     pub async fn check_age(
         &self,
@@ -194,22 +194,19 @@ impl Context {
         let Some(cutoff) = self.source.policy.cutoff_of(name, self.now()) else {
             return Ok(());
         };
-        let key = |kind: &str, value: &str| format!("{kind} {} {value}", name.to_lowercase());
-        let (first, arrival) = (key("first-revision", reference), key("moved-to", revision));
-        let mut arrived = upstream.record(&arrival).await?.map(|it| it.0);
-        if arrived.is_none() && reference != revision {
-            match upstream.record(&first).await? {
-                None => {
-                    upstream
-                        .save_record(&first, revision.as_bytes().to_vec())
-                        .await?
-                }
-                Some((_, known)) if known == revision => {}
+        let mut arrived = None;
+        if reference != revision {
+            let key = format!("revision {} {reference}", name.to_lowercase());
+            match upstream.record(&key).await? {
+                None => upstream.save_record(&key, revision.into()).await?,
+                Some((_, first)) if first == revision => {}
                 Some(_) => {
-                    upstream
-                        .save_record(&arrival, reference.as_bytes().to_vec())
-                        .await?;
-                    arrived = Some(self.now());
+                    let key = format!("{key} {revision}");
+                    let known = upstream.record(&key).await?;
+                    if known.is_none() {
+                        upstream.save_record(&key, revision.into()).await?;
+                    }
+                    arrived = Some(known.map_or(self.now(), |it| it.0));
                 }
             }
         }

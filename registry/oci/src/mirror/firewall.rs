@@ -155,7 +155,10 @@ impl RemoteImage<'_> {
     }
 
     /// Returns the request for a layer, unless it is non-distributable and the upstream lacks it.
-    async fn layer_request(&self, layer: &Descriptor) -> Result<Option<Fetch>, OciError> {
+    pub(super) async fn layer_request(
+        &self,
+        layer: &Descriptor,
+    ) -> Result<Option<Fetch>, OciError> {
         let (upstreams, fetch) = (
             &self.context.upstreams,
             self.by_digest("blobs", &layer.digest),

@@ -104,6 +104,13 @@ impl Pull<'_> {
                     }
                     failure = failure.or(Some(error));
                 }
+                // The manifest that lists it may have come from a later remote.
+                Err(error)
+                    if error.status == StatusCode::FORBIDDEN
+                        && matches!(self.endpoint, Endpoint::Blob(_)) =>
+                {
+                    failure = failure.or(Some(error));
+                }
                 served => return served,
             }
         }

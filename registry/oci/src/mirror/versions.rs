@@ -7,7 +7,18 @@ use super::remote::{RemoteImage, RemoteManifest};
 use crate::digest::Digest;
 use crate::error::{Code, OciError};
 use crate::limits::{MAX_JUDGED_VERSIONS, MAX_RECORDED_BLOBS};
+use crate::manifest::Descriptor;
 use crate::name::Reference;
+
+impl RemoteManifest {
+    fn blobs(&self) -> impl Iterator<Item = &Descriptor> {
+        self.parsed.config.iter().chain(&self.parsed.layers)
+    }
+
+    fn lists(&self, blob: &Digest) -> bool {
+        self.blobs().any(|it| it.digest == *blob)
+    }
+}
 
 impl RemoteImage<'_> {
     /// Fails if the remote denies a tag or a digest.
@@ -42,20 +53,19 @@ impl RemoteImage<'_> {
         };
         let manifests =
             [reference, &Reference::Digest(manifest.digest)].map(|it| self.manifest_request(it));
-        let blobs = manifest.parsed.config.iter().chain(&manifest.parsed.layers);
-        // A record makes the digest readable in this image, and the upstream has not checked that of a foreign layer.
-        let blobs = blobs
-            .filter(|it| !it.is_foreign())
-            .take(MAX_RECORDED_BLOBS)
-            .map(|it| self.by_digest("blobs", &it.digest));
-        let (upstreams, requests) = (
-            &self.context.upstreams,
-            Vec::from_iter(blobs.chain(manifests)),
-        );
+        let (upstreams, is_firewalled) = (&self.context.upstreams, self.is_firewalled().await?);
+        let mut requests = Vec::new();
+        for blob in manifest.blobs().take(MAX_RECORDED_BLOBS) {
+            // A record makes the digest readable in this image, so a foreign layer needs the upstream's word.
+            if !blob.is_foreign() || is_firewalled && self.context.parts.method == Method::GET {
+                requests.extend(self.layer_request(blob).await?);
+            }
+        }
+        requests.extend(manifests);
         let record = VersionRecord {
             tracking: Tracking::Part {
                 manifest: digest.clone(),
-                is_required: self.is_firewalled().await?,
+                is_required: is_firewalled || !upstreams.denials(self.remote).await?.is_empty(),
             },
             ..VersionRecord::new(&self.name, version)
         };
@@ -82,10 +92,19 @@ impl RemoteImage<'_> {
         for (version, manifest) in versions.await? {
             let denial =
                 (self.denial(&denials, &version)).or_else(|| self.denial(&denials, &manifest));
-            let verdict = match (denial, manifest.parse().map(Reference::Digest)) {
+            // A record of release 1.1.0 has only the version.
+            let reference = if manifest.is_empty() {
+                &version
+            } else {
+                &manifest
+            };
+            let verdict = match (denial, reference.parse::<Reference>()) {
                 (Some(message), _) => Err(Code::Denied.error(message)),
                 _ if !is_firewalled => Ok(()),
-                (None, Ok(reference)) if let Some(manifest) = self.manifest(&reference).await? => {
+                (None, Ok(reference))
+                    if let Some(manifest) = self.manifest(&reference).await?
+                        && manifest.lists(blob) =>
+                {
                     Box::pin(self.check_firewall(&reference, &manifest)).await
                 }
                 _ => continue,

@@ -287,6 +287,26 @@ async fn a_layer_is_served_only_with_a_manifest_that_passes() {
     }
 }
 
+#[tokio::test]
+async fn the_firewall_of_one_remote_does_not_hold_back_the_layers_of_a_later_one() {
+    let (t, empty, content) = (Test::start().await, Upstream::start().await, debian("2"));
+    t.push("new", std::slice::from_ref(&content)).await;
+    t.mirror().await;
+    t.registry(json!({"name": "first", "type": "container", "kind": "remote", "url": empty.url}))
+        .await;
+    t.firewall("first", json!({"severity": "high"}), 200).await;
+    t.registry(
+        json!({"name": "all", "type": "container", "kind": "virtual", "owners": [],
+        "remotes": ["first", "container"], "merge": ["app"]}),
+    )
+    .await;
+    assert_eq!(t.refusal("all/app:new").await, "");
+    let digest = hex::encode(Sha256::digest(&content));
+    let request =
+        platform_testkit::Request::get(&format!("/v2/alice/all/app/blobs/sha256:{digest}"));
+    assert_eq!(t.h.forge.send(request.by("alice")).await.body, content);
+}
+
 async fn upstream_with_several_versions() -> Upstream {
     let (upstream, hash) = (Upstream::start().await, "0".repeat(64));
     let each = |line: &str| {

@@ -165,13 +165,17 @@ impl Unpacker<'_> {
 
     /// Returns whether the archive has a directory.
     fn zip(&mut self, input: &mut (impl Read + Seek), level: u32) -> bool {
-        let left = &Cell::new(ZIP_BYTES);
+        let (length, left) = (
+            input.seek(SeekFrom::End(0)).unwrap_or(0),
+            &Cell::new(ZIP_BYTES),
+        );
         let Ok(mut archive) = zip::ZipArchive::new(Limited { input, left }) else {
             return false;
         };
-        left.set(u64::MAX);
+        // Members can overlap, and one that unpacks to nothing uses up no allowance.
+        left.set(length.saturating_mul(2));
         for index in 0..archive.len() {
-            if self.left.get() > 0
+            if self.left.get().min(left.get()) > 0
                 && let Ok(mut member) = archive.by_index(index)
             {
                 self.decoded(&mut member, level);

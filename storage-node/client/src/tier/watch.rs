@@ -4,7 +4,9 @@
 
 use std::time::Duration;
 
+use storage_node_api::feed_signal::FEED_TOPIC;
 use storage_node_api::limits::{MAX_TOPIC_BYTES, MAX_WATCH_WAIT};
+use storage_node_api::map::DEADLINE_VERSION;
 use storage_node_api::metadata::WatchCursor;
 
 use super::client::Client;
@@ -40,6 +42,10 @@ impl Client {
         let map = self.maps.current(&self.deadline()).await?;
         if topic.len() > MAX_TOPIC_BYTES {
             return None;
+        }
+        if topic == FEED_TOPIC && map.machine_version < DEADLINE_VERSION {
+            // Nodes of 1.1.0 never notify this topic, so its readers keep polling.
+            return Some(WatchCursor(after.0 + 1));
         }
         let patience = MAX_WATCH_WAIT + self.config.patience;
         for id in self.nearest(&map) {

@@ -213,7 +213,7 @@ async fn a_backdated_commit_waits_for_the_minimum_age() {
                 info.to_string(),
             );
         }
-        for revision in ["main", &id] {
+        for (revision, status) in [("main", status), (&id, 200)] {
             let path = format!("{all}/api/models/alice/demo/revision/{revision}");
             expect(status, h.get(&path).await);
         }
