@@ -81,12 +81,10 @@ pub(super) async fn fill(db: &Db, plan: &Plan) -> Result<()> {
 
 /// Returns the expression for the id at `number` modulo the length.
 fn choose(number: &str, ids: &[i64]) -> String {
-    let arms = (ids.iter().enumerate()).map(|(at, id)| format!("WHEN {at} THEN {id} "));
-    format!(
-        "CASE {number} % {} {}END",
-        ids.len(),
-        String::from_iter(arms)
-    )
+    // A `CASE` over thousands of ids would be longer than a statement may be.
+    let digits = String::from_iter(ids.iter().map(|id| format!("{id:016}")));
+    let count = ids.len();
+    format!("CAST(substr('{digits}', {number} % {count} * 16 + 1, 16) AS BIGINT)")
 }
 
 /// Runs a template for the numbers from 1 to `count`.

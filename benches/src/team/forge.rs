@@ -7,7 +7,7 @@ use jepsen::harness::{ADMINISTRATOR, Git, PASSWORD};
 use serde_json::{Value, json};
 
 use crate::git::commits::Base;
-use crate::git::http::{Connection, Target};
+use crate::git::http::{Connection, Request, Target};
 use crate::git::installed::Installed;
 use crate::git::protocol::{self, Update, Visit};
 use crate::gitea::{self, USER};
@@ -204,6 +204,29 @@ impl<'a> Forge<'a> {
         }
         wait_until_quiet(&self.processes)?;
         Ok(self)
+    }
+
+    /// Cancels DevFlow's workflow runs, which no runner takes.
+    pub(super) fn cancel_runs(&self) -> Result<()> {
+        let runs = format!("/api/v3/repos{ROOT}/actions/runs");
+        loop {
+            let mut connection = Connection::open(self.target())?;
+            let queued = format!("{runs}?status=queued&per_page=100");
+            let page: Value =
+                connection.send(Request::get(&queued), |it| Ok(serde_json::from_reader(it)?))?;
+            let Some(page) = page["workflow_runs"].as_array().filter(|it| !it.is_empty()) else {
+                return Ok(());
+            };
+            for run in page {
+                let path = format!("{runs}/{}/cancel", run["id"]);
+                let cancel = Request {
+                    method: "POST",
+                    ..Request::get(&path)
+                };
+                connection.send(cancel, |it| Ok(std::io::read_to_string(it)?))?;
+            }
+            wait_until_quiet(&self.processes)?;
+        }
     }
 
     fn target(&self) -> &Target {

@@ -15,7 +15,9 @@ use crate::gitea;
 use crate::processes::{of_cluster, total_time, wait_until_quiet};
 use crate::report::{median, millis};
 
-const IDLE_SECONDS: u32 = 20;
+const SETTLING: Duration = Duration::from_secs(20);
+/// A whole minute, so that it includes each job that runs every minute.
+const IDLE_SECONDS: u32 = 60;
 
 /// The content and the length of a run.
 #[derive(Debug, Args)]
@@ -77,22 +79,28 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             .map(|it| measure(it, &vec![kind; options.count.into()]));
         print_row(operation.name, [cluster?, one?, gitea?]);
     }
+    print_row(
+        "a second while the runs wait for a runner",
+        measure_idle(&forges)?,
+    );
+    forges[..2].iter().try_for_each(Forge::cancel_runs)?;
+    print_row("an idle second", measure_idle(&forges)?);
+    Ok(())
+}
+
+/// Returns the milliseconds of CPU that each forge takes in a second without requests.
+fn measure_idle(forges: &[Forge<'_>; 3]) -> Result<[f64; 3]> {
     let times = || {
         forges
             .iter()
             .map(|it| total_time(&it.processes))
             .collect::<Result<Vec<_>>>()
     };
-    let pause = Duration::from_secs(IDLE_SECONDS.into());
-    sleep(pause);
+    sleep(SETTLING);
     let before = times()?;
-    sleep(pause);
+    sleep(Duration::from_secs(IDLE_SECONDS.into()));
     let after = times()?;
-    print_row(
-        "a second without requests",
-        [0, 1, 2].map(|at| millis(after[at].saturating_sub(before[at]) / IDLE_SECONDS)),
-    );
-    Ok(())
+    Ok([0, 1, 2].map(|at| millis(after[at].saturating_sub(before[at]) / IDLE_SECONDS)))
 }
 
 /// Runs operations one after another, and returns the milliseconds of CPU for each, with the background work of writes.
