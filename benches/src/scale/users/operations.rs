@@ -220,17 +220,19 @@ impl<'a> Operation<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::{MIX, Operation, Package, Population};
+    use super::{MIX, Mix, Operation, Package, Population};
 
     #[test]
-    fn a_hundred_operations_hold_the_mix() -> anyhow::Result<()> {
+    fn a_round_of_operations_holds_the_mix() -> anyhow::Result<()> {
         let (package, frontends) = (Package::new(0, 0, 0..0)?, [String::new()]);
-        let mut counts = MIX.map(|_| 0);
-        for number in 300..400 {
-            let population = Population { organizations: 3 };
-            counts[Operation::new(number, population, &frontends, &package).kind] += 1;
+        for (mix, round) in [(Mix::Team, 100), (Mix::Reference, 610)] {
+            let mut counts = MIX.map(|_| 0);
+            for number in 3 * round..4 * round {
+                let load = (Population { organizations: 3 }, mix);
+                counts[Operation::new(number, load, &frontends, &package).kind] += 1;
+            }
+            assert_eq!(counts, MIX.map(|kind| kind.weights[mix as usize]));
         }
-        assert_eq!(counts, MIX.map(|kind| kind.percent));
         Ok(())
     }
 }
