@@ -168,6 +168,32 @@ async fn check_renamed(context: &Context, repo: &Repo, info: &Info) -> Result<()
     }
 }
 
+/// Returns the targets of the branches and tags, and the latest commits of the main branch.
+///
+/// Mirrors of the Hub refuse these routes in various ways. A commit that is not listed only has to wait.
+async fn existing_commits(upstream: &Upstream, repo: &Repo) -> Vec<String> {
+    let refs = read_list(upstream, repo, "refs").await;
+    let history = read_list(upstream, repo, &format!("commits/{MAIN}")).await;
+    let [refs, history] = [refs, history].map(|it| it.ok().flatten().unwrap_or_default());
+    let lists = [
+        (&refs["branches"], "targetCommit"),
+        (&refs["tags"], "targetCommit"),
+        (&history, "id"),
+    ];
+    let ids = lists.into_iter().flat_map(|(list, key)| {
+        let items = list.as_array().into_iter().flatten();
+        items.filter_map(move |it| it[key].as_str())
+    });
+    ids.map(str::to_owned).collect()
+}
+
+async fn read_list(upstream: &Upstream, repo: &Repo, route: &str) -> Result<Option<Value>> {
+    let parse: fn(&[u8], Timestamp) -> Result<Value> =
+        |bytes, _| parse::json("its list of refs or commits", bytes);
+    let found = upstream.parsed(request(repo, route, Freshness::Revalidate), parse);
+    Ok(Box::pin(found).await?.map(Arc::unwrap_or_clone))
+}
+
 /// Finds a revision in the first upstream that has the repository.
 pub(crate) async fn find(
     context: &Context,
@@ -195,8 +221,9 @@ pub(crate) async fn find(
             info.commit.version.as_str(),
             info.commit.published.unwrap_or_default(),
         );
+        let existing = Box::pin(existing_commits(&upstream, repo));
         context
-            .check_age(&upstream, (&repo.name, name, id), stated)
+            .check_age(&upstream, (&repo.name, id), stated, existing)
             .await?;
         for revision in [name, id] {
             context
@@ -218,12 +245,9 @@ pub(crate) async fn find(
 
 /// Returns the branches and tags from the first upstream that has the repository.
 pub(crate) async fn refs(upstreams: Vec<Upstream>, repo: &Repo) -> Result<Value> {
-    let parse: fn(&[u8], Timestamp) -> Result<Value> =
-        |bytes, _| parse::json("its list of refs", bytes);
     for upstream in upstreams {
-        let found = upstream.parsed(request(repo, "refs", Freshness::Revalidate), parse);
-        if let Some(refs) = Box::pin(found).await? {
-            return Ok(Value::clone(&refs));
+        if let Some(refs) = read_list(&upstream, repo, "refs").await? {
+            return Ok(refs);
         }
     }
     Err(repo.missing())

@@ -1,9 +1,11 @@
-//! Dates the files of a [large index](crate::LargeIndex) by when it first listed them, because publishers choose the stated dates.
+//! Dates revisions, and the files of a [large index](crate::LargeIndex), by their first appearance, because publishers
+//! choose the stated dates.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use runtime::Timestamp;
 
 use crate::limits::MAX_UPSTREAM_INDEX_BYTES;
@@ -64,7 +66,7 @@ impl Upstream {
 
     /// Reads a record about the upstream from the remote's cache, with the time at which it was stored.
     #[boxed::future]
-    pub(crate) async fn record(&self, key: &str) -> Result<Option<(Timestamp, Bytes)>> {
+    async fn record(&self, key: &str) -> Result<Option<(Timestamp, Bytes)>> {
         let (server, key) = (&self.server, self.record_key(key));
         let Some(entry) = server.upstreams.cached(&self.remote.scope, &key).await? else {
             return Ok(None);
@@ -77,7 +79,7 @@ impl Upstream {
     }
 
     #[boxed::future]
-    pub(crate) async fn save_record(&self, key: &str, content: Vec<u8>) -> Result<()> {
+    async fn save_record(&self, key: &str, content: Vec<u8>) -> Result<()> {
         let (upstreams, key) = (&self.server.upstreams, self.record_key(key));
         Ok(upstreams
             .cache_bytes(&self.remote.scope, &key, "", content.into())
@@ -113,6 +115,22 @@ impl Upstream {
         };
         self.compare_with_first(locations, self.blocking(list).await?)
             .await
+    }
+
+    /// Compares a revision with those that existed at the first request for its name.
+    #[boxed::future]
+    pub(crate) async fn first_requested(
+        &self,
+        name: &str,
+        revision: &str,
+        existing: BoxFuture<'_, Vec<String>>,
+    ) -> Result<FirstListed> {
+        let locations = [format!("revisions of {}", name.to_lowercase())];
+        let mut revisions = BTreeSet::from([key_of(revision)]);
+        if self.record(&record_keys(&locations)[0]).await?.is_none() {
+            revisions.extend(existing.await.iter().map(|it| key_of(it)));
+        }
+        self.compare_with_first(&locations, revisions).await
     }
 
     #[boxed::future]

@@ -180,37 +180,23 @@ impl Context {
         self.bind_remote(&candidates, &upstream.remote).await
     }
 
-    /// Fails if an upstream's revision of a name is newer than the minimum age. `reference` is how it was requested.
+    /// Fails if an upstream's revision of a name is newer than the minimum age.
     ///
-    /// The publisher chooses the stated time, so a branch or tag that has moved is no older than the first request that
-    /// saw that. A request by id names content that the publisher cannot change.
+    /// The publisher chooses the stated time, so a revision is no older than its first request. Exempt are the name's first
+    /// revision and those that `existing` lists, which is awaited only then.
     #[boxed::future]
     pub async fn check_age(
         &self,
         upstream: &Upstream,
-        (name, reference, revision): (&str, &str, &str),
+        (name, revision): (&str, &str),
         stated: Timestamp,
+        existing: BoxFuture<'_, Vec<String>>,
     ) -> Result<()> {
         let Some(cutoff) = self.source.policy.cutoff_of(name, self.now()) else {
             return Ok(());
         };
-        let mut arrived = None;
-        if reference != revision {
-            let key = format!("revision {} {reference}", name.to_lowercase());
-            match upstream.record(&key).await? {
-                None => upstream.save_record(&key, revision.into()).await?,
-                Some((_, first)) if first == revision => {}
-                Some(_) => {
-                    let key = format!("{key} {revision}");
-                    let known = upstream.record(&key).await?;
-                    if known.is_none() {
-                        upstream.save_record(&key, revision.into()).await?;
-                    }
-                    arrived = Some(known.map_or(self.now(), |it| it.0));
-                }
-            }
-        }
-        match arrived.max(Some(stated)) > Some(cutoff) {
+        let listed = upstream.first_requested(name, revision, existing).await?;
+        match listed.date(revision, Some(stated)) > Some(cutoff) {
             true => Err(self.too_new(&format!("this revision of {name}"))),
             false => Ok(()),
         }

@@ -27,7 +27,7 @@ pub(crate) const REFERENCE_KIND: &str = "registry_cache";
 pub(crate) const USAGE: UsageSource = UsageSource {
     kind: QuotaKind::Packages,
     digests: None,
-    rows: "SELECT owner_id, size FROM registry_cache GROUP BY owner_id, sha256, size",
+    rows: "SELECT owner_id, sha256, size FROM registry_cache GROUP BY owner_id, sha256, size",
 };
 
 /// A group of cache entries, such as those of one remote.

@@ -204,18 +204,34 @@ async fn a_backdated_commit_waits_for_the_minimum_age() {
         ..VirtualSettings::default()
     };
     let all = connect(&h, &upstream.url, rules).await;
-    for (digit, status) in [("1", 200), ("2", 403), ("2", 200)] {
-        let id = digit.repeat(40);
-        let info = json!({"sha": id, "lastModified": "2001-01-01T00:00:00Z", "siblings": []});
-        for revision in ["main", &id] {
-            upstream.put(
-                &format!("/api/models/alice/demo/revision/{revision}"),
-                info.to_string(),
-            );
-        }
-        for (revision, status) in [("main", status), (&id, 200)] {
-            let path = format!("{all}/api/models/alice/demo/revision/{revision}");
-            expect(status, h.get(&path).await);
+    let api = "/api/models/alice/demo";
+    let id = |digit: u8| digit.to_string().repeat(40);
+    let refs = json!({"branches": [], "tags": [{"name": "v1", "targetCommit": id(2)}]});
+    upstream.put(&format!("{api}/refs"), refs.to_string());
+    let history = json!([{"id": id(1)}, {"id": id(3)}]);
+    upstream.put(&format!("{api}/commits/main"), history.to_string());
+    // Commits 1 to 3 exist at the first request.
+    let rounds: [&[(&str, u8, u16)]; 3] = [
+        &[("main", 1, 200)],
+        &[
+            ("v1", 2, 200),
+            ("", 3, 200),
+            ("main", 4, 403),
+            ("", 4, 403),
+            ("", 5, 403),
+            ("v2", 6, 403),
+        ],
+        &[("main", 4, 200), ("", 5, 200), ("v2", 6, 200)],
+    ];
+    for round in rounds {
+        for &(name, commit, status) in round {
+            let id = id(commit);
+            let name = if name.is_empty() { &id } else { name };
+            let info = json!({"sha": id, "lastModified": "2001-01-01T00:00:00Z", "siblings": []});
+            for revision in [name, &id] {
+                upstream.put(&format!("{api}/revision/{revision}"), info.to_string());
+            }
+            expect(status, h.get(&format!("{all}{api}/revision/{name}")).await);
         }
         h.forge.run_jobs().await;
         clock.advance(Duration::from_secs(3 * 3600));
