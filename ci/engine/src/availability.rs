@@ -3,13 +3,13 @@
 use std::fmt::Debug;
 
 use async_trait::async_trait;
+use ci_protocol::action_policy::matches_wildcard;
 use domain::Repository;
-use platform_db::{Batch, DbError, sql};
+use platform_db::DbError;
 
-use crate::{Engine, Job, RunId};
-
-/// The most runs that a change of the rules advances at once. The others follow at their next check.
-const WOKEN_RUNS: usize = 100;
+use crate::limits::message;
+use crate::rules::{LEVELS, RuleChain};
+use crate::{Conclusion, Engine};
 
 /// Runners with the same labels and group.
 #[derive(Clone, Debug)]
@@ -22,11 +22,57 @@ pub struct RunnerPool {
     pub is_available: bool,
 }
 
-impl RunnerPool {
-    pub(crate) fn matches(&self, job: &Job) -> bool {
-        job.labels.iter().all(|label| self.labels.contains(label))
-            && (job.runner_group.is_empty()
-                || job.runner_group.to_lowercase() == self.group.to_lowercase())
+/// The runner that a job needs.
+#[derive(Clone, Copy)]
+pub(crate) struct Requirement<'a> {
+    pub(crate) labels: &'a [String],
+    pub(crate) group: &'a str,
+}
+
+impl Requirement<'_> {
+    /// Returns whether a matching pool is available, or `None` if none matches.
+    pub(crate) fn availability(self, pools: &[RunnerPool]) -> Option<bool> {
+        let matching = pools.iter().filter(|pool| {
+            self.labels.iter().all(|label| pool.labels.contains(label))
+                && (self.group.is_empty() || self.group.to_lowercase() == pool.group.to_lowercase())
+        });
+        matching.map(|pool| pool.is_available).max()
+    }
+
+    /// Returns the message of a queued job, which says why no runner takes it.
+    pub(crate) fn message(self, availability: Option<bool>) -> String {
+        let labels = match self.labels {
+            [] => None,
+            [label] => Some(format!("with the label {label}")),
+            labels => Some(format!("with the labels {}", labels.join(", "))),
+        };
+        let group = (!self.group.is_empty()).then(|| format!("in the group {}", self.group));
+        let needed = Vec::from_iter(labels.into_iter().chain(group)).join(" ");
+        message(&match availability {
+            Some(true) => String::new(),
+            Some(false) => format!("Every runner {needed} is offline, disabled or paused."),
+            None => format!("This repository has no runner {needed}."),
+        })
+    }
+
+    /// Returns the level of the innermost matching rule, and how it ends a job without a runner, unless the job waits.
+    pub(crate) fn ending_rule(self, rules: &RuleChain) -> Option<(&'static str, Conclusion)> {
+        let matches = |patterns: &[String]| {
+            patterns.iter().any(|pattern| {
+                pattern == "*" || self.labels.iter().any(|it| matches_wildcard(pattern, it))
+            })
+        };
+        for (level, rules) in LEVELS.into_iter().zip(&rules.0).rev() {
+            let rules = &rules.label_rules;
+            if matches(&rules.wait) {
+                return None;
+            } else if matches(&rules.skip) {
+                return Some((level, Conclusion::Skipped));
+            } else if matches(&rules.fail) {
+                return Some((level, Conclusion::Failure));
+            }
+        }
+        None
     }
 }
 
@@ -48,6 +94,17 @@ pub trait RequiredChecks: Debug + Send + Sync {
 }
 
 impl Engine {
+    /// Returns the pools that may take a repository's jobs, if they are known.
+    pub(crate) async fn pools(
+        &self,
+        repository: &Repository,
+    ) -> Result<Option<Vec<RunnerPool>>, DbError> {
+        match self.runners.get() {
+            Some(runners) => runners.pools(repository).await,
+            None => Ok(None),
+        }
+    }
+
     /// Sets the source of runners. Only the first call has an effect.
     pub fn set_runner_directory(&self, directory: impl RunnerDirectory + 'static) {
         self.runners.get_or_init(|| Box::new(directory));
@@ -56,18 +113,5 @@ impl Engine {
     /// Sets the source of required checks. Only the first call has an effect.
     pub fn set_required_checks(&self, checks: impl RequiredChecks + 'static) {
         self.required_checks.get_or_init(|| Box::new(checks));
-    }
-
-    /// Adds the statements that advance the runs that lack a runner, below a holder of rules.
-    #[boxed::future]
-    pub async fn wake_runs_without_runner(
-        &self,
-        holder: i64,
-        batch: &mut Batch,
-    ) -> Result<(), DbError> {
-        let query = "SELECT DISTINCT j.run_id FROM ci_jobs j JOIN repositories r ON r.id = j.repository_id \
-            WHERE j.status = 'queued' AND j.message <> '' AND CAST($1 AS BIGINT) IN (0, r.owner_id, r.id) LIMIT $2";
-        let runs: Vec<RunId> = self.db.fetch_all(sql!(query, holder, WOKEN_RUNS)).await?;
-        runs.into_iter().try_for_each(|run| self.wake(run, batch))
     }
 }

@@ -43,6 +43,7 @@ mod outside;
 mod policy;
 mod progress;
 mod query;
+mod queue_check;
 mod rerun;
 mod run;
 mod runtime_token;

@@ -50,8 +50,8 @@ pub const APPROVAL_TIMEOUT: Duration = DAY.saturating_mul(30);
 /// How long a job waits for a runner.
 pub const QUEUE_TIMEOUT: Duration = DAY;
 
-/// The shortest and the longest time between two checks of whether a queued job has runners.
-pub const RUNNER_CHECK_INTERVALS: (Duration, Duration) = (MINUTE, MINUTE.saturating_mul(15));
+/// The time between two checks of whether the queued jobs have runners.
+pub const QUEUE_CHECK_INTERVAL: Duration = MINUTE;
 
 /// The time after which a job whose runner has never reported on it is queued again.
 pub const FIRST_REPORT_TIMEOUT: Duration = MINUTE;

@@ -74,6 +74,8 @@ impl Module for Engine {
         });
         let sweeps = Schedule::every(Duration::from_secs(6 * 60 * 60));
         registry.schedule(sweeps, self.clone(), cleanup::sweep);
+        let checks = Schedule::every(crate::limits::QUEUE_CHECK_INTERVAL);
+        registry.schedule(checks, self.clone(), crate::queue_check::check);
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -183,7 +183,7 @@ impl Context {
         let mut batch = self.audit("ci.policy.edit", &details);
         let (engine, holder) = (&self.engine, self.rule_holders().pop().unwrap_or(SITE));
         if matches!(change, RuleChange::Labels(_)) {
-            engine.wake_runs_without_runner(holder, &mut batch).await?;
+            engine.check_queue(&mut batch)?;
         }
         batch.push(change.save(holder));
         engine.db.execute(batch).await?;

@@ -4,12 +4,13 @@ use async_trait::async_trait;
 use ci_dispatch::limits::{ABSENT_AFTER, OFFLINE_AFTER, POOL_MEMORY};
 use ci_dispatch::runners::RunnerScope;
 use ci_engine::Conclusion::{Failure, Skipped, Success};
+use ci_engine::limits::{QUEUE_CHECK_INTERVAL, QUEUE_TIMEOUT};
 use ci_engine::rules::{ActionRules, LabelRules, RuleChange, SITE};
 use ci_engine::{CheckMatcher, RequiredChecks, Rerun, Status};
 use ci_protocol::runner::{DeclareRequest, RunnerResponse};
 use ci_testkit::SHA;
 use domain::{DbError, Repository};
-use platform_db::Batch;
+use platform_db::{Batch, sql};
 use platform_testkit::Request;
 
 use crate::ci_dispatch::{Fixture, workflow};
@@ -30,10 +31,7 @@ async fn set_labels(f: &Fixture, holder: i64, lists: [&str; 3]) {
         lists.map(|it| Vec::from_iter(it.split_whitespace().map(str::to_owned)));
     let change = RuleChange::Labels(LabelRules { wait, skip, fail });
     let (engine, mut batch) = (&f.h.engine, Batch::from(change.save(holder)));
-    engine
-        .wake_runs_without_runner(holder, &mut batch)
-        .await
-        .unwrap();
+    engine.check_queue(&mut batch).unwrap();
     engine.db.execute(batch).await.unwrap();
 }
 
@@ -80,6 +78,32 @@ async fn a_missing_runner_is_reported_at_once_and_failed_jobs_run_again_meanwhil
     h.complete(&run, "ship", Success).await;
     assert_eq!(h.reload(&run).await.conclusion, Some(Success));
     assert!(description(&f, "CI (push)").await.contains("no runner"));
+}
+
+#[tokio::test]
+async fn a_waiting_run_advances_only_when_its_runners_or_rules_change() {
+    let f = Fixture::start(|_| {}).await;
+    let (h, run) = (&f.h, f.h.run(&workflow("desk", 1)).await);
+    let after = async |time| {
+        h.forge.run_jobs().await;
+        h.clock.advance(time);
+        h.forge.run_jobs().await;
+        h.job(&run, "test").await
+    };
+    assert!(after(OFFLINE_AFTER).await.message.contains("has no runner"));
+    let next = sql!("SELECT min(run_at) FROM jobs WHERE name = 'ci.advance'");
+    let next: u64 = h.engine.db.fetch_one(next).await.unwrap();
+    assert!(next > h.engine.db.now().plus(QUEUE_TIMEOUT / 2).millis());
+
+    f.runner("desk").await;
+    assert_eq!(after(QUEUE_CHECK_INTERVAL).await.message, "");
+    assert!(after(OFFLINE_AFTER).await.message.contains("offline"));
+
+    let other = h.run(&workflow("mac", 1)).await;
+    assert!(h.job(&other, "test").await.lacks_runner());
+    set_labels(&f, SITE, ["", "", "*"]).await;
+    assert_eq!(h.job(&other, "test").await.conclusion, Some(Failure));
+    assert_eq!(h.job(&run, "test").await.status, Status::Queued);
 }
 
 #[derive(Debug)]

@@ -1,25 +1,12 @@
 //! The transitions of a job that waits for a runner.
 
-use ci_protocol::action_policy::matches_wildcard;
 use domain::Repository;
 use platform_db::{DbError, sql};
 
 use super::Step;
-use crate::limits::{QUEUE_TIMEOUT, RUNNER_CHECK_INTERVALS, message};
-use crate::rules::LEVELS;
+use crate::availability::Requirement;
+use crate::limits::QUEUE_TIMEOUT;
 use crate::{Conclusion, Job, Status, status_context};
-
-/// Describes the runner that a job needs, as in “with the label linux”.
-fn requirement(job: &Job) -> String {
-    let labels = match job.labels.as_slice() {
-        [] => None,
-        [label] => Some(format!("with the label {label}")),
-        labels => Some(format!("with the labels {}", labels.join(", "))),
-    };
-    let group = &job.runner_group;
-    let group = (!group.is_empty()).then(|| format!("in the group {group}"));
-    Vec::from_iter(labels.into_iter().chain(group)).join(" ")
-}
 
 impl Step<'_> {
     /// Reads the rules and the runners, unless all jobs are past the queue.
@@ -29,13 +16,8 @@ impl Step<'_> {
             return Ok(());
         }
         let engine = self.engine;
-        let pools = async {
-            match engine.runners.get() {
-                Some(runners) => runners.pools(repository).await,
-                None => Ok(None),
-            }
-        };
-        (self.rules, self.pools) = tokio::try_join!(engine.rules(repository), pools)?;
+        (self.rules, self.pools) =
+            tokio::try_join!(engine.rules(repository), engine.pools(repository))?;
         let skips = (self.rules.0.iter()).any(|it| !it.label_rules.skip.is_empty());
         if let Some(checks) = engine.required_checks.get().filter(|_| skips) {
             self.required_checks = Some(checks.matcher(repository).await?);
@@ -54,21 +36,26 @@ impl Step<'_> {
         let Some(pools) = &self.pools else {
             return false;
         };
-        let matching = pools.iter().filter(|pool| pool.matches(&job));
-        let (is_available, needed) = (matching.map(|it| it.is_available).max(), requirement(&job));
-        let note = message(&match is_available {
-            Some(true) => String::new(),
-            Some(false) => format!("Every runner {needed} is offline, disabled or paused."),
-            None => format!("This repository has no runner {needed}."),
-        });
-        if is_available.is_none()
-            && let Some((conclusion, rule)) = self.label_verdict(&job)
+        let needed = Requirement {
+            labels: &job.labels,
+            group: &job.runner_group,
+        };
+        let availability = needed.availability(pools);
+        let note = needed.message(availability);
+        if availability.is_none()
+            && let Some((level, conclusion)) = needed.ending_rule(&self.rules)
         {
+            let (conclusion, reason) = match conclusion {
+                Conclusion::Skipped if self.is_required(&job) => (
+                    Conclusion::Failure,
+                    "It is not skipped, because a required check depends on it.".to_owned(),
+                ),
+                Conclusion::Skipped => (conclusion, format!("The {level}'s rules skip such jobs.")),
+                _ => (conclusion, format!("The {level}'s rules fail such jobs.")),
+            };
             self.jobs[index].plan.had_no_runner = true;
-            return self.complete(index, conclusion, &format!("{note} {rule}"));
+            return self.complete(index, conclusion, &format!("{note} {reason}"));
         }
-        let (shortest, longest) = RUNNER_CHECK_INTERVALS;
-        self.has_passed(self.now, self.now.since(job.since).clamp(shortest, longest));
         if note == job.message {
             return false;
         }
@@ -79,31 +66,6 @@ impl Step<'_> {
         self.bytes += note.len();
         self.jobs[index].message = note;
         true
-    }
-
-    /// Returns how the innermost matching rule ends a job without a runner, and a sentence about it.
-    fn label_verdict(&self, job: &Job) -> Option<(Conclusion, String)> {
-        let matches = |patterns: &[String]| {
-            patterns.iter().any(|pattern| {
-                pattern == "*" || job.labels.iter().any(|it| matches_wildcard(pattern, it))
-            })
-        };
-        for (level, rules) in LEVELS.into_iter().zip(&self.rules.0).rev() {
-            let rules = &rules.label_rules;
-            if matches(&rules.wait) {
-                return None;
-            } else if matches(&rules.skip) && self.is_required(job) {
-                let reason = "It is not skipped, because a required check depends on it.";
-                return Some((Conclusion::Failure, reason.to_owned()));
-            } else if matches(&rules.skip) {
-                let reason = format!("The {level}'s rules skip such jobs.");
-                return Some((Conclusion::Skipped, reason));
-            } else if matches(&rules.fail) {
-                let reason = format!("The {level}'s rules fail such jobs.");
-                return Some((Conclusion::Failure, reason));
-            }
-        }
-        None
     }
 
     /// Skips a job whose `if` is false. A required check fails instead if a rule skipped what it needs.
