@@ -156,6 +156,21 @@ impl<'a> Locator<'a> {
         }
     }
 
+    /// Sets the positions that threads have in `span`.
+    pub(crate) fn locate_all(
+        &mut self,
+        threads: &mut [Thread],
+        span: Span,
+    ) -> Result<(), ReadError> {
+        for thread in threads {
+            thread.position = self.locate(thread, span.commit(thread.side))?;
+            if thread.position.is_none() && thread.side == Side::New {
+                thread.replacement = self.replacement(thread, span.head)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Returns where the lines of a thread are in `commit`, or `None` if they changed.
     pub(crate) fn locate(
         &mut self,

@@ -30,6 +30,7 @@ mod store;
 mod submit;
 mod suggestion;
 mod summary;
+mod thread_lists;
 mod threads;
 mod types;
 mod viewed;

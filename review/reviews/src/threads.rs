@@ -9,7 +9,8 @@ use review_pulls::Pull;
 use serde_json::json;
 use tracker_core::Reactable;
 use tracker_core::SearchedTexts;
-use tracker_core::{Change, Kind, authorize};
+use tracker_core::query::{concat, is_in};
+use tracker_core::{Change, IssueId, Kind, authorize};
 
 use crate::anchor::Locator;
 use crate::error::{Result, ReviewError};
@@ -17,9 +18,16 @@ use crate::limits::{COMMENT_BYTES, COMMENTS};
 use crate::submit::check_comment;
 use crate::{CommentId, CommentSnapshot, Permissions, ReviewComment, Reviews, Span, Thread};
 
-/// The comments, aliased `c`, of the pull request `$1` that the account `$2` may see.
-const VISIBLE: &str = "FROM reviews r JOIN review_comments c ON c.review_id = r.id \
-    WHERE r.issue_id = $1 AND (r.sequence > 0 OR r.author_id = $2)";
+/// Returns `FROM` and `WHERE` for the comments `c` of some pull requests that an account may see.
+pub(crate) fn visible(pulls: &[IssueId], reader: Option<AccountId>) -> Statement {
+    let from = "FROM reviews r JOIN review_comments c ON c.review_id = r.id \
+        WHERE (r.sequence > 0 OR r.author_id = $1) AND r.issue_id";
+    is_in(sql!(from, reader), pulls)
+}
+
+/// The columns that measure the comments `c` against [`COMMENTS`] and [`COMMENT_BYTES`].
+pub(crate) const USAGE: &str =
+    "count(*) AS total, CAST(coalesce(sum(c.quoted_size + c.body_size), 0) AS BIGINT) AS bytes";
 
 /// The columns of the comment `c` of the review `r`.
 pub(crate) const SELECT_COMMENTS: &str = "SELECT c.id, c.thread_id, c.review_id, r.issue_id, r.author_id, \
@@ -47,11 +55,7 @@ pub(crate) fn delete_empty(pull: &Pull) -> Statement {
 
 /// Returns a statement that updates the number of submitted comments in the pull request's row.
 pub(crate) fn recount(pull: &Pull) -> Statement {
-    let count = sql!(
-        format!("SELECT count(*) {VISIBLE}"),
-        pull.issue.id,
-        None::<AccountId>
-    );
+    let count = concat([sql!("SELECT count(*)"), visible(&[pull.issue.id], None)]);
     Pull::count_review_comments(pull.issue.id, count)
 }
 
@@ -114,7 +118,18 @@ impl Reviews {
         reader: Option<AccountId>,
         only: Option<&[CommentId]>,
     ) -> Result<Vec<Thread>> {
-        let mut visible = SqlBuilder::new(sql!(VISIBLE, pull.issue.id, reader));
+        self.load_threads_of(&[pull.issue.id], reader, only).await
+    }
+
+    /// Together, the pull requests must be within the limits of one.
+    #[boxed::future]
+    pub(crate) async fn load_threads_of(
+        &self,
+        pulls: &[IssueId],
+        reader: Option<AccountId>,
+        only: Option<&[CommentId]>,
+    ) -> Result<Vec<Thread>> {
+        let mut visible = SqlBuilder::new(visible(pulls, reader));
         if let Some(ids) = only {
             visible
                 .push_in(
@@ -164,13 +179,7 @@ impl Reviews {
             return Ok(threads);
         }
         self.read_git(repository, move |services| {
-            let mut locator = Locator::new(services);
-            for thread in &mut threads {
-                thread.position = locator.locate(thread, span.commit(thread.side))?;
-                if thread.position.is_none() && thread.side == crate::Side::New {
-                    thread.replacement = locator.replacement(thread, span.head)?;
-                }
-            }
+            Locator::new(services).locate_all(&mut threads, span)?;
             Ok(threads)
         })
         .await
@@ -305,13 +314,16 @@ impl Reviews {
         pull: &Pull,
         reader: AccountId,
     ) -> Result<()> {
-        let check = format!(
-            "SELECT 1 AS fits FROM (SELECT count(*) AS total, coalesce(sum(c.quoted_size + c.body_size), 0) AS bytes \
-             {VISIBLE}) AS used WHERE total <= $3 AND bytes <= $4"
-        );
-        let guard = batch.push(
-            sql!(check, pull.issue.id, reader, COMMENTS, COMMENT_BYTES).guarded(Guard::Rows(1)),
-        );
+        let check = concat([
+            sql!(format!("SELECT 1 AS fits FROM (SELECT {USAGE}")),
+            visible(&[pull.issue.id], Some(reader)),
+            sql!(
+                ") AS used WHERE total <= $1 AND bytes <= $2",
+                COMMENTS,
+                COMMENT_BYTES
+            ),
+        ]);
+        let guard = batch.push(check.guarded(Guard::Rows(1)));
         match self.db().execute(batch).await {
             Err(error) if error.failed_guard() == Some(guard) => {
                 let size = COMMENT_BYTES >> 20;

@@ -14,7 +14,7 @@ use super::{commit, comparison, object, protection};
 use crate::context::Context;
 use crate::engine::{Error, Field, Result, Value};
 use crate::limits::GIT_NODE_BYTES;
-use crate::objects::RepositoryNode;
+use crate::objects::{RepositoryNode, pulls_of_branches};
 
 struct RefNode {
     name: RefName,
@@ -149,18 +149,15 @@ impl RepositoryObject for RefNode {
     }
 
     async fn load(items: &[&Self], repo: &Repo, field: &Field<'_>) -> Result<Vec<Value>> {
+        let branches: Vec<&str> = items
+            .iter()
+            .map(|it| it.name.as_branch().unwrap_or_default())
+            .collect();
         match field.name {
             "target" => targets(items, repo, field.cx).await,
-            "branchProtectionRule" | "refUpdateRule" => {
-                let branches: Vec<&str> = items
-                    .iter()
-                    .map(|it| it.name.as_branch().unwrap_or_default())
-                    .collect();
-                match field.name {
-                    "refUpdateRule" => protection::update_rules(field.cx, repo, &branches).await,
-                    _ => protection::of_branches(field.cx, repo, &branches).await,
-                }
-            }
+            "branchProtectionRule" => protection::of_branches(field.cx, repo, &branches).await,
+            "refUpdateRule" => protection::update_rules(field.cx, repo, &branches).await,
+            "associatedPullRequests" => pulls_of_branches(field, repo, &branches).await,
             "compare" => {
                 let mut values = Vec::new();
                 for item in items {

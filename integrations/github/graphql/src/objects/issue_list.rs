@@ -1,5 +1,7 @@
 //! The connections `issues` and `pullRequests`, with their filters.
 
+use std::collections::HashMap;
+
 use domain::{Repository, RepositoryKey};
 use github_models::issues::find_login;
 use platform_db::sql;
@@ -9,7 +11,7 @@ use tracker_core::{Condition, Kind, MilestoneId, TrackerError, name_key, readabl
 
 use crate::context::Context;
 use crate::engine::{Error, Field, Input, Result, Value};
-use crate::limits::PAGE;
+use crate::limits::{IDS_PER_QUERY, PAGE};
 use crate::links::Link;
 use crate::listing::{Listing, SortKey};
 
@@ -21,13 +23,15 @@ pub(super) enum Scope {
     /// Labels as one repository uses them, for an organisation's are shared.
     Label(RepositoryKey),
     Author,
+    /// Head branches, each by the id of one of its pull requests.
+    HeadBranch,
 }
 
 /// Returns the kind that a field reads, or `None` for either.
 pub(super) fn kind(field: &Field<'_>) -> Option<Kind> {
     match field.name {
         "issue" | "issues" => Some(Kind::Issue),
-        "pullRequest" | "pullRequests" => Some(Kind::Pull),
+        "pullRequest" | "pullRequests" | "associatedPullRequests" => Some(Kind::Pull),
         _ => None,
     }
 }
@@ -90,6 +94,12 @@ pub(super) async fn load(
             ]),
             "i.author_id",
         ),
+        Scope::HeadBranch => {
+            let from = "FROM pulls f JOIN pulls h ON h.head_repository_id = f.head_repository_id \
+                AND h.head_branch = f.head_branch JOIN issues i ON i.id = h.issue_id WHERE";
+            let from = concat([sql!(from), readable_condition(&cx.viewer), sql!("AND")]);
+            (from, "f.issue_id")
+        }
         Scope::Label(key) => {
             let from = "FROM issue_labels l JOIN issues i ON i.id = l.issue_id WHERE i.repository_id + 0 = $1 AND";
             (sql!(from, key), "l.label_id")
@@ -101,6 +111,7 @@ pub(super) async fn load(
             .flat_map(|it| [sql!("AND"), it.into_sql()]),
     );
     let (order, is_descending) = field.order();
+    let spans_repositories = matches!(scope, Scope::Author | Scope::HeadBranch);
     let listing = Listing {
         from: concat([from, sql!("i.is_pull = $1", is_pull), conditions]),
         parent,
@@ -108,10 +119,10 @@ pub(super) async fn load(
         key: SortKey::Number(match order {
             "COMMENTS" => "i.comment_count",
             "UPDATED_AT" => "i.updated",
-            _ if scope == Scope::Author => "i.created",
+            _ if spans_repositories => "i.created",
             _ => "i.number",
         }),
-        tie: if scope == Scope::Author {
+        tie: if spans_repositories {
             "i.id"
         } else {
             "i.number"
@@ -119,6 +130,25 @@ pub(super) async fn load(
         is_descending,
     };
     listing.links(field, parents, Link::Issue).await
+}
+
+/// Returns a connection of the pull requests from each of a repository's branches.
+#[boxed::future]
+pub(crate) async fn of_branches(
+    field: &Field<'_>,
+    repository: &Repository,
+    branches: &[&str],
+) -> Result<Vec<Value>> {
+    let select = "SELECT head_branch, min(issue_id) FROM pulls WHERE head_repository_id = $1 AND head_branch";
+    let mut parents = HashMap::new();
+    for names in branches.chunks(IDS_PER_QUERY) {
+        field.cx.budget.load(1)?;
+        let query = is_in(sql!(select, repository.key), names.iter().copied());
+        let query = concat([query, sql!("GROUP BY head_branch")]);
+        parents.extend(field.cx.db().fetch_all::<(String, i64)>(query).await?);
+    }
+    let parents = branches.iter().map(|it| parents.get(*it).copied());
+    load(field, Scope::HeadBranch, parents.collect(), None).await
 }
 
 /// The condition always names `is_closed`, which precedes the sort key in every index.

@@ -32,6 +32,7 @@ pub(crate) use account::AccountNode;
 pub(crate) use comment::{CommentNode, edge};
 use domain::Repository;
 pub(crate) use issue::IssueNode;
+pub(crate) use issue_list::of_branches as pulls_of_branches;
 pub(crate) use label::LabelNode;
 pub(crate) use milestone::MilestoneNode;
 pub(crate) use numbered::Numbered;

@@ -1,17 +1,15 @@
 //! Review threads and their comments.
-//!
-//! Git locates the threads of a pull request together, so they are loaded once for each pull request that has any.
 
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use github_core::NodeId;
 use platform_db::sql;
-use review_reviews::{Permissions, ReviewComment, Side, Span, Thread};
+use review_reviews::{Permissions, ReviewComment, Side, Thread};
 
 use super::review::reviewable;
 use super::text::{self, Text};
-use super::{PullNode, address, each};
+use super::{PullNode, address, by_repository, each};
 use crate::context::Context;
 use crate::engine::{Field, Object, Result, Value};
 use crate::git;
@@ -59,35 +57,35 @@ pub(super) async fn of_pulls(items: &[&PullNode], field: &Field<'_>) -> Result<V
 impl ThreadNode {
     #[boxed::future]
     pub(crate) async fn load_lists(cx: &Context, pulls: &[i64]) -> Result<Loaded> {
-        let select = sql!("SELECT DISTINCT issue_id FROM review_threads WHERE issue_id");
-        let (pulls, mut loaded) = (cx.rows::<i64>(select, pulls).await?, Vec::new());
-        for (id, parent) in reviewable(cx, &pulls).await? {
+        let parents = reviewable(cx, pulls).await?;
+        let (all, mut loaded) = (Vec::from_iter(parents.values()), Vec::new());
+        for (repository, indexes) in by_repository(all.iter().map(|it| &it.repository)) {
+            let ids = Vec::from_iter(indexes.iter().map(|&at| all[at].pull.issue.id));
             cx.budget.load(1)?;
-            let threads = cx
-                .reviews()
-                .threads(
-                    &cx.viewer,
-                    &parent.repository,
-                    &parent.pull,
-                    Span::of(&parent.pull),
-                )
-                .await?;
-            for thread in &threads {
-                let bodies: usize = thread.comments.iter().map(|it| it.body.len()).sum();
-                cx.budget.hold(
-                    thread.comments.len(),
-                    bodies + thread.hunk.len() + thread.quoted.len(),
-                )?;
+            for group in cx.reviews().thread_groups(&cx.viewer, &ids).await? {
+                cx.budget.load(1)?;
+                let pulls = Vec::from_iter(group.iter().map(|id| &parents[&id.0].pull));
+                let lists = cx
+                    .reviews()
+                    .threads_of_group(&cx.viewer, repository, &pulls);
+                for (id, threads) in lists.await? {
+                    loaded.push((id.0, Self::list(cx, &parents[&id.0], threads)?));
+                }
             }
-            let nodes = threads.into_iter().map(|thread| {
-                Value::object(Self {
-                    parent: Arc::clone(&parent),
-                    thread,
-                })
-            });
-            loaded.push((id, Value::list(nodes)));
         }
         Ok(loaded)
+    }
+
+    fn list(cx: &Context, parent: &Arc<PullNode>, threads: Vec<Thread>) -> Result<Value> {
+        for thread in &threads {
+            let bodies: usize = thread.comments.iter().map(|it| it.body.len()).sum();
+            let bytes = bodies + thread.hunk.len() + thread.quoted.len();
+            cx.budget.hold(thread.comments.len(), bytes)?;
+        }
+        Ok(Value::list(threads.into_iter().map(|thread| {
+            let parent = Arc::clone(parent);
+            Value::object(Self { parent, thread })
+        })))
     }
 
     #[boxed::future]

@@ -95,6 +95,8 @@ const PULL_FIELDS: &str = "
     closingIssuesReferences { nodes { title stateReason closedByPullRequestsReferences { totalCount } } }
     comments(last: 1) { totalCount nodes { body author { login } authorAssociation reactions { totalCount } } }
     reviews { nodes { state author { login } commit { oid } } } latestReviews { totalCount }
+    reviewThreads { nodes { line comments { nodes { body } } } }
+    headRef { associatedPullRequests(states: OPEN) { nodes { number } } }
     reviewRequests { nodes { requestedReviewer { __typename } } } timelineItems { nodes { __typename } }
     commits(last: 1) { nodes { commit { message statusCheckRollup { contexts { nodes { __typename } } } } } }
 ";
@@ -133,7 +135,7 @@ async fn a_list_runs_no_query_per_item() {
             alice POST ~/statuses/{head} {{"state": "success"}}
             alice POST ~/issues/{pull}/comments {{"body": "First"}}
             user{index} POST ~/issues/{pull}/comments {{"body": "Last on {pull}"}}
-            user{index} POST ~/pulls/{pull}/reviews {{"event": "APPROVE"}}
+            user{index} POST ~/pulls/{pull}/reviews {{"event": "APPROVE", "comments": [{{"path": "file", "line": 1, "body": "Note {pull}"}}]}}
         "#)).await;
     }
     site.project.forge.run_jobs().await;
@@ -147,10 +149,17 @@ async fn a_list_runs_no_query_per_item() {
             let before = count_queries(&registry);
             let found = data(&site.alice, &query, Value::Null).await;
             *least = (count_queries(&registry) - before).min(*least);
-            let comments = &found["repository"]["pullRequests"]["nodes"][size - 1]["comments"];
+            let (last, pull) = (
+                &found["repository"]["pullRequests"]["nodes"][size - 1],
+                size * 2,
+            );
             assert_eq!(
-                leaves(comments),
-                format!("user{size} NONE Last on {} 0 2", size * 2)
+                ["comments", "reviewThreads", "headRef"].map(|name| leaves(&last[name])),
+                [
+                    format!("user{size} NONE Last on {pull} 0 2"),
+                    format!("Note {pull} 1"),
+                    pull.to_string(),
+                ]
             );
         }
     }
