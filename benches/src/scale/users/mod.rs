@@ -6,6 +6,7 @@
 mod operations;
 mod peer;
 mod population;
+mod server;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -16,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
 use clap::Args;
+use jepsen::harness::Process;
 use platform_db::sql;
 
 use self::operations::{MIX, Mix, Operation};
@@ -51,6 +53,9 @@ pub(crate) struct Options {
     /// Keep the metadata in a PostgreSQL server that the run starts, instead of SQLite.
     #[arg(long)]
     postgres: bool,
+    /// Move the filled site to one `devflow serve` through a backup, and measure that.
+    #[arg(long, conflicts_with = "postgres")]
+    one_server: bool,
     /// The operations per second of each phase.
     #[arg(long, value_delimiter = ',', default_value = "100,200,300", value_parser = clap::value_parser!(u16).range(1..))]
     rates: Vec<u16>,
@@ -78,19 +83,20 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         organizations: usize::from(options.users) / MEMBERS,
     };
     population.create(&mut site)?;
+    let server = options.one_server.then(|| server::take_over(&mut site));
+    let server = server.transpose()?;
+    let (addresses, mut processes) = match &server {
+        Some(server) => (vec![server::address(server)?], ids([server])?),
+        None => (site.addresses()?, processes(&site)?),
+    };
+    processes.push(("all, with the clients".to_owned(), std::process::id()));
     println!("set up in {:.0?}", start.elapsed());
-    let (processes, mut first, mut users) = (processes(&site)?, 0, BTreeSet::new());
+    let (mut first, mut users) = (0, BTreeSet::new());
     for &rate in &options.rates {
         let numbers = first..first + usize::from(rate) * usize::from(options.seconds);
         first = numbers.end;
         let (before, start) = (cpu_times(&processes)?, Instant::now());
-        let samples = drive(
-            &site.addresses()?,
-            None,
-            (population, options.mix),
-            numbers,
-            rate,
-        )?;
+        let samples = drive(&addresses, None, (population, options.mix), numbers, rate)?;
         let (after, elapsed) = (cpu_times(&processes)?, start.elapsed());
         users.extend(samples.iter().map(|sample| sample.user));
         println!("\n### {rate} operations per second, which took {elapsed:.1?}\n");
@@ -104,16 +110,16 @@ pub(crate) fn run(options: &Options) -> Result<()> {
             };
             println!("| {name} | {share:.0} | {memory} |");
         }
-        let due = "SELECT count(*) FROM jobs WHERE state = 'queued' AND run_at <= $1";
-        let due = site.db.fetch_one::<u64>(sql!(due, site.db.now()));
-        println!(
-            "\n{} background jobs were waiting.",
-            site.runtime.block_on(due)?
-        );
+        if server.is_none() {
+            let due = "SELECT count(*) FROM jobs WHERE state = 'queued' AND run_at <= $1";
+            let due = site.db.fetch_one::<u64>(sql!(due, site.db.now()));
+            let due = site.runtime.block_on(due)?;
+            println!("\n{due} background jobs were waiting.");
+        }
     }
     let (active, all) = (users.len(), population.users());
     println!("\n{active} of {all} users took part.");
-    drop(site);
+    drop((server, site));
     options.gitea.as_ref().map_or(Ok(()), |program| {
         run_peer(options, program, directory.path())
     })
@@ -143,18 +149,23 @@ fn run_peer(options: &Options, program: &Path, directory: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Returns the names and ids of the processes. This one, which includes all others, is the last.
+fn ids<'a>(processes: impl IntoIterator<Item = &'a Process>) -> Result<Vec<(String, u32)>> {
+    let named = |it: &Process| {
+        Ok((
+            it.name().to_owned(),
+            it.id().context("a process has ended")?,
+        ))
+    };
+    processes.into_iter().map(named).collect()
+}
+
+/// Returns the names and ids of a cluster's processes.
 fn processes(site: &Site) -> Result<Vec<(String, u32)>> {
-    let mut processes = Vec::new();
-    for process in site.cluster.frontends.iter().chain(&site.cluster.nodes) {
-        let id = process.id().context("a process has ended")?;
-        processes.push((process.name().to_owned(), id));
-    }
+    let mut processes = ids(site.cluster.frontends.iter().chain(&site.cluster.nodes))?;
     if let Some(server) = &site.postgres {
         let id = server.id().context("PostgreSQL has ended")?;
         processes.push(("PostgreSQL".to_owned(), id));
     }
-    processes.push(("all, with the clients".to_owned(), std::process::id()));
     Ok(processes)
 }
 
