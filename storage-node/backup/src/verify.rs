@@ -3,12 +3,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use chunking::ChunkId;
-
 use crate::backups::{FindError, find};
 use crate::destination::{Destination, ObjectError};
 use crate::format::{BackupId, Damage, Totals};
-use crate::packs::{index_name, pack_name, read_index, read_pack};
+use crate::packs::{decode, index_name, pack_name, read_index, read_pack};
 use crate::progress::Progress;
 use crate::rate::Rate;
 use crate::records::Records;
@@ -54,7 +52,7 @@ pub async fn verify(
         for entry in &index.entries {
             let from = entry.offset as usize;
             let chunk = bytes.get(from..from + entry.length as usize);
-            if chunk.map(ChunkId::of) != Some(entry.chunk) {
+            if chunk.is_none_or(|it| decode(entry.chunk, bytes.slice_ref(it)).is_none()) {
                 let damage = Damage::Chunk(entry.chunk);
                 return Err(ObjectError::damaged(&name, damage).into());
             }

@@ -47,6 +47,7 @@ pub(crate) struct Index {
 pub(crate) struct Entry {
     pub(crate) chunk: ChunkId,
     pub(crate) offset: u32,
+    /// As stored.
     pub(crate) length: u32,
 }
 

@@ -1,11 +1,10 @@
 use chunking::ChunkRef;
 use serde::{Deserialize, Serialize};
 use storage_node_api::dump::AppliedMigration;
-use storage_node_api::map::ACCESS_VERSION;
-use storage_node_api::map::{MODULES_VERSION, Policies};
+use storage_node_api::map::Policies;
 use storage_node_api::{ClusterId, Generation, MapEpoch, Timestamp};
 
-use super::{BackupId, PackId, Sealed};
+use super::{BackupId, PackId, Sealed, VERSION};
 
 /// One backup. It is written after everything that it names.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,10 +72,6 @@ impl Sealed for Manifest {
     const MAGIC: [u8; 4] = *b"DFbm";
 
     fn version(&self) -> u8 {
-        match self.machine_version {
-            ..MODULES_VERSION => 1,
-            MODULES_VERSION..ACCESS_VERSION => 2,
-            ACCESS_VERSION.. => 3,
-        }
+        VERSION
     }
 }

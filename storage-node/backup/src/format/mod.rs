@@ -2,7 +2,7 @@
 //!
 //! | object | holds |
 //! |---|---|
-//! | `packs/<id>` | chunks one after the other; the id is the BLAKE3 of all |
+//! | `packs/<id>` | chunks one after the other, some compressed; the id is the BLAKE3 of all |
 //! | `indexes/<id>` | sealed: which chunks are in the pack of that id, and where |
 //! | `backups/<id>` | sealed: one backup, written last |
 //! | `taking/<id>`, `pruning/<id>` | sealed: the mark of who takes or prunes at the moment |
@@ -28,9 +28,9 @@ pub use placement::Placement;
 pub(crate) use record::{FactsRecord, GroupsRecord};
 
 const HASH: usize = 32;
-/// The newest version. It has the layout of version 1 and marks a backup whose records may hold
-/// module migrations and large rows, which older releases cannot restore.
-const VERSION: u8 = 3;
+/// The newest version. It has the layout of version 1 and marks a backup whose records and packs may hold
+/// what older releases cannot restore: module migrations (2), placement (3) and compressed chunks (4).
+const VERSION: u8 = 4;
 
 /// What is wrong with an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -1,10 +1,12 @@
 //! Chunks in packs: each chunk once, however many backups have it.
 
 mod catalogue;
+mod codec;
 mod reader;
 mod writer;
 
 pub(crate) use catalogue::{Catalogue, Place, read_index};
+pub(crate) use codec::decode;
 pub(crate) use reader::{PackReader, read_pack};
 pub(crate) use writer::PackWriter;
 

@@ -3,10 +3,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use chunking::{ChunkId, ChunkRef};
+use chunking::ChunkRef;
 use tokio::sync::Mutex;
 
-use super::{Catalogue, Place, damage_name, pack_name};
+use super::{Catalogue, Place, damage_name, decode, pack_name};
 use crate::destination::{Destination, ObjectError};
 use crate::format::{Damage, PackId};
 use crate::limits::{MAX_PACK_BYTES, PACKS_IN_MEMORY};
@@ -46,11 +46,11 @@ impl PackReader {
         }
     }
 
-    /// Where a chunk is. It is an error if it is nowhere, or has another length.
+    /// Where a chunk is. It is an error if it is nowhere, or is longer there.
     pub(crate) fn find(&self, chunk: &ChunkRef) -> Result<Place, ObjectError> {
         let place = self.catalogue.find(&chunk.id);
         place
-            .filter(|place| place.length == chunk.length)
+            .filter(|place| place.length <= chunk.length)
             .ok_or_else(|| ObjectError::damaged(&self.named_by, Damage::NoChunk(chunk.id)))
     }
 
@@ -71,11 +71,8 @@ impl PackReader {
             };
             return Err(ObjectError::damaged(&name(), damage));
         }
-        let bytes = pack.slice(from..to);
-        match ChunkId::of(&bytes) == chunk.id {
-            true => Ok(bytes),
-            false => Err(ObjectError::damaged(&name(), Damage::Chunk(chunk.id))),
-        }
+        decode(chunk.id, pack.slice(from..to))
+            .ok_or_else(|| ObjectError::damaged(&name(), Damage::Chunk(chunk.id)))
     }
 
     /// Reads and verifies several chunks.
@@ -116,10 +113,8 @@ impl PackReader {
                     chunks[all.len()].id,
                     bytes.split_to(bytes.len().min(place.length as usize)),
                 );
-                if ChunkId::of(&piece) != id {
-                    return Err(ObjectError::damaged(&name, Damage::Chunk(id)));
-                }
-                all.push(piece);
+                let damaged = || ObjectError::damaged(&name, Damage::Chunk(id));
+                all.push(decode(id, piece).ok_or_else(damaged)?);
             }
         }
         Ok(all)

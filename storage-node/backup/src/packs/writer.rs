@@ -4,7 +4,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chunking::ChunkId;
 
-use super::{Catalogue, damage_name, index_name, pack_name};
+use super::{Catalogue, codec, damage_name, index_name, pack_name};
 use crate::destination::{Destination, ObjectError};
 use crate::format::{Entry, Index, PackId, seal};
 use crate::limits::PACK_BYTES;
@@ -55,6 +55,7 @@ impl PackWriter {
         if self.has(&chunk) {
             return Ok(());
         }
+        let bytes = &codec::encode(bytes);
         let number = |n: usize| u32::try_from(n).expect("a pack and a chunk are short");
         self.entries.push(Entry {
             chunk,
