@@ -9,8 +9,9 @@ use crate::setup;
 use crate::test::binaries::{TestBinary, build_package};
 
 /// The crates of libFuzzer targets.
-const DIRECTORIES: [&str; 6] = [
+const DIRECTORIES: [&str; 7] = [
     "git/fuzz",
+    "platform/fuzz",
     "ci/fuzz",
     "forge/fuzz",
     "insights/fuzz",

@@ -5,12 +5,15 @@ mod large_model;
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use clap::Args;
-use jepsen::harness::{Process, serve};
+use jepsen::harness::{Process, devflow, serve};
 
 use crate::git::child::Daemon;
+use crate::processes::wait_until_quiet;
 use crate::registry::client::{Content, Image};
 use crate::registry::servers;
 use crate::report::{Goal, Report};
@@ -116,12 +119,40 @@ struct Stores<'a> {
     received: u64,
 }
 
+/// Starts a server that converts archives and frees their space within seconds.
+fn start_devflow(directory: &Path) -> anyhow::Result<Process> {
+    let mut server = serve("devflow", directory)?;
+    server.stop()?;
+    let settings = [
+        ("FRONTEND__BLOBS__KEEP_ORIGINAL", "0s"),
+        ("FRONTEND__BLOBS__GRACE", "2s"),
+        ("FRONTEND__BLOBS__COLLECT_SCHEDULE", "@every 1s"),
+        ("NODE__VOLUME_BYTES", "4194304"),
+    ];
+    server.add_variables(settings.map(|(name, it)| (format!("DEVFLOW_{name}"), it.to_owned())));
+    server.restart()?;
+    Ok(server)
+}
+
 impl<'a> Stores<'a> {
+    /// Waits for the conversions, and collects the originals.
+    fn settle(&self) -> anyhow::Result<()> {
+        for _ in 0..2 {
+            std::thread::sleep(Duration::from_secs(1));
+            wait_until_quiet(&[self.devflow.id().context("the server has ended")?])?;
+            let mut collect = Command::new(devflow()?);
+            collect.args(["cluster", "collect", "--fast", "--data"]);
+            let status = collect.arg(self.directory.join("devflow")).output()?.status;
+            ensure!(status.success(), "devflow cluster collect: {status}");
+        }
+        Ok(())
+    }
+
     fn start(directory: &'a Path, gitea: Option<&Path>) -> anyhow::Result<Self> {
         let gitea = gitea.map(|program| servers::gitea(program, directory));
         Ok(Self {
             directory,
-            devflow: serve("devflow", directory)?,
+            devflow: start_devflow(directory)?,
             gitea: gitea.transpose()?,
             received: 0,
         })
@@ -137,10 +168,13 @@ impl<'a> Stores<'a> {
             // A token would expire during a long run.
             let image = servers::devflow(&self.devflow)?;
             image.push(&tag, &[&layer])?;
-            image.pull_blob(&layer)?;
             if let Some((_, image)) = &self.gitea {
                 image.push(&tag, &[&layer])?;
             }
+        }
+        self.settle()?;
+        for file in files {
+            servers::devflow(&self.devflow)?.pull_blob(&Content::new(fs::read(file)?))?;
         }
         restic(&self.directory.join("restic"), files, "auto")?;
         let after = self.usage()?;

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
 mod administration;
+mod archives;
 mod backpressure;
 mod backups;
 mod ci;

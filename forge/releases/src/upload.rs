@@ -24,7 +24,7 @@ use crate::release::Release;
 pub(crate) const USAGE: UsageSource = UsageSource {
     kind: QuotaKind::Packages,
     digests: None,
-    rows: "SELECT r.owner_id, a.size FROM repositories r \
+    rows: "SELECT r.owner_id, a.sha256, a.size FROM repositories r \
            JOIN release_assets a ON a.repository_id = r.id \
            WHERE r.state || '' IN ('active', 'importing')",
 };

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::order::{Command, Refusal};
 use storage_node_api::{BlobOwner, OwnerId, Slot};
 
+use crate::convert::forget_recipes;
 use crate::limits::{COLLECT_BATCH, COLLECT_CONCURRENCY, SHORT_GRACE};
 use crate::schema::from_hex;
 use crate::session::close_session;
@@ -34,12 +35,13 @@ impl Job for Collect {
 }
 
 impl Blobs {
-    /// Schedules collection.
+    /// Schedules collection and conversion.
     pub fn register_jobs(&self, registry: &mut Registry) {
         let schedule = self.0.config.collect_schedule.clone();
         registry.schedule(schedule, self.clone(), |blobs, Collect| async move {
             Ok(blobs.collect_batch(&mut Collected::default(), None).await?)
         });
+        self.register_conversion(registry);
     }
 
     /// Does the cron job's work now: expires sessions and removes the owner records of blobs that
@@ -107,7 +109,7 @@ impl Blobs {
         }
     }
 
-    fn cutoff(&self, age: Duration) -> Timestamp {
+    pub(crate) fn cutoff(&self, age: Duration) -> Timestamp {
         let age = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
         Timestamp(self.0.db.now().millis().saturating_sub(age))
     }
@@ -166,11 +168,13 @@ impl Blobs {
         let idle = sql!("AND idle_since + 0 <= $1", cutoff);
         let bury = "INSERT INTO blob_tombstones (id, sha256, slot, owner) \
                     SELECT id, sha256, slot, owner FROM blobs";
-        let batch = vec![
+        let mut batch = vec![
             for_ids("UPDATE blobs SET idle_since = NULL", &referenced),
             for_ids(bury, &idle),
             for_ids("DELETE FROM blobs", &idle),
         ];
+        let buried = for_ids("FROM blob_tombstones", &sql!(""));
+        batch.extend(forget_recipes(&buried, db.now()));
         db.execute(batch).await?;
         Ok(ids.len() as u64)
     }

@@ -18,7 +18,7 @@ pub struct Config {
     /// The budget of the disk cache and of spools.
     #[serde(skip)]
     pub disk: Disk,
-    /// Whether the storage node is on this disk, so that a cache would only hold second copies.
+    /// Whether the storage node is on this disk, so that only converted blobs gain from a cache.
     #[serde(skip)]
     pub reads_directly: bool,
     /// The size of the disk cache in bytes.
@@ -31,7 +31,10 @@ pub struct Config {
     /// How long an upload session is kept after its last part.
     #[serde(with = "humantime_serde")]
     pub session_expiry: Duration,
-    /// When collection runs.
+    /// How long a gzip or zip file stays whole after its upload and after each download.
+    #[serde(with = "humantime_serde")]
+    pub keep_original: Duration,
+    /// When collection and conversion run.
     pub collect_schedule: Schedule,
     /// Threads that hash and chunk one upload.
     #[serde(skip)]
@@ -48,6 +51,7 @@ impl Default for Config {
             memory_bytes: 32 << 20,
             grace: Duration::from_secs(3600),
             session_expiry: Duration::from_secs(24 * 3600),
+            keep_original: Duration::from_secs(3 * 24 * 3600),
             collect_schedule: Schedule::every(Duration::from_secs(600)),
             threads: 2,
         }

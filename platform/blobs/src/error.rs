@@ -1,6 +1,7 @@
 //! The error type of the blob service.
 
 use platform_db::{CommitError, DbError, Failure};
+use platform_recipes::DamagedRecipe;
 use runtime::TaskFailed;
 use storage_node_api::blob::{DownloadError, UploadError};
 use storage_node_api::content::{BeginError, GetError, PutError};
@@ -60,6 +61,9 @@ pub enum BlobError {
     /// The upload took longer than the grace period to commit.
     #[error("the upload was collected before it was committed; send it again")]
     Expired,
+    /// A converted blob could not be restored.
+    #[error(transparent)]
+    Recipe(#[from] DamagedRecipe),
     /// A temporary file could not be read or written.
     #[error("use a temporary file: {0}")]
     Spool(std::io::ErrorKind),
@@ -103,6 +107,7 @@ impl BlobError {
                 Failure::Full
             }
             Self::Expired
+            | Self::Recipe(_)
             | Self::Spool(_)
             | Self::ShuttingDown
             | Self::Read(_)

@@ -12,6 +12,9 @@
 //! row and a new owner, so no interleaving loses referenced content. The grace period only
 //! spares slow uploaders a retry.
 //!
+//! A gzip or zip file that resembles others is later *converted*: two further blobs, its recipe and its contents,
+//! replace its owner record. Readers notice nothing. See `docs/design/recipes.md`.
+//!
 //! This crate knows no accounts or permissions. Callers decide from their own rows who may read
 //! or link a blob; a digest alone must never grant access.
 
@@ -21,10 +24,12 @@ mod blob;
 mod cache;
 mod collect;
 mod config;
+mod convert;
 mod error;
 mod hasher;
 mod metrics;
 mod read;
+mod recipe;
 mod reference;
 mod schema;
 mod serve;
@@ -39,10 +44,12 @@ mod written;
 pub use blob::Blob;
 pub use collect::Collected;
 pub use config::Config;
+pub use convert::Savings;
 pub use error::BlobError;
 pub use hasher::StreamHasher;
 pub use metrics::Metrics;
 pub use read::BlobReader;
+pub use recipe::{RecipePart, read_index};
 pub use reference::Reference;
 pub use schema::SCHEMA;
 pub use serve::{Body, ByteRange};

@@ -55,3 +55,18 @@ pub(crate) const JOINED_CHUNKS: u64 = 1 << 20;
 
 /// How long a blob is kept after its last reference when space is short.
 pub const SHORT_GRACE: std::time::Duration = std::time::Duration::from_secs(10);
+
+/// The smallest blob that is converted. Below it, the rows of a recipe outweigh the gain.
+pub const CONVERTED_MIN_BYTES: u64 = 16 << 10;
+
+/// The bytes of an archive that are unpacked at once.
+pub(crate) const UNPACKED_AT_ONCE_BYTES: usize = 1 << 20;
+
+/// Segments of a recipe that one read restores concurrently.
+pub(crate) const RESTORED_AT_ONCE: usize = 2;
+
+/// The chunks of an archive's contents by which similar archives are found.
+pub(crate) const SAMPLED_CHUNKS: usize = 32;
+
+/// The downloads that a frontend remembers to have recorded, and those that wait to be recorded.
+pub(crate) const REMEMBERED_DOWNLOADS: u64 = 1 << 16;

@@ -25,6 +25,12 @@ pub struct Metrics {
     pub expired_sessions: Counter,
     /// Owner records that collection removed.
     pub collected: Counter,
+    /// Blobs that were replaced by their recipes.
+    pub converted: Counter,
+    /// Bytes restored from recipes.
+    pub restored_bytes: Counter,
+    /// Segments that a recipe failed to restore.
+    pub damaged_recipes: Counter,
 }
 
 impl Metrics {
@@ -44,6 +50,9 @@ impl Metrics {
         counter("uploaded_bytes", "Bytes stored", &m.uploaded_bytes);
         counter("expired_sessions", "Uploads expired", &m.expired_sessions);
         counter("collected", "Unreferenced blobs removed", &m.collected);
+        counter("converted", "Archives replaced by recipes", &m.converted);
+        counter("restored_bytes", "Bytes restored", &m.restored_bytes);
+        counter("damaged_recipes", "Failed restores", &m.damaged_recipes);
         let cache_bytes = m.cache_bytes.clone();
         registry.register("cache_bytes", "Size of the disk cache", cache_bytes);
         metrics

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::join_all;
 use futures_util::{Stream, stream};
 use runtime::run_briefly;
 
@@ -25,6 +26,8 @@ pub struct BlobReader {
     /// Set by the first cache miss; keeps the manifest for later ones.
     source: Option<Arc<Source>>,
     cursor: Cursor,
+    /// Whether it has returned any bytes.
+    has_begun: bool,
 }
 
 impl Blobs {
@@ -38,6 +41,7 @@ impl Blobs {
             ahead: VecDeque::new(),
             source: self.open_source(blob),
             cursor: Cursor::default(),
+            has_begun: false,
         }
     }
 
@@ -68,12 +72,43 @@ impl BlobReader {
             return Ok(None);
         }
         self.blobs.require_resident(self.blob.domain).await?;
-        let is_direct = self.blobs.0.config.reads_directly
-            || self.source.as_ref().is_some_and(|it| it.is_spooled());
-        if is_direct && self.blob.size > BLOCK_BYTES {
-            let bytes = self.source().read(start..end, &mut self.cursor).await?;
-            self.remaining.start += bytes.len() as u64;
-            return Ok(Some(bytes));
+        let bytes = match self.read(start..end).await {
+            Err(BlobError::Get(_)) if self.follow_conversion().await => self.read(start..end).await,
+            result => result,
+        }?;
+        if start == 0 {
+            self.blobs.note_download(&self.blob, &bytes);
+        }
+        self.remaining.start += bytes.len() as u64;
+        self.has_begun = true;
+        Ok(Some(bytes))
+    }
+
+    /// Switches to the recipe of a blob that was converted, and its chunks collected, during this read.
+    #[boxed::future]
+    async fn follow_conversion(&mut self) -> bool {
+        if !self.source.as_ref().is_some_and(|it| it.was_whole()) {
+            return false;
+        }
+        let Some(source) = self.blobs.converted_source(&self.blob).await else {
+            return false;
+        };
+        self.source = Some(source);
+        // A new fill would join these.
+        join_all(self.ahead.drain(..).map(|(_, fill)| fill)).await;
+        true
+    }
+
+    /// Returns the first bytes of a range.
+    async fn read(&mut self, Range { start, end }: Range<u64>) -> Result<Bytes, BlobError> {
+        if self.blob.size > BLOCK_BYTES && self.bypasses_cache().await? {
+            return self.source().read(start..end, &mut self.cursor).await;
+        }
+        if !self.has_begun
+            && self.blob.size > BLOCK_BYTES
+            && let Some(bytes) = self.restore_first(start..end).await?
+        {
+            return Ok(bytes);
         }
         let block = match self.blob.size <= BLOCK_BYTES {
             true => self.read_small().await?,
@@ -81,8 +116,26 @@ impl BlobReader {
         };
         let skip = start % BLOCK_BYTES;
         let len = (block.len() as u64 - skip).min(end - start);
-        self.remaining.start += len;
-        Ok(Some(block.slice(skip as usize..(skip + len) as usize)))
+        Ok(block.slice(skip as usize..(skip + len) as usize))
+    }
+
+    async fn bypasses_cache(&mut self) -> Result<bool, BlobError> {
+        Ok(self.source.as_ref().is_some_and(|it| it.is_spooled())
+            || (self.blobs.0.config.reads_directly && !self.source().is_converted().await?))
+    }
+
+    /// Restores the first bytes of an uncached, converted blob by themselves, because a whole fill takes long.
+    #[boxed::future]
+    async fn restore_first(&mut self, range: Range<u64>) -> Result<Option<Bytes>, BlobError> {
+        let key = SegmentKey::at(&self.blob, range.start);
+        self.current = self.open_cached(key).await?.map(|it| (key, it));
+        // A short blob is filled quickly, and would be restored twice.
+        let is_short = self.blob.size <= 2 * BLOCK_BYTES;
+        if self.current.is_some() || is_short || !self.source().is_converted().await? {
+            return Ok(None);
+        }
+        let first = range.start..range.end.min(range.start + BLOCK_BYTES / 4);
+        Ok(Some(self.source().fetch(first).await?.concat().into()))
     }
 
     /// Converts the reader into a stream that ends after the first error.
@@ -107,10 +160,7 @@ impl BlobReader {
     /// Reads the block that contains `offset`.
     #[boxed::future]
     async fn read_block(&mut self, offset: u64) -> Result<Bytes, BlobError> {
-        let key = SegmentKey {
-            digest: self.blob.digest,
-            index: offset / SEGMENT_BYTES,
-        };
+        let key = SegmentKey::at(&self.blob, offset);
         let block = (offset % SEGMENT_BYTES / BLOCK_BYTES) as usize;
         if self.current.as_ref().is_none_or(|(open, _)| *open != key) {
             self.current = Some((key, self.open(key).await?));

@@ -13,6 +13,7 @@ pub const SCHEMA: Schema = Schema {
             "blobs by digest",
             "CREATE INDEX blobs_sha256 ON blobs (sha256)",
         ),
+        ("recipes", RECIPES),
     ],
 };
 
@@ -67,6 +68,34 @@ CREATE TABLE blob_upload_parts (
     blob_id BIGINT NOT NULL,
     PRIMARY KEY (upload_id, pos)
 )
+";
+
+/// * `blobs`: `stage` is a [`Stage`](crate::convert::Stage). `used` is the last upload or download, or 0 if that is unknown.
+/// * `blob_recipes`: the two blobs from which a blob can be restored, which it references. `added` estimates the
+///   bytes that they took beyond those of blobs that were converted earlier.
+/// * `blob_samples`: the latest archive whose contents had a chunk, for some chunks of each.
+const RECIPES: &str = "
+ALTER TABLE blobs ADD COLUMN stage BIGINT NOT NULL DEFAULT 0;
+ALTER TABLE blobs ADD COLUMN used BIGINT NOT NULL DEFAULT 0;
+CREATE INDEX blobs_stage ON blobs (stage, domain, used);
+CREATE TABLE blob_recipes (
+    blob_id BIGINT NOT NULL PRIMARY KEY,
+    domain BIGINT NOT NULL,
+    sha256 TEXT NOT NULL,
+    recipe TEXT NOT NULL,
+    recipe_size BIGINT NOT NULL,
+    contents TEXT NOT NULL,
+    contents_size BIGINT NOT NULL,
+    added BIGINT NOT NULL,
+    CONSTRAINT blob_recipes_digest UNIQUE (domain, sha256)
+);
+CREATE TABLE blob_samples (
+    domain BIGINT NOT NULL,
+    chunk BIGINT NOT NULL,
+    blob_id BIGINT NOT NULL,
+    PRIMARY KEY (domain, chunk)
+);
+CREATE INDEX blob_samples_blob ON blob_samples (blob_id)
 ";
 
 /// Converts a domain to a column value, keeping all 64 bits.

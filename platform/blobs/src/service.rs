@@ -11,6 +11,7 @@ use storage_node_api::Storage;
 use storage_node_api::content::GetError;
 
 use crate::cache::{Cache, WeightedLru};
+use crate::convert::Downloads;
 use crate::limits::JOINED_CHUNKS;
 use crate::session::{Joined, SessionId};
 use crate::source::Source;
@@ -35,6 +36,7 @@ pub(crate) struct Inner {
     pub(crate) spooled_bytes: AtomicU64,
     /// The sessions whose parts all came through this process.
     pub(crate) joined: Mutex<WeightedLru<SessionId, Joined>>,
+    pub(crate) downloads: Mutex<Downloads>,
     /// Has one more reference for each writer and spool whose chunks have no owner yet.
     pub(crate) writers: Arc<()>,
 }
@@ -60,6 +62,7 @@ impl Blobs {
             sources: Mutex::default(),
             spooled_bytes: AtomicU64::new(0),
             joined: Mutex::new(WeightedLru::new(JOINED_CHUNKS)),
+            downloads: Mutex::default(),
             writers: Arc::default(),
             db,
             storage,

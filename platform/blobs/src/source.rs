@@ -6,6 +6,7 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use chunking::Manifest;
+use futures_util::TryStreamExt;
 use platform_db::{ReadPoint, sql};
 use storage_node_api::blob::Download;
 use storage_node_api::content::batches;
@@ -15,16 +16,26 @@ use tokio::sync::OnceCell;
 
 use crate::cache::lock;
 use crate::limits::DIRECT_BYTES;
+use crate::recipe::Recipe;
 use crate::schema::{digest_value, domain_value};
 use crate::spool::{Spool, slice};
 use crate::{Blob, BlobError, BlobWriter, Blobs};
 
-/// A blob in the storage tier, with its manifest once that was needed.
+/// The way in which a blob is stored.
+#[derive(Debug)]
+pub(crate) enum Form {
+    Whole(Manifest),
+    Converted(Box<Recipe>),
+}
+
+/// A blob in the storage tier, with its form once that was needed.
 #[derive(Debug)]
 pub(crate) struct Source {
     blobs: Blobs,
     pub(crate) blob: Blob,
-    manifest: OnceCell<Manifest>,
+    form: OnceCell<Form>,
+    /// Whether a recipe is of no use to its reader.
+    must_be_whole: bool,
     /// The content, if it may not be stored.
     spool: Option<Arc<Spool>>,
 }
@@ -39,11 +50,32 @@ pub(crate) struct Cursor {
 }
 
 impl Source {
+    /// Returns a source that is not shared, and ignores the blob's recipe.
+    pub(crate) fn whole(blobs: &Blobs, blob: &Blob) -> Self {
+        Self {
+            blobs: blobs.clone(),
+            blob: *blob,
+            form: OnceCell::new(),
+            must_be_whole: true,
+            spool: None,
+        }
+    }
+
     pub(crate) fn is_spooled(&self) -> bool {
         self.spool.is_some()
     }
 
-    /// Returns the first bytes of a range, which must not be empty and must follow the cursor's last read.
+    #[boxed::future]
+    pub(crate) async fn is_converted(&self) -> Result<bool, BlobError> {
+        Ok(!self.is_spooled() && matches!(self.form().await?, Form::Converted(_)))
+    }
+
+    /// Returns whether it has found the blob whole.
+    pub(crate) fn was_whole(&self) -> bool {
+        matches!(self.form.get(), Some(Form::Whole(_)))
+    }
+
+    /// Returns the first bytes of a range of a whole blob. The range must not be empty, and must follow the cursor's last read.
     #[boxed::future]
     pub(crate) async fn read(
         &self,
@@ -83,10 +115,20 @@ impl Source {
     }
 
     /// Fetches a range that is small enough to hold in memory.
+    #[boxed::future]
     pub(crate) async fn fetch(&self, range: Range<u64>) -> Result<Vec<Bytes>, BlobError> {
         if let Some(spool) = &self.spool {
             return spool.read_all(range).await;
         }
+        match self.form().await? {
+            Form::Whole(_) => self.fetch_whole(range).await,
+            Form::Converted(recipe) => recipe.restore(range).try_collect().await,
+        }
+    }
+
+    /// Like [`Self::fetch`], but finds no converted blob.
+    #[boxed::future]
+    pub(crate) async fn fetch_whole(&self, range: Range<u64>) -> Result<Vec<Bytes>, BlobError> {
         let mut download = self.download(range).await?;
         let mut pieces = Vec::new();
         while let Some(piece) = self.next(&mut download).await? {
@@ -102,6 +144,9 @@ impl Source {
                 .write_all(self.blobs.read(&self.blob, 0..self.blob.size).into_stream())
                 .await;
         }
+        if let Form::Converted(recipe) = self.form().await? {
+            return recipe.copy_to(writer).await;
+        }
         let mut download = self.download(0..self.blob.size).await?;
         while let Some(piece) = self.next(&mut download).await? {
             writer.write(piece).await?;
@@ -109,12 +154,19 @@ impl Source {
         Ok(())
     }
 
-    pub(crate) async fn manifest(&self) -> Result<&Manifest, BlobError> {
-        let load = || self.blobs.manifest(&self.blob);
-        self.manifest.get_or_try_init(load).await
+    pub(crate) async fn form(&self) -> Result<&Form, BlobError> {
+        let load = || self.blobs.form(&self.blob, self.must_be_whole);
+        self.form.get_or_try_init(load).await
     }
 
-    async fn download(&self, range: Range<u64>) -> Result<Download, BlobError> {
+    async fn manifest(&self) -> Result<&Manifest, BlobError> {
+        match self.form().await? {
+            Form::Whole(manifest) => Ok(manifest),
+            Form::Converted(_) => Err(BlobError::NotFound),
+        }
+    }
+
+    pub(crate) async fn download(&self, range: Range<u64>) -> Result<Download, BlobError> {
         let manifest = self.manifest().await?;
         let inner = &self.blobs.0;
         let content: Arc<dyn Content> = inner.storage.clone();
@@ -122,7 +174,7 @@ impl Source {
         Ok(Download::new(content, runtime, domain, manifest, range))
     }
 
-    async fn next(&self, download: &mut Download) -> Result<Option<Bytes>, BlobError> {
+    pub(crate) async fn next(&self, download: &mut Download) -> Result<Option<Bytes>, BlobError> {
         let piece = download.next().await?;
         let len = piece.as_ref().map_or(0, Bytes::len);
         self.blobs.0.metrics.fetched_bytes.inc_by(len as u64);
@@ -154,7 +206,8 @@ impl Blobs {
         let source = Arc::new(Source {
             blobs: self.clone(),
             blob,
-            manifest: OnceCell::new(),
+            form: OnceCell::new(),
+            must_be_whole: false,
             spool: Some(Arc::clone(spool)),
         });
         lock(&self.0.sources).insert(blob, Arc::downgrade(&source));
@@ -179,22 +232,50 @@ impl Blobs {
         let source = Arc::new(Source {
             blobs: self.clone(),
             blob: *blob,
-            manifest: OnceCell::new(),
+            form: OnceCell::new(),
+            must_be_whole: false,
             spool: None,
         });
         sources.insert(*blob, Arc::downgrade(&source));
         source
     }
 
-    /// Finds a blob's manifest. Any replica that has it will do, so stale reads come first.
-    async fn manifest(&self, blob: &Blob) -> Result<Manifest, BlobError> {
-        match self.find_manifest(blob, ReadPoint::Stale).await {
-            Ok(Some(manifest)) => Ok(manifest),
+    /// Returns a new shared source if the blob is converted by now.
+    #[boxed::future]
+    pub(crate) async fn converted_source(&self, blob: &Blob) -> Option<Arc<Source>> {
+        let form = self.find_form(blob, ReadPoint::Linearizable).await.ok()?;
+        let form = form.filter(|it| matches!(it, Form::Converted(_)))?;
+        let source = Arc::new(Source {
+            blobs: self.clone(),
+            blob: *blob,
+            form: form.into(),
+            must_be_whole: false,
+            spool: None,
+        });
+        lock(&self.0.sources).insert(*blob, Arc::downgrade(&source));
+        Some(source)
+    }
+
+    /// Any replica that has the blob will do, so stale reads come first.
+    #[boxed::future]
+    async fn form(&self, blob: &Blob, must_be_whole: bool) -> Result<Form, BlobError> {
+        let is_usable = |form: &Form| !must_be_whole || matches!(form, Form::Whole(_));
+        match self.find_form(blob, ReadPoint::Stale).await {
+            Ok(Some(form)) if is_usable(&form) => Ok(form),
             _ => {
-                let found = self.find_manifest(blob, ReadPoint::Linearizable).await?;
-                found.ok_or(BlobError::NotFound)
+                let found = self.find_form(blob, ReadPoint::Linearizable).await?;
+                found.filter(is_usable).ok_or(BlobError::NotFound)
             }
         }
+    }
+
+    /// A conversion stores the recipe before it removes the manifest, so this order finds one of them.
+    async fn find_form(&self, blob: &Blob, point: ReadPoint) -> Result<Option<Form>, BlobError> {
+        if let Some(manifest) = self.find_manifest(blob, point).await? {
+            return Ok(Some(Form::Whole(manifest)));
+        }
+        let recipe = Recipe::find(self, blob, point).await?;
+        Ok(recipe.map(|it| Form::Converted(Box::new(it))))
     }
 
     async fn find_manifest(

@@ -49,7 +49,8 @@ enum Piece {
 /// Returns the part of `range` that lies in `bytes`, which begin at `offset` and hold the range's first byte.
 pub(crate) fn slice(bytes: &Bytes, offset: u64, range: &Range<u64>) -> Bytes {
     bytes.slice(
-        (range.start - offset) as usize..(range.end - offset).min(bytes.len() as u64) as usize,
+        range.start.saturating_sub(offset) as usize
+            ..(range.end - offset).min(bytes.len() as u64) as usize,
     )
 }
 

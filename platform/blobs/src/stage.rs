@@ -15,6 +15,7 @@ use storage_node_api::limits::PUT_BATCH_BYTES;
 use storage_node_api::order::{Command, Refusal};
 use storage_node_api::{BlobOwner, DedupDomain, OwnerId, Slot, UploadId};
 
+use crate::convert::Stage;
 use crate::limits::{OWNER_ATTEMPTS, SHORT_GRACE, STAGE_CONCURRENCY};
 use crate::schema::{digest_value, domain_value, from_hex};
 use crate::{Blob, BlobContent, BlobError, Blobs, Expected, SessionId, WriteOptions};
@@ -107,7 +108,7 @@ impl Blobs {
 
     /// Inserts the blob's row, or restarts the grace period of the existing one. Concurrent
     /// uploads of the same content share the row and write the same owner record. A released blob
-    /// becomes a new upload again, which an urgent collection spares.
+    /// becomes a new upload again, which an urgent collection spares. A converted blob becomes whole again.
     async fn reserve(&self, content: &BlobContent) -> Result<Reservation, BlobError> {
         let Self(inner) = self;
         let (domain, hashes) = (content.options.domain, &content.finished.hashes);
@@ -117,9 +118,10 @@ impl Blobs {
         };
         let upsert = sql!(
             "INSERT INTO blobs \
-             (id, domain, sha256, size, sha512, sha1, md5, blake3, slot, owner, stored, idle_since) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11) \
-             ON CONFLICT (domain, sha256) DO UPDATE SET idle_since = excluded.idle_since, \
+             (id, domain, sha256, size, sha512, sha1, md5, blake3, slot, owner, stored, idle_since, used, stage) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, 0, $11, $11, $12) \
+             ON CONFLICT (domain, sha256) DO UPDATE SET idle_since = excluded.idle_since, used = excluded.used, \
+             stage = CASE WHEN blobs.stage >= $13 THEN excluded.stage ELSE blobs.stage END, \
              stored = CASE WHEN EXISTS (SELECT 1 FROM blob_references WHERE blob_id = blobs.id) \
              THEN blobs.stored ELSE 0 END, \
              sha512 = coalesce(blobs.sha512, excluded.sha512), \
@@ -138,6 +140,8 @@ impl Blobs {
             slot.0,
             OwnerId::random(&*inner.runtime.random).to_string(),
             inner.db.now(),
+            Stage::of_new(content.size()),
+            Stage::Converted,
         );
         let (row, slot, owner): (i64, u16, String) = inner.db.execute(upsert).await?.one(0)?;
         Ok(Reservation {
@@ -147,7 +151,7 @@ impl Blobs {
         })
     }
 
-    /// Restarts the grace period after a slow write, and returns whether the row still exists.
+    /// Restarts the grace period after a slow write, and returns whether the row still names the owner.
     /// If not, the owner record may have been written after collection removed it, so it gets
     /// another tombstone.
     async fn renew(&self, reservation: &Reservation, digest: BlobId) -> Result<bool, BlobError> {
@@ -155,13 +159,14 @@ impl Blobs {
         let Reservation { row, slot, owner } = reservation;
         let mut batch = Batch::new();
         let renewed = batch.push(sql!(
-            "UPDATE blobs SET idle_since = $2 WHERE id = $1",
+            "UPDATE blobs SET idle_since = $2 WHERE id = $1 AND owner = $3",
             row,
-            db.now()
+            db.now(),
+            owner.to_string(),
         ));
         batch.push(sql!(
             "INSERT INTO blob_tombstones (id, sha256, slot, owner) SELECT $2, $3, $4, $5 \
-             WHERE NOT EXISTS (SELECT 1 FROM blobs WHERE id = $1)",
+             WHERE NOT EXISTS (SELECT 1 FROM blobs WHERE id = $1 AND owner = $5)",
             row,
             self.new_row_id(),
             digest_value(digest),
@@ -172,7 +177,7 @@ impl Blobs {
     }
 
     /// Row ids never reach clients, so they use all 63 bits.
-    fn new_row_id(&self) -> i64 {
+    pub(crate) fn new_row_id(&self) -> i64 {
         (self.0.runtime.random.u64() >> 1).cast_signed()
     }
 

@@ -27,7 +27,7 @@ pub const REFERENCE_KIND: &str = "issue_attachment";
 pub(crate) const USAGE: UsageSource = UsageSource {
     kind: QuotaKind::Packages,
     digests: None,
-    rows: "SELECT uploader_id AS owner_id, size FROM issue_attachments",
+    rows: "SELECT uploader_id AS owner_id, sha256, size FROM issue_attachments",
 };
 
 pub(crate) const SELECT: &str = "SELECT id, uuid, name, size, downloads, created, repository_id, issue_id, \

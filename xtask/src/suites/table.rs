@@ -134,7 +134,7 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("advisories", 5, r#"./dev advisories ${RUSTSEC_DATABASE:+"${RUSTSEC_DATABASE}"}"#, "Cargo.lock"),
     suite("postgres", 60, "./dev test --postgres --strict", "platform/db platform/postgres").needs("root"),
     suite("long", 180, "./dev test --all", "base chunking git platform/git-store jepsen raft storage-node").needs("root /dev/net/tun").may_skip(RUN_ELSEWHERE),
-    suite("fuzz", 60, "./dev fuzz", "ci/fuzz ci/workflow forge/fuzz frontend/markup git platform/git-store registry review/fuzz forge/scan security/fuzz security/manifests insights"),
+    suite("fuzz", 60, "./dev fuzz", "ci/fuzz ci/workflow forge/fuzz frontend/markup git platform/fuzz platform/git-store platform/recipes registry review/fuzz forge/scan security/fuzz security/manifests insights"),
     suite("fuzz-long", 190, "./dev fuzz pipelines markdown formulas tables notebooks rst queries symbols manifests sboms versions codeowners requests packages --for 600s", "forge/fuzz insights/fuzz review/fuzz security/fuzz"),
     suite("soak", 75, "./dev chaos --release --soak --faults region,kill,runner,slow-link,transfer,collect --pace 1.6 --for 1h", STORAGE).needs("root /dev/net/tun go"),
     suite("soak-postgres", 75, "./dev chaos --release --postgres --soak --faults region,kill,runner,slow-link,transfer,collect --pace 1.6 --for 1h", "platform/postgres").needs("root /dev/net/tun go"),

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use anyhow::Context;
 use async_trait::async_trait;
 use backup::{Holders, Lost, LostBlob};
-use chunking::{ChunkId, ChunkRef};
+use chunking::{BlobId, ChunkId, ChunkRef};
 use domain::{Forge, PasswordCost};
 use runtime::Runtime;
 use serde_json::{Value, json};
@@ -29,6 +29,8 @@ use crate::config::Config;
 pub(super) struct Report {
     lost: Lost,
     names: BTreeMap<RepositoryId, String>,
+    /// The converted files that need a blob.
+    files: BTreeMap<BlobId, Vec<String>>,
 }
 
 /// Shows what the last recovery of this directory has left behind, and what content is nowhere.
@@ -60,8 +62,11 @@ pub(super) async fn report(config: &Config, data: &Path, quiet: bool) -> anyhow:
     let progress: &dyn backup::Progress = if quiet { &silent } else { &printed };
     let lost = backup::lost(storage.clone(), runtime.clone(), &nodes, progress).await?;
     let forge = Forge::new(storage, runtime, PasswordCost::default());
-    let mut names = BTreeMap::new();
+    let (mut names, mut files) = (BTreeMap::new(), BTreeMap::new());
     for blob in &lost.lost {
+        if let BlobOwner::Named(_) = blob.owner {
+            files.insert(blob.blob, forge.blobs.files_made_from(blob.blob).await?);
+        }
         if let BlobOwner::Repository(id) = blob.owner
             && !names.contains_key(&id)
         {
@@ -71,7 +76,7 @@ pub(super) async fn report(config: &Config, data: &Path, quiet: bool) -> anyhow:
             names.insert(id, name);
         }
     }
-    Ok(Report { lost, names })
+    Ok(Report { lost, names, files })
 }
 
 /// Shows both parts, for people or for programs.
@@ -116,7 +121,10 @@ impl Report {
     fn line(&self, blob: &LostBlob) -> String {
         let owner = match blob.owner {
             BlobOwner::Repository(id) => format!("repository {} ({id})", self.names[&id]),
-            BlobOwner::Named(id) => format!("owner {id}"),
+            BlobOwner::Named(id) => match self.files[&blob.blob].as_slice() {
+                [] => format!("owner {id}"),
+                files => format!("owner {id}, for the converted {}", files.join(" and ")),
+            },
         };
         let Some(length) = blob.length else {
             return format!(

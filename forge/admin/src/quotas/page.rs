@@ -25,6 +25,7 @@ use serde::Deserialize;
 
 use super::parse_limit;
 use crate::pages::repositories;
+use crate::storage::archives;
 
 const LARGEST: Slice = Slice {
     limit: 10,
@@ -97,7 +98,12 @@ async fn usage(
         false => Vec::new(),
     };
     let is_current = |quota: &Quota| quota.used.is_some() && quota.measured.is_none();
-    let description = match usage.iter().all(is_current) {
+    let is_small = usage.iter().all(is_current);
+    let archives = match is_small {
+        true => Some(archives::section(visitor, Some(owner)).await),
+        false => None,
+    };
+    let description = match is_small {
         true => "Deleted repositories and packages stop counting at once.",
         false => {
             "Deleted repositories stop counting at once. This account has so many packages that \
@@ -107,6 +113,7 @@ async fn usage(
     let content = html! {
         (Heading::page("Storage").description(description))
         (tiles(visitor, &usage))
+        @if let Some(archives) = archives { (archives) }
         @if !largest.is_empty() {
             (Heading::section("Largest repositories"))
             (repositories::table(visitor, &largest))

@@ -20,7 +20,7 @@ use platform_db::sql;
 
 use super::history::{History, Sample, Series};
 use super::reclaim::Reclaimer;
-use super::{sample, space};
+use super::{archives, sample, space};
 use crate::cluster::Cluster;
 use crate::quotas::page::limits_path;
 
@@ -59,6 +59,7 @@ async fn show(
     );
     let owners: Vec<(String, u64, u64, u64)> = visitor.state().forge.db.fetch_all(owners).await?;
     let space = space::section(&visitor, &reclaimer).await;
+    let archives = archives::section(&visitor, None).await;
     let latest = history.latest();
     let heading = Heading::page("Storage")
         .description(
@@ -77,6 +78,7 @@ async fn show(
             @if latest.stored_bytes.is_some() { (history.chart("Logical and on disk", &GROWTH).format(byte_size)) }
             (history.chart("Logical size by kind", &KINDS).format(byte_size))
         }
+        (archives)
         (space)
         (Heading::section("Largest owners"))
         (largest_owners(&owners, latest.logical_bytes()))

@@ -4,16 +4,16 @@
 //! private repository without grants, so a restore overwrites nothing and revives no access.
 
 mod error;
+mod files;
 mod ids;
 mod rows;
 mod snapshot;
 mod tables;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use backup::{BackupId, Destination, Extractor, Progress, Rate, Selection};
-use chunking::BlobId;
 use domain::audit::Event;
 use domain::permissions::Units;
 use domain::repositories::{CreateRepositoryError, NewRepository, wiki_counterpart};
@@ -81,6 +81,7 @@ struct Source {
     row: Row,
     storage: RepositoryId,
     selection: Selection,
+    recipes: files::Recipes,
 }
 
 /// Restores one repository with its wiki, LFS objects, issues, pull requests and releases.
@@ -195,13 +196,7 @@ impl Source {
             };
             let missing = || RestoreError::MissingContent("the repository's refs".into());
             let storage = text(&row, "storage").parse().map_err(|_| missing())?;
-            let files = "SELECT oid FROM (SELECT oid, repository_id FROM lfs_objects UNION ALL SELECT sha256, repository_id FROM release_assets \
-                 UNION ALL SELECT sha256, repository_id FROM issue_attachments) WHERE repository_id IN own_repository";
-            let files: BTreeSet<BlobId> = snapshot
-                .query(files, &[])?
-                .iter()
-                .filter_map(|it| text(it, "oid").parse().ok())
-                .collect();
+            let (files, recipes) = files::needed(&snapshot)?;
             let selection = backup
                 .select(&[storage, wiki_counterpart(storage)], &files)
                 .await?;
@@ -212,6 +207,7 @@ impl Source {
                 row,
                 storage,
                 selection,
+                recipes,
             }));
         }
         Ok(None)
@@ -251,6 +247,7 @@ impl Source {
             forge,
             backup,
             selection,
+            recipes: &self.recipes,
             target,
         }
         .copy(&mut self.snapshot, old_key)

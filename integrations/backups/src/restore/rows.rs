@@ -4,15 +4,14 @@ use std::collections::BTreeMap;
 
 use backup::{Extractor, Selection};
 use domain::{Forge, Repository};
-use platform_blobs::{Expected, Reference, StagedBlob, WriteOptions};
+use platform_blobs::{Reference, WriteOptions};
 use platform_db::{Guard, SqlBuilder, Statement, Value, sql};
-use storage_node_api::content::batches;
-use storage_node_api::limits::PUT_BATCH_BYTES;
 
+use super::Result;
+use super::files::Recipes;
 use super::ids::NewIds;
 use super::snapshot::{Row, Snapshot, integer, text};
 use super::tables::COPIED;
-use super::{RestoreError, Result};
 
 const PAGE_ROWS: usize = 200;
 
@@ -23,6 +22,7 @@ pub(super) struct Copier<'a> {
     pub(super) forge: &'a Forge,
     pub(super) backup: &'a Extractor,
     pub(super) selection: &'a Selection,
+    pub(super) recipes: &'a Recipes,
     pub(super) target: &'a Repository,
 }
 
@@ -186,28 +186,6 @@ impl Copier<'_> {
             batch.push(insert(table, row));
         }
         Ok(self.forge.db.execute(batch).await.map(drop)?)
-    }
-
-    /// Copies a file into the blob service, which checks its digest.
-    async fn stage(&self, sha256: &str, options: &WriteOptions) -> Result<StagedBlob> {
-        let manifest = sha256
-            .parse()
-            .ok()
-            .and_then(|it| self.selection.manifests.get(&it));
-        let manifest =
-            manifest.ok_or_else(|| RestoreError::MissingContent(format!("the file {sha256}")))?;
-        let expected = Expected {
-            sha256: Some(manifest.blob),
-            size: Some(manifest.length),
-            ..Expected::default()
-        };
-        let mut writer = self.forge.blobs.writer(options, &expected).await?;
-        for chunks in batches(&manifest.chunks, PUT_BATCH_BYTES) {
-            for bytes in self.backup.read(chunks).await? {
-                writer.write(bytes).await?;
-            }
-        }
-        Ok(self.forge.blobs.stage(&writer.finish().await?).await?)
     }
 }
 

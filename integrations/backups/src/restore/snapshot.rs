@@ -13,8 +13,9 @@ use storage_node_api::dump::TableRows;
 use super::Result;
 use super::tables::{CONSULTED, COPIED, LEFT_OUT};
 
-const SCHEMAS: [Schema; 6] = [
+const SCHEMAS: [Schema; 7] = [
     platform_db::SCHEMA,
+    platform_blobs::SCHEMA,
     frontend_releases::SCHEMA,
     tracker_core::SCHEMA,
     tracker_time::SCHEMA,

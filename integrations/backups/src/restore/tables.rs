@@ -50,7 +50,7 @@ pub(super) const COPIED: &[(&str, &str)] = &[
 ];
 
 /// The other tables that a restore reads.
-pub(super) const CONSULTED: &[&str] = &["users", "repositories", "lfs_objects"];
+pub(super) const CONSULTED: &[&str] = &["users", "repositories", "lfs_objects", "blob_recipes"];
 
 /// The text columns that contain ids.
 pub(super) const TEXTS_WITH_IDS: &[&str] = &["change", "reference_key", "pull_key"];

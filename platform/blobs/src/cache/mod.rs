@@ -33,6 +33,8 @@ pub(crate) type Fill = Shared<BoxFuture<'static, Result<Segment, BlobError>>>;
 #[derive(Debug)]
 pub(crate) struct Cache {
     pub(crate) disk: Option<Arc<DiskCache>>,
+    /// Whether only converted blobs go to the disk.
+    reads_directly: bool,
     memory: Mutex<WeightedLru<BlobId, Bytes>>,
     fills: Mutex<HashMap<SegmentKey, Fill>>,
     fill_budget: Semaphore,
@@ -42,10 +44,10 @@ pub(crate) struct Cache {
 
 impl Cache {
     pub(crate) fn new(config: &Config, runtime: Runtime, metrics: Metrics) -> Self {
-        let directory = config
-            .cache_directory
-            .clone()
-            .filter(|_| !config.reads_directly);
+        let directory = (config.cache_directory.clone()).map(|path| match config.reads_directly {
+            true => path.with_extension("restored"),
+            false => path,
+        });
         let disk = directory
             .map(|path| Arc::new(DiskCache::new(path, config.cache_bytes, metrics.clone())));
         if let Some(disk) = disk.clone() {
@@ -53,6 +55,7 @@ impl Cache {
         }
         Self {
             disk,
+            reads_directly: config.reads_directly,
             memory: Mutex::new(WeightedLru::new(config.memory_bytes)),
             fills: Mutex::default(),
             fill_budget: Semaphore::new(FILL_BYTES),
@@ -101,8 +104,10 @@ impl Cache {
     async fn load(&self, source: &Source, key: SegmentKey) -> Result<Segment, BlobError> {
         let tasks = &*self.runtime.tasks;
         let len = key.len(&source.blob);
+        let uses_disk = !self.reads_directly || source.is_converted().await?;
+        let disk = self.disk.clone().filter(|_| uses_disk);
         // Read-ahead does not check the disk, and another fill may just have finished.
-        if let Some(disk) = self.disk.clone()
+        if let Some(disk) = disk.clone()
             && let Some(file) =
                 run_blocking(tasks, "open blob", move || disk.open(key, len)).await?
         {
@@ -113,7 +118,7 @@ impl Cache {
         let _permit = self.fill_budget.acquire_many(cost).await;
         self.metrics.cache_misses.inc();
         let pieces = source.fetch(key.range(&source.blob)).await?;
-        let Some(disk) = self.disk.clone() else {
+        let Some(disk) = disk else {
             return Ok(Segment::Memory(pieces.concat().into()));
         };
         let is_small = source.blob.size <= BLOCK_BYTES;

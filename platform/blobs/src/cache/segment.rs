@@ -29,6 +29,14 @@ pub(crate) struct SegmentKey {
 }
 
 impl SegmentKey {
+    /// Returns the key of the segment that has an offset.
+    pub(crate) fn at(blob: &Blob, offset: u64) -> Self {
+        Self {
+            digest: blob.digest,
+            index: offset / SEGMENT_BYTES,
+        }
+    }
+
     /// The segment's position in `blob`.
     pub(crate) fn range(&self, blob: &Blob) -> Range<u64> {
         let start = self.index * SEGMENT_BYTES;

@@ -146,8 +146,8 @@ impl Blobs {
         for parts in parts.chunks(PARTS_AHEAD) {
             let sources = parts.iter().map(|part| self.shared_source(&part.blob));
             let sources: Vec<_> = sources.collect();
-            let manifests = sources.iter().map(|source| source.manifest());
-            futures_util::future::try_join_all(manifests).await?;
+            let forms = sources.iter().map(|source| source.form());
+            futures_util::future::try_join_all(forms).await?;
             for source in &sources {
                 source.copy_to(writer).await?;
             }

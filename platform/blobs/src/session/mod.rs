@@ -23,7 +23,7 @@ use crate::schema::domain_value;
 use crate::{BlobError, Blobs};
 
 /// The kind of the references that sessions hold on their parts.
-const REFERENCE_KIND: &str = "upload";
+pub(crate) const REFERENCE_KIND: &str = "upload";
 
 /// The id of an upload session, written as 32 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -4,6 +4,7 @@
 
 mod cache;
 mod collect;
+mod convert;
 mod probe;
 mod serve;
 mod sessions;

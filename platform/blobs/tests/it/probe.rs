@@ -34,6 +34,8 @@ pub(crate) struct Probe {
     pub(crate) write_limit: AtomicU64,
     pub(crate) is_full: AtomicBool,
     pub(crate) is_unreadable: AtomicBool,
+    /// Fails the next get, as if its chunks had been collected.
+    pub(crate) fails_get: AtomicBool,
     /// Refuses the next `PutBlob` as if the storage tier's collector had moved on.
     pub(crate) expires_session: AtomicBool,
     /// The next puts refuse their session if their bit is set, lowest bit first.
@@ -51,6 +53,7 @@ impl Probe {
             write_limit: u64::MAX.into(),
             is_full: false.into(),
             is_unreadable: false.into(),
+            fails_get: false.into(),
             expires_session: false.into(),
             expiring_puts: 0.into(),
             pause: Mutex::default(),
@@ -106,7 +109,7 @@ impl Content for Probe {
     }
 
     async fn get(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<Vec<Bytes>, GetError> {
-        if self.is_unreadable.load(SeqCst) {
+        if self.is_unreadable.load(SeqCst) || self.fails_get.swap(false, SeqCst) {
             return Err(GetError::Unavailable);
         }
         let bytes = chunks.iter().map(|chunk| u64::from(chunk.length)).sum();

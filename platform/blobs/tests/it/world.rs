@@ -105,7 +105,9 @@ impl World {
         assert_eq!(self.owner_records().await, 0);
         for table in [
             "blobs",
+            "blob_recipes",
             "blob_references",
+            "blob_samples",
             "blob_tombstones",
             "blob_uploads",
             "blob_upload_parts",

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::PoisonError;
 
-use platform_db::{DbError, SqlBuilder, sql};
+use platform_db::{DbError, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 
 use crate::AccountId;
@@ -16,9 +16,9 @@ pub struct UsageSource {
     /// The quota that it counts towards.
     pub kind: QuotaKind,
     /// For a source with very many rows: a table with an index on `owner_id` and `sha256`. `rows`
-    /// then has the column `sha256` too, and is added up in [ranges](digest_ranges) of it.
+    /// is then added up in [ranges](digest_ranges) of digests.
     pub digests: Option<&'static str>,
-    /// A query with the columns `owner_id` and `size`, which an index can filter by `owner_id`.
+    /// A query with the columns `owner_id`, `sha256` and `size`, which an index can filter by `owner_id`.
     pub rows: &'static str,
 }
 
@@ -27,14 +27,14 @@ pub(super) const BUILT_IN: [UsageSource; 2] = [
     UsageSource {
         kind: QuotaKind::Git,
         digests: None,
-        rows: "SELECT r.owner_id, s.git_bytes AS size FROM repositories r \
+        rows: "SELECT r.owner_id, '' AS sha256, s.git_bytes AS size FROM repositories r \
                JOIN repository_sizes s ON s.repository_id = r.id \
                WHERE r.state || '' IN ('active', 'importing')",
     },
     UsageSource {
         kind: QuotaKind::Lfs,
         digests: None,
-        rows: "SELECT r.owner_id, o.size FROM repositories r \
+        rows: "SELECT r.owner_id, o.oid AS sha256, o.size FROM repositories r \
                JOIN lfs_objects o ON o.repository_id = r.id \
                WHERE r.state || '' IN ('active', 'importing')",
     },
@@ -62,6 +62,19 @@ impl Quotas {
         if !sources.contains(&source) {
             sources.push(source);
         }
+    }
+
+    /// Returns a query for the SHA-256 of each file that is charged to an account.
+    pub fn digests(&self, owner: AccountId) -> Statement {
+        let sources = self.sources.read().unwrap_or_else(PoisonError::into_inner);
+        let select = |it: &UsageSource| {
+            format!(
+                "SELECT sha256 FROM ({}) AS files WHERE owner_id = $1",
+                it.rows
+            )
+        };
+        let selects = Vec::from_iter(sources.iter().map(select));
+        sql!(selects.join(" UNION ALL "), owner)
     }
 
     /// Returns an account's usage with the limits, in the order of [`QuotaKind::ALL`]. For a large

@@ -1,0 +1,180 @@
+//! Examining one blob, and replacing it by its recipe.
+
+use chunking::{DigestSet, Digests};
+use futures_util::TryStreamExt;
+use platform_db::{Guard, ReadPoint, SqlBuilder, Statement, sql};
+use platform_recipes::{DamagedRecipe, SIGNATURE_BYTES, Unpacker, is_archive};
+use storage_node_api::OwnerId;
+
+use super::survey::{PROFILE, Survey};
+use super::unpack::{Stop, Unpacking};
+use super::{REFERENCE_KIND, Row, Stage, forget_recipes};
+use crate::recipe::Recipe;
+use crate::schema::digest_value;
+use crate::source::Source;
+use crate::{Blob, BlobContent, BlobError, Blobs, Expected, Reference, StagedBlob, WriteOptions};
+
+impl Row {
+    pub(super) fn set_stage(&self, stage: Stage) -> Statement {
+        let update = "UPDATE blobs SET stage = $2 WHERE id = $1 AND stage + 0 = $3";
+        sql!(update, self.id, stage, Stage::Waiting)
+    }
+}
+
+impl Blobs {
+    /// Converts a blob if that pays. Returns a statement that remains to be run, if there is one.
+    #[boxed::future]
+    pub(super) async fn examine(&self, row: &Row) -> Result<Option<Statement>, BlobError> {
+        let blob = row.blob()?;
+        if let Some(recipe) = Recipe::find(self, &blob, ReadPoint::Linearizable).await? {
+            match self.verify(&recipe, &blob).await {
+                Ok(()) => self.drop_original(row, Vec::new()).await?,
+                Err(error) => {
+                    tracing::warn!(blob = row.sha256, %error, "replacing a recipe that does not restore its blob");
+                    self.drop_recipe(row).await?;
+                }
+            }
+            return Ok(None);
+        }
+        let source = Source::whole(self, &blob);
+        let start = source.fetch_whole(0..SIGNATURE_BYTES as u64).await?;
+        if is_archive(&start.concat()) {
+            match self.replace(row, &blob).await {
+                Ok(()) => return Ok(None),
+                Err(Stop::Unsupported(reason)) => {
+                    tracing::debug!(blob = row.sha256, %reason, "an archive stays whole");
+                }
+                Err(Stop::Failed(BlobError::Recipe(error))) => {
+                    tracing::warn!(blob = row.sha256, %error, "an archive stays whole");
+                }
+                Err(Stop::Failed(error)) => return Err(error),
+            }
+        }
+        Ok(Some(row.set_stage(Stage::Whole)))
+    }
+
+    #[boxed::future]
+    async fn replace(&self, row: &Row, blob: &Blob) -> Result<(), Stop> {
+        let survey = Survey::take(self, row).await?;
+        let mut batch = Vec::from_iter(survey.store_sample(row));
+        if survey.pays(row, 0) {
+            let [recipe, contents] = self.write_parts(blob).await?;
+            if survey.pays(row, recipe.size()) {
+                let parts = [self.stage(&recipe).await?, self.stage(&contents).await?];
+                let [recipe, contents] = parts.each_ref().map(|it| &it.blob);
+                let restorable = Recipe::new(self, *blob, recipe, contents);
+                self.verify(&restorable, blob).await?;
+                batch.push(survey.wake_similar());
+                batch.extend(attach_parts(row, &parts, survey.new_bytes()));
+                return Ok(self.drop_original(row, batch).await?);
+            }
+        }
+        batch.push(row.set_stage(Stage::Unique));
+        self.0.db.execute(batch).await.map_err(BlobError::from)?;
+        Ok(())
+    }
+
+    /// Returns the recipe and the contents.
+    #[boxed::future]
+    async fn write_parts(&self, blob: &Blob) -> Result<[BlobContent; 2], Stop> {
+        let options = WriteOptions {
+            profile: PROFILE,
+            ..WriteOptions::new(blob.domain)
+        };
+        let mut recipe = self.writer(&options, &Expected::default()).await?;
+        let mut contents = self.writer(&options, &Expected::default()).await?;
+        let unpacker = Box::new(Unpacker::new(blob.size));
+        let mut unpacking = Unpacking::start(self, blob, unpacker).await?;
+        while let Some(output) = unpacking.next().await? {
+            recipe.write(output.recipe.into()).await?;
+            contents.write(output.contents.into()).await?;
+        }
+        Ok([recipe.finish().await?, contents.finish().await?])
+    }
+
+    /// Restores a blob from the storage tier, past all caches, and compares its SHA-256.
+    #[boxed::future]
+    async fn verify(&self, recipe: &Recipe, blob: &Blob) -> Result<(), BlobError> {
+        let mut hasher = self.hasher(Digests::new(DigestSet::SHA256));
+        let mut pieces = recipe.restore(0..blob.size);
+        while let Some(piece) = pieces.try_next().await? {
+            hasher.update(piece).await?;
+        }
+        match hasher.into_state().await?.finish().sha256 == Some(*blob.digest.as_bytes()) {
+            true => Ok(()),
+            false => Err(DamagedRecipe::Mismatch.into()),
+        }
+    }
+
+    /// Releases a blob's recipe, so that its next conversion writes a new one.
+    #[boxed::future]
+    async fn drop_recipe(&self, row: &Row) -> Result<(), BlobError> {
+        // The present manifest may belong to an owner that has a tombstone, if an upload was killed.
+        self.make_whole(row).await?;
+        let has_owner = "SELECT id FROM blobs WHERE id = $1 AND owner = $2";
+        let mut batch = vec![sql!(has_owner, row.id, row.owner).guarded(Guard::Rows(1))];
+        batch.extend(forget_recipes(
+            &sql!("FROM blobs WHERE id = $1", row.id),
+            self.0.db.now(),
+        ));
+        self.0.db.execute(batch).await?;
+        Ok(())
+    }
+
+    /// Stores a blob again, as an upload would. It keeps its recipe for the time when it is unused again.
+    #[boxed::future]
+    pub(super) async fn make_whole(&self, row: &Row) -> Result<(), BlobError> {
+        let blob = row.blob()?;
+        self.copy(&blob, &WriteOptions::new(blob.domain)).await?;
+        Ok(())
+    }
+
+    /// Hands the blob's owner record to collection, together with `rest`, unless the blob has been used, collected or made
+    /// part of a recipe meanwhile. The row gets a new owner, so that the tombstone cannot remove a later upload.
+    #[boxed::future]
+    async fn drop_original(&self, row: &Row, rest: Vec<Statement>) -> Result<(), BlobError> {
+        let owner = OwnerId::random(&*self.0.runtime.random).to_string();
+        let update = "UPDATE blobs SET stage = $2, owner = $3 WHERE id = $1 AND owner = $4 AND used = $5 AND";
+        let update = sql!(update, row.id, Stage::Converted, owner, row.owner, row.used);
+        let update = SqlBuilder::new(update).push(self.is_due()).build();
+        let tombstone = sql!(
+            "INSERT INTO blob_tombstones (id, sha256, slot, owner) SELECT $2, sha256, slot, $3 FROM blobs WHERE id = $1",
+            row.id,
+            self.new_row_id(),
+            row.owner,
+        );
+        let mut batch = vec![update.guarded(Guard::Rows(1)), tombstone];
+        batch.extend(rest);
+        match self.0.db.execute(batch).await {
+            Ok(_) => _ = self.0.metrics.converted.inc(),
+            // A later run decides again.
+            Err(error) if error.failed_guard() == Some(0) => {}
+            Err(error) => return Err(error.into()),
+        }
+        Ok(())
+    }
+}
+
+/// Returns the statements that give a blob its recipe. They fail if a part is not whole, or is the blob itself.
+fn attach_parts(row: &Row, parts: &[StagedBlob; 2], new_bytes: u64) -> Vec<Statement> {
+    let [recipe, contents] = parts.each_ref().map(|it| &it.blob);
+    let mut statements = vec![sql!(
+        "INSERT INTO blob_recipes (blob_id, domain, sha256, recipe, recipe_size, contents, contents_size, added) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+        row.id,
+        row.domain,
+        row.sha256,
+        digest_value(recipe.digest),
+        recipe.size,
+        digest_value(contents.digest),
+        contents.size,
+        new_bytes + recipe.size,
+    )];
+    for part in parts {
+        statements.extend(part.attach(&Reference::new(REFERENCE_KIND, row.id)));
+        let keep_whole = "UPDATE blobs SET stage = $2 WHERE id = $1 AND stage + 0 < $3";
+        let keep_whole = sql!(keep_whole, part.row, Stage::Whole, Stage::Converted);
+        statements.push(keep_whole.guarded(Guard::Rows(1)));
+    }
+    statements
+}

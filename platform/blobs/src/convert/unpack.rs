@@ -1,0 +1,69 @@
+//! Runs an [`Unpacker`] over a stored blob, on blocking threads.
+
+use platform_recipes::{Output, Unpacker, Unsupported};
+use runtime::run_blocking;
+use storage_node_api::blob::Download;
+
+use crate::limits::UNPACKED_AT_ONCE_BYTES;
+use crate::source::Source;
+use crate::{Blob, BlobError, Blobs};
+
+/// The reason why a conversion ends early.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Stop {
+    /// The blob stays whole for good.
+    #[error(transparent)]
+    Unsupported(#[from] Unsupported),
+    /// It may work another time.
+    #[error(transparent)]
+    Failed(#[from] BlobError),
+}
+
+pub(super) struct Unpacking<'a> {
+    blobs: &'a Blobs,
+    source: Source,
+    download: Download,
+    /// It is missing after the end and after a failure.
+    unpacker: Option<Box<Unpacker>>,
+}
+
+impl<'a> Unpacking<'a> {
+    #[boxed::future]
+    pub(super) async fn start(
+        blobs: &'a Blobs,
+        blob: &Blob,
+        unpacker: Box<Unpacker>,
+    ) -> Result<Self, BlobError> {
+        let source = Source::whole(blobs, blob);
+        Ok(Self {
+            blobs,
+            download: source.download(0..blob.size).await?,
+            source,
+            unpacker: Some(unpacker),
+        })
+    }
+
+    #[boxed::future]
+    pub(super) async fn next(&mut self) -> Result<Option<Output>, Stop> {
+        while let Some(mut unpacker) = self.unpacker.take().filter(|it| !it.is_done()) {
+            let pull = move || (unpacker.pull(), unpacker);
+            let pulled = run_blocking(&*self.blobs.0.runtime.tasks, "unpack blob", pull).await;
+            let (output, unpacker) = pulled.map_err(BlobError::from)?;
+            let unpacker = self.unpacker.insert(unpacker);
+            if let Some(output) = output? {
+                return Ok(Some(output));
+            }
+            let mut pushed = 0;
+            while pushed < UNPACKED_AT_ONCE_BYTES
+                && let Some(piece) = self.source.next(&mut self.download).await?
+            {
+                unpacker.push(&piece);
+                pushed += piece.len();
+            }
+            if pushed == 0 {
+                return Err(Unsupported::Truncated.into());
+            }
+        }
+        Ok(None)
+    }
+}
