@@ -127,7 +127,7 @@ fn start_devflow(directory: &Path) -> anyhow::Result<Process> {
         ("FRONTEND__BLOBS__KEEP_ORIGINAL", "0s"),
         ("FRONTEND__BLOBS__GRACE", "2s"),
         ("FRONTEND__BLOBS__COLLECT_SCHEDULE", "@every 1s"),
-        ("NODE__VOLUME_BYTES", "4194304"),
+        ("NODE__VOLUME_BYTES", "8388608"),
     ];
     server.add_variables(settings.map(|(name, it)| (format!("DEVFLOW_{name}"), it.to_owned())));
     server.restart()?;
