@@ -47,12 +47,12 @@ pub(crate) struct Recipe {
 }
 
 impl Recipe {
-    pub(crate) fn new(blobs: &Blobs, blob: Blob, recipe: &Blob, contents: &Blob) -> Self {
+    pub(crate) fn new(blobs: &Blobs, blob: Blob, [recipe, contents]: [Source; 2]) -> Self {
         Self {
             blobs: blobs.clone(),
             blob,
-            recipe: Source::whole(blobs, recipe),
-            contents: Source::whole(blobs, contents),
+            recipe,
+            contents,
             index: OnceCell::new(),
         }
     }
@@ -78,8 +78,9 @@ impl Recipe {
         let part = |digest: &str, size| {
             from_hex(digest).map(|it| Blob::new(blob.domain, BlobId::from_bytes(it), size))
         };
-        let (recipe, contents) = (part(&recipe, recipe_size)?, part(&contents, contents_size)?);
-        Ok(Some(Self::new(blobs, *blob, &recipe, &contents)))
+        let parts = [part(&recipe, recipe_size)?, part(&contents, contents_size)?];
+        let parts = parts.map(|it| Source::whole(blobs, &it));
+        Ok(Some(Self::new(blobs, *blob, parts)))
     }
 
     /// Streams the verified bytes of a range.

@@ -19,7 +19,7 @@ use crate::limits::DIRECT_BYTES;
 use crate::recipe::Recipe;
 use crate::schema::{digest_value, domain_value};
 use crate::spool::{Spool, slice};
-use crate::{Blob, BlobError, BlobWriter, Blobs};
+use crate::{Blob, BlobContent, BlobError, BlobWriter, Blobs};
 
 /// The way in which a blob is stored.
 #[derive(Debug)]
@@ -59,6 +59,14 @@ impl Source {
             must_be_whole: true,
             spool: None,
         }
+    }
+
+    /// Returns a source for content that has no row yet.
+    pub(crate) fn written(blobs: &Blobs, content: &BlobContent) -> Self {
+        let blob = Blob::new(content.domain(), content.digest(), content.size());
+        let mut source = Self::whole(blobs, &blob);
+        source.form = Form::Whole(content.finished.manifest.clone()).into();
+        source
     }
 
     pub(crate) fn is_spooled(&self) -> bool {
@@ -159,7 +167,7 @@ impl Source {
         self.form.get_or_try_init(load).await
     }
 
-    async fn manifest(&self) -> Result<&Manifest, BlobError> {
+    pub(crate) async fn manifest(&self) -> Result<&Manifest, BlobError> {
         match self.form().await? {
             Form::Whole(manifest) => Ok(manifest),
             Form::Converted(_) => Err(BlobError::NotFound),

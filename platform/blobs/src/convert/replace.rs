@@ -60,10 +60,14 @@ impl Blobs {
         if survey.pays(row, 0) {
             let [recipe, contents] = self.write_parts(blob).await?;
             if survey.pays(row, recipe.size()) {
-                let parts = [self.stage(&recipe).await?, self.stage(&contents).await?];
-                let [recipe, contents] = parts.each_ref().map(|it| &it.blob);
-                let restorable = Recipe::new(self, *blob, recipe, contents);
-                self.verify(&restorable, blob).await?;
+                // This may outlast the grace period of staged blobs, so it comes first.
+                let sources = [&recipe, &contents].map(|it| Source::written(self, it));
+                self.verify(&Recipe::new(self, *blob, sources), blob)
+                    .await?;
+                let parts = [
+                    self.stage_verified(&recipe).await?,
+                    self.stage_verified(&contents).await?,
+                ];
                 batch.push(survey.wake_similar());
                 batch.extend(attach_parts(row, &parts, survey.new_bytes()));
                 return Ok(self.drop_original(row, batch).await?);
@@ -72,6 +76,15 @@ impl Blobs {
         batch.push(row.set_stage(Stage::Unique));
         self.0.db.execute(batch).await.map_err(BlobError::from)?;
         Ok(())
+    }
+
+    /// Fails if the same bytes were stored before in other chunks than those that have been verified.
+    async fn stage_verified(&self, part: &BlobContent) -> Result<StagedBlob, BlobError> {
+        let staged = self.stage(part).await?;
+        match Source::whole(self, &staged.blob).manifest().await?.chunks == part.chunks() {
+            true => Ok(staged),
+            false => Err(DamagedRecipe::Mismatch.into()),
+        }
     }
 
     /// Returns the recipe and the contents.

@@ -284,3 +284,17 @@ async fn another_upload_repairs_a_damaged_recipe() {
     }
     world.delete_all(&blobs).await;
 }
+
+#[tokio::test]
+async fn a_verification_may_outlast_the_grace_period() {
+    let (world, files) = (World::new().await, small_builds());
+    let blobs = world.store_all(&files).await;
+    let (convert, collect) = (world.convert_later(), world.collect_after_grace());
+    world
+        .storage
+        .interleave(Step::ReadBack, convert, collect)
+        .await;
+    for (blob, file) in blobs.iter().zip(&files) {
+        assert!(world.is_restored(blob, file).await);
+    }
+}

@@ -16,12 +16,15 @@ use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot};
 use storage_node_memory::MemoryStorage;
 use tokio::sync::oneshot;
 
-/// A write that a test can pause before it takes effect.
+/// A call that a test can pause before it takes effect.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Step {
     PutBlob,
     RemoveOwner,
     Batch,
+    /// The first read of chunks after some were written.
+    ReadBack,
+    Get,
 }
 
 #[derive(Debug)]
@@ -78,6 +81,11 @@ impl Probe {
 
     /// Returns whether the write may proceed.
     async fn admit(&self, step: Option<Step>) -> bool {
+        self.wait_at(step).await;
+        self.writes.fetch_add(1, SeqCst) < self.write_limit.load(SeqCst)
+    }
+
+    async fn wait_at(&self, step: Option<Step>) {
         let is_due = |(at, _): &mut (Step, _)| Some(*at) == step;
         let pause = self.pause.lock().unwrap().take_if(is_due);
         if let Some((_, arrived)) = pause {
@@ -85,7 +93,6 @@ impl Probe {
             arrived.send(resume).unwrap();
             resumed.await.unwrap_err();
         }
-        self.writes.fetch_add(1, SeqCst) < self.write_limit.load(SeqCst)
     }
 }
 
@@ -96,6 +103,9 @@ impl Content for Probe {
     }
 
     async fn put(&self, session: &Session, chunks: Vec<Chunk>) -> Result<Vec<Held>, PutError> {
+        if let Some((step @ Step::ReadBack, _)) = &mut *self.pause.lock().unwrap() {
+            *step = Step::Get;
+        }
         let expiring = self
             .expiring_puts
             .try_update(SeqCst, SeqCst, |bits| Some(bits >> 1));
@@ -109,6 +119,7 @@ impl Content for Probe {
     }
 
     async fn get(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<Vec<Bytes>, GetError> {
+        self.wait_at(Some(Step::Get)).await;
         if self.is_unreadable.load(SeqCst) || self.fails_get.swap(false, SeqCst) {
             return Err(GetError::Unavailable);
         }
