@@ -30,11 +30,12 @@ fn archives(file: &[u8]) -> bool {
     true
 }
 
-/// The input is an index, an uncompressed segment, and that segment's contents at once.
+/// The input is an index, an uncompressed segment, a patch and that segment's contents at once.
 fn recipes(input: &[u8]) -> bool {
     if let Ok(index) = Index::decode(input) {
         index.covering(&(1..index.original_length()));
     }
     let frame = zstd::bulk::compress(input, 1).expect("a frame");
+    drop(restore(&[&frame, input].concat(), input));
     restore(&frame, input) != Err(DamagedRecipe::Malformed)
 }

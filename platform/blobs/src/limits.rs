@@ -65,7 +65,10 @@ pub(crate) const UNPACKED_AT_ONCE_BYTES: usize = 1 << 20;
 /// Segments of a recipe that one read restores concurrently.
 pub(crate) const RESTORED_AT_ONCE: usize = 2;
 
-/// The chunks of an archive's contents by which similar archives are found.
+/// The largest contents that are patched, or serve as a base.
+pub(crate) const PATCHED_MAX_BYTES: u64 = 512 << 20;
+
+/// The chunks of an archive's contents by which similar archives are found, and likewise its anchors.
 pub(crate) const SAMPLED_CHUNKS: usize = 32;
 
 /// The downloads that a frontend remembers to have recorded, and those that wait to be recorded.

@@ -72,8 +72,9 @@ CREATE TABLE blob_upload_parts (
 
 /// * `blobs`: `stage` is a [`Stage`](crate::convert::Stage). `used` is the last upload or download, or 0 if that is unknown.
 /// * `blob_recipes`: the two blobs from which a blob can be restored, which it references. `added` estimates the
-///   bytes that they took beyond those of blobs that were converted earlier.
-/// * `blob_samples`: the latest archive whose contents had a chunk, for some chunks of each.
+///   bytes that they took beyond those of blobs that were converted earlier. `base_id` is the blob whose contents it patches, or
+///   0 once that has lost its recipe.
+/// * `blob_samples`: the latest archive whose contents had a chunk or an anchor, for some of each archive's.
 const RECIPES: &str = "
 ALTER TABLE blobs ADD COLUMN stage BIGINT NOT NULL DEFAULT 0;
 ALTER TABLE blobs ADD COLUMN used BIGINT NOT NULL DEFAULT 0;
@@ -87,8 +88,10 @@ CREATE TABLE blob_recipes (
     contents TEXT NOT NULL,
     contents_size BIGINT NOT NULL,
     added BIGINT NOT NULL,
+    base_id BIGINT,
     CONSTRAINT blob_recipes_digest UNIQUE (domain, sha256)
 );
+CREATE INDEX blob_recipes_base ON blob_recipes (base_id);
 CREATE TABLE blob_samples (
     domain BIGINT NOT NULL,
     chunk BIGINT NOT NULL,

@@ -13,14 +13,13 @@ pub const FOOTER_BYTES: u64 = 8;
 const SIGNATURE: [u8; 3] = *b"DFR";
 const VERSION: u8 = 1;
 
-/// The stored lengths of a segment.
+/// The stored lengths of a segment, and the place of its contents.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Entry {
     pub(crate) original: u32,
     pub(crate) recipe: u32,
     pub(crate) contents: u32,
-    /// The last contents of earlier segments that it needs too.
-    pub(crate) shared: u32,
+    pub(crate) contents_start: u64,
 }
 
 /// The places of a segment.
@@ -69,15 +68,14 @@ impl Index {
         let (mut checkpoints, mut last) = (Vec::new(), Checkpoint::default());
         for entry in entries {
             let after = |range: &Range<u64>, length| range.end..range.end + u64::from(length);
-            let shared = last.contents.end.checked_sub(entry.shared.into());
+            let end = entry.contents_start.checked_add(entry.contents.into());
             last = Checkpoint {
                 original: after(&last.original, entry.original),
                 recipe: after(&last.recipe, entry.recipe),
-                contents: shared.ok_or(DamagedRecipe::Malformed)?
-                    ..after(&last.contents, entry.contents).end,
+                contents: entry.contents_start..end.ok_or(DamagedRecipe::Malformed)?,
             };
-            let contents = last.contents.end - last.contents.start;
-            if contents > MAX_PLAIN_BYTES as u64 || entry.recipe as usize > MAX_RECIPE_BYTES {
+            if entry.contents as usize > MAX_PLAIN_BYTES || entry.recipe as usize > MAX_RECIPE_BYTES
+            {
                 return Err(DamagedRecipe::Malformed);
             }
             checkpoints.push(last.clone());

@@ -2,16 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::DamagedRecipe;
 use crate::corrections::Corrections;
 use crate::deflate::{BitWriter, Bits, Block, write_blocks};
 use crate::layout::Layout;
 use crate::limits::{MAX_PLAIN_BYTES, MAX_RECIPE_BYTES, SEGMENT_ITEMS, WINDOW_BYTES};
 use crate::model::{Input, Model, Predictor};
+use crate::{DamagedRecipe, patch};
 
 const ZSTD_LEVEL: i32 = 6;
 
-/// It is stored with postcard and followed by its header bytes, together in one zstd frame.
+/// It is stored with postcard and followed by its header bytes, together in one zstd frame. A [patch] may follow that.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Segment {
     /// The BLAKE3 hash of the bytes that it restores.
@@ -92,6 +92,12 @@ impl Segment {
 /// Restores and verifies one segment from the bytes that its [`Checkpoint`](crate::Checkpoint) names.
 pub fn restore(recipe: &[u8], contents: &[u8]) -> Result<Vec<u8>, DamagedRecipe> {
     let restore = || {
+        let end = zstd::zstd_safe::find_frame_compressed_size(recipe).ok()?;
+        let (recipe, patch) = recipe.split_at_checked(end)?;
+        let contents = match patch {
+            [] => contents,
+            _ => &patch::decode(contents, patch)?,
+        };
         let length = zstd::zstd_safe::get_frame_content_size(recipe).ok()??;
         let length = usize::try_from(length).ok()?.min(MAX_RECIPE_BYTES);
         let recipe = zstd::bulk::decompress(recipe, length).ok()?;

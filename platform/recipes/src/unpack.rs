@@ -2,7 +2,6 @@
 
 use std::mem::take;
 
-use crate::Unsupported;
 use crate::container::{Next, Record};
 use crate::deflate::{BitReader, Bits, Block, Match, read_block};
 use crate::index::{self, Entry};
@@ -14,6 +13,7 @@ use crate::limits::{
 use crate::model::{Chooser, Input};
 use crate::segment::{Deflate, Part, Segment};
 use crate::tar::Tar;
+use crate::{Unsupported, patch};
 
 /// The next bytes of the contents and of the recipe.
 #[derive(Debug, Default)]
@@ -49,6 +49,10 @@ pub struct Unpacker {
     segment: Segment,
     /// The bytes of contents in the segment's window.
     shared: usize,
+    /// Those bytes of the last segment that was returned.
+    last_shared: Vec<u8>,
+    /// The bytes of contents that were returned.
+    returned: u64,
     /// The segment's blocks and records.
     items: usize,
     stream: Blocks,
@@ -80,6 +84,8 @@ impl Unpacker {
             plain: Vec::new(),
             segment: Segment::default(),
             shared: 0,
+            last_shared: Vec::new(),
+            returned: 0,
             items: 0,
             stream: Blocks::default(),
             tar: Tar::default(),
@@ -100,7 +106,7 @@ impl Unpacker {
         self.is_done
     }
 
-    /// Returns the next segment, or `None` if that needs more of the file or [none is left](Self::is_done).
+    /// Returns the next segment or the index, or `None` if that needs more of the file or [none is left](Self::is_done).
     pub fn pull(&mut self) -> Result<Option<Output>, Unsupported> {
         while !self.is_done {
             let result = match self.next {
@@ -129,6 +135,18 @@ impl Unpacker {
             }
         }
         Ok(None)
+    }
+
+    /// Moves the contents of the last output into its recipe, as a patch against the bytes at `start` of a base's
+    /// contents. Call this for every output of a file, or for none.
+    pub fn patch(&mut self, output: &mut Output, start: u64, base: &[u8]) {
+        let Some(entry) = self.entries.last_mut().filter(|_| !self.is_done) else {
+            return;
+        };
+        let contents = [take(&mut self.last_shared), take(&mut output.contents)].concat();
+        output.recipe.extend(patch::encode(base, &contents));
+        entry.recipe = output.recipe.len() as u32;
+        (entry.contents_start, entry.contents) = (start, base.len() as u32);
     }
 
     fn read_record(&mut self, record: Record) -> Result<(), Unsupported> {
@@ -230,7 +248,9 @@ impl Unpacker {
         };
         let mut segment = std::mem::replace(&mut self.segment, next);
         let [headers, mut contents] = segment.layout.separate(&self.plain);
-        contents.drain(..self.shared);
+        let (contents_start, needed) = (self.returned - self.shared as u64, contents.len());
+        self.last_shared = contents.drain(..self.shared).collect();
+        self.returned += contents.len() as u64;
         let mut recipe = Vec::new();
         if self.chooser.is_some() {
             segment.hash = blake3::hash(&self.input[..length]).into();
@@ -239,8 +259,8 @@ impl Unpacker {
         self.entries.push(Entry {
             original: length as u32,
             recipe: recipe.len() as u32,
-            contents: contents.len() as u32,
-            shared: self.shared as u32,
+            contents: needed as u32,
+            contents_start,
         });
         self.input.drain(..length);
         self.plain.drain(..window);
@@ -253,12 +273,15 @@ impl Unpacker {
         if self.missing > 0 || self.position / 8 < self.input.len() {
             return Err(Unsupported::TrailingBytes);
         }
-        let mut output = self.end_segment();
-        if self.chooser.is_some() {
-            output.recipe.extend(index::encode(&self.entries));
+        if self.position > 0 {
+            return Ok(self.end_segment());
         }
         self.is_done = true;
-        Ok(output)
+        let index = self.chooser.as_ref().map(|_| index::encode(&self.entries));
+        Ok(Output {
+            contents: Vec::new(),
+            recipe: index.unwrap_or_default(),
+        })
     }
 }
 

@@ -30,6 +30,17 @@ const RETRY_DELAY: Duration = Duration::from_secs(3600);
 /// The recipes of which one segment is restored each day.
 const CHECKED_RECIPES: u32 = 64;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Task {
+    /// Drops the patches against a base that is gone, so that its contents go too. The blob is converted again later.
+    Rebase,
+    MakeWhole,
+    Examine,
+}
+
+/// In the order of their priority.
+const TASKS: [Task; 3] = [Task::Rebase, Task::MakeWhole, Task::Examine];
+
 #[derive(Default, Serialize, Deserialize)]
 struct FindDue;
 
@@ -94,31 +105,51 @@ impl Blobs {
         )
     }
 
-    fn is_popular(&self) -> Statement {
+    fn condition(&self, task: Task) -> Statement {
         let now = self.0.db.now();
-        sql!("stage = $1 AND used <= $2", Stage::Popular, now)
+        match task {
+            Task::Rebase => sql!(
+                "id IN (SELECT blob_id FROM blob_recipes WHERE base_id = 0) AND used + 0 <= $1",
+                now
+            ),
+            Task::MakeWhole => sql!("stage = $1 AND used <= $2", Stage::Popular, now),
+            Task::Examine => self.is_due(),
+        }
     }
 
     async fn due_domains(&self) -> Result<Vec<i64>, BlobError> {
         if self.0.storage.map().await?.machine_version < FIRST_MACHINE_VERSION {
             return Ok(Vec::new());
         }
-        let query = SqlBuilder::new(sql!("SELECT domain FROM blobs WHERE"))
-            .push(self.is_due())
-            .push(sql!("UNION SELECT domain FROM blobs WHERE"))
-            .push(self.is_popular())
-            .push(sql!("LIMIT $1", COLLECT_BATCH))
-            .build();
+        let mut query = SqlBuilder::new(sql!(""));
+        for (task, start) in TASKS.into_iter().zip(["", "UNION", "UNION"]) {
+            let select = format!("{start} SELECT domain FROM blobs WHERE");
+            query.push(sql!(select)).push(self.condition(task));
+        }
+        let query = query.push(sql!("LIMIT $1", COLLECT_BATCH)).build();
         Ok(self.0.db.fetch_all(query).await?)
     }
 
-    async fn rows(&self, domain: i64, condition: Statement) -> Result<Vec<Row>, BlobError> {
-        let select = format!("{} WHERE domain = $1 AND", Row::SELECT);
-        let query = SqlBuilder::new(sql!(select, domain))
-            .push(condition)
-            .push(sql!("ORDER BY used LIMIT $1", COLLECT_BATCH))
-            .build();
-        Ok(self.0.db.fetch_all(query).await?)
+    /// Returns the first task that has rows. The latest come first, because they make the bases that last longest.
+    async fn next_rows(&self, domain: i64) -> Result<Option<(Task, Vec<Row>)>, BlobError> {
+        for task in TASKS {
+            // `+ 0` keeps the planner on the few recipes.
+            let column = if task == Task::Rebase {
+                "domain + 0"
+            } else {
+                "domain"
+            };
+            let select = format!("{} WHERE {column} = $1 AND", Row::SELECT);
+            let query = SqlBuilder::new(sql!(select, domain))
+                .push(self.condition(task))
+                .push(sql!("ORDER BY used DESC LIMIT $1", COLLECT_BATCH))
+                .build();
+            let rows: Vec<Row> = self.0.db.fetch_all(query).await?;
+            if !rows.is_empty() {
+                return Ok(Some((task, rows)));
+            }
+        }
+        Ok(None)
     }
 
     /// Works for one turn. The changes to rows that are not converted share one batch.
@@ -127,16 +158,15 @@ impl Blobs {
         // Only a refusal in this task moves the job to another region.
         self.require_resident(DedupDomain(domain.cast_unsigned()))
             .await?;
-        let (db, mut batch) = (&self.0.db, Vec::new());
-        let (popular, started) = (self.rows(domain, self.is_popular()).await?, db.now());
-        let is_popular = !popular.is_empty();
-        let rows = match is_popular {
-            true => popular,
-            false => self.rows(domain, self.is_due()).await?,
+        let Some((task, rows)) = self.next_rows(domain).await? else {
+            return Ok(Progress::Done);
         };
+        let (db, started, mut batch) = (&self.0.db, self.0.db.now(), Vec::new());
         for row in &rows {
             let set_used = |time| sql!("UPDATE blobs SET used = $2 WHERE id = $1", row.id, time);
-            let result = if is_popular {
+            let result = if task == Task::Rebase {
+                self.drop_recipe(row).await.map(|()| None)
+            } else if task == Task::MakeWhole {
                 self.make_whole(row).await.map(|()| None)
             } else if row.size < CONVERTED_MIN_BYTES {
                 Ok(Some(row.set_stage(Stage::Whole)))
@@ -160,7 +190,7 @@ impl Blobs {
         if !batch.is_empty() {
             db.execute(batch).await?;
         }
-        Ok(Progress::more_if(!rows.is_empty()))
+        Ok(Progress::More)
     }
 
     /// Restores one random segment each of a sample of the recipes that this region may read, and returns the last failure.

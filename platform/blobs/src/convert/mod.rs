@@ -2,6 +2,7 @@
 //!
 //! One guarded batch makes a conversion take effect. A kill before it leaves two unreferenced blobs, which are collected.
 
+mod base;
 mod downloads;
 mod jobs;
 mod replace;
@@ -84,6 +85,9 @@ pub(crate) fn forget_recipes(rows: &Statement, now: Timestamp) -> Vec<Statement>
     let holders = "kind = $1 AND holder IN (SELECT CAST(id AS TEXT)";
     let mut statements = drop_references(&of_rows(sql!(holders, REFERENCE_KIND)), now);
     statements.extend([
+        of_rows(sql!(
+            "UPDATE blob_recipes SET base_id = 0 WHERE base_id IN (SELECT id"
+        )),
         of_rows(sql!("DELETE FROM blob_recipes WHERE blob_id IN (SELECT id")),
         of_rows(sql!("DELETE FROM blob_samples WHERE blob_id IN (SELECT id")),
     ]);

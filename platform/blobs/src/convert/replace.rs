@@ -6,13 +6,16 @@ use platform_db::{Guard, ReadPoint, SqlBuilder, Statement, sql};
 use platform_recipes::{DamagedRecipe, SIGNATURE_BYTES, Unpacker, is_archive};
 use storage_node_api::OwnerId;
 
+use super::base::Base;
 use super::survey::{PROFILE, Survey};
 use super::unpack::{Stop, Unpacking};
 use super::{REFERENCE_KIND, Row, Stage, forget_recipes};
 use crate::recipe::Recipe;
 use crate::schema::digest_value;
 use crate::source::Source;
-use crate::{Blob, BlobContent, BlobError, Blobs, Expected, Reference, StagedBlob, WriteOptions};
+use crate::{
+    Blob, BlobContent, BlobError, BlobWriter, Blobs, Expected, Reference, StagedBlob, WriteOptions,
+};
 
 impl Row {
     pub(super) fn set_stage(&self, stage: Stage) -> Statement {
@@ -56,28 +59,102 @@ impl Blobs {
     #[boxed::future]
     async fn replace(&self, row: &Row, blob: &Blob) -> Result<(), Stop> {
         let survey = Survey::take(self, row).await?;
-        let mut batch = Vec::from_iter(survey.store_sample(row));
-        if survey.pays(row, 0) {
-            let [recipe, contents] = self.write_parts(blob).await?;
-            if survey.pays(row, recipe.size()) {
-                // This may outlast the grace period of staged blobs, so it comes first.
-                let sources = [&recipe, &contents].map(|it| Source::written(self, it));
-                self.verify(&Recipe::new(self, *blob, sources), blob)
-                    .await?;
-                let parts = [
-                    self.stage_verified(&recipe).await?,
-                    self.stage_verified(&contents).await?,
-                ];
-                batch.push(survey.wake_similar());
-                batch.extend(attach_parts(row, &parts, survey.new_bytes()));
-                return Ok(self.drop_original(row, batch).await?);
-            }
+        let (attach, is_patched) = match self.write_patches(row, blob, &survey).await? {
+            Some(attach) => (Some(attach), true),
+            None => (self.write_contents(row, blob, &survey).await?, false),
+        };
+        let mut batch = survey.store_samples(row, is_patched);
+        if let Some(attach) = attach {
+            batch.push(survey.wake_similar());
+            batch.extend(attach);
+            return Ok(self.drop_original(row, batch).await?);
         }
         batch.push(row.set_stage(Stage::Unique));
         self.0.db.execute(batch).await.map_err(BlobError::from)?;
         Ok(())
     }
 
+    /// Stores and verifies a recipe against the contents of a similar archive, if that pays. Returns the statements that attach it.
+    #[boxed::future]
+    async fn write_patches(
+        &self,
+        row: &Row,
+        blob: &Blob,
+        survey: &Survey,
+    ) -> Result<Option<Vec<Statement>>, Stop> {
+        let Some(relative) = survey.relative() else {
+            return Ok(None);
+        };
+        let Some(base) = Base::of(self, blob.domain, relative).await? else {
+            return Ok(None);
+        };
+        let (mut recipe, unpacker) = (self.part_writer(blob).await?, Unpacker::new(blob.size));
+        let mut unpacking = Unpacking::start(self, blob, Box::new(unpacker)).await?;
+        while let Some(output) = unpacking.next().await? {
+            let output = unpacking.patch(output, &base).await?;
+            recipe.write(output.recipe.into()).await?;
+            if !survey.patches_pay(recipe.size()) {
+                return Ok(None);
+            }
+        }
+        let (recipe, contents) = (recipe.finish().await?, base.contents.blob);
+        let (id, mut statements) = (base.id, vec![base.guard()]);
+        let sources = [Source::written(self, &recipe), base.contents];
+        self.verify(&Recipe::new(self, *blob, sources), blob)
+            .await?;
+        let recipe = self.stage_verified(&recipe).await?;
+        statements.push(insert_recipe(row, [&recipe.blob, &contents], 0, Some(id)));
+        statements.extend(attach_part(row, &recipe));
+        statements.extend(self.link(&contents, &Reference::new(REFERENCE_KIND, row.id)));
+        Ok(Some(statements))
+    }
+
+    /// Like [`Self::write_patches`], with contents of its own.
+    #[boxed::future]
+    async fn write_contents(
+        &self,
+        row: &Row,
+        blob: &Blob,
+        survey: &Survey,
+    ) -> Result<Option<Vec<Statement>>, Stop> {
+        if !survey.contents_pay(0) {
+            return Ok(None);
+        }
+        let (mut recipe, mut contents) =
+            (self.part_writer(blob).await?, self.part_writer(blob).await?);
+        let unpacker = Box::new(Unpacker::new(blob.size));
+        let mut unpacking = Unpacking::start(self, blob, unpacker).await?;
+        while let Some(output) = unpacking.next().await? {
+            recipe.write(output.recipe.into()).await?;
+            contents.write(output.contents.into()).await?;
+            if !survey.contents_pay(recipe.size()) {
+                return Ok(None);
+            }
+        }
+        let (recipe, contents) = (recipe.finish().await?, contents.finish().await?);
+        let sources = [&recipe, &contents].map(|it| Source::written(self, it));
+        self.verify(&Recipe::new(self, *blob, sources), blob)
+            .await?;
+        let parts = [
+            self.stage_verified(&recipe).await?,
+            self.stage_verified(&contents).await?,
+        ];
+        let blobs = parts.each_ref().map(|it| &it.blob);
+        let mut statements = vec![insert_recipe(row, blobs, survey.new_bytes(), None)];
+        statements.extend(parts.iter().flat_map(|it| attach_part(row, it)));
+        Ok(Some(statements))
+    }
+
+    async fn part_writer(&self, blob: &Blob) -> Result<BlobWriter, BlobError> {
+        let options = WriteOptions {
+            profile: PROFILE,
+            ..WriteOptions::new(blob.domain)
+        };
+        self.writer(&options, &Expected::default()).await
+    }
+
+    /// Stages a part after its verification, which may outlast the grace period.
+    ///
     /// Fails if the same bytes were stored before in other chunks than those that have been verified.
     async fn stage_verified(&self, part: &BlobContent) -> Result<StagedBlob, BlobError> {
         let staged = self.stage(part).await?;
@@ -85,24 +162,6 @@ impl Blobs {
             true => Ok(staged),
             false => Err(DamagedRecipe::Mismatch.into()),
         }
-    }
-
-    /// Returns the recipe and the contents.
-    #[boxed::future]
-    async fn write_parts(&self, blob: &Blob) -> Result<[BlobContent; 2], Stop> {
-        let options = WriteOptions {
-            profile: PROFILE,
-            ..WriteOptions::new(blob.domain)
-        };
-        let mut recipe = self.writer(&options, &Expected::default()).await?;
-        let mut contents = self.writer(&options, &Expected::default()).await?;
-        let unpacker = Box::new(Unpacker::new(blob.size));
-        let mut unpacking = Unpacking::start(self, blob, unpacker).await?;
-        while let Some(output) = unpacking.next().await? {
-            recipe.write(output.recipe.into()).await?;
-            contents.write(output.contents.into()).await?;
-        }
-        Ok([recipe.finish().await?, contents.finish().await?])
     }
 
     /// Restores a blob from the storage tier, past all caches, and compares its SHA-256.
@@ -121,11 +180,11 @@ impl Blobs {
 
     /// Releases a blob's recipe, so that its next conversion writes a new one.
     #[boxed::future]
-    async fn drop_recipe(&self, row: &Row) -> Result<(), BlobError> {
+    pub(super) async fn drop_recipe(&self, row: &Row) -> Result<(), BlobError> {
         // The present manifest may belong to an owner that has a tombstone, if an upload was killed.
         self.make_whole(row).await?;
-        let has_owner = "SELECT id FROM blobs WHERE id = $1 AND owner = $2";
-        let mut batch = vec![sql!(has_owner, row.id, row.owner).guarded(Guard::Rows(1))];
+        let unused = "UPDATE blobs SET used = $3 WHERE id = $1 AND owner = $2";
+        let mut batch = vec![sql!(unused, row.id, row.owner, row.used).guarded(Guard::Rows(1))];
         batch.extend(forget_recipes(
             &sql!("FROM blobs WHERE id = $1", row.id),
             self.0.db.now(),
@@ -168,12 +227,15 @@ impl Blobs {
     }
 }
 
-/// Returns the statements that give a blob its recipe. They fail if a part is not whole, or is the blob itself.
-fn attach_parts(row: &Row, parts: &[StagedBlob; 2], new_bytes: u64) -> Vec<Statement> {
-    let [recipe, contents] = parts.each_ref().map(|it| &it.blob);
-    let mut statements = vec![sql!(
-        "INSERT INTO blob_recipes (blob_id, domain, sha256, recipe, recipe_size, contents, contents_size, added) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+fn insert_recipe(
+    row: &Row,
+    [recipe, contents]: [&Blob; 2],
+    new_bytes: u64,
+    base: Option<i64>,
+) -> Statement {
+    sql!(
+        "INSERT INTO blob_recipes (blob_id, domain, sha256, recipe, recipe_size, contents, contents_size, added, base_id) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
         row.id,
         row.domain,
         row.sha256,
@@ -182,12 +244,15 @@ fn attach_parts(row: &Row, parts: &[StagedBlob; 2], new_bytes: u64) -> Vec<State
         digest_value(contents.digest),
         contents.size,
         new_bytes + recipe.size,
-    )];
-    for part in parts {
-        statements.extend(part.attach(&Reference::new(REFERENCE_KIND, row.id)));
-        let keep_whole = "UPDATE blobs SET stage = $2 WHERE id = $1 AND stage + 0 < $3";
-        let keep_whole = sql!(keep_whole, part.row, Stage::Whole, Stage::Converted);
-        statements.push(keep_whole.guarded(Guard::Rows(1)));
-    }
+        base,
+    )
+}
+
+/// Returns the statements that reference a recipe or contents. They fail if the part is not whole, or is the blob itself.
+fn attach_part(row: &Row, part: &StagedBlob) -> Vec<Statement> {
+    let mut statements = part.attach(&Reference::new(REFERENCE_KIND, row.id));
+    let keep_whole = "UPDATE blobs SET stage = $2 WHERE id = $1 AND stage + 0 < $3";
+    let keep_whole = sql!(keep_whole, part.row, Stage::Whole, Stage::Converted);
+    statements.push(keep_whole.guarded(Guard::Rows(1)));
     statements
 }

@@ -1,9 +1,12 @@
 //! Runs an [`Unpacker`] over a stored blob, on blocking threads.
 
+use std::sync::Arc;
+
 use platform_recipes::{Output, Unpacker, Unsupported};
 use runtime::run_blocking;
 use storage_node_api::blob::Download;
 
+use super::base::Base;
 use crate::limits::UNPACKED_AT_ONCE_BYTES;
 use crate::source::Source;
 use crate::{Blob, BlobError, Blobs};
@@ -65,5 +68,26 @@ impl<'a> Unpacking<'a> {
             }
         }
         Ok(None)
+    }
+
+    /// Turns the contents of the last output into a patch.
+    #[boxed::future]
+    pub(super) async fn patch(
+        &mut self,
+        mut output: Output,
+        base: &Base,
+    ) -> Result<Output, BlobError> {
+        let (tasks, anchors) = (&*self.blobs.0.runtime.tasks, Arc::clone(&base.anchors));
+        let find = move || (anchors.closest(&output.contents), output);
+        let range;
+        (range, output) = run_blocking(tasks, "place a patch", find).await?;
+        let pieces = base.contents.fetch_whole(range.clone()).await?;
+        let mut unpacker = self.unpacker.take().ok_or(BlobError::ShuttingDown)?;
+        let patch = move || {
+            unpacker.patch(&mut output, range.start, &pieces.concat());
+            (Some(unpacker), output)
+        };
+        (self.unpacker, output) = run_blocking(tasks, "patch blob", patch).await?;
+        Ok(output)
     }
 }

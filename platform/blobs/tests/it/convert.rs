@@ -115,11 +115,8 @@ async fn similar_archives_are_converted_once_unused_and_all_else_stays_whole() {
         .files_made_from(part.parse().unwrap())
         .await
         .unwrap();
-    assert!(
-        [0, 4]
-            .iter()
-            .any(|it| files_of_part == [blobs[*it].digest.to_string()])
-    );
+    let converted = [0, 4].map(|it| blobs[it].digest.to_string());
+    assert!(!files_of_part.is_empty() && files_of_part.iter().all(|it| converted.contains(it)));
 
     world.unlink(&blobs[0], "0").await;
     world.collect_after_grace().await;
@@ -189,7 +186,8 @@ async fn content_from_before_the_upgrade_waits_as_long_as_an_upload() {
 
 #[tokio::test]
 async fn a_kill_at_any_write_of_a_conversion_loses_and_leaks_nothing() {
-    let files = small_builds();
+    // One is stored with contents, and the other as patches against it.
+    let files = [1, 2].map(version);
     for writes in 0.. {
         let world = World::new().await;
         let blobs = world.store_all(&files).await;
@@ -297,4 +295,61 @@ async fn a_verification_may_outlast_the_grace_period() {
     for (blob, file) in blobs.iter().zip(&files) {
         assert!(world.is_restored(blob, file).await);
     }
+}
+
+/// Returns a file that differs from every other version in each of its chunks.
+fn version(number: u8) -> Bytes {
+    let mut plain = Vec::from_iter(content(1, 400_000).into_iter().map(|it| b'0' + it % 64));
+    plain.iter_mut().step_by(10_000).for_each(|it| *it = number);
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
+    encoder.write_all(&plain).unwrap();
+    encoder.finish().unwrap().into()
+}
+
+#[tokio::test]
+async fn versions_are_patches_against_one_base_and_outlive_it() {
+    let (world, files) = (World::new().await, [1, 2, 3, 4].map(version));
+    let blobs = world.store_all(&files).await;
+    world.convert_later().await;
+    let savings = world.blobs.savings(None).await.unwrap();
+    assert!(savings.received > 3 * savings.stored, "{savings:?}");
+    let bases = sql!("SELECT sha256, contents FROM blob_recipes WHERE base_id IS NULL");
+    let (base, contents): (String, String) = world.db.fetch_one(bases).await.unwrap();
+    let base = blobs
+        .iter()
+        .position(|it| it.digest.to_string() == base)
+        .unwrap();
+
+    world.unlink(&blobs[base], &base.to_string()).await;
+    world.collect_after_grace().await;
+    // They are patches, then whole, and then patches against one of them.
+    for is_converted in [true, false, true] {
+        for (index, (blob, file)) in blobs.iter().zip(&files).enumerate() {
+            assert!(index == base || world.is_restored(blob, file).await == is_converted);
+        }
+        world.convert_later().await;
+    }
+    let left = sql!("SELECT count(*) FROM blobs WHERE sha256 = $1", contents);
+    assert_eq!(world.db.fetch_one(left).await, Ok(0_u64));
+    world.delete_all(&blobs).await;
+}
+
+#[tokio::test]
+async fn a_base_that_is_deleted_during_a_conversion_is_not_used() {
+    let (world, files) = (World::new().await, [1, 2, 3].map(version));
+    let mut blobs = world.store_all(&files[..2]).await;
+    world.convert_later().await;
+    blobs.push(world.store(&files[2], "2").await.unwrap());
+    let delete = async {
+        world.unlink(&blobs[0], "0").await;
+        world.unlink(&blobs[1], "1").await;
+        world.collect_after_grace().await;
+        world.collect_after_grace().await;
+    };
+    world
+        .storage
+        .interleave(Step::PutBlob, world.convert_later(), delete)
+        .await;
+    assert!(!world.is_restored(&blobs[2], &files[2]).await);
+    world.delete_all(&blobs).await;
 }

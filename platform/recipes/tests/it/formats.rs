@@ -3,7 +3,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 
 use crate::samples::{gzip, noise, tar, text, zip};
-use crate::{restore_all, round_trip, run, unpack};
+use crate::{patched, restore_all, round_trip, run, unpack};
 
 fn piece() -> impl Strategy<Value = Vec<u8>> {
     let length = prop_oneof![0..4_usize, 0..600_usize, 0..90_000_usize];
@@ -29,6 +29,14 @@ proptest! {
     #[test]
     fn a_zip_file_comes_back_and_its_contents_are_its_members(is_stream: bool, is_large: bool, members in vec(piece(), 1..7)) {
         prop_assert!(round_trip(&zip(is_stream, is_large, &members)).contents == members.concat());
+    }
+
+    #[test]
+    fn a_file_comes_back_from_any_base(is_zip: bool, pieces in vec(piece(), 1..4), other in piece()) {
+        let file = if is_zip { zip(false, false, &pieces) } else { gzip(6, &pieces) };
+        for base in [[&other[..], &pieces[0]].concat(), other] {
+            prop_assert!(restore_all(&patched(&file, base)).unwrap() == file);
+        }
     }
 
     #[test]
@@ -83,6 +91,21 @@ fn segments_end_inside_streams_members_and_bytes() {
         };
         assert!(found.original.contains(&middle));
     }
+}
+
+#[test]
+fn a_patch_finds_its_place_in_a_large_base() {
+    let mut data = noise(1, 4 << 20);
+    let base = [noise(2, 9 << 20), data.clone(), noise(3, 1 << 20)].concat();
+    data.iter_mut().step_by(5000).for_each(|byte| *byte ^= 1);
+    let file = gzip(1, &[data]);
+    let output = patched(&file, base);
+    assert!(
+        output.recipe.len() < file.len() / 50,
+        "{}",
+        output.recipe.len()
+    );
+    assert!(restore_all(&output).unwrap() == file);
 }
 
 #[test]

@@ -37,6 +37,13 @@ fn stored_recipes_restore_their_archives() {
 }
 
 #[test]
+fn a_stored_patch_restores_its_archive() {
+    let mut output = stored("patch");
+    output.contents.drain(20_000..30_000);
+    assert!(restore_all(&output).unwrap() == restore_all(&stored("zlib-6")).unwrap());
+}
+
+#[test]
 fn each_encoder_has_a_model_that_fits() {
     for encoder in ENCODERS {
         let file = restore_all(&stored(encoder)).unwrap();

@@ -9,7 +9,9 @@ mod samples;
 
 use std::ops::Range;
 
-use platform_recipes::{DamagedRecipe, Index, Output, Unpacker, Unsupported, restore};
+use platform_recipes::{
+    AnchorFinder, DamagedRecipe, Index, Output, Unpacker, Unsupported, restore,
+};
 
 fn run(mut unpacker: Unpacker, file: &[u8], piece: usize) -> Result<Output, Unsupported> {
     let mut all = Output::default();
@@ -26,6 +28,24 @@ fn run(mut unpacker: Unpacker, file: &[u8], piece: usize) -> Result<Output, Unsu
 
 fn unpack(file: &[u8]) -> Result<Output, Unsupported> {
     run(Unpacker::new(file.len() as u64), file, 1 << 20)
+}
+
+/// Returns a recipe that restores a file from other contents, with those.
+fn patched(file: &[u8], base: Vec<u8>) -> Output {
+    let (mut unpacker, mut finder) = (Unpacker::new(file.len() as u64), AnchorFinder::default());
+    unpacker.push(file);
+    finder.push(&base);
+    let (anchors, mut recipe) = (finder.finish(), Vec::new());
+    while let Some(mut output) = unpacker.pull().unwrap() {
+        let range = anchors.closest(&output.contents);
+        let bytes = &base[range.start as usize..range.end as usize];
+        unpacker.patch(&mut output, range.start, bytes);
+        recipe.extend(output.recipe);
+    }
+    Output {
+        contents: base,
+        recipe,
+    }
 }
 
 fn restore_all(Output { contents, recipe }: &Output) -> Result<Vec<u8>, DamagedRecipe> {
