@@ -77,14 +77,15 @@ impl Feed {
         condition.push(sql!(")")).build()
     }
 
-    /// Returns a query for the activities `e` that the viewer may see, with their repository and actor.
+    /// Returns a query for the activities `e` that the viewer may see, with their repository and its owner.
     fn select(self, columns: &str, viewer: &Viewer) -> SqlBuilder {
         let mut query = SqlBuilder::new(sql!(format!(
-            "SELECT {columns} FROM activities e JOIN repositories r ON r.id = e.repository_id \
-             JOIN users u ON u.id = r.owner_id WHERE r.state || '' = 'active' AND {USER_IS_LISTED} AND"
+            "SELECT {columns} FROM activities e CROSS JOIN repositories r ON r.id = e.repository_id \
+             CROSS JOIN users u ON u.id = r.owner_id WHERE r.state || '' = 'active' AND {USER_IS_LISTED} AND"
         )));
         let release = ActivityKind::PublishRelease;
-        let actor = "AND EXISTS (SELECT 1 FROM users u WHERE u.id = e.actor_id AND";
+        // For `EXISTS`, PostgreSQL would read all accounts. Naming `r` keeps it from testing every activity first.
+        let actor = "SELECT 1 FROM users u WHERE u.id = e.actor_id AND r.id = e.repository_id AND";
         query
             .push(self.condition())
             .push(sql!("AND CASE WHEN e.kind = $1 THEN", release))
@@ -95,7 +96,7 @@ impl Feed {
             .push(readable_repositories(viewer, Unit::Pulls))
             .push(sql!("ELSE"))
             .push(readable_repositories(viewer, Unit::Code))
-            .push(sql!(format!("END {actor} {USER_IS_LISTED} AND")))
+            .push(sql!(format!("END AND 1 = ({actor} {USER_IS_LISTED} AND")))
             .push(visible_accounts(viewer))
             .push(sql!(")"));
         query
@@ -103,7 +104,8 @@ impl Feed {
 
     /// Returns a query for the [`Row`]s of a period, the latest first.
     fn select_rows(self, viewer: &Viewer, period: Statement) -> Statement {
-        let columns = "e.id, e.kind, e.actor_id, e.repository_id, e.created, e.ref_name, e.details";
+        let columns = "e.id, e.kind, e.actor_id, e.repository_id, e.created, e.ref_name, e.details, \
+            count(*) OVER () AS total";
         // Routes check the scope `repository`, which covers all other kinds.
         let in_scope = match authorize_browsing(viewer, Unit::Issues.category()) {
             Access::Granted => "",
@@ -146,6 +148,8 @@ struct Row {
     created: u64,
     ref_name: String,
     details: String,
+    /// The number of rows on all pages.
+    total: u64,
 }
 
 impl Social {
@@ -178,7 +182,7 @@ impl Social {
                 let end = start.plus(DAY);
                 let period = sql!("AND e.created >= $1 AND e.created < $2", start, end);
                 let query = feed.select_rows(viewer, period);
-                self.db.fetch_page::<Row>(query, slice).await?
+                self.page(query, slice).await?
             }
             None => Box::pin(self.latest(viewer, feed, slice, beyond)).await?,
         };
@@ -216,11 +220,24 @@ impl Social {
             let start = self.window_start(feed, window).await?;
             let period = sql!("AND e.created >= $1", start.unwrap_or(0));
             let query = feed.select_rows(viewer, period);
-            let page = self.db.fetch_page::<Row>(query, slice).await?;
+            let page = self.page(query, slice).await?;
             if start.is_none() || page.total > end {
                 return Ok(page);
             }
             window = window.saturating_mul(8);
+        }
+    }
+
+    /// Reads a page and its total in one pass, unless the page is past the end.
+    async fn page(&self, query: Statement, slice: Slice) -> Result<Page<Row>, DbError> {
+        let page = SqlBuilder::new(query.clone())
+            .push(sql!("LIMIT $1 OFFSET $2", slice.limit, slice.offset))
+            .build();
+        let items: Vec<Row> = self.db.fetch_all(page).await?;
+        let total = items.first().map(|row| row.total);
+        match total.or(slice.total_if_last(0)) {
+            Some(total) => Ok(Page { items, total }),
+            None => self.db.fetch_page(query, slice).await,
         }
     }
 
