@@ -69,7 +69,7 @@ impl Image {
         Ok(image)
     }
 
-    pub(super) fn connect(&self) -> anyhow::Result<Connection> {
+    pub(crate) fn connect(&self) -> anyhow::Result<Connection> {
         Connection::open(&self.target)
     }
 

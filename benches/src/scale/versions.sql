@@ -14,8 +14,8 @@ SELECT {key}, {package_owner}, type, 'copy' || {package}, domain, size, {key} ||
     sha1, md5
 FROM registry_files f CROSS JOIN registry_blobs b CROSS JOIN {numbers} WHERE f.id > {last_copy} AND b.id = f.blob_id;
 
-INSERT INTO blobs (id, domain, sha256, size, slot, owner, stored)
-SELECT i, domain, {key} || substr(sha256, 15), size, slot, owner, stored
+INSERT INTO blobs (id, domain, sha256, size, slot, owner, stored, stage)
+SELECT i, domain, {key} || substr(sha256, 15), size, slot, owner, stored, stage
 FROM blobs CROSS JOIN {numbers} WHERE id = (SELECT max(id) FROM blobs);
 
 INSERT INTO blob_references (blob_id, kind, holder) SELECT i, 'package', {key} FROM {numbers};

@@ -1,5 +1,6 @@
 //! The disk space that packages take beside restic and Gitea, and the memory that a large model needs.
 
+mod conversion;
 mod fine_tunes;
 mod large_model;
 
@@ -25,6 +26,9 @@ pub(crate) struct Options {
     /// Directories whose files are successive versions, as `benches/samples` writes them.
     #[arg(long, value_name = "DIRECTORY", num_args = 1..)]
     versions: Vec<PathBuf>,
+    /// Directories of similar gzip or zip files, whose conversion and download are timed.
+    #[arg(long, value_name = "DIRECTORY", num_args = 1..)]
+    conversion: Vec<PathBuf>,
     /// A safetensors file, of which five fine-tunes are stored.
     #[arg(long, value_name = "FILE")]
     model: Option<PathBuf>,
@@ -42,11 +46,14 @@ pub(crate) struct Options {
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let has_content = !options.versions.is_empty() || options.model.is_some();
     ensure!(
-        has_content || options.large_model_mib.is_some(),
-        "name an input: --versions, --model or --large-model-mib"
+        has_content || !options.conversion.is_empty() || options.large_model_mib.is_some(),
+        "name an input: --versions, --conversion, --model or --large-model-mib"
     );
     if has_content {
         measure_space(options)?.print();
+    }
+    for directory in &options.conversion {
+        conversion::measure(&entries(directory)?)?.print();
     }
     if let (Some(mib), Some(hf)) = (options.large_model_mib, &options.hf) {
         large_model::measure(hf, mib)?.print();
@@ -119,9 +126,8 @@ struct Stores<'a> {
     received: u64,
 }
 
-/// Starts a server that converts archives and frees their space within seconds.
-fn start_devflow(directory: &Path) -> anyhow::Result<Process> {
-    let mut server = serve("devflow", directory)?;
+/// Restarts a server so that it converts archives and frees their space within seconds.
+fn convert_at_once(server: &mut Process) -> anyhow::Result<()> {
     server.stop()?;
     let settings = [
         ("FRONTEND__BLOBS__KEEP_ORIGINAL", "0s"),
@@ -130,15 +136,14 @@ fn start_devflow(directory: &Path) -> anyhow::Result<Process> {
         ("NODE__VOLUME_BYTES", "8388608"),
     ];
     server.add_variables(settings.map(|(name, it)| (format!("DEVFLOW_{name}"), it.to_owned())));
-    server.restart()?;
-    Ok(server)
+    server.restart()
 }
 
 impl<'a> Stores<'a> {
     /// Waits for the conversions, and collects the originals.
     fn settle(&self) -> anyhow::Result<()> {
         for _ in 0..2 {
-            std::thread::sleep(Duration::from_secs(1));
+            std::thread::sleep(Duration::from_secs(4));
             wait_until_quiet(&[self.devflow.id().context("the server has ended")?])?;
             let mut collect = Command::new(devflow()?);
             collect.args(["cluster", "collect", "--fast", "--data"]);
@@ -150,9 +155,11 @@ impl<'a> Stores<'a> {
 
     fn start(directory: &'a Path, gitea: Option<&Path>) -> anyhow::Result<Self> {
         let gitea = gitea.map(|program| servers::gitea(program, directory));
+        let mut devflow = serve("devflow", directory)?;
+        convert_at_once(&mut devflow)?;
         Ok(Self {
             directory,
-            devflow: start_devflow(directory)?,
+            devflow,
             gitea: gitea.transpose()?,
             received: 0,
         })

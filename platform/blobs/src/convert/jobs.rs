@@ -162,16 +162,27 @@ impl Blobs {
             return Ok(Progress::Done);
         };
         let (db, started, mut batch) = (&self.0.db, self.0.db.now(), Vec::new());
+        let needs_no_reading =
+            |row: &Row| task == Task::Examine && (row.size < CONVERTED_MIN_BYTES || row.used == 0);
+        let (old, rows): (Vec<_>, Vec<_>) = rows.into_iter().partition(needs_no_reading);
+        if !old.is_empty() {
+            // These are from an earlier release.
+            let update =
+                "UPDATE blobs SET used = $1, stage = CASE WHEN size < $2 THEN $3 ELSE stage END";
+            let mut update =
+                SqlBuilder::new(sql!(update, started, CONVERTED_MIN_BYTES, Stage::Whole));
+            batch.push(
+                update
+                    .push_in("WHERE id", old.iter().map(|it| it.id))
+                    .build(),
+            );
+        }
         for row in &rows {
             let set_used = |time| sql!("UPDATE blobs SET used = $2 WHERE id = $1", row.id, time);
             let result = if task == Task::Rebase {
                 self.drop_recipe(row).await.map(|()| None)
             } else if task == Task::MakeWhole {
                 self.make_whole(row).await.map(|()| None)
-            } else if row.size < CONVERTED_MIN_BYTES {
-                Ok(Some(row.set_stage(Stage::Whole)))
-            } else if row.used == 0 {
-                Ok(Some(set_used(db.now())))
             } else {
                 let timeout = self.0.runtime.clock.sleep(BLOB_TIMEOUT);
                 match select(self.examine(row), timeout).await {
