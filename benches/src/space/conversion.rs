@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use jepsen::harness::{ADMINISTRATOR, PASSWORD, Process, serve};
 
-use super::convert_at_once;
+use super::{convert_at_once, counter};
 use crate::git::http::{Connection, Request, Target};
 use crate::processes::{peak_resident_mib, processor_time, wait_until_quiet};
 use crate::registry::client::Content;
@@ -46,7 +46,7 @@ pub(super) fn measure(files: &[PathBuf]) -> Result<Report> {
 
     convert_at_once(&mut server)?;
     let (start, before, mut busy) = (Instant::now(), peak(&server)?, Vec::new());
-    while converted(&admin)? < layers.len() {
+    while counter(&admin, "converted")? < layers.len() as u64 {
         ensure!(
             start.elapsed() < TIMEOUT,
             "not all files are converted: are they similar?"
@@ -128,14 +128,6 @@ fn browse(target: &Target) -> Result<Vec<f64>> {
         Ok(millis(start.elapsed()))
     };
     (0..REQUESTS).map(request).collect()
-}
-
-fn converted(admin: &Target) -> Result<usize> {
-    let read = |body: &mut dyn std::io::Read| Ok(std::io::read_to_string(body)?);
-    let metrics = Connection::open(admin)?.send(Request::get("/metrics"), read)?;
-    let mut lines = metrics.lines();
-    let count = lines.find_map(|it| it.strip_prefix("devflow_blob_converted_total "));
-    Ok(count.context("the metric is missing")?.parse()?)
 }
 
 fn id(server: &Process) -> Result<u32> {

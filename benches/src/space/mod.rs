@@ -11,14 +11,15 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use jepsen::harness::{Process, devflow, serve};
+use jepsen::harness::{ADMINISTRATOR, PASSWORD, Process, devflow, serve};
 
 use crate::git::child::Daemon;
-use crate::processes::wait_until_quiet;
+use crate::git::http::{Connection, Request, Target};
 use crate::registry::client::{Content, Image};
 use crate::registry::servers;
 use crate::report::{Goal, Report};
 use crate::stores::{entries, restic, usage};
+use crate::web::client;
 
 /// The inputs. Each selects the figures that need it.
 #[derive(Debug, Args)]
@@ -122,6 +123,7 @@ impl Usage {
 struct Stores<'a> {
     directory: &'a Path,
     devflow: Process,
+    admin: Target,
     gitea: Option<(Daemon, Image)>,
     received: u64,
 }
@@ -139,18 +141,38 @@ fn convert_at_once(server: &mut Process) -> anyhow::Result<()> {
     server.restart()
 }
 
+fn wait_until_stable(read: impl Fn() -> anyhow::Result<u64>) -> anyhow::Result<()> {
+    let mut last = read()?;
+    loop {
+        std::thread::sleep(Duration::from_secs(6));
+        let now = read()?;
+        if std::mem::replace(&mut last, now) == now {
+            return Ok(());
+        }
+    }
+}
+
+/// Reads a counter of the blob service.
+fn counter(admin: &Target, name: &str) -> anyhow::Result<u64> {
+    let read = |body: &mut dyn std::io::Read| Ok(std::io::read_to_string(body)?);
+    let metrics = Connection::open(admin)?.send(Request::get("/metrics"), read)?;
+    let series = format!("devflow_blob_{name}_total ");
+    let count = metrics.lines().find_map(|it| it.strip_prefix(&series));
+    Ok(count.context("the metric is missing")?.parse()?)
+}
+
 impl<'a> Stores<'a> {
-    /// Waits for the conversions, and collects the originals.
+    /// Waits until conversions no longer read anything, and collections free nothing more.
     fn settle(&self) -> anyhow::Result<()> {
-        for _ in 0..2 {
-            std::thread::sleep(Duration::from_secs(4));
-            wait_until_quiet(&[self.devflow.id().context("the server has ended")?])?;
+        let data = self.directory.join("devflow");
+        wait_until_stable(|| counter(&self.admin, "fetched_bytes"))?;
+        wait_until_stable(|| {
             let mut collect = Command::new(devflow()?);
             collect.args(["cluster", "collect", "--fast", "--data"]);
-            let status = collect.arg(self.directory.join("devflow")).output()?.status;
+            let status = collect.arg(&data).output()?.status;
             ensure!(status.success(), "devflow cluster collect: {status}");
-        }
-        Ok(())
+            usage(&data.join("volumes"))
+        })
     }
 
     fn start(directory: &'a Path, gitea: Option<&Path>) -> anyhow::Result<Self> {
@@ -159,6 +181,7 @@ impl<'a> Stores<'a> {
         convert_at_once(&mut devflow)?;
         Ok(Self {
             directory,
+            admin: client::with_token(devflow.listener("http")?, ADMINISTRATOR, PASSWORD)?,
             devflow,
             gitea: gitea.transpose()?,
             received: 0,
