@@ -206,7 +206,12 @@ impl BlobReader {
         };
         let started = self.ahead.back().map_or(key, |(last, _)| *last).index;
         let last = (self.remaining.end - 1) / SEGMENT_BYTES;
-        for index in started + 1..=last.min(key.index + READ_AHEAD_SEGMENTS) {
+        // Restoring waits for processors and not for the network, so more fills would only take memory.
+        let ahead = match self.source().is_converted().await? {
+            true => 1,
+            false => READ_AHEAD_SEGMENTS,
+        };
+        for index in started + 1..=last.min(key.index + ahead) {
             let next = SegmentKey { index, ..key };
             let fill = self.start_fill(next);
             self.ahead.push_back((next, fill));
