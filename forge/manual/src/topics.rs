@@ -35,7 +35,7 @@ const ADMINISTRATION: &[Rule] = &[
     ("sso", &[("Single sign-on", "sso")]),
     ("backups", &[("Backups", "backups")]),
     ("settings", &[("Site settings", "settings"), ("Policies", "policies")]),
-    ("storage", &[("Quotas", "administration#quotas"), ("Cold storage", "cold-storage"), ("Backups", "backups")]),
+    ("storage", &[("Quotas", "administration#quotas"), ("Deduplication", "deduplication"), ("Cold storage", "cold-storage"), ("Backups", "backups")]),
     ("users", &[("Managing users", "accounts#manage-users")]),
 ];
 
@@ -87,7 +87,7 @@ const SETTINGS: &[Rule] = &[
     ("transfer|transfers", &[("Transferring a repository", "organizations#transfer")]),
     ("two_factor", &[("Requiring two-factor authentication", "security#require-two-factor-authentication")]),
     ("policy", &[("Policies", "policies")]),
-    ("usage", &[("Quotas", "administration#quotas")]),
+    ("usage", &[("Quotas", "administration#quotas"), ("Deduplication", "deduplication")]),
 ];
 
 /// The pages below `/org/{org}`.

@@ -232,6 +232,34 @@ async fn dead_jobs_are_retried_and_discarded() {
 }
 
 #[tokio::test]
+async fn the_storage_pages_show_what_conversion_has_saved() {
+    let forge = start_with(builder(), |_| {}).await;
+    for (seed, kib) in [(1, 300), (2, 70)] {
+        let image = format!("alice/app{seed}");
+        let pushed = push_image(&forge, &image, &noise(seed, kib << 10)).await;
+        assert_eq!(pushed.status, 201);
+    }
+    let convert = vec![
+        sql!("UPDATE blobs SET stage = 3 WHERE size = 307200"),
+        sql!(
+            "INSERT INTO blob_recipes (blob_id, domain, sha256, recipe, recipe_size, contents, contents_size, added) \
+             SELECT id, domain, sha256, '', 0, '', 0, 61440 FROM blobs WHERE stage = 3"
+        ),
+    ];
+    forge.forge.db.execute(convert).await.unwrap();
+    for (user, path) in [
+        ("root", "/-/admin/storage"),
+        ("alice", "/user/settings/usage"),
+    ] {
+        let page = Browser::sign_in(&forge, user).await.page(path).await;
+        let figures = ["300.0 KiB", "60.0 KiB", "240.0 KiB", "80% of", "70.0 KiB"];
+        assert_has(&page, &figures);
+    }
+    let bob = Browser::sign_in(&forge, "bob").await;
+    assert!(!bob.page("/user/settings/usage").await.contains("KiB"));
+}
+
+#[tokio::test]
 async fn storage_is_sampled_hourly_into_a_bounded_table() {
     let (runtime, clock) = manual_clock();
     let forge = start_with(builder().runtime(runtime), |_| {}).await;
