@@ -15,6 +15,7 @@ use jepsen::harness::{ADMINISTRATOR, PASSWORD, Process, devflow, serve};
 
 use crate::git::child::Daemon;
 use crate::git::http::{Connection, Request, Target};
+use crate::processes::processor_time;
 use crate::registry::client::{Content, Image};
 use crate::registry::servers;
 use crate::report::{Goal, Report};
@@ -162,10 +163,15 @@ fn counter(admin: &Target, name: &str) -> anyhow::Result<u64> {
 }
 
 impl<'a> Stores<'a> {
-    /// Waits until conversions no longer read anything, and collections free nothing more.
+    /// Waits until conversions neither read nor compute, and collections free nothing more.
     fn settle(&self) -> anyhow::Result<()> {
         let data = self.directory.join("devflow");
-        wait_until_stable(|| counter(&self.admin, "fetched_bytes"))?;
+        let server = self.devflow.id().context("the server has ended")?;
+        // On a busy machine, a conversion can compute for long between two reads.
+        wait_until_stable(|| {
+            let time = processor_time(server)?.as_millis() as u64 / 250;
+            Ok(counter(&self.admin, "fetched_bytes")? + time)
+        })?;
         wait_until_stable(|| {
             let mut collect = Command::new(devflow()?);
             collect.args(["cluster", "collect", "--fast", "--data"]);

@@ -73,7 +73,9 @@ impl BlobReader {
         }
         self.blobs.require_resident(self.blob.domain).await?;
         let bytes = match self.read(start..end).await {
-            Err(BlobError::Get(_)) if self.follow_conversion().await => self.read(start..end).await,
+            Err(BlobError::Get(_) | BlobError::NotFound) if self.follow_form().await => {
+                self.read(start..end).await
+            }
             result => result,
         }?;
         if start == 0 {
@@ -84,16 +86,16 @@ impl BlobReader {
         Ok(Some(bytes))
     }
 
-    /// Switches to the recipe of a blob that was converted, and its chunks collected, during this read.
+    /// Switches to the present form of a blob whose original or recipe was collected during this read.
     #[boxed::future]
-    async fn follow_conversion(&mut self) -> bool {
-        if !self.source.as_ref().is_some_and(|it| it.was_whole()) {
-            return false;
-        }
-        let Some(source) = self.blobs.converted_source(&self.blob).await else {
+    async fn follow_form(&mut self) -> bool {
+        let Some(old) = &self.source else {
             return false;
         };
-        self.source = Some(source);
+        let Some(source) = old.successor().await else {
+            return false;
+        };
+        (self.source, self.cursor) = (Some(source), Cursor::default());
         // A new fill would join these.
         join_all(self.ahead.drain(..).map(|(_, fill)| fill)).await;
         true

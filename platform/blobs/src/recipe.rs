@@ -83,6 +83,10 @@ impl Recipe {
         Ok(Some(Self::new(blobs, *blob, parts)))
     }
 
+    pub(crate) fn digest(&self) -> BlobId {
+        self.recipe.blob.digest
+    }
+
     /// Streams the verified bytes of a range.
     pub(crate) fn restore(&self, range: Range<u64>) -> BoxStream<'_, Result<Bytes, BlobError>> {
         let pieces = self.index().map_ok(move |index| {

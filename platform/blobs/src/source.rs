@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use chunking::Manifest;
+use chunking::{BlobId, Manifest};
 use futures_util::TryStreamExt;
 use platform_db::{ReadPoint, sql};
 use storage_node_api::blob::Download;
@@ -26,6 +26,15 @@ use crate::{Blob, BlobContent, BlobError, BlobWriter, Blobs};
 pub(crate) enum Form {
     Whole(Manifest),
     Converted(Box<Recipe>),
+}
+
+impl Form {
+    fn recipe(&self) -> Option<BlobId> {
+        match self {
+            Self::Whole(_) => None,
+            Self::Converted(recipe) => Some(recipe.digest()),
+        }
+    }
 }
 
 /// A blob in the storage tier, with its form once that was needed.
@@ -78,9 +87,21 @@ impl Source {
         Ok(!self.is_spooled() && matches!(self.form().await?, Form::Converted(_)))
     }
 
-    /// Returns whether it has found the blob whole.
-    pub(crate) fn was_whole(&self) -> bool {
-        matches!(self.form.get(), Some(Form::Whole(_)))
+    /// Returns a new shared source if the blob has another form than this one has found.
+    #[boxed::future]
+    pub(crate) async fn successor(&self) -> Option<Arc<Self>> {
+        let (old, blobs) = (self.form.get()?, &self.blobs);
+        let form = blobs.find_form(&self.blob, ReadPoint::Linearizable).await;
+        let form = form.ok()?.filter(|it| it.recipe() != old.recipe())?;
+        let source = Arc::new(Self {
+            blobs: blobs.clone(),
+            blob: self.blob,
+            form: form.into(),
+            must_be_whole: false,
+            spool: None,
+        });
+        lock(&blobs.0.sources).insert(self.blob, Arc::downgrade(&source));
+        Some(source)
     }
 
     /// Returns the first bytes of a range of a whole blob. The range must not be empty, and must follow the cursor's last read.
@@ -246,22 +267,6 @@ impl Blobs {
         });
         sources.insert(*blob, Arc::downgrade(&source));
         source
-    }
-
-    /// Returns a new shared source if the blob is converted by now.
-    #[boxed::future]
-    pub(crate) async fn converted_source(&self, blob: &Blob) -> Option<Arc<Source>> {
-        let form = self.find_form(blob, ReadPoint::Linearizable).await.ok()?;
-        let form = form.filter(|it| matches!(it, Form::Converted(_)))?;
-        let source = Arc::new(Source {
-            blobs: self.clone(),
-            blob: *blob,
-            form: form.into(),
-            must_be_whole: false,
-            spool: None,
-        });
-        lock(&self.0.sources).insert(*blob, Arc::downgrade(&source));
-        Some(source)
     }
 
     /// Any replica that has the blob will do, so stale reads come first.

@@ -154,11 +154,11 @@ impl Client {
         Ok(Pull::Whole)
     }
 
-    /// Returns how many blobs a frontend has collected since it started.
-    pub(super) fn collected_blobs(&self, frontend: usize) -> anyhow::Result<u64> {
+    /// Returns a counter of a frontend's blob service, which starts at zero with the process.
+    pub(super) fn blob_counter(&self, frontend: usize, name: &str) -> anyhow::Result<u64> {
         let text = require(self.send(frontend, "GET", "/metrics", &[], &[])?, 200)?.text();
-        let name = "devflow_blob_collected_total ";
-        let value = text.lines().find_map(|line| line.strip_prefix(name));
+        let name = format!("devflow_blob_{name}_total ");
+        let value = text.lines().find_map(|line| line.strip_prefix(&name));
         Ok(value
             .with_context(|| format!("no metric {name}"))?
             .parse()?)

@@ -1,5 +1,9 @@
-//! Generates small images whose layers are partly shared.
+//! Generates small images whose layers are partly shared, and partly similar enough to be converted.
 
+use std::io::Read;
+
+use flate2::Compression;
+use flate2::read::GzEncoder;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
@@ -8,6 +12,7 @@ use sha2::{Digest, Sha256};
 pub(super) const MANIFEST_TYPE: &str = "application/vnd.oci.image.manifest.v1+json";
 const CONFIG_TYPE: &str = "application/vnd.oci.image.config.v1+json";
 const LAYER_TYPE: &str = "application/vnd.oci.image.layer.v1.tar";
+const GZIP_LAYER_TYPE: &str = "application/vnd.oci.image.layer.v1.tar+gzip";
 
 /// The number of shared layers. With about as many live images, a push often names a layer that
 /// is in use elsewhere, or one that is being collected.
@@ -30,18 +35,23 @@ impl Image {
     pub(super) fn generate(package: String) -> (Self, [Vec<u8>; 3]) {
         let mut random = rand::rng();
         let shared = noise(random.random_range(0..SHARED_LAYERS), SHARED_LAYER_BYTES);
-        let unique = noise(random.random(), random.random_range(UNIQUE_LAYER_BYTES));
+        let mut text = noise(SHARED_LAYERS, random.random_range(UNIQUE_LAYER_BYTES));
+        text.iter_mut().for_each(|byte| *byte = b'0' + *byte % 64);
+        text.extend(noise(random.random(), 64));
+        let mut unique = Vec::new();
+        let mut encoder = GzEncoder::new(&text[..], Compression::best());
+        (encoder.read_to_end(&mut unique)).expect("memory can be read");
         let config = json!({
             "os": "linux",
             "architecture": "amd64",
-            "rootfs": {"type": "layers", "diff_ids": [digest(&shared), digest(&unique)]},
+            "rootfs": {"type": "layers", "diff_ids": [digest(&shared), digest(&text)]},
         });
         let config = config.to_string().into_bytes();
         let manifest = json!({
             "schemaVersion": 2,
             "mediaType": MANIFEST_TYPE,
             "config": descriptor(CONFIG_TYPE, &config),
-            "layers": [descriptor(LAYER_TYPE, &shared), descriptor(LAYER_TYPE, &unique)],
+            "layers": [descriptor(LAYER_TYPE, &shared), descriptor(GZIP_LAYER_TYPE, &unique)],
         });
         let contents = [config, shared, unique];
         let image = Self {

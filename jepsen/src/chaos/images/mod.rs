@@ -27,6 +27,7 @@ pub(super) const NODE_SETTINGS: &[(&str, &str)] =
 /// The environment of frontends. They have no blob cache, which would hide lost content.
 pub(super) const FRONTEND_SETTINGS: &[(&str, &str)] = &[
     ("DEVFLOW_FRONTEND__BLOBS__GRACE", "2s"),
+    ("DEVFLOW_FRONTEND__BLOBS__KEEP_ORIGINAL", "0s"),
     ("DEVFLOW_FRONTEND__BLOBS__SESSION_EXPIRY", "15s"),
     ("DEVFLOW_FRONTEND__BLOBS__COLLECT_SCHEDULE", "@every 2s"),
     ("DEVFLOW_FRONTEND__BLOBS__CACHE_BYTES", "0"),
@@ -184,7 +185,7 @@ impl Images {
     fn count_collected(&self) -> u64 {
         let mut collected = lock(&self.collected);
         for frontend in 0..self.client.frontend_count() {
-            if let Ok(value) = self.client.collected_blobs(frontend) {
+            if let Ok(value) = self.client.blob_counter(frontend, "collected") {
                 let last = std::mem::replace(&mut collected.last[frontend], value);
                 collected.total += value.checked_sub(last).unwrap_or(value);
             }
@@ -203,8 +204,11 @@ impl Images {
         })?;
         let cycle = retry(timeout, || operator.collect(false)).context("collect chunks")?;
         Ok(format!(
-            "at least {} blobs were removed; the nodes' last cycle: {}",
+            "at least {} blobs were removed and {} converted; the nodes' last cycle: {}",
             self.count_collected(),
+            (0..self.client.frontend_count())
+                .flat_map(|it| self.client.blob_counter(it, "converted"))
+                .sum::<u64>(),
             cycle.trim().lines().next_back().unwrap_or_default()
         ))
     }

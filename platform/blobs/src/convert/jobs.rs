@@ -109,7 +109,8 @@ impl Blobs {
         let now = self.0.db.now();
         match task {
             Task::Rebase => sql!(
-                "id IN (SELECT blob_id FROM blob_recipes WHERE base_id = 0) AND used + 0 <= $1",
+                "id IN (SELECT blob_id FROM blob_recipes WHERE base_id = 0) AND used + 0 <= $1 \
+                 AND EXISTS (SELECT 1 FROM blob_references r WHERE r.blob_id = blobs.id)",
                 now
             ),
             Task::MakeWhole => sql!("stage = $1 AND used <= $2", Stage::Popular, now),

@@ -88,6 +88,12 @@ pub(crate) fn forget_recipes(rows: &Statement, now: Timestamp) -> Vec<Statement>
         of_rows(sql!(
             "UPDATE blob_recipes SET base_id = 0 WHERE base_id IN (SELECT id"
         )),
+        // Later versions still have to find the base.
+        of_rows(sql!(
+            "UPDATE blob_samples SET blob_id = (SELECT r.base_id FROM blob_recipes r WHERE r.blob_id = blob_samples.blob_id) \
+             WHERE EXISTS (SELECT 1 FROM blob_recipes r WHERE r.blob_id = blob_samples.blob_id AND r.base_id > 0) \
+             AND blob_id IN (SELECT id"
+        )),
         of_rows(sql!("DELETE FROM blob_recipes WHERE blob_id IN (SELECT id")),
         of_rows(sql!("DELETE FROM blob_samples WHERE blob_id IN (SELECT id")),
     ]);

@@ -31,7 +31,13 @@ impl Blobs {
         let blob = row.blob()?;
         if let Some(recipe) = Recipe::find(self, &blob, ReadPoint::Linearizable).await? {
             match self.verify(&recipe, &blob).await {
-                Ok(()) => self.drop_original(row, Vec::new()).await?,
+                Ok(()) => {
+                    let exists =
+                        "SELECT blob_id FROM blob_recipes WHERE blob_id = $1 AND recipe = $2";
+                    let exists = sql!(exists, row.id, digest_value(recipe.digest()));
+                    self.drop_original(row, vec![exists.guarded(Guard::Rows(1))])
+                        .await?;
+                }
                 Err(error) => {
                     tracing::warn!(blob = row.sha256, %error, "replacing a recipe that does not restore its blob");
                     self.drop_recipe(row).await?;
@@ -85,7 +91,10 @@ impl Blobs {
         let Some(relative) = survey.relative() else {
             return Ok(None);
         };
-        let Some(base) = Base::of(self, blob.domain, relative).await? else {
+        let base = Base::of(self, blob.domain, relative).await;
+        let base = base
+            .inspect_err(|error| tracing::warn!(blob = row.sha256, %error, "cannot read a base"));
+        let Ok(Some(base)) = base else {
             return Ok(None);
         };
         let (mut recipe, unpacker) = (self.part_writer(blob).await?, Unpacker::new(blob.size));

@@ -32,7 +32,7 @@ const RELATED: f64 = 0.25;
 /// Patches are tried if new chunks would take more than this share of an archive's size.
 const PATCHED_FROM: f64 = 0.1;
 
-/// Patches may take at most this share. Beyond it, the archive is the better base for its successors.
+/// Patches may take at most this share. Beyond it, the archive waits for a closer relative.
 const PATCHED_UP_TO: f64 = 0.5;
 
 /// The distinct chunks and the anchors of an archive's contents.
@@ -186,12 +186,15 @@ impl Survey {
         recipe_bytes as f64 <= self.size * PATCHED_UP_TO
     }
 
-    /// Returns whether contents of its own save space, even if only one other archive shares their chunks or is patched.
+    /// Returns whether contents of its own save space, even if only one other archive shares their chunks, or can
+    /// become patches against them.
     pub(super) fn contents_pay(&self, recipe_bytes: u64) -> bool {
-        let shared = self
-            .chunks
-            .share(|it| !it.is_patched)
-            .max(self.anchors.share(|_| true));
+        let related = self.anchors.share(|it| !it.has_recipe);
+        let patched = match self.patches_pay((self.compressed_bytes * (1.0 - related)) as u64) {
+            true => related,
+            false => 0.0,
+        };
+        let shared = self.chunks.share(|it| !it.is_patched).max(patched);
         self.compressed_bytes * (1.0 - shared / 2.0) + recipe_bytes as f64 <= self.size * WORTHWHILE
     }
 

@@ -353,3 +353,83 @@ async fn a_base_that_is_deleted_during_a_conversion_is_not_used() {
     assert!(!world.is_restored(&blobs[2], &files[2]).await);
     world.delete_all(&blobs).await;
 }
+
+impl World {
+    /// Converts versions, and returns their blobs with the position of the base.
+    async fn store_versions(&self, files: &[Bytes]) -> (Vec<Blob>, usize) {
+        let blobs = self.store_all(files).await;
+        self.convert_later().await;
+        let base = sql!("SELECT sha256 FROM blob_recipes WHERE base_id IS NULL");
+        let base: String = self.db.fetch_one(base).await.unwrap();
+        let base = blobs.iter().position(|it| it.digest.to_string() == base);
+        (blobs, base.unwrap())
+    }
+
+    async fn purge(&self, blobs: &[Blob], index: usize) {
+        self.unlink(&blobs[index], &index.to_string()).await;
+        self.collect_after_grace().await;
+    }
+}
+
+#[tokio::test]
+async fn an_original_stays_if_its_recipe_is_dropped_after_the_verification() {
+    let (world, files) = (World::new().await, [1, 2].map(version));
+    let (blobs, base) = world.store_versions(&files).await;
+    let other = 1 - base;
+    world
+        .store(&files[other], &other.to_string())
+        .await
+        .unwrap();
+    world.clock.advance(Config::default().keep_original);
+    // What a rebase leaves, once the grace period of its upload has ended.
+    let rebase = async {
+        let delete = sql!("DELETE FROM blob_recipes WHERE base_id IS NOT NULL");
+        world.db.execute(delete).await.unwrap();
+    };
+    let convert = world.blobs.convert();
+    let (result, ()) = world.storage.interleave(Step::Batch, convert, rebase).await;
+    result.unwrap();
+    world.collect_after_grace().await;
+    assert!(!world.is_restored(&blobs[other], &files[other]).await);
+}
+
+#[tokio::test]
+async fn a_download_continues_from_the_whole_blob_when_its_recipe_is_collected() {
+    let (world, files) = (World::new().await, [1, 2].map(version));
+    let (blobs, base) = world.store_versions(&files).await;
+    let (blob, file) = (&blobs[1 - base], &files[1 - base]);
+    let (service, _) = world.instance(Config {
+        memory_bytes: 0,
+        ..Config::default()
+    });
+    // This reader keeps the recipe in the source that all share.
+    let mut first = service.read(blob, 1..2);
+    first.next().await.unwrap();
+    world.purge(&blobs, base).await;
+    world.convert_later().await;
+    world.storage.fails_get.store(true, SeqCst);
+    assert!(read(&service, blob, 0..file.len()).await == *file);
+}
+
+#[tokio::test]
+async fn a_new_version_finds_the_base_after_the_latest_was_deleted() {
+    let (world, files) = (World::new().await, [1, 2, 3].map(version));
+    let (blobs, base) = world.store_versions(&files[..2]).await;
+    world.purge(&blobs, 1 - base).await;
+    let blob = world.store(&files[2], "2").await.unwrap();
+    world.convert_later().await;
+    assert!(world.is_restored(&blob, &files[2]).await);
+}
+
+#[tokio::test]
+async fn a_deleted_version_is_not_made_whole_when_its_base_goes_first() {
+    let (world, files) = (World::new().await, [1, 2].map(version));
+    let (blobs, base) = world.store_versions(&files).await;
+    world.purge(&blobs, base).await;
+    world
+        .unlink(&blobs[1 - base], &(1 - base).to_string())
+        .await;
+    world.take_counts();
+    world.blobs.convert().await.unwrap();
+    assert_eq!(world.take_counts()[1..], [0, 0]);
+}

@@ -37,6 +37,18 @@ fn stored_recipes_restore_their_archives() {
 }
 
 #[test]
+fn a_stored_recipe_of_two_segments_restores_its_archive() {
+    let plain = text(7, 2_200_000);
+    let output = Output {
+        contents: plain[FIRST_RECORD..].to_vec(),
+        ..stored("segments")
+    };
+    let file = restore_all(&output).unwrap();
+    let unpacked = std::io::read_to_string(flate2::read::GzDecoder::new(&file[..]));
+    assert!(unpacked.unwrap().as_bytes() == plain);
+}
+
+#[test]
 fn a_stored_patch_restores_its_archive() {
     let mut output = stored("patch");
     output.contents.drain(20_000..30_000);
