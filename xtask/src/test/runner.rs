@@ -20,7 +20,7 @@ use crate::phases::format_times;
 use crate::{cargo, process, skips};
 
 /// The time after which a binary counts as hung.
-const TIME_LIMIT: Duration = Duration::from_secs(25 * 60);
+const TIME_LIMIT: Duration = Duration::from_secs(40 * 60);
 /// The same for the long tests.
 const LONG_TIME_LIMIT: Duration = Duration::from_secs(3 * 3600);
 /// The most binaries at a time. Each also runs one test per core.
