@@ -12,6 +12,9 @@ pub enum Defect {
     /// The compressed data do not inflate.
     #[error("its compressed data are damaged")]
     BadZlib,
+    /// Bytes that have changed since the pack was indexed.
+    #[error("it does not match the checksum in its index")]
+    Checksum,
     /// More or fewer bytes than the header says.
     #[error("its size is not the one its header says")]
     SizeMismatch,
@@ -44,6 +47,9 @@ pub enum Defect {
     /// The pack was read while it was being fetched, and the rest did not come.
     #[error("the rest of its pack did not arrive")]
     NotArrived,
+    /// The pack was read while it was being fetched, and the rest no longer exists.
+    #[error("the rest of its pack is lost")]
+    Lost,
     /// An object over the size limit.
     #[error("it has {size} bytes, over the limit of {limit}")]
     TooLarge {

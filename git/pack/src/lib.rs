@@ -11,6 +11,7 @@
 //! * [`receive`] takes a pack in, as `git index-pack --stdin --fix-thin --strict` does.
 //! * [`check_connected`] says whether new refs lead only to what is there.
 //! * [`plan`] and [`Plan::write`] answer a fetch, as `git pack-objects --stdout` does.
+//! * [`recover`] collects the objects that a repository has lost.
 //! * [`Draft`] makes new objects: what merges and edits store, by way of a push.
 //! * [`all_wants_reach_common`] and [`shallow_boundary`] answer what a negotiation asks of
 //!   history.
@@ -40,12 +41,16 @@ mod plan;
 mod progress;
 mod reachability;
 mod receive;
+mod recover;
 mod repack;
 mod resolve;
 mod sorted_ids;
 mod staging;
 
-pub use connectivity::{ConnectivityError, check_connected};
+pub use connectivity::{
+    ConnectivityError, MAX_TREE_PATHS, TooManyPaths, check_connected, check_connected_and_paths,
+    check_tree_paths,
+};
 pub use defect::Defect;
 pub use derived::{ChangedPath, ChangedPaths};
 pub use draft::{CommitSigner, Draft, DraftError, DraftPack};
@@ -69,4 +74,5 @@ pub use plan::{
 pub use progress::{NoProgress, Progress};
 pub use reachability::Reachability;
 pub use receive::{Bases, ReceiveError, ReceiveOptions, ReceivedPack, receive};
+pub use recover::{RecoverError, Recovered, recover};
 pub use repack::{DeltaOptions, Islands, Repacked, geometric_split};

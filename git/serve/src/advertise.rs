@@ -75,7 +75,11 @@ pub async fn advertise(
                 any_hash: policy.receive.offer_all_hashes && repository.open_hash().is_some(),
             };
             let refs = RefAdvertisement::receive_pack(&mut out, version, &offer, receive);
-            let (hidden, lent) = (&policy.receive.hidden, repository.lent_tips().await?);
+            let hidden = &policy.receive.hidden;
+            let (snapshot, lent) = match repository.needs_repair().await {
+                true => Default::default(),
+                false => (snapshot, repository.lent_tips().await?),
+            };
             put_refs(refs, out, (&snapshot, &lent), hidden, false, output).await
         }
     }

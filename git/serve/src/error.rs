@@ -2,6 +2,7 @@ use std::error::Error;
 use std::io;
 use std::sync::Arc;
 
+use git_pack::{Defect, ReadError};
 use git_wire::ProtocolError;
 use platform_resources::DiskFull;
 
@@ -26,6 +27,12 @@ pub enum RepositoryError {
         #[source]
         source: Box<dyn Error + Send + Sync>,
     },
+    /// Some of the repository's objects no longer exist.
+    #[error(
+        "part of this repository is lost from storage: an administrator can repair it from a backup, \
+         or push it again from a full clone"
+    )]
+    Lost,
     /// There is no room for a pack.
     #[error("{}", DiskFull)]
     Full,
@@ -70,7 +77,7 @@ pub enum ServeError {
     Repository(#[from] RepositoryError),
     /// An object could not be read.
     #[error("read objects")]
-    Objects(#[from] git_pack::ReadError),
+    Objects(#[from] ReadError),
     /// The pack could not be planned.
     #[error("plan a pack")]
     Plan(#[from] git_pack::PlanError),
@@ -80,6 +87,9 @@ pub enum ServeError {
     /// A pack could not be kept while it was made and sent.
     #[error("spool a pack")]
     Spool(#[source] io::Error),
+    /// A generated pack changed on disk before it was sent.
+    #[error("send a generated pack: its file is damaged")]
+    DamagedSpool,
     /// The pack that was made for this client and others could not be made.
     #[error("make a pack for several clients")]
     Shared(#[source] Arc<ServeError>),
@@ -99,6 +109,31 @@ pub enum ServeError {
     #[error("a blocking call failed")]
     Worker(#[source] tokio::task::JoinError),
 }
+
+impl ServeError {
+    /// Returns the message for the client, if a pack was damaged or lost.
+    pub fn damage_message(&self) -> Option<String> {
+        if matches!(self, Self::DamagedSpool) {
+            return Some(DAMAGED_FILE.to_owned());
+        }
+        let mut causes = std::iter::successors(Some(self as &dyn Error), |&error| error.source());
+        causes.find_map(|cause| match cause.downcast_ref()? {
+            ReadError::Corrupt {
+                defect: Defect::Checksum,
+                ..
+            } => Some(DAMAGED_FILE.to_owned()),
+            ReadError::Corrupt {
+                defect: Defect::Lost,
+                ..
+            } => Some(RepositoryError::Lost.to_string()),
+            _ => None,
+        })
+    }
+}
+
+/// The message for a client whose request met a damaged pack file.
+pub const DAMAGED_FILE: &str =
+    "a file of this repository was damaged on the server's disk; try again";
 
 /// Why a request is refused. The text is sent to the client.
 #[derive(Debug, thiserror::Error)]

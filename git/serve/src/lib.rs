@@ -33,7 +33,7 @@ mod upload;
 
 pub use advertise::{Transport, advertise};
 pub use answers::{AnswerCounts, Answers, Shared};
-pub use error::{CommitError, Refusal, RepositoryError, ServeError};
+pub use error::{CommitError, DAMAGED_FILE, Refusal, RepositoryError, ServeError};
 pub use git_wire::{ProtocolVersion, Service};
 pub use gunzip::Gunzip;
 pub use hidden::HiddenRefs;

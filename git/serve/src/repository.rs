@@ -68,6 +68,19 @@ pub trait Repository: Send + Sync {
         Ok(None)
     }
 
+    /// Returns whether objects are lost and this client may send them again. It is then shown no
+    /// refs, so that it sends everything.
+    async fn needs_repair(&self) -> bool {
+        false
+    }
+
+    /// Restores the lost objects that the refs reach, as far as the pack or any remains have them.
+    /// Moves no ref. Returns the refs that still lack objects.
+    async fn repair(&self, pack: Option<&ReceivedPack>) -> Result<Vec<RefName>, RepositoryError> {
+        let _ = pack;
+        Err(RepositoryError::Lost)
+    }
+
     /// Where its answers are shared between clients; by default each has its own made.
     fn shared(&self) -> Option<Shared> {
         None
@@ -331,6 +344,9 @@ pub enum RefRejection {
     /// As [`RefRejection::MissingObjects`], when pushing from a shallow clone.
     #[error("shallow update not allowed")]
     Shallow,
+    /// The new object reaches a tree that is over the limit.
+    #[error(transparent)]
+    TooManyPaths(git_pack::TooManyPaths),
     /// A branch shall name something else than a commit.
     #[error("trying to write non-commit object {id} to branch '{name}'")]
     NotACommit {
@@ -393,6 +409,9 @@ pub enum RefRejection {
         /// What the person should read; one line.
         message: String,
     },
+    /// The repository still lacks objects that it has lost.
+    #[error("part of this repository is still lost from storage")]
+    StillLost,
     /// The commit failed; see [`CommitError`].
     #[error("failed to update ref")]
     Commit,

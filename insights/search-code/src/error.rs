@@ -32,6 +32,9 @@ pub enum SearchError {
     /// The database could not be read.
     #[error(transparent)]
     Db(#[from] DbError),
+    /// The index was damaged and has been discarded.
+    #[error("the code index was damaged and is being built again: try again in a moment")]
+    Damaged,
     /// The index could not be read.
     #[error(transparent)]
     Index(#[from] IndexError),
@@ -48,6 +51,7 @@ impl ToFailure for SearchError {
             Self::Forbidden(_) => Failure::Forbidden,
             Self::Query(_) | Self::UnknownLanguage(_) => Failure::Invalid,
             Self::Busy => Failure::Overloaded,
+            Self::Damaged => Failure::Unavailable,
             Self::Db(error) => error.failure(),
             Self::Index(_) | Self::Task(_) => Failure::Internal,
         }

@@ -252,7 +252,10 @@ impl CodeSearch {
             }
             hits
         });
-        Ok(hits.await??)
+        hits.await?.map_err(|error| match error.is_damage() {
+            true => SearchError::Damaged,
+            false => error.into(),
+        })
     }
 
     /// Attaches the repositories to the items of a page.

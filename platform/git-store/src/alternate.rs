@@ -2,7 +2,6 @@
 //! objects of the parent, provided that the pusher may read the parent and could sync the fork.
 
 use std::collections::HashSet;
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use domain::permissions::Flow;
@@ -58,6 +57,9 @@ impl StorageRepository {
             return Ok(None);
         }
         let entry = self.cache.entry(row.storage, row.hash);
+        if entry.has_losses() {
+            return Ok(None);
+        }
         let (parent, own) = tokio::try_join!(
             async {
                 self.cache
@@ -91,7 +93,7 @@ impl StorageRepository {
         }))
     }
 
-    /// Opens the fork's objects together with the parent's.
+    /// Opens the fork's objects together with the parent's, unless the parent has lost some.
     pub(crate) async fn with_alternate(
         &self,
         own: &Objects,
@@ -101,16 +103,12 @@ impl StorageRepository {
             .cache
             .objects(&alternate.entry, alternate.version)
             .await;
-        let parent = parent.map_err(repository_error("fetch packs"))?;
-        // Packs that the fork inherited have the same file names as in the parent.
-        let mut packs = own.packs();
-        let names: HashSet<_> = packs.iter().filter_map(|path| path.file_name()).collect();
-        let is_new = |path: &PathBuf| path.file_name().is_some_and(|name| !names.contains(name));
-        let extra_packs: Vec<PathBuf> = parent.packs().into_iter().filter(is_new).collect();
-        drop(names);
-        packs.extend(extra_packs);
+        let parent = match parent {
+            Err(CacheError::Lost) => return Ok(own.clone()),
+            parent => parent.map_err(repository_error("fetch packs"))?,
+        };
         let (own, id) = (own.clone(), self.entry.id);
-        let open = move || own.reopen(&packs);
+        let open = move || own.with_packs_of(&parent);
         let opened = self.cache.blocking("open packs", open).await;
         let opened = opened.map_err(repository_error("open packs"))?;
         opened.map_err(|source| repository_error("open packs")(CacheError::Open { id, source }))

@@ -1,7 +1,6 @@
 //! Changes that build on the objects of another repository.
 
 use std::collections::HashSet;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -28,15 +27,7 @@ pub struct Borrowed {
 impl Borrowed {
     /// Reads the objects of `services` and `other` as one store.
     pub fn new(services: &CachedServices<'_>, other: &Objects) -> Result<Self, CommitWriteError> {
-        // Packs that a fork inherited have the same file names as in its parent.
-        let own = services.objects.packs();
-        let names: HashSet<_> = own.iter().map(|path| path.file_name()).collect();
-        let mut more: Vec<PathBuf> = other.packs();
-        more.retain(|path| !names.contains(&path.file_name()));
-        let objects = match more.is_empty() {
-            true => services.objects.clone(),
-            false => services.objects.reopen(&[own, more].concat())?,
-        };
+        let objects = services.objects.with_packs_of(other)?;
         let draft = Draft::new(&objects, DRAFT_BYTES);
         Ok(Self { objects, draft })
     }

@@ -205,6 +205,7 @@ impl CommitWriteError {
             Self::Push(PushPackError::Failed(error)) => match error {
                 ServeError::Commit(CommitError::Full)
                 | ServeError::Repository(RepositoryError::Full) => Failure::Full,
+                ServeError::Repository(RepositoryError::Lost) => Failure::Lost,
                 ServeError::Commit(CommitError::Unknown { .. }) => Failure::Uncertain,
                 ServeError::Commit(CommitError::NotStored { .. })
                 | ServeError::Repository(RepositoryError::Unavailable { .. }) => {

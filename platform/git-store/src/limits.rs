@@ -34,6 +34,9 @@ pub const MAX_STREAMING_FETCHES: u32 = 128;
 /// How often an unchanged repository is checked for new derived files.
 pub const ARTEFACTS_REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 
+/// How often the derived files of a repository in use are verified.
+pub const ARTEFACTS_VERIFY_INTERVAL: Duration = Duration::from_secs(600);
+
 /// Commit-graph and bitmaps are rebuilt once the objects that they do not cover reach both this
 /// number and a quarter of the covered ones. Fewer objects are cheap to walk.
 pub const MIN_UNCOVERED_OBJECTS: u64 = 5_000;
@@ -41,6 +44,9 @@ pub const MIN_UNCOVERED_OBJECTS: u64 = 5_000;
 /// The number of attempts to store a push. An attempt fails if a garbage collection cycle or a
 /// cluster map change invalidates its upload session.
 pub const PUSH_ATTEMPTS: u32 = 4;
+
+/// The most steps of one repair. It needs four, and more if the repository changes meanwhile.
+pub const REPAIR_ROUNDS: u32 = 8;
 
 /// The delay before a push or maintenance is retried: long enough for most nodes to learn of the
 /// change that expired the session.

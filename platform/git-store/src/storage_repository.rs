@@ -6,16 +6,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use async_trait::async_trait;
 use domain::audit::{AuditBuffer, Event};
 use domain::{Commits, Repository, Viewer};
-use git_id::{HashKind, ObjectId};
-use git_pack::Objects;
+use git_id::{HashKind, ObjectId, RefName};
+use git_pack::{Objects, ReceivedPack};
 use git_serve::{
     AtHand, PushSession, RefSnapshot, RepositoryError, Shared, Transfer, TransferObserver,
 };
 use storage_node_api::{ReadPoint, scope};
 
 use crate::cache::{CacheError, Entry, PackCache};
-use crate::push::{Authorization, DelegatedPush, PushCheck, PushOrigin, StoragePush};
-use crate::{EditedFiles, RefsPrefetch};
+use crate::push::{Authorization, DelegatedPush, PushCheck, PushContext, PushOrigin, StoragePush};
+use crate::{EditedFiles, RefsPrefetch, error_chain};
 
 /// A repository in the storage tier, opened for one request.
 pub struct StorageRepository {
@@ -108,6 +108,16 @@ impl StorageRepository {
             has_started,
         });
         self
+    }
+
+    /// Returns the context of a repair, which needs write access to the whole repository.
+    fn repair_context(&self) -> Option<PushContext> {
+        Some(PushContext {
+            pusher: self.pusher.clone().filter(|it| it.delegated.is_none())?,
+            cache: Arc::clone(&self.cache),
+            entry: Arc::clone(&self.entry),
+            seen_version: Arc::clone(&self.seen_version),
+        })
     }
 
     async fn check_reader(&self) -> Result<(), RepositoryError> {
@@ -269,6 +279,34 @@ impl git_serve::Repository for StorageRepository {
         }
     }
 
+    async fn needs_repair(&self) -> bool {
+        let Some(context) = self.repair_context() else {
+            return false;
+        };
+        let is_recorded = context.restore_from_cache().await.unwrap_or_else(|error| {
+            tracing::warn!(repo.id = %self.entry.id, error = %error_chain(&error), "cannot restore lost packs from the cache");
+            false
+        });
+        if is_recorded {
+            self.entry.request_verification();
+        }
+        let has_losses = is_recorded || self.entry.has_losses();
+        if self.entry.cached().is_some() && !has_losses {
+            return false;
+        }
+        // The open packs may be those from before the lost one was pushed. Any other error is left
+        // to the push.
+        if has_losses && self.refs().await.is_err() {
+            return false;
+        }
+        matches!(self.objects().await, Err(RepositoryError::Lost))
+    }
+
+    async fn repair(&self, pack: Option<&ReceivedPack>) -> Result<Vec<RefName>, RepositoryError> {
+        let context = self.repair_context().ok_or(RepositoryError::Lost)?;
+        Ok(context.repair(pack).await?)
+    }
+
     fn shared(&self) -> Option<Shared> {
         Some(Shared {
             answers: Arc::clone(&self.cache.answers),
@@ -307,6 +345,7 @@ impl git_serve::Repository for StorageRepository {
 pub(crate) fn repository_error(action: &'static str) -> impl Fn(CacheError) -> RepositoryError {
     move |error| match error.failure() {
         domain::Failure::Full => RepositoryError::Full,
+        domain::Failure::Lost => RepositoryError::Lost,
         domain::Failure::Internal => RepositoryError::Broken {
             action,
             source: error.into(),

@@ -41,7 +41,13 @@ impl GitStore {
         metrics: Metrics,
     ) -> Result<Self, CacheError> {
         let commits = Commits::new(Arc::clone(&storage), runtime.clone());
-        let cache = Arc::new(PackCache::open(&config, storage, runtime, &metrics)?);
+        let cache = Arc::new(PackCache::open(
+            &config,
+            forge.clone(),
+            storage,
+            runtime,
+            &metrics,
+        )?);
         config.disk.add(cache.clone());
         config.disk.add(cache.answers.clone());
         Ok(Self {

@@ -129,15 +129,19 @@ impl View {
         let cancel = Arc::clone(&guard.cancel);
         let cache = self.results.clone();
         let task = move || {
-            work(&CachedServices {
+            let read = work(&CachedServices {
                 objects: &objects,
                 cache: &cache,
                 cancel: &cancel,
-            })
+            });
+            // Even a result is dropped, because the work may have taken an error for an absence.
+            (!objects.is_damaged())
+                .then_some(read)
+                .ok_or(CacheError::Damaged)
         };
         let mut reading = pin!(async {
             let read = run_blocking(&*self.cache.runtime.tasks, "read objects", task).await;
-            read.map_err(|_| CacheError::ShuttingDown)
+            read.map_err(|_| CacheError::ShuttingDown)?
         });
         let timer = self.cache.runtime.clock.sleep(timeout);
         let read = match select(reading.as_mut(), timer).await {

@@ -68,9 +68,10 @@ impl platform_resources::LocalStore for SearchIndex {
 
 impl SearchIndex {
     pub(crate) fn new(cache_directory: &Path) -> Self {
-        // Release 1.0's index lacks the reviews.
-        Index::new(cache_directory.join("search/issues.db")).clear();
-        let path = cache_directory.join("search/issues-2.db");
+        for earlier_format in ["search/issues.db", "search/issues-2.db"] {
+            Index::new(cache_directory.join(earlier_format)).clear();
+        }
+        let path = cache_directory.join("search/issues-3.db");
         Self {
             index: Index::new(path.clone()),
             path,
@@ -137,12 +138,12 @@ impl Tracker {
         work: impl FnOnce(&Index) -> Result<T, SearchError> + Send + 'static,
     ) -> Result<T> {
         let search = Arc::clone(&self.search);
-        Ok(
-            run_blocking(&*self.state.runtime.tasks, "search index", move || {
-                work(&search.index)
-            })
-            .await??,
-        )
+        let work = move || work(&search.index);
+        let result = run_blocking(&*self.state.runtime.tasks, "search index", work).await?;
+        if result.as_ref().is_err_and(SearchError::is_damage) {
+            self.state.git.cache.count_damaged_file();
+        }
+        Ok(result?)
     }
 
     /// Records what frontends of 1.1.0 have changed during an upgrade.

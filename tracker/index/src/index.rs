@@ -4,10 +4,10 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
-use rusqlite::{Connection, params};
+use rusqlite::{Connection, ErrorCode, OpenFlags, params};
 
-use crate::Query;
 use crate::text::content;
+use crate::{Query, open_with_checksums};
 
 /// The most matches of a search.
 const MATCHES: u32 = 1_000_000;
@@ -32,6 +32,19 @@ pub enum SearchError {
     /// Its directory could not be created.
     #[error("create the directory of the search index")]
     Directory(#[from] std::io::Error),
+}
+
+impl SearchError {
+    /// Returns whether the file was damaged.
+    pub fn is_damage(&self) -> bool {
+        let Self::Sqlite(error) = self else {
+            return false;
+        };
+        matches!(
+            error.sqlite_error_code(),
+            Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase)
+        )
+    }
 }
 
 /// A place in the source's sequence of changes. An empty index is at the default.
@@ -169,7 +182,7 @@ impl Index {
         if let Some(directory) = self.path.parent() {
             fs::create_dir_all(directory)?;
         }
-        let connection = Connection::open(&self.path)?;
+        let connection = open_with_checksums(&self.path, OpenFlags::default())?;
         connection.execute_batch(SETUP)?;
         Ok(connection)
     }

@@ -6,8 +6,10 @@
 //!
 //! The index knows nothing of permissions: filter its results. All calls block.
 
+mod checksums;
 mod index;
 mod text;
 
+pub use checksums::open_with_checksums;
 pub use index::{Document, Index, Matches, Position, SearchError};
 pub use text::Query;

@@ -69,15 +69,16 @@ pub(super) fn set_no_cache(headers: &mut http::HeaderMap) {
 
 /// Returns whether the service has already reported the error in its output.
 fn is_reported(error: &ServeError) -> bool {
-    matches!(
-        error,
-        ServeError::Refused(_)
+    error.damage_message().is_some()
+        || matches!(
+            error,
+            ServeError::Refused(_)
             | ServeError::Repository(_)
             | ServeError::Receive(_)
             | ServeError::Commit(_)
             // The report says that the pack was truncated.
             | ServeError::Input(_)
-    )
+        )
 }
 
 /// Returns the response for a service that failed before it wrote any output.
@@ -95,6 +96,9 @@ fn error_response(error: ServeError, fault: Option<Fault>) -> GitError {
         }
         ServeError::Repository(error @ RepositoryError::Unavailable { .. }) => {
             GitError::new(StatusCode::SERVICE_UNAVAILABLE, error.to_string())
+        }
+        ServeError::Repository(error @ RepositoryError::Lost) => {
+            GitError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
         }
         _ => GitError::new(
             StatusCode::INTERNAL_SERVER_ERROR,

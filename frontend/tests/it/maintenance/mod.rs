@@ -4,6 +4,7 @@ mod artefacts;
 mod cold;
 mod expiry;
 mod held;
+mod lost;
 mod races;
 
 use std::ops::Range;

@@ -80,13 +80,19 @@ pub(crate) fn unseal(mut content: Vec<u8>, hash: HashKind) -> Result<Summed, Dam
         .checked_sub(hash.len_bytes())
         .ok_or(Damage::Truncated)?;
     let checksum = ObjectId::from_bytes(&content[end..]).ok_or(Damage::Truncated)?;
-    content.truncate(end);
-    let mut summed = Checksum::new(hash);
-    summed.update(&content);
-    if summed.finish() != checksum {
+    if !is_sealed(&content, hash) {
         return Err(Damage::Checksum);
     }
+    content.truncate(end);
     Ok(Summed { content, checksum })
+}
+
+/// Returns whether a file ends with the checksum of its other bytes.
+pub(crate) fn is_sealed(bytes: &[u8], hash: HashKind) -> bool {
+    let (content, stored) = bytes.split_at(bytes.len().saturating_sub(hash.len_bytes()));
+    let mut checksum = Checksum::new(hash);
+    checksum.update(content);
+    checksum.finish().as_bytes() == stored
 }
 
 /// Appends the checksum that ends an artefact; gives it too.

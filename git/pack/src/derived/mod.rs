@@ -31,7 +31,7 @@ pub(crate) use changes::{Changes, FilterVersion};
 pub use commit_graph::{ChangedPath, ChangedPaths};
 pub(crate) use commit_graph::{CommitGraph, UnstorableTime, encode_commit_graph};
 pub(crate) use commits::Commits;
-pub(crate) use file::store;
+pub(crate) use file::{is_sealed, store};
 pub(crate) use known_changes::{KnownChanges, encode_known_changes, known_changes_path};
 pub(crate) use midx::{encode_midx, midx_bitmap_path, midx_path};
 pub(crate) use mtimes::{encode_mtimes, load_mtimes};

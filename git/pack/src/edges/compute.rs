@@ -86,12 +86,12 @@ pub(crate) fn compute_edges(
 fn scan(pack: &Pack, cancel: &AtomicBool) -> Result<(DeltaForest, Vec<Start>), ReadError> {
     let mut builder = ForestBuilder::with_capacity(pack.count());
     let mut starts = Vec::new();
-    for position in pack.by_offset() {
+    for (rank, position) in pack.by_offset().iter().enumerate() {
         if cancel.load(Ordering::Relaxed) {
             return Err(ReadError::Cancelled);
         }
         let offset = pack.offset(*position);
-        let bytes = pack.entry_bytes(offset);
+        let bytes = pack.entry_of_rank(rank);
         let header = bytes
             .and_then(|bytes| parse_header(bytes, pack.hash()))
             .map_err(|defect| corrupt(pack, offset, defect))?;

@@ -1,6 +1,8 @@
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
+
+use crate::Defect;
 
 /// How much of a file is there that is read while it is written, from its beginning on.
 ///
@@ -13,6 +15,7 @@ pub struct Arrival {
     /// Whether the rest will never come. Locked by who tells and who waits, so that no word is missed.
     given_up: Mutex<bool>,
     changed: Condvar,
+    is_lost: AtomicBool,
 }
 
 /// A pack that is opened before all of it is there. Its index is.
@@ -34,6 +37,7 @@ impl Arrival {
             there: AtomicU64::new(0),
             given_up: Mutex::new(false),
             changed: Condvar::new(),
+            is_lost: AtomicBool::new(false),
         }
     }
 
@@ -49,6 +53,20 @@ impl Arrival {
     pub fn give_up(&self) {
         *self.given_up.lock().unwrap_or_else(PoisonError::into_inner) = true;
         self.changed.notify_all();
+    }
+
+    /// Like [`Self::give_up`], if a retry would not help either.
+    pub fn give_up_as_lost(&self) {
+        self.is_lost.store(true, Ordering::Relaxed);
+        self.give_up();
+    }
+
+    /// Returns why a wait has failed.
+    pub(crate) fn defect(&self) -> Defect {
+        match self.is_lost.load(Ordering::Relaxed) {
+            true => Defect::Lost,
+            false => Defect::NotArrived,
+        }
     }
 
     /// How many bytes are there.

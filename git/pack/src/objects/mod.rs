@@ -1,7 +1,7 @@
 //! The objects of one repository: packs, loose objects, alternates.
 //!
 //! A set of packs never changes once it is open; who wants a newer state opens
-//! anew, and packs that stay are shared between the two. Pack and index files are
+//! anew, and packs that stay are shared between the two. Pack files are
 //! memory-mapped: they are immutable, and the page cache holds one copy for all
 //! readers.
 //!
@@ -144,6 +144,13 @@ impl Objects {
     pub fn stored_bytes(&self) -> u64 {
         let packs = self.inner.packs.iter();
         packs.map(|pack| pack.len()).sum()
+    }
+
+    /// Returns whether a read has found damage in a pack file. Such a read fails.
+    pub fn is_damaged(&self) -> bool {
+        let updates = self.inner.beside.updates.get().and_then(Option::as_ref);
+        updates.is_some_and(Updates::is_damaged)
+            || self.pack_list().iter().any(|it| it.is_damaged())
     }
 
     /// Whether the object is stored here.

@@ -187,6 +187,24 @@ impl Objects {
         })
     }
 
+    /// Returns these objects and the packs of another repository, without opening any again.
+    ///
+    /// # Errors
+    ///
+    /// There are too many objects.
+    pub fn with_packs_of(&self, other: &Self) -> Result<Self, OpenError> {
+        let own: HashSet<_> = self.pack_list().iter().map(|it| it.checksum()).collect();
+        let mut more = other.pack_list().to_vec();
+        more.retain(|pack| !own.contains(&pack.checksum()));
+        if more.is_empty() {
+            return Ok(self.clone());
+        }
+        Ok(Self {
+            inner: Arc::new(self.and(more)?),
+            drafts: None,
+        })
+    }
+
     fn and(&self, more: Vec<Arc<Pack>>) -> Result<Inner, OpenError> {
         let mut packs = self.pack_list().to_vec();
         let is_new = |pack: &Arc<Pack>| {

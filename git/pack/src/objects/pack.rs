@@ -1,5 +1,6 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use git_id::{HashKind, ObjectId};
@@ -8,7 +9,7 @@ use super::arrival::{Arrival, ArrivingPack};
 use super::error::{OpenError, ReadError};
 use super::kinds::Kinds;
 use crate::defect::Defect;
-use crate::derived::load_reverse;
+use crate::derived::{is_sealed, load_reverse};
 use crate::edges::Edges;
 use crate::hashing::{from_gix, gix_kind};
 use crate::sorted_ids::find_sorted;
@@ -16,7 +17,13 @@ use crate::sorted_ids::find_sorted;
 /// Bytes of a pack's header: signature, version, number of objects.
 pub(crate) const PACK_HEADER_BYTES: u64 = 12;
 
-/// One pack with its index, both mapped into memory.
+/// The number of consecutive entries that are verified together when they are copied in bulk.
+const SEGMENT_ENTRIES: usize = 64;
+
+/// One pack with its index.
+///
+/// The index is verified and kept in memory, because damage to a mapped one would hide objects
+/// without an error. The pack is mapped, and each read is verified against the index.
 pub(crate) struct Pack {
     hash: HashKind,
     /// Where it is, or will be.
@@ -24,7 +31,10 @@ pub(crate) struct Pack {
     data: gix_pack::data::File,
     /// How much of it is there, if it was opened before all of it was.
     arrival: Option<Arc<Arrival>>,
-    index: gix_pack::index::File,
+    index: gix_pack::index::File<Vec<u8>>,
+    /// The CRC-32 of each segment whose entries have been verified.
+    segments: Vec<OnceLock<u32>>,
+    is_damaged: AtomicBool,
     /// Positions in the index, by offset in the pack; made when first needed.
     by_offset: OnceLock<Vec<u32>>,
     stored_edges: OnceLock<Option<Arc<Edges>>>,
@@ -34,7 +44,7 @@ pub(crate) struct Pack {
 }
 
 impl Pack {
-    /// Maps `path` and the `.idx` beside it and checks that they belong together.
+    /// Opens `path` and the `.idx` beside it and checks that they belong together.
     pub(crate) fn open(path: &Path, hash: HashKind) -> Result<Self, OpenError> {
         Self::open_at(path, path, hash, None)
     }
@@ -56,22 +66,31 @@ impl Pack {
             reason: error.to_string(),
         };
         let index_path = path.with_extension("idx");
-        for file in [bytes, &index_path] {
-            std::fs::metadata(file).map_err(|source| OpenError::Io {
-                path: file.to_owned(),
-                source,
-            })?;
+        let unreadable = |path: &Path, source| OpenError::Io {
+            path: path.to_owned(),
+            source,
+        };
+        std::fs::metadata(bytes).map_err(|source| unreadable(bytes, source))?;
+        let index = std::fs::read(&index_path).map_err(|source| unreadable(&index_path, source))?;
+        if !is_sealed(&index, hash) {
+            return Err(OpenError::Invalid {
+                path: index_path,
+                reason: "its checksum does not match its content".to_owned(),
+            });
         }
         let data = gix_pack::data::File::at(bytes, gix_kind(hash))
             .map_err(|error| invalid(path, error))?;
-        let index = gix_pack::index::File::at(&index_path, gix_kind(hash))
+        let index = gix_pack::index::File::from_data(index, index_path.clone(), gix_kind(hash))
             .map_err(|error| invalid(&index_path, error))?;
+        let segments = (index.num_objects() as usize).div_ceil(SEGMENT_ENTRIES);
         let pack = Self {
             hash,
             path: path.to_owned(),
             data,
             arrival,
             index,
+            segments: vec![OnceLock::new(); segments],
+            is_damaged: AtomicBool::new(false),
             by_offset: OnceLock::new(),
             stored_edges: OnceLock::new(),
             computed_edges: OnceLock::new(),
@@ -116,7 +135,20 @@ impl Pack {
         self.data.data_len() as u64
     }
 
-    /// Some bytes of the file, as soon as they are there.
+    /// Returns whether a read has found bytes that do not match the index.
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.is_damaged.load(Ordering::Relaxed)
+    }
+
+    fn require_intact(&self, is_intact: bool) -> Result<(), Defect> {
+        if is_intact {
+            return Ok(());
+        }
+        self.is_damaged.store(true, Ordering::Relaxed);
+        Err(Defect::Checksum)
+    }
+
+    /// Returns some bytes of the file without verifying them, as soon as they have arrived.
     pub(crate) fn slice(&self, range: Range<u64>) -> Result<&[u8], Defect> {
         if range.end > self.len() {
             return Err(Defect::Truncated);
@@ -124,12 +156,13 @@ impl Pack {
         if let Some(arrival) = &self.arrival
             && !arrival.wait(range.end)
         {
-            return Err(Defect::NotArrived);
+            return Err(arrival.defect());
         }
         self.data.entry_slice(range).ok_or(Defect::Truncated)
     }
 
-    /// The same in pieces, so that none waits for the next: of a pack that is there, one.
+    /// Returns a range of the file in verified pieces. Those of a pack that is being downloaded come
+    /// as they arrive, and are verified by the download.
     pub(crate) fn pieces(
         &self,
         range: Range<u64>,
@@ -139,15 +172,46 @@ impl Pack {
             if start >= end {
                 return None;
             }
-            let there = match &self.arrival {
-                Some(arrival) if arrival.wait(start + 1) => arrival.there().min(end),
-                // Whoever gave up is told of below.
-                _ => end,
+            let until = match self.arrival.as_ref().filter(|it| !it.is_whole()) {
+                Some(arrival) if arrival.wait(start + 1) => Ok(arrival.there()),
+                Some(arrival) => Err(arrival.defect()),
+                None => self.verify_part(start),
             };
-            let piece = self.slice(start..there);
-            start = if piece.is_ok() { there } else { end };
+            let piece = until.and_then(|until| self.slice(start..until.min(end)));
+            start = piece.map_or(end, |piece| start + piece.len() as u64);
             Some(piece)
         })
+    }
+
+    /// Verifies the header, segment or trailer that contains an offset, and returns its end.
+    fn verify_part(&self, offset: u64) -> Result<u64, Defect> {
+        if offset < PACK_HEADER_BYTES {
+            let version = if self.is_version_2() { 2 } else { 3 };
+            let header = [*b"PACK", [0, 0, 0, version], self.count().to_be_bytes()];
+            self.require_intact(self.slice(0..PACK_HEADER_BYTES)? == header.as_flattened())?;
+            return Ok(PACK_HEADER_BYTES);
+        }
+        if offset >= self.end() {
+            let trailer = self.slice(self.end()..self.len())?;
+            self.require_intact(trailer == self.checksum().as_bytes())?;
+            return (offset < self.len())
+                .then(|| self.len())
+                .ok_or(Defect::Truncated);
+        }
+        let order = self.by_offset();
+        let after = order.partition_point(|position| self.offset(*position) <= offset);
+        let segment = after.checked_sub(1).ok_or(Defect::BadBase)? / SEGMENT_ENTRIES;
+        let first = segment * SEGMENT_ENTRIES;
+        let ranks = first..order.len().min(first + SEGMENT_ENTRIES);
+        let end = self.end_of_rank(ranks.end - 1);
+        let crc = crc32fast::hash(self.slice(self.offset(order[first])..end)?);
+        if self.segments[segment].get() != Some(&crc) {
+            for rank in ranks {
+                self.entry_of_rank(rank)?;
+            }
+            self.segments[segment].get_or_init(|| crc);
+        }
+        Ok(end)
     }
 
     /// Where the checksum begins, one past the last entry.
@@ -160,17 +224,18 @@ impl Pack {
         self.data.version() == gix_pack::data::Version::V2
     }
 
-    /// The entry at `offset` and perhaps what follows it.
+    /// Returns the verified entry at `offset`.
     pub(crate) fn entry_bytes(&self, offset: u64) -> Result<&[u8], Defect> {
-        if offset < PACK_HEADER_BYTES || offset >= self.end() {
-            return Err(Defect::BadBase);
-        }
-        let is_whole = |arrival: &Arc<Arrival>| arrival.is_whole();
-        let end = match self.arrival.as_ref().is_none_or(is_whole) {
-            true => self.end(),
-            false => self.end_of_rank(self.rank_of(offset).ok_or(Defect::BadBase)?),
-        };
-        self.slice(offset..end)
+        self.entry_of_rank(self.rank_of(offset).ok_or(Defect::BadBase)?)
+    }
+
+    /// Returns the verified entry that has this place in [`Pack::by_offset`].
+    pub(crate) fn entry_of_rank(&self, rank: usize) -> Result<&[u8], Defect> {
+        let position = self.by_offset()[rank];
+        let bytes = self.slice(self.offset(position)..self.end_of_rank(rank))?;
+        let crc = self.index.crc32_at_index(position);
+        self.require_intact(crc.is_none_or(|crc| crc == crc32fast::hash(bytes)))?;
+        Ok(bytes)
     }
 
     /// The object's position in the index.
@@ -191,11 +256,6 @@ impl Pack {
         self.index
             .pack_offset_at_index(position)
             .unwrap_or(u64::MAX)
-    }
-
-    /// The CRC-32 of the entry; `None` where the index keeps none.
-    pub(crate) fn crc(&self, position: u32) -> Option<u32> {
-        self.index.crc32_at_index(position)
     }
 
     /// All positions in the index in the order of the entries in the pack.

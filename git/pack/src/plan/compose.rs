@@ -103,6 +103,7 @@ fn spans(pack: &Pack, positions: &[u32], numbers: &Bitmap, first: u32) -> Vec<Sp
         ranks
     };
     let span = |rank: usize| Span {
+        rank,
         start: pack.offset(order[rank]),
         end: pack.end_of_rank(rank),
     };

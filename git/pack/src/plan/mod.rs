@@ -5,9 +5,7 @@
 //! stored delta is made one against another version of the same path that is sent before
 //! or that the client has, if there is one and thin packs are allowed. A clone of everything is a stored pack byte for byte, checksum included.
 //!
-//! Entries are copied without verifying them, as git does when it writes a pack to
-//! a client: the storage tier verifies every chunk when it is loaded, and the client
-//! names every object anew from its content, so damage is detected but not here.
+//! Each entry is verified against the CRC-32 in its index before it is copied.
 //!
 //! A stored pack goes out whole only if every object in it is reachable from what
 //! the client wants: what was force-pushed away is in no later clone.
@@ -41,7 +39,9 @@ use versions::Versions;
 use crate::Progress;
 use crate::bitmap::Bitmap;
 use crate::filter::Filter;
+use crate::history::NumberMap;
 use crate::objects::Objects;
+use crate::reachability::Reachable;
 
 /// Which objects answer a fetch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -125,6 +125,8 @@ enum Content {
 /// The bytes of an entry in its pack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Span {
+    /// Its place in the order of the pack's entries.
+    rank: usize,
     start: u64,
     end: u64,
 }
@@ -178,6 +180,23 @@ pub fn plan(
     progress.advance(u64::from(plan.count));
     progress.done();
     Ok(plan)
+}
+
+/// Plans a pack of exactly the objects with these numbers.
+pub(crate) fn plan_exactly(objects: &Objects, numbers: Bitmap) -> Result<Plan, PlanError> {
+    let found = collect::Found {
+        reachable: Reachable::Some(numbers.into()),
+        loose: Vec::new(),
+        known: Bitmap::with_capacity(objects.packed_objects()),
+        versions: NumberMap::default(),
+        updates: Vec::new(),
+    };
+    let options = PackOptions {
+        thin: false,
+        ofs_delta: true,
+        threads: 1,
+    };
+    compose::compose(objects, options, found, None)
 }
 
 impl Plan {

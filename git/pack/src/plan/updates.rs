@@ -123,7 +123,7 @@ impl Writer<'_> {
         for taken in &self.plan.updates {
             let Update { size, deflated, .. } = updates
                 .get(taken.place)
-                .expect("it was read when it was taken");
+                .ok_or_else(|| super::write::corrupt(updates.pack(), 0, crate::Defect::Checksum))?;
             let offset = self.out.offset();
             header.clear();
             let representation = match taken.base {

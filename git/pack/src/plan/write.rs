@@ -1,6 +1,5 @@
 use std::collections::HashMap;
 use std::io::Write;
-use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 
 use git_id::ObjectId;
@@ -139,7 +138,10 @@ impl<'a> Writer<'a> {
     fn whole(&mut self, pack: usize) -> Result<(), WriteError> {
         let source = self.pack(pack);
         self.placements.begin_whole(pack, self.out.offset());
-        self.copy(pack, PACK_HEADER_BYTES..source.end())?;
+        for piece in source.pieces(PACK_HEADER_BYTES..source.end()) {
+            let piece = piece.map_err(|defect| corrupt(source, 0, defect))?;
+            self.out.put(piece)?;
+        }
         self.written.reused += source.count();
         self.report(u64::from(source.count()));
         Ok(())
@@ -254,8 +256,9 @@ impl<'a> Writer<'a> {
         base.ok_or_else(|| self.corrupt(pack, span.start, Defect::BadBase))
     }
 
+    /// Verifies an entry and returns its header.
     fn header_at(&self, pack: usize, span: &Span) -> Result<EntryHeader, WriteError> {
-        let bytes = self.pack(pack).entry_bytes(span.start);
+        let bytes = self.pack(pack).entry_of_rank(span.rank);
         let header = bytes.and_then(|bytes| parse_header(bytes, self.plan.objects.hash()));
         header.map_err(|defect| self.corrupt(pack, span.start, defect))
     }
@@ -264,20 +267,14 @@ impl<'a> Writer<'a> {
         corrupt(self.pack(pack), offset, defect)
     }
 
+    /// Copies a run, whose entries [`Self::header_at`] has verified.
     fn flush(&mut self, pack: usize, run: Option<Run>) -> Result<(), WriteError> {
-        match run {
-            Some(run) => self.copy(pack, run.start..run.end),
-            None => Ok(()),
-        }
-    }
-
-    /// Copies bytes of a pack; those of one that is on its way as they come.
-    fn copy(&mut self, pack: usize, range: Range<u64>) -> Result<(), WriteError> {
-        for piece in self.pack(pack).pieces(range.clone()) {
-            let piece = piece.map_err(|defect| self.corrupt(pack, range.start, defect))?;
-            self.out.put(piece)?;
-        }
-        Ok(())
+        let Some(Run { start, end }) = run else {
+            return Ok(());
+        };
+        let bytes = self.pack(pack).slice(start..end);
+        let bytes = bytes.map_err(|defect| self.corrupt(pack, start, defect))?;
+        self.out.put(bytes)
     }
 }
 

@@ -8,7 +8,6 @@ use git_id::ObjectId;
 use super::items::{Item, NONE, Source};
 use super::search::{MadeDelta, load};
 use super::{Job, RepackError, Repacked};
-use crate::defect::Defect;
 use crate::derived::{IndexEntry, encode_index, encode_mtimes, encode_reverse};
 use crate::entry::{Representation, deflate, make_delta, parse_header, push_header};
 use crate::history::NumberMap;
@@ -194,13 +193,7 @@ impl Writer<'_> {
         distance: Option<u64>,
         entry: &mut Vec<u8>,
     ) -> Result<(), WriteError> {
-        let Source::Packed {
-            pack,
-            position,
-            start,
-            end,
-        } = item.source
-        else {
+        let Source::Packed { pack, start, .. } = item.source else {
             return Ok(());
         };
         let pack = &self.job.objects.pack_list()[pack as usize];
@@ -211,13 +204,7 @@ impl Writer<'_> {
                 defect,
             })
         };
-        let stored = pack.slice(start..end).map_err(corrupt)?;
-        if pack
-            .crc(position)
-            .is_some_and(|crc| crc != crc32fast::hash(stored))
-        {
-            return Err(corrupt(Defect::BadZlib));
-        }
+        let stored = pack.entry_bytes(start).map_err(corrupt)?;
         self.repacked.reused += 1;
         let Some(distance) = distance else {
             entry.extend_from_slice(stored);

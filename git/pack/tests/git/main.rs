@@ -5,6 +5,7 @@
 mod clone;
 mod commit_graph;
 mod connectivity;
+mod damage;
 mod fetch;
 mod fixture;
 mod fsck;

@@ -104,14 +104,19 @@ impl Flight {
         cancel: &AtomicBool,
     ) -> Result<Written, ServeError> {
         let (mut at, mut buffer) = (0, Vec::new());
+        let mut crc = crc32fast::Hasher::new();
         loop {
             match self.find(at, cancel)? {
                 Found::Piece(piece) => {
                     let bytes = piece.read(at, &mut buffer).map_err(ServeError::Spool)?;
+                    crc.update(bytes);
                     out.write_all(bytes).map_err(|_| ServeError::ClientGone)?;
                     at += bytes.len() as u64;
                 }
-                Found::End(Outcome::Whole(written)) => return Ok(written),
+                Found::End(Outcome::Whole(written)) => {
+                    let is_intact = crc.finalize() == self.growth().spool.crc();
+                    return is_intact.then_some(written).ok_or(ServeError::DamagedSpool);
+                }
                 Found::End(Outcome::Stored(plan)) => {
                     return Ok(plan.write(out, &git_pack::NoProgress, cancel)?);
                 }
@@ -200,5 +205,31 @@ impl Flight {
             .read()
             .unwrap_or_else(PoisonError::into_inner);
         listeners.iter().for_each(|listener| what(&**listener));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+    use std::os::unix::fs::FileExt;
+    use std::sync::atomic::AtomicBool;
+
+    use git_pack::Written;
+
+    use super::{Flight, Outcome, Piece, Writing};
+
+    #[test]
+    fn a_flipped_bit_in_a_kept_pack_is_reported() {
+        let directory = tempfile::tempdir().unwrap();
+        let flight = Flight::new(directory.path());
+        Writing(&flight).write_all(&vec![0; 1 << 20]).unwrap();
+        flight.end(Outcome::Whole(Written::default()));
+        let send = || flight.send(&mut Vec::new(), &AtomicBool::new(false));
+        send().unwrap();
+        let Piece::InFile(file, _) = flight.growth().spool.piece(0, 1) else {
+            panic!("a long pack is in a file");
+        };
+        file.write_all_at(&[1], 500_000).unwrap();
+        assert!(send().unwrap_err().damage_message().is_some());
     }
 }

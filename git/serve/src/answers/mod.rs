@@ -43,6 +43,8 @@ pub struct AnswerCounts {
     pub shared: Arc<AtomicU64>,
     /// Clients for which a pack was made alone, since there was no room.
     pub alone: Arc<AtomicU64>,
+    /// Packs whose file was found damaged.
+    pub damaged: Arc<AtomicU64>,
     /// Bytes of the packs that are kept.
     pub kept_bytes: Arc<AtomicU64>,
 }
@@ -166,7 +168,12 @@ impl Shared {
             key,
             flight,
         };
-        reader.flight.send(out, cancel)
+        let sent = reader.flight.send(out, cancel);
+        if matches!(sent, Err(ServeError::DamagedSpool)) {
+            answers.counts.damaged.fetch_add(1, Ordering::Relaxed);
+            answers.table().discard(key, &reader.flight);
+        }
+        sent
     }
 }
 

@@ -14,6 +14,7 @@ pub(super) struct Spool {
     memory: Vec<u8>,
     file: Option<Arc<File>>,
     len: u64,
+    crc: crc32fast::Hasher,
 }
 
 /// Where a piece can be read without holding anybody up.
@@ -29,6 +30,11 @@ impl Spool {
         self.len
     }
 
+    /// Returns the CRC-32 of all appended bytes.
+    pub(super) fn crc(&self) -> u32 {
+        self.crc.clone().finalize()
+    }
+
     pub(super) fn append(&mut self, bytes: &[u8], directory: &Path) -> io::Result<()> {
         if self.file.is_none() && self.memory.len() + bytes.len() > IN_MEMORY_BYTES {
             let mut file = tempfile::tempfile_in(directory)?;
@@ -40,6 +46,7 @@ impl Spool {
             Some(file) => file.write_all_at(bytes, self.len)?,
             None => self.memory.extend_from_slice(bytes),
         }
+        self.crc.update(bytes);
         self.len += bytes.len() as u64;
         Ok(())
     }

@@ -141,6 +141,13 @@ impl Table {
         }
     }
 
+    /// Forgets a pack, so that the next request makes it again.
+    pub(super) fn discard(&mut self, key: Key, flight: &Arc<Flight>) {
+        if self.slot(key, flight).is_some() {
+            self.remove(key);
+        }
+    }
+
     /// The slot, unless another pack has taken its place.
     fn slot(&mut self, key: Key, flight: &Arc<Flight>) -> Option<&mut Slot> {
         let slot = self.flights.get_mut(&key)?;

@@ -7,6 +7,7 @@ mod judge;
 mod lent;
 mod made;
 mod pipe;
+mod repair;
 mod stream;
 mod voice;
 
@@ -176,7 +177,11 @@ impl Serving<'_> {
         &self,
         packets: &mut Packets<R>,
     ) -> (Report, Option<ServeError>) {
-        match self.receive(packets).await {
+        let received = match self.repository.needs_repair().await {
+            true => Box::pin(self.receive_repair(packets)).await,
+            false => self.receive(packets).await,
+        };
+        match received {
             Ok((judged, failure)) => {
                 self.suggest_pull_request(&judged).await;
                 (self.report(None, &judged), failure)

@@ -113,7 +113,9 @@ fn text_for_client(error: &ServeError) -> String {
     match error {
         ServeError::Refused(refusal) => refusal.to_string(),
         ServeError::Repository(error) => error.to_string(),
-        _ => "upload-pack: the server failed to serve this request".to_owned(),
+        _ => error
+            .damage_message()
+            .unwrap_or_else(|| "upload-pack: the server failed to serve this request".to_owned()),
     }
 }
 

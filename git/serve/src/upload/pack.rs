@@ -120,9 +120,12 @@ impl Recipient {
             }
             Err(ServeError::ClientGone) => {}
             Err(_) if self.pulse.cancelled().load(Ordering::Relaxed) => {}
-            Err(_) => {
-                let text = b"upload-pack: the server failed to make the pack\n";
-                sideband.put(&mut out, Band::Error, text);
+            Err(error) => {
+                let text = error.damage_message();
+                let text = text
+                    .as_deref()
+                    .unwrap_or("upload-pack: the server failed to make the pack");
+                sideband.put(&mut out, Band::Error, format!("{text}\n").as_bytes());
             }
         }
         let ended = self.output.blocking_send(out.freeze());

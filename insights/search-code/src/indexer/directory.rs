@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::{fs, io};
 
+use frontend_core::AppState;
 use frontend_core::error::error_chain;
 use platform_resources::LocalStore;
 use search_index::{FORMAT, Index, IndexError};
@@ -79,6 +80,7 @@ impl Indexer {
     pub(crate) fn discard_if_damaged(&self, index: &Index, error: &IndexError) {
         if error.is_damage() && fs::remove_file(index.path()).is_ok() {
             tracing::warn!("the code index is damaged, and is built again");
+            self.state.git.cache.count_damaged_file();
             self.current_index();
         }
     }
@@ -90,12 +92,16 @@ impl Indexer {
             return Ok(index);
         }
         let (directory, path) = (self.directory(), self.new_path("sqlite"));
-        let index = match self.blocking(move || open_stored(&directory)).await? {
+        let (state, other) = (Arc::clone(&self.state), Arc::clone(&self.state));
+        let index = match self
+            .blocking(move || open_stored(&other, &directory))
+            .await?
+        {
             Some(index) => index,
             None => {
                 let loaded = Box::pin(self.load_snapshot(&path)).await;
                 self.report("load the snapshot", loaded);
-                let open = move || match open_unless_damaged(&path)? {
+                let open = move || match open_unless_damaged(&state, &path)? {
                     Some(index) => Ok(index),
                     None => Ok(Index::open(&path)?),
                 };
@@ -117,7 +123,7 @@ impl Indexer {
 }
 
 /// Opens the directory's index of this format, if it has one, and removes all other files.
-fn open_stored(directory: &Path) -> Result<Option<Index>> {
+fn open_stored(state: &AppState, directory: &Path) -> Result<Option<Index>> {
     fs::create_dir_all(directory)?;
     let mut names = Vec::new();
     for entry in fs::read_dir(directory)? {
@@ -131,14 +137,17 @@ fn open_stored(directory: &Path) -> Result<Option<Index>> {
             fs::remove_file(directory.join(name))?;
         }
     }
-    kept.map_or(Ok(None), |name| open_unless_damaged(&directory.join(name)))
+    kept.map_or(Ok(None), |name| {
+        open_unless_damaged(state, &directory.join(name))
+    })
 }
 
-fn open_unless_damaged(path: &Path) -> Result<Option<Index>> {
+fn open_unless_damaged(state: &AppState, path: &Path) -> Result<Option<Index>> {
     match Index::open(path) {
         Ok(index) => Ok(Some(index)),
         Err(error) if error.is_damage() => {
             tracing::warn!(error = %error_chain(&error), "the code index is damaged, and is built again");
+            state.git.cache.count_damaged_file();
             fs::remove_file(path)?;
             Ok(None)
         }

@@ -84,7 +84,9 @@ impl Indexer {
         let snapshots = async {
             loop {
                 self.sleep(SNAPSHOT_CHECK_INTERVAL).await;
-                self.report("store the snapshot", self.maintain_snapshot().await);
+                let stored = self.maintain_snapshot().await;
+                self.discard_after(&stored);
+                self.report("store the snapshot", stored);
             }
         };
         if !self.config.enabled {
@@ -136,7 +138,9 @@ impl Indexer {
                 && self.needs_compaction.load(Ordering::Relaxed)
                 && let Ok(_exclusive) = self.contents.try_write()
             {
-                self.report("compact the index", self.compact_once().await.map(drop));
+                let compacted = self.compact_once().await.map(drop);
+                self.discard_after(&compacted);
+                self.report("compact the index", compacted);
             } else {
                 // The sender is in `self`.
                 let _never_closed = changes.changed().await;
@@ -146,9 +150,7 @@ impl Indexer {
 
     async fn process(&self, ticket: Ticket) -> Result<()> {
         let result = Box::pin(self.index_repository(ticket)).await;
-        if let (Err(IndexingError::Index(error)), Some(index)) = (&result, self.current_index()) {
-            self.discard_if_damaged(&index, error);
-        }
+        self.discard_after(&result);
         let outcome = result.as_ref().map_or(Outcome::Failed, Clone::clone);
         self.change(|schedule| schedule.finish(ticket, outcome, self.now()));
         result.map(drop)
@@ -244,6 +246,13 @@ impl Indexer {
     fn change(&self, change: impl FnOnce(&mut Schedule)) {
         change(&mut lock(&self.schedule));
         self.changes.send_replace(());
+    }
+
+    /// Discards the index if an operation has found it damaged.
+    fn discard_after<T>(&self, result: &Result<T>) {
+        if let (Err(IndexingError::Index(error)), Some(index)) = (result, self.current_index()) {
+            self.discard_if_damaged(&index, error);
+        }
     }
 
     fn report(&self, operation: &str, result: Result<()>) {

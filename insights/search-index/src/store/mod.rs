@@ -7,6 +7,7 @@ mod rows;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use platform_search::open_with_checksums;
 use rusqlite::{Connection, OpenFlags, OptionalExtension};
 
 pub use rows::{BlobKey, Content, FileChange, FileKind, NewFile, RepositoryState, Symbol, Totals};
@@ -16,7 +17,7 @@ use crate::error::Result;
 use crate::limits::IDLE_READERS;
 
 /// The version of the file's format. It also changes when files are classified or parsed differently.
-pub const FORMAT: u32 = 2;
+pub const FORMAT: u32 = 3;
 
 /// The low bits of a block's id, which number the blocks of one content.
 pub(crate) const BLOCK_BITS: u32 = 8;
@@ -50,7 +51,7 @@ pub(crate) fn id_range(content: i64, bits: u32) -> [i64; 2] {
 impl Index {
     /// Opens the file, or creates it. The caller keeps files of different [`FORMAT`]s apart.
     pub fn open(path: &Path) -> Result<Self> {
-        let writer = Connection::open(path)?;
+        let writer = open_with_checksums(path, OpenFlags::default())?;
         writer.set_prepared_statement_cache_capacity(32);
         // A power failure may lose the last commits, which are then indexed again.
         writer.execute_batch(
@@ -78,7 +79,7 @@ impl Index {
 
     fn connect(&self) -> Result<Connection> {
         let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-        let reader = Connection::open_with_flags(&self.path, flags)?;
+        let reader = open_with_checksums(&self.path, flags)?;
         reader.execute_batch("PRAGMA cache_size = -16384")?;
         Ok(reader)
     }

@@ -11,10 +11,9 @@ use storage_node_api::ReadPoint;
 use storage_node_api::artefacts::{Artefact, Artefacts, is_name};
 use storage_node_api::order::{Answer, Query};
 
-use super::verify::verify;
 use super::{CacheError, Entry, PackCache};
 use crate::error_chain;
-use crate::limits::ARTEFACTS_REFRESH_INTERVAL;
+use crate::limits::{ARTEFACTS_REFRESH_INTERVAL, ARTEFACTS_VERIFY_INTERVAL};
 
 /// The cached list of a repository's derived files.
 #[derive(Clone, Debug, Default)]
@@ -23,6 +22,8 @@ pub(crate) struct CachedArtefacts {
     pub(crate) listed: Option<Arc<Artefacts>>,
     /// The monotonic time of the last query; `None` before the first.
     queried_at: Option<Duration>,
+    /// The monotonic time at which the files were last verified.
+    verified_at: Option<Duration>,
 }
 
 /// A file derived from packs.
@@ -77,7 +78,11 @@ impl PackCache {
                 }
             },
         };
-        CachedArtefacts { listed, queried_at }
+        CachedArtefacts {
+            listed,
+            queried_at,
+            verified_at: cached.verified_at.or(queried_at),
+        }
     }
 
     /// Downloads the files of the new list and deletes those that only the old list has.
@@ -95,9 +100,8 @@ impl PackCache {
             let Some(path) = self.artefact_path(entry, &file.name) else {
                 continue;
             };
-            let (checked, blob) = (path.clone(), file.blob);
-            let verified = self.blocking("check a derived file", move || verify(&checked, blob));
-            if verified.await?.map_err(CacheError::io(&path))?.is_none() {
+            // A file that differs may be that of an earlier list, so it does not count as damaged.
+            if self.matching_length(&path, file.blob).await?.is_none() {
                 bytes += self.download(entry, domain, file.blob, &path).await?;
             }
         }
@@ -116,6 +120,17 @@ impl PackCache {
         let removed_bytes: u64 = obsolete.iter().map(|file| file.bytes).sum();
         self.update_disk_usage(entry, bytes, removed_bytes);
         Ok(())
+    }
+
+    /// Deletes damaged derived files, and returns whether any file is now missing.
+    pub(super) async fn verify_artefacts(&self, entry: &Entry, cached: &CachedArtefacts) -> bool {
+        let mut is_missing = false;
+        for file in cached.listed.iter().flat_map(|listed| &listed.files) {
+            if let Some(path) = self.artefact_path(entry, &file.name) {
+                is_missing |= matches!(self.verify(&path, file.blob).await, Ok(None));
+            }
+        }
+        is_missing
     }
 
     fn update_disk_usage(&self, entry: &Entry, added: u64, removed: u64) {
@@ -138,12 +153,21 @@ impl PackCache {
             return;
         }
         cached.queried_at = Some(now);
+        let is_due = |verified_at: &mut Duration| {
+            now.saturating_sub(*verified_at) >= ARTEFACTS_VERIFY_INTERVAL
+        };
+        let verifies = cached.verified_at.take_if(is_due).is_some();
+        cached.verified_at.get_or_insert(now);
         let (cache, entry, previous) = (Arc::clone(self), Arc::clone(entry), cached.clone());
         let refresh = async move {
             let cached = cache
                 .fetch_artefacts(&entry, &previous, ReadPoint::Stale)
                 .await;
-            cache.set_artefacts(&entry, cached).await;
+            cache.set_artefacts(&entry, cached.clone()).await;
+            // Readers skip a damaged file without an error, and would stay slow.
+            if verifies && cache.verify_artefacts(&entry, &cached).await {
+                entry.request_verification();
+            }
         };
         self.runtime
             .tasks

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chunking::{BlobId, Manifest};
+use chunking::{BlobId, ChunkRef, Manifest};
 use git_pack::Arrival;
 use sha2::{Digest, Sha256};
 use storage_node_api::blob::Download;
@@ -22,6 +22,7 @@ const HELD_BACK_BYTES: u64 = 64;
 #[derive(Debug)]
 pub(super) struct ActiveDownload {
     download: Download,
+    chunks: Vec<ChunkRef>,
     temp: TempDownload,
 }
 
@@ -60,7 +61,7 @@ impl PackCache {
         target: &Path,
     ) -> Result<u64, CacheError> {
         let active = self.begin_download(entry, domain, blob).await?;
-        self.finish_download(active, target).await
+        self.finish_download(entry, active, target).await
     }
 
     /// Starts a download and waits for its first bytes, if it has any.
@@ -77,25 +78,30 @@ impl PackCache {
         let download = Download::new(content, runtime, domain, &manifest, range);
         let name = UploadId::random(&*self.runtime.random).to_string();
         let path = self.layout.incoming().join(name);
-        let temp_path = path.clone();
+        let (temp_path, length, chunks) = (path.clone(), manifest.length, manifest.chunks);
         let temp = self.blocking("create a file", move || {
-            TempDownload::create(temp_path, blob, manifest.length)
+            TempDownload::create(temp_path, blob, length)
         });
         let temp = temp.await?.map_err(CacheError::io(&path))?;
-        let active = ActiveDownload { download, temp };
-        let (active, _) = self.download_next(active).await?;
+        let active = ActiveDownload {
+            download,
+            chunks,
+            temp,
+        };
+        let (active, _) = self.download_next(entry, active).await?;
         Ok(active)
     }
 
     /// Downloads the rest, verifies the file and moves it to `target`. Returns its length.
     pub(super) async fn finish_download(
         &self,
+        entry: &Entry,
         active: ActiveDownload,
         target: &Path,
     ) -> Result<u64, CacheError> {
         let (mut active, mut has_more) = (active, true);
         while has_more {
-            (active, has_more) = self.download_next(active).await?;
+            (active, has_more) = self.download_next(entry, active).await?;
         }
         let ActiveDownload { temp, .. } = active;
         let (blob, length) = (temp.blob, temp.length);
@@ -112,19 +118,45 @@ impl PackCache {
     /// Writes the next bytes. The flag is false at the end of the blob.
     async fn download_next(
         &self,
+        entry: &Entry,
         active: ActiveDownload,
     ) -> Result<(ActiveDownload, bool), CacheError> {
-        let ActiveDownload { mut download, temp } = active;
-        let Some(bytes) = download.next().await? else {
-            return Ok((ActiveDownload { download, temp }, false));
+        let ActiveDownload {
+            mut download,
+            chunks,
+            temp,
+        } = active;
+        let next = download.next().await;
+        if let Err(error) = &next
+            && entry.record_missing_chunk(error, &chunks)
+            && let Err(CacheError::Lost) = self.require_not_lost(entry, error.blob).await
+        {
+            temp.arrival.give_up_as_lost();
+        }
+        let Some(bytes) = next? else {
+            return Ok((
+                ActiveDownload {
+                    download,
+                    chunks,
+                    temp,
+                },
+                false,
+            ));
         };
         let path = temp.path.clone();
         let written = self.blocking("write a pack", move || temp.write(&bytes));
         let temp = written.await?.map_err(CacheError::io(&path))?;
-        Ok((ActiveDownload { download, temp }, true))
+        Ok((
+            ActiveDownload {
+                download,
+                chunks,
+                temp,
+            },
+            true,
+        ))
     }
 
-    async fn manifest(
+    pub(super) async fn manifest(
         &self,
         id: RepositoryId,
         domain: DedupDomain,

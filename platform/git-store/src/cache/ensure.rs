@@ -8,7 +8,6 @@ use storage_node_api::{DedupDomain, RepositoryId};
 
 use super::pack_cache::{DiskUsage, State};
 use super::partial::PartialPack;
-use super::verify::verify;
 use super::{CacheError, Entry, PackCache};
 use crate::limits::MIN_STREAMED_PACK_BYTES;
 
@@ -69,25 +68,18 @@ impl PackCache {
                 (from, self.layout.file(id, &pack.checksum, extension))
             })
         });
-        let (pack_blob, index_blob) = (pack.pack, pack.index);
-        let (path, index) = (path.to_owned(), index.to_owned());
-        let error_path = path.clone();
-        let verified_bytes = self
-            .blocking("check a pack", move || -> io::Result<Option<u64>> {
-                for (from, to) in source.iter().flatten() {
-                    link(from, to)?;
-                }
-                match (verify(&path, pack_blob)?, verify(&index, index_blob)?) {
-                    (Some(pack), Some(index)) => Ok(Some(pack + index)),
-                    _ => Ok(None),
-                }
-            })
-            .await?
-            .map_err(CacheError::io(error_path))?;
-        if let Some(bytes) = verified_bytes {
-            self.record_pack(id, pack, bytes);
+        if let Some(source) = source {
+            let link_all = move || source.iter().try_for_each(|(from, to)| link(from, to));
+            let linked = self.blocking("link a pack", link_all).await?;
+            linked.map_err(CacheError::io(path))?;
         }
-        Ok(verified_bytes.is_some())
+        let lengths =
+            tokio::try_join!(self.verify(path, pack.pack), self.verify(index, pack.index))?;
+        let (Some(pack_bytes), Some(index_bytes)) = lengths else {
+            return Ok(false);
+        };
+        self.record_pack(id, pack, pack_bytes + index_bytes);
+        Ok(true)
     }
 
     /// Records a pack as verified and counts its bytes.

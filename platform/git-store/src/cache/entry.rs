@@ -1,4 +1,5 @@
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use git_id::HashKind;
@@ -10,6 +11,7 @@ use storage_node_api::repository::Pushed;
 use storage_node_api::{DedupDomain, RepositoryId, Timestamp};
 
 use super::artefacts::CachedArtefacts;
+use super::lost::Losses;
 use super::partial::DownloadStatus;
 use crate::limits::{MAX_CACHED_REF_UPDATES, MIN_UNCOVERED_OBJECTS};
 use crate::maintenance::Extent;
@@ -32,6 +34,8 @@ pub(crate) struct Entry {
     packs: Mutex<ReorderBuffer<Option<PathBuf>>>,
     /// The deduplication domain, once it has been read. It never changes.
     pub(crate) domain: OnceLock<DedupDomain>,
+    pub(super) needs_verification: AtomicBool,
+    pub(super) losses: Mutex<Losses>,
 }
 
 /// The packs of a repository at one version.
@@ -94,6 +98,8 @@ impl Entry {
             pushes: Mutex::default(),
             packs: Mutex::default(),
             domain: OnceLock::new(),
+            needs_verification: AtomicBool::new(false),
+            losses: Mutex::default(),
         }
     }
 
@@ -115,7 +121,7 @@ impl Entry {
             .unwrap_or_else(PoisonError::into_inner);
         let open = published.as_ref()?;
         let is_complete = open.downloads.iter().all(DownloadStatus::is_complete);
-        is_complete.then(|| (open.version, open.objects.clone()))
+        (is_complete && !open.objects.is_damaged()).then(|| (open.version, open.objects.clone()))
     }
 
     /// Frees the cached objects of the open packs, which stay open.

@@ -5,6 +5,7 @@ use chunking::BlobId;
 use domain::Failure;
 use storage_node_api::RepositoryId;
 use storage_node_api::blob::DownloadError;
+use storage_node_api::content::GetError;
 use storage_node_api::order::ReadError;
 
 /// An error while loading a repository's refs or packs.
@@ -25,6 +26,12 @@ pub enum CacheError {
     /// A pack could not be downloaded.
     #[error("fetch a pack: the storage is unavailable; try again")]
     Download(#[from] DownloadError),
+    /// No storage node has an intact copy of a pack or index that the repository lists.
+    #[error("{}", git_serve::RepositoryError::Lost)]
+    Lost,
+    /// A cached pack failed verification. The next request downloads it again.
+    #[error("{}", git_serve::DAMAGED_FILE)]
+    Damaged,
     /// A downloaded file failed hash verification.
     #[error("fetch blob {0}: hash mismatch")]
     HashMismatch(BlobId),
@@ -71,7 +78,9 @@ impl CacheError {
             Self::Read(_)
             | Self::Download(_)
             | Self::DownloadInterrupted(_)
+            | Self::Damaged
             | Self::ShuttingDown => Failure::Unavailable,
+            Self::Lost => Failure::Lost,
             Self::Confined(_) => Failure::Forbidden,
             Self::Full(_) => Failure::Full,
             Self::Io { source, .. } if source.kind() == io::ErrorKind::StorageFull => Failure::Full,
@@ -81,6 +90,17 @@ impl CacheError {
             | Self::Io { .. }
             | Self::InUse(_)
             | Self::Open { .. } => Failure::Internal,
+        }
+    }
+
+    /// Returns the blob of which no storage node has a chunk, if that is the error.
+    pub(super) const fn missing_blob(&self) -> Option<BlobId> {
+        match self {
+            Self::Download(DownloadError {
+                blob,
+                source: GetError::Missing { .. },
+            }) => Some(*blob),
+            _ => None,
         }
     }
 

@@ -5,6 +5,7 @@ use std::fs;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use git_pack::{Objects, ReceivedPack};
@@ -52,6 +53,14 @@ impl PackCache {
     ) -> Result<OpenPacks, CacheError> {
         self.require_resident_entry(entry).await?;
         let mut open = entry.open.lock().await;
+        let is_damaged = open.as_ref().is_some_and(|it| it.objects.is_damaged());
+        if entry.needs_verification.swap(false, Ordering::Relaxed) || is_damaged {
+            entry.publish(None);
+            self.forget_verified(entry);
+            if let Some(previous) = open.take() {
+                self.verify_artefacts(entry, &previous.artefacts).await;
+            }
+        }
         // Retry failed downloads.
         drop(open.take_if(|current| current.has_failed_download()));
         if let Some(current) = &mut *open
@@ -93,13 +102,18 @@ impl PackCache {
             attempt += 1;
             let error = match self.load(entry, current.clone(), &list).await {
                 Ok(open) => return Ok(open),
-                Err(error) if attempt == LIST_ATTEMPTS => return Err(error),
                 Err(error) => error,
             };
+            if let Some(blob) = error.missing_blob() {
+                self.require_not_lost(entry, blob).await?;
+            }
+            if attempt == LIST_ATTEMPTS {
+                return Err(error);
+            }
             match error {
-                // The directory was emptied externally: download everything again.
+                // A file was damaged or deleted.
                 CacheError::Open { .. } => {
-                    self.state().disk_usage(entry.id).verified.clear();
+                    self.forget_verified(entry);
                     current = None;
                 }
                 CacheError::NoManifest(_) | CacheError::Download(_) => {
@@ -187,6 +201,7 @@ impl PackCache {
         current: Option<OpenPacks>,
         list: &PackList,
     ) -> Result<OpenPacks, CacheError> {
+        self.probe_missing_chunks(entry, list).await?;
         let (id, hash, layout) = (entry.id, entry.hash, self.layout.clone());
         self.blocking("create a repository", move || {
             layout.init_repository(id, hash)
@@ -200,6 +215,7 @@ impl PackCache {
         let derived = self.fetch_artefacts(entry, &known, ReadPoint::Stale);
         let (partial, artefacts) = tokio::join!(partial, derived);
         let partial = partial?;
+        entry.forget_losses();
         let file = |pack: &Pack| self.layout.file(id, &pack.checksum, "pack");
         let paths: Vec<PathBuf> = list.packs.iter().map(file).collect();
         let arriving_packs: Vec<_> = partial.iter().map(PartialPack::pack).collect();

@@ -3,7 +3,8 @@
 //! A repository's packs are in `repositories/<id>/objects/pack`, next to a `HEAD` and an empty
 //! `refs`, so git tools recognize the directory as a repository. A download is written to a
 //! temporary file and gets its final name only after it is verified against the hash in the pack
-//! list. Files left by an earlier process are verified before their first use.
+//! list. Files left by an earlier process are verified before their first use, and all files of
+//! a repository again after a read has found damage.
 //!
 //! The whole directory can be deleted while no frontend runs. A running frontend evicts only
 //! repositories that are not in use.
@@ -16,6 +17,7 @@ mod error;
 mod evict;
 mod layout;
 mod load;
+mod lost;
 mod pack_cache;
 mod partial;
 mod readers;
@@ -29,5 +31,6 @@ pub(crate) use artefacts::{
 pub(crate) use entry::Entry;
 pub use error::CacheError;
 pub(crate) use layout::Quarantine;
+pub(crate) use lost::Survey;
 pub use pack_cache::PackCache;
 pub(crate) use replace::PACK_EXTENSIONS;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chunking::BlobId;
+use domain::Forge;
 use git_id::{HashKind, ObjectId};
 use git_pack::Objects;
 use git_serve::Answers;
@@ -30,6 +31,8 @@ pub struct PackCache {
     pub(crate) budget: platform_resources::Disk,
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) runtime: Runtime,
+    /// Receives the reports of lost packs.
+    pub(super) forge: Forge,
     pub(crate) metrics: CacheMetrics,
     /// Generated packs that several clients share.
     pub(crate) answers: Arc<Answers>,
@@ -71,6 +74,7 @@ impl PackCache {
     /// Opens the cache directory and locks it for this process.
     pub(crate) fn open(
         config: &Config,
+        forge: Forge,
         storage: Arc<dyn Storage>,
         runtime: Runtime,
         metrics: &Metrics,
@@ -101,6 +105,7 @@ impl PackCache {
             budget: config.disk.clone(),
             storage,
             runtime,
+            forge,
             metrics: metrics.cache.clone(),
             maintenance_queue: MaintenanceQueue::default(),
             streams_downloads: config.concurrent_fetches <= MAX_STREAMING_FETCHES,

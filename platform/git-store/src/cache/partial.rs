@@ -84,8 +84,7 @@ impl PackCache {
         let (sender, receiver) = watch::channel(None);
         let (cache, entry) = (Arc::clone(self), Arc::clone(entry));
         let fetch = async move {
-            let downloads =
-                stream::iter(packs).map(|partial| cache.finish_partial(&entry, partial));
+            let downloads = stream::iter(packs).map(|partial| cache.finish_served(&entry, partial));
             let results: Vec<bool> = downloads
                 .buffer_unordered(CONCURRENT_PACK_DOWNLOADS)
                 .collect()
@@ -101,20 +100,28 @@ impl PackCache {
         DownloadStatus(receiver)
     }
 
-    /// Finishes one download and returns whether it succeeded.
-    async fn finish_partial(&self, entry: &Entry, partial: PartialPack) -> bool {
+    /// Downloads the rest of a pack.
+    pub(super) async fn finish_partial(
+        &self,
+        entry: &Entry,
+        partial: PartialPack,
+    ) -> Result<(), CacheError> {
         let PartialPack {
             download,
             pack,
             target,
             index_bytes,
         } = partial;
-        match self.finish_download(download, &target).await {
-            Ok(bytes) => {
-                self.metrics.fetched.inc();
-                self.record_pack(entry.id, &pack, bytes + index_bytes);
-                true
-            }
+        let bytes = self.finish_download(entry, download, &target).await?;
+        self.metrics.fetched.inc();
+        self.record_pack(entry.id, &pack, bytes + index_bytes);
+        Ok(())
+    }
+
+    /// Finishes the download of a pack that is being served, and returns whether it succeeded.
+    async fn finish_served(&self, entry: &Entry, partial: PartialPack) -> bool {
+        match self.finish_partial(entry, partial).await {
+            Ok(()) => true,
             Err(CacheError::ShuttingDown) => false,
             Err(error) => {
                 tracing::warn!(

@@ -126,7 +126,9 @@ impl Maintainer {
         self.cache
             .make_room(bytes, platform_resources::Purpose::Write)
             .await?;
-        let outcome = self.repack(source, request.extent).await?;
+        // The run opens the files on its own, so the open packs do not learn of damage that it meets.
+        let outcome = self.repack(source, request.extent).await;
+        let outcome = outcome.inspect_err(|_| entry.request_verification())?;
         let status = match outcome.replaced.len() {
             0 if request.extent == Extent::Derive => MaintenanceStatus::Derived,
             0 => MaintenanceStatus::Nothing,

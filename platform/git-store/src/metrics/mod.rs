@@ -51,7 +51,10 @@ impl Metrics {
     }
 
     fn register_all(&self, registry: &mut Registry) {
-        registry.register_collector(Box::new(AnswerCollector(self.answers.clone())));
+        registry.register_collector(Box::new(AnswerCollector {
+            counts: self.answers.clone(),
+            corrupt: self.cache.corrupt.clone(),
+        }));
         registry.register(
             "maintained",
             "Repository maintenance runs, by outcome",
@@ -79,11 +82,6 @@ impl Metrics {
             "cache_evicted",
             "Repositories evicted",
             cache.evicted.clone(),
-        );
-        registry.register(
-            "cache_corrupt",
-            "Cached files found corrupt",
-            cache.corrupt.clone(),
         );
     }
 

@@ -163,7 +163,7 @@ impl PushContext {
 
     /// Makes the pack and its index durable. Uses the streamed upload, unless it failed or its
     /// bytes differ from the quarantined pack.
-    async fn store(
+    pub(super) async fn store(
         &self,
         pack: &ReceivedPack,
         upload: UploadState,
@@ -208,7 +208,9 @@ impl PushContext {
     /// Converts the push to the storage tier's form, with the peeled target of each new tag.
     async fn proposal(&self, push: &Push) -> Result<Proposal, CommitError> {
         // Branches are already verified to point to commits, which need no peeling.
-        let is_commit = |command: &git_serve::RefCommand| command.name.as_branch().is_some();
+        let is_commit = |command: &git_serve::RefCommand| {
+            command.name.as_branch().is_some() || command.new.is_null()
+        };
         let commit = |id| refs::Target { id, peeled: None };
         let targets = match push.commands.iter().all(is_commit) {
             true => {

@@ -19,6 +19,7 @@ mod first;
 mod overrides;
 mod propose;
 mod recheck;
+mod repair;
 mod session;
 mod signed;
 
@@ -29,4 +30,4 @@ pub use confirmation::Confirmation;
 pub use delegation::BranchDelegation;
 pub(super) use delegation::DelegatedPush;
 pub use first::FirstPush;
-pub(super) use session::StoragePush;
+pub(super) use session::{PushContext, StoragePush};

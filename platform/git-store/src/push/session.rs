@@ -35,12 +35,12 @@ pub(crate) struct StoragePush {
 
 /// The destination of a push and the pusher's authorization.
 #[derive(Debug)]
-pub(super) struct PushContext {
-    pub(super) cache: Arc<PackCache>,
-    pub(super) entry: Arc<Entry>,
-    pub(super) pusher: Pusher,
+pub(crate) struct PushContext {
+    pub(crate) cache: Arc<PackCache>,
+    pub(crate) entry: Arc<Entry>,
+    pub(crate) pusher: Pusher,
     /// The newest version of the refs that the push was validated against.
-    pub(super) seen_version: Arc<AtomicU64>,
+    pub(crate) seen_version: Arc<AtomicU64>,
 }
 
 /// The state of the upload that runs while the pack is received.

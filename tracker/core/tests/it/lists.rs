@@ -166,7 +166,7 @@ async fn a_search_through_any_frontend_sees_earlier_writes_and_outlives_its_inde
     other.tracker = tracker.clone();
     std::fs::remove_dir_all(&directory).unwrap();
     std::fs::create_dir(&directory).unwrap();
-    std::fs::write(directory.join("issues-2.db"), [7; 8192]).unwrap();
+    std::fs::write(directory.join("issues-3.db"), [7; 8192]).unwrap();
     let _server = world.forge.add_frontend("second").await;
     other.tracker = newest();
     assert_eq!(other.numbers(&containing("hang")).await, [1]);

@@ -2,7 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails at the first error")]
 
-use platform_search::{Document, Index, Position, Query};
+use platform_search::{Document, Index, Position, Query, open_with_checksums};
+use rusqlite::{ErrorCode, OpenFlags};
 use tempfile::TempDir;
 
 fn at(revision: i64) -> Position {
@@ -97,4 +98,59 @@ fn a_deleted_or_damaged_file_starts_again() {
     let index = Index::new(path);
     assert!(index.position().is_err());
     assert_eq!(index.position().unwrap(), at(0));
+}
+
+#[test]
+fn a_flipped_bit_in_the_file_or_its_log_gives_no_wrong_result() {
+    for name in ["test.db", "test.db-wal"] {
+        let mut detected = 0;
+        for at in (40..40_000).step_by(509) {
+            let directory = TempDir::new().unwrap();
+            let (index, path) = (filled(&directory), directory.path().join("search"));
+            // A copy of an open index has its pages in the log. Closing moves them into the file.
+            let open = (name == "test.db-wal").then_some(index);
+            let copy = TempDir::new().unwrap();
+            for entry in std::fs::read_dir(&path).unwrap().map(Result::unwrap) {
+                let mut bytes = std::fs::read(entry.path()).unwrap();
+                if entry.file_name() == name {
+                    let at = bytes.len() - 1 - at % bytes.len();
+                    bytes[at] ^= 1;
+                }
+                std::fs::write(copy.path().join(entry.file_name()), bytes).unwrap();
+            }
+            drop(open);
+            match Index::new(copy.path().join("test.db")).search(&Query::parse("crash"), None) {
+                Ok(found) if found.position == Position { revision: 1, id: 0 } => {
+                    assert_eq!(found.ids, [1, 3], "{name} {at}")
+                }
+                Ok(found) => {
+                    assert_eq!((found.position, found.ids), (Position::default(), vec![]));
+                    detected += 1;
+                }
+                Err(error) => {
+                    assert!(error.is_damage(), "{name} {at}: {error:?}");
+                    detected += 1;
+                }
+            }
+        }
+        assert!(detected > 20, "{name}: {detected}");
+    }
+}
+
+#[test]
+fn a_flipped_bit_in_a_value_of_many_pages_is_reported() {
+    let directory = TempDir::new().unwrap();
+    let path = directory.path().join("test.db");
+    let open = || open_with_checksums(&path, OpenFlags::default()).unwrap();
+    let create = "CREATE TABLE long AS SELECT zeroblob(100000) AS value";
+    open().execute_batch(create).unwrap();
+    let read = || open().query_row("SELECT value FROM long", [], |row| row.get::<_, Vec<u8>>(0));
+    assert_eq!(read().unwrap().len(), 100_000);
+    let mut bytes = std::fs::read(&path).unwrap();
+    bytes[50_000] ^= 1;
+    std::fs::write(&path, bytes).unwrap();
+    assert_eq!(
+        read().unwrap_err().sqlite_error_code(),
+        Some(ErrorCode::DatabaseCorrupt)
+    );
 }

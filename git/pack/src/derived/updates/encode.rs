@@ -249,9 +249,7 @@ impl<'a> Maker<'a> {
             return None;
         }
         let start = pack.offset(position);
-        let bytes = pack
-            .slice(start..pack.end_of_rank(pack.rank_of(start)?))
-            .ok()?;
+        let bytes = pack.entry_bytes(start).ok()?;
         let header = parse_header(bytes, self.objects.hash()).ok()?;
         let there = match header.representation {
             Representation::Whole(_) => return None,
@@ -259,8 +257,7 @@ impl<'a> Maker<'a> {
             Representation::Reference(base) => pack.lookup(base.as_bytes())?,
         };
         let is_same = canonical(self.objects, at, there) == base;
-        let is_whole = || pack.crc(position) == Some(crc32fast::hash(bytes));
-        (is_same && is_whole()).then(|| Delta {
+        is_same.then(|| Delta {
             base,
             size: header.size,
             deflated: bytes[header.length..].to_vec(),

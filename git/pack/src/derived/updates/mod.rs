@@ -57,10 +57,7 @@ impl Updates {
     /// Opens the pack of an `objects` directory; `None` if there is none that is whole.
     pub(crate) fn load(objects_directory: &Path, hash: HashKind) -> Option<Self> {
         let path = updates_path(objects_directory);
-        // Each ends with a checksum of itself.
-        for file in [path.with_extension("idx"), path.clone()] {
-            load(&file, hash, |_| Ok(()))?;
-        }
+        load(&path, hash, |_| Ok(()))?;
         let pack = Pack::open(&path, hash);
         let pack =
             pack.inspect_err(|error| tracing::debug!(%error, "cannot open the pack of updates"));
@@ -70,6 +67,15 @@ impl Updates {
             places[*position as usize] = place as u32;
         }
         Some(Self { pack, places })
+    }
+
+    /// Returns whether an entry has failed verification.
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.pack.is_damaged()
+    }
+
+    pub(crate) const fn pack(&self) -> &Pack {
+        &self.pack
     }
 
     /// The place of the entry that makes an object.
@@ -86,8 +92,7 @@ impl Updates {
     /// The entry at a place; `None` if it is none that belongs here.
     pub(crate) fn get(&self, place: u32) -> Option<Update<'_>> {
         let start = self.pack.offset(self.pack.by_offset()[place as usize]);
-        let end = self.pack.end_of_rank(place as usize);
-        let bytes = self.pack.slice(start..end).ok()?;
+        let bytes = self.pack.entry_of_rank(place as usize).ok()?;
         let header = parse_header(bytes, self.pack.hash()).ok()?;
         let base = match header.representation {
             Representation::Whole(_) => return None,
