@@ -2,11 +2,12 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use domain::quotas::QuotaKind;
 use frontend_core::new_commit::{now, signature};
 use git_id::{ObjectId, RefName};
-use git_pack::{Commit, CommitSigner, Draft, Kind, Object, Objects, Tag};
+use git_pack::{Commit, CommitSigner, Draft, Kind, Object, Objects, Tag, check_tree_paths};
 use git_services::{Mode, Version, set_entries};
 use git_store::{CommitWriteError, CommitWriter, SiteSigner, View};
 use platform_blobs::WriteOptions;
@@ -187,7 +188,9 @@ fn build_tree(
         let version = entry.map(|(mode, content)| check_entry(overlay, mode, content));
         entries.push((path.into_bytes(), version.transpose()?));
     }
-    Ok(set_entries(draft, &base, &entries).map_err(CommitWriteError::from)?)
+    let tree = set_entries(draft, &base, &entries).map_err(CommitWriteError::from)?;
+    check_tree_paths(draft.objects(), tree, &AtomicBool::new(false))?;
+    Ok(tree)
 }
 
 /// Checks that an entry's object fits its mode.

@@ -5,7 +5,7 @@ use domain::{DbError, Failure};
 use frontend_core::admission::AdmissionError;
 use frontend_core::error::ToFailure;
 use git_id::ObjectId;
-use git_pack::{DraftError, Kind, ReadError};
+use git_pack::{ConnectivityError, DraftError, Kind, ReadError, TooManyPaths};
 use git_store::{CommitWriteError, ViewError};
 use platform_blobs::BlobError;
 
@@ -47,6 +47,8 @@ pub enum GitDataError {
     )]
     Full,
     #[error(transparent)]
+    TooManyPaths(TooManyPaths),
+    #[error(transparent)]
     Admission(#[from] AdmissionError),
     #[error(transparent)]
     Write(#[from] CommitWriteError),
@@ -63,6 +65,20 @@ pub enum GitDataError {
 impl From<ReadError> for GitDataError {
     fn from(error: ReadError) -> Self {
         Self::View(error.into())
+    }
+}
+
+impl From<ConnectivityError> for GitDataError {
+    fn from(error: ConnectivityError) -> Self {
+        match error {
+            ConnectivityError::TooManyPaths(tree) => Self::TooManyPaths(tree),
+            ConnectivityError::Missing { .. } => Self::ObjectNotFound,
+            ConnectivityError::WrongKind { id, expected, .. } => {
+                Self::WrongObject { id, kind: expected }
+            }
+            ConnectivityError::Read(error) => error.into(),
+            ConnectivityError::Cancelled => ReadError::Cancelled.into(),
+        }
     }
 }
 

@@ -15,11 +15,14 @@
 //! there is no such pack, the walk over history from the tips decides.
 
 mod externals;
+mod paths;
 
 use std::sync::atomic::AtomicBool;
 
 use git_id::ObjectId;
 
+use self::paths::PathCounter;
+pub use self::paths::{MAX_TREE_PATHS, TooManyPaths, check_tree_paths};
 use crate::Kind;
 use crate::objects::{Objects, ReadError};
 use crate::plan::walk_new_objects;
@@ -45,6 +48,9 @@ pub enum ConnectivityError {
         /// What it is taken for.
         expected: Kind,
     },
+    /// A tree is over the limit. [`check_connected`] does not check that.
+    #[error(transparent)]
+    TooManyPaths(#[from] TooManyPaths),
     /// An object is unreadable.
     #[error("cannot follow the references of the new objects")]
     Read(#[source] ReadError),
@@ -90,6 +96,39 @@ pub fn check_connected(
     known: &[ObjectId],
     cancel: &AtomicBool,
 ) -> Result<(), ConnectivityError> {
+    connect(objects, tips, known, cancel).map(drop)
+}
+
+/// Like [`check_connected`], and checks the tree of every new commit or tip against [`MAX_TREE_PATHS`].
+///
+/// # Errors
+///
+/// As [`check_connected`], or a tree expands to too many paths.
+pub fn check_connected_and_paths(
+    objects: &Objects,
+    tips: &[ObjectId],
+    known: &[ObjectId],
+    cancel: &AtomicBool,
+) -> Result<(), ConnectivityError> {
+    let mut counter = PathCounter::new(objects, cancel);
+    match connect(objects, tips, known, cancel)? {
+        NewCommits::InAddedPack => counter.check_added(tips, known),
+        NewCommits::Anywhere => counter.check_unknown(tips, known),
+    }
+}
+
+/// The location of the commits that only the new tips reach.
+enum NewCommits {
+    InAddedPack,
+    Anywhere,
+}
+
+fn connect(
+    objects: &Objects,
+    tips: &[ObjectId],
+    known: &[ObjectId],
+    cancel: &AtomicBool,
+) -> Result<NewCommits, ConnectivityError> {
     if let Some(tip) = tips.iter().find(|tip| !objects.contains(tip)) {
         return Err(ConnectivityError::Missing {
             id: *tip,
@@ -97,11 +136,12 @@ pub fn check_connected(
         });
     }
     match externals::are_connected(objects, tips, known, cancel) {
-        Ok(true) => return Ok(()),
+        Ok(true) => return Ok(NewCommits::InAddedPack),
         Err(certain @ (ReadError::Cancelled | ReadError::WrongKind { .. })) => {
             return Err(certain.into());
         }
         Ok(false) | Err(_) => {}
     }
-    Ok(walk_new_objects(objects, tips, known, cancel)?)
+    walk_new_objects(objects, tips, known, cancel)?;
+    Ok(NewCommits::Anywhere)
 }

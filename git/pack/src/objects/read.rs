@@ -183,7 +183,11 @@ impl Objects {
         Ok(found)
     }
 
-    fn read_kind(&self, id: &ObjectId, expected: Kind) -> Result<Option<Vec<u8>>, ReadError> {
+    pub(crate) fn read_kind(
+        &self,
+        id: &ObjectId,
+        expected: Kind,
+    ) -> Result<Option<Vec<u8>>, ReadError> {
         match self.read(id)? {
             None => Ok(None),
             Some(object) if object.kind == expected => Ok(Some(object.data)),

@@ -1,12 +1,15 @@
-//! Maintenance of repositories that were made to harm it.
+//! Trees that expand to many paths: their limit, and maintenance of those that are stored.
 
 use std::fmt::Write as _;
 
-use git_id::HashKind;
-use git_pack::{Consolidate, Selection};
+use git_id::{HashKind, ObjectId};
+use git_pack::{
+    ConnectivityError, Consolidate, MAX_TREE_PATHS, Selection, TooManyPaths,
+    check_connected_and_paths, check_tree_paths,
+};
 
 use crate::clone::{PLAIN, planned};
-use crate::fixture::{Repository, git_bytes, maintain};
+use crate::fixture::{NEVER, Repository, directory, git_bytes, maintain, take};
 
 const ALL: Consolidate = Consolidate::All {
     expire_before: None,
@@ -106,4 +109,54 @@ fn a_fetch_of_trees_that_hold_the_same_ones_over_and_over_ends() {
     };
     let plan = planned(&repository.packed(), &selection, PLAIN);
     assert!(plan.objects() > 1 + 40, "{}", plan.objects());
+}
+
+#[test]
+fn the_limit_counts_every_file_and_directory() {
+    let repository = Repository::empty(HashKind::Sha1);
+    let blob = made(&repository, &["hash-object", "-w", "--stdin"], "x");
+    let files = nested(&repository, 1, 999, &format!("100644 blob {blob}"));
+    let check = |directories| {
+        let tree = nested(&repository, 1, directories, &format!("040000 tree {files}"));
+        check_tree_paths(&repository.objects(), tree.parse().unwrap(), &NEVER)
+    };
+    check(MAX_TREE_PATHS / 1000).unwrap();
+    let over = check(MAX_TREE_PATHS / 1000 + 1);
+    assert!(matches!(over, Err(ConnectivityError::TooManyPaths(_))));
+    let deep = nested(&repository, 200, 1, &format!("040000 tree {files}"));
+    check_tree_paths(&repository.objects(), deep.parse().unwrap(), &NEVER).unwrap();
+}
+
+#[test]
+fn no_new_ref_reaches_a_tree_over_the_limit() {
+    let repository = Repository::empty(HashKind::Sha1);
+    let nothing = made(&repository, &["mktree"], "");
+    let allowed = nested(&repository, 6, 10, &format!("040000 tree {nothing}"));
+    let over = nested(&repository, 1, 10, &format!("040000 tree {allowed}"));
+    commit(&repository, &[&allowed, &over, &nothing]);
+    repository.git(&["tag", "-m", "a tree", "tree", &over]);
+    let over: ObjectId = over.parse().unwrap();
+    let (stored, scratch) = (repository.objects(), directory());
+    for (tip, known, is_refused) in [
+        ("main~2", None, false),
+        ("main~1", Some("main~2"), true),
+        ("main", Some("main~2"), true),
+        ("main", None, true),
+        ("tree", Some("main~2"), true),
+        ("main", Some("main~1"), false),
+    ] {
+        let haves = String::from_iter(known.map(|it| format!("^{it}\n")));
+        let pack = repository.pack(&format!("{tip}\n{haves}"), &[]);
+        let pack = take(&pack, scratch.path(), &stored).unwrap().pack;
+        let known = Vec::from_iter(known.map(|it| repository.id(it)));
+        // The objects come with the push, or were stored without a ref.
+        for objects in [stored.with_pack(&pack).unwrap(), stored.clone()] {
+            match check_connected_and_paths(&objects, &[repository.id(tip)], &known, &NEVER) {
+                Err(ConnectivityError::TooManyPaths(tree)) if is_refused => {
+                    assert_eq!(tree, TooManyPaths(over));
+                }
+                result => assert!(result.is_ok() && !is_refused, "{tip} {known:?}: {result:?}"),
+            }
+        }
+    }
 }

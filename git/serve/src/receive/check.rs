@@ -75,7 +75,7 @@ impl Check {
         Ok((!descends).then_some(RefRejection::NonFastForward))
     }
 
-    /// Everything that the new values reach must be here.
+    /// Everything that the new values reach must be here, and within the limit on paths.
     fn check_connected(&mut self) -> Result<(), PackError> {
         let known: HashSet<ObjectId> = self.snapshot.tips().collect();
         let known_ids: Vec<_> = known.iter().copied().collect();
@@ -100,32 +100,38 @@ impl Check {
             };
             incomplete.extend(why.map(|why| (*tip, why)));
         }
-        let missing = self.missing();
         for command in &mut self.judged {
             let why = command
                 .verdict
                 .as_ref()
                 .ok()
                 .and_then(|update| incomplete.get(&update.new));
-            if let Some(why) = why {
-                command.detail = Some(why.clone());
-                command.verdict = Err(missing.clone());
+            if let Some((rejection, detail)) = why {
+                command.detail = Some(detail.clone());
+                command.verdict = Err(rejection.clone());
             }
         }
         Ok(())
     }
 
-    /// What is missing of everything that the tips reach.
+    /// Returns the rejection that the objects of the tips cause, with its detail.
     fn incomplete(
         &self,
         tips: &[ObjectId],
         known: &[ObjectId],
-    ) -> Result<Option<String>, ConnectivityError> {
+    ) -> Result<Option<(RefRejection, String)>, ConnectivityError> {
         let cancel = self.pulse.cancelled();
-        match git_pack::check_connected(&self.objects, tips, known, cancel) {
+        let check = match self.policy.check_objects {
+            true => git_pack::check_connected_and_paths,
+            false => git_pack::check_connected,
+        };
+        match check(&self.objects, tips, known, cancel) {
             Ok(()) => Ok(None),
             Err(error @ (ConnectivityError::Read(_) | ConnectivityError::Cancelled)) => Err(error),
-            Err(error) => Ok(Some(error.to_string())),
+            Err(ConnectivityError::TooManyPaths(tree)) => {
+                Ok(Some((RefRejection::TooManyPaths(tree), tree.to_string())))
+            }
+            Err(error) => Ok(Some((self.missing(), error.to_string()))),
         }
     }
 

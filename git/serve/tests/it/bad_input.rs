@@ -191,6 +191,41 @@ fn missing_objects_reject_only_the_refs_that_need_them() {
 }
 
 #[test]
+fn a_tree_that_grows_over_several_pushes_is_refused_at_the_limit_on_paths() {
+    let target = Target::new();
+    let git = |arguments: &[&str], input: &str| {
+        let run = target
+            .sandbox
+            .git_in(&target.work, arguments, input.as_bytes());
+        run.out.trim().to_owned()
+    };
+    let mut entry = format!(
+        "100644 blob {}",
+        git(&["hash-object", "-w", "--stdin"], "x")
+    );
+    let mut pushed = String::new();
+    for level in 1..=4 {
+        let entries = String::from_iter((0..100).map(|name| format!("{entry}\t{name}\n")));
+        let tree = git(&["mktree"], &entries);
+        let commit = git(&["commit-tree", &tree, "-m", "more"], "");
+        let pack = target.pack(&[], &format!("{commit}{pushed}"));
+        let name = format!("refs/heads/level-{level}");
+        let command = vec![format!("{NULL} {commit} {name}")];
+        let answer = push(&target.served, &Policy::default(), &command, &pack);
+        let expected = match level {
+            4 => format!("ng {name} tree {tree} expands to more than 5000000 paths"),
+            _ => format!("ok {name}"),
+        };
+        assert_eq!(
+            answer.report,
+            ["unpack ok", expected.as_str()],
+            "{answer:?}"
+        );
+        (entry, pushed) = (format!("040000 tree {tree}"), format!("\n^{commit}"));
+    }
+}
+
+#[test]
 fn an_object_that_git_would_not_pass_is_refused() {
     let target = Target::new();
     let blob = target

@@ -67,6 +67,24 @@ bob POST ~/git/refs {"ref":"refs/heads/pages","sha":"$orphan"} => 201
 }
 
 #[tokio::test]
+async fn a_tree_that_expands_to_too_many_paths_is_not_created() {
+    let mut fixture = Fixture::new().await;
+    let file = r#""mode":"100644","content":"x""#;
+    let directory = r#""mode":"040000","type":"tree","sha":"$tree""#;
+    for (entry, result) in [
+        (file, "201; /sha as $tree"),
+        (directory, "201; /sha as $tree"),
+        (directory, "201; /sha as $tree"),
+        (directory, "422; /message has more than 5000000 paths"),
+    ] {
+        let entries = (0..100).map(|name| format!(r#"{{"path":"{name}",{entry}}}"#));
+        let entries = Vec::from_iter(entries).join(",");
+        let request = format!(r#"bob POST ~/git/trees {{"tree":[{entries}]}} => {result}"#);
+        fixture.run(&request).await;
+    }
+}
+
+#[tokio::test]
 async fn a_large_file_is_committed_whole() {
     let mut fixture = Fixture::new().await;
     fixture.set("$text", (0..1_000_000).map(|n| n.to_string()).collect());
