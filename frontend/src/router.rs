@@ -82,7 +82,7 @@ pub(crate) fn measured(state: &Arc<AppState>, site: Router) -> Router {
             state.site().requires_sign_in,
             crate::residency::serve(Arc::clone(&state), site.clone(), request),
         );
-        Work::new(&state.scheduler).run(Box::pin(async move {
+        Work::for_request(&state.scheduler).run(Box::pin(async move {
             let mut response = response.await;
             if is_closed {
                 forbid_shared_caching(response.headers_mut());

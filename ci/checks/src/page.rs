@@ -91,8 +91,7 @@ async fn render_output(
     let render = move || {
         let texts = [output.summary, output.text, output.images];
         let texts = texts.iter().filter(|text| !text.trim().is_empty());
-        let rendered = texts.map(|text| markdown::render(text, &Options::new(&links)));
-        Vec::from_iter(rendered.map(|it| it.unwrap_or_else(|error| warning(error.to_string()))))
+        Vec::from_iter(texts.map(|text| markdown::render_or_source(text, &Options::new(&links))))
     };
     let rendered = runtime::run_blocking(&*visitor.state().runtime.tasks, "render check", render);
     rendered

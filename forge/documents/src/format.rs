@@ -1,5 +1,6 @@
 //! The text formats, and their way to safe HTML.
 
+use frontend_markup::limits::max_html_bytes;
 use frontend_markup::markdown::{MarkdownError, Options, RepositoryLinks, render_html};
 use maud::{Markup, html};
 use runtime::run_blocking;
@@ -54,6 +55,7 @@ impl Documents {
         directory: &str,
     ) -> Result<Markup, Failure> {
         let text = text.trim_start_matches('\u{feff}');
+        let room = max_html_bytes(text.len());
         let text = match format {
             Format::AsciiDoc => self.convert(Task::AsciiDoc, text).await?.to_string(),
             _ => text.to_owned(),
@@ -64,15 +66,21 @@ impl Documents {
                 directory: &directory,
                 ..Options::new(&links)
             };
-            finish(format, text, &options)
+            finish(format, text, &options, room)
         };
         let rendered = run_blocking(&*self.runtime.tasks, "render a document", work).await;
         rendered.map_err(|_| Failure::unavailable("the renderer failed on it"))?
     }
 }
 
-/// Does the part of the work that needs no renderer. AsciiDoc has become HTML by now.
-fn finish(format: Format, text: String, options: &Options<'_>) -> Result<Markup, Failure> {
+/// Does the part of the work that needs no renderer. AsciiDoc has become HTML by now. `room` is the
+/// most HTML that the source may expand to.
+fn finish(
+    format: Format,
+    text: String,
+    options: &Options<'_>,
+    room: usize,
+) -> Result<Markup, Failure> {
     let html = match format {
         Format::Notebook => {
             return frontend_notebook::render(&text, options).map_err(Failure::refused);
@@ -82,6 +90,10 @@ fn finish(format: Format, text: String, options: &Options<'_>) -> Result<Markup,
         Format::Rst => frontend_rst::to_html(&text).map_err(Failure::refused)?,
     };
     let too_complex = |_: MarkdownError| Failure::refused("the document is too complex to render");
-    let content = render_html(&html, options).map_err(too_complex)?;
+    let content = match html.len() <= room {
+        true => render_html(&html, options),
+        false => Err(MarkdownError::TooComplex),
+    };
+    let content = content.map_err(too_complex)?;
     Ok(html! { article.inside.prose { (content) } })
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use frontend_markup::budget;
 use frontend_markup::diff::changed_words;
 use frontend_markup::highlight::{Highlighter, Language, Line};
 use frontend_markup::markdown::Options;
@@ -92,7 +93,10 @@ pub(crate) fn compare(
         return Ok(None);
     }
     let render = |notebook: &Notebook, side: usize| match &versions[side] {
-        Some((_, options)) => notebook.render_cells(options),
+        Some((_, options)) => {
+            budget::renew();
+            notebook.render_cells(options)
+        }
         None => Ok(Vec::new()),
     };
     let mut writer = Writer {

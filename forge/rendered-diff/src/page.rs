@@ -6,6 +6,7 @@ use axum::response::Response;
 use frontend_code_ui::{CodePage, RenderedKind, diff_layout, load_file_diff, parent};
 use frontend_content::{SizedCache, Weight, sized_cache};
 use frontend_documents::{Documents, Format, hold_outside_images};
+use frontend_markup::budget;
 use frontend_markup::diff::render_file;
 use frontend_markup::highlight::Highlighter;
 use frontend_markup::limits::MAX_MARKDOWN_BYTES;
@@ -251,6 +252,7 @@ async fn render_text(
     let Some(source) = source else {
         return Ok(html! {});
     };
+    budget::renew();
     if let Some(format) = Format::of(&source.path) {
         let rendered = documents.render(format, &source.text, &source.links, parent(&source.path));
         return rendered.await.map_err(RenderError::document);

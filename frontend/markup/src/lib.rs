@@ -1,12 +1,13 @@
 //! Turns users' text into HTML that is safe to put into a page: Markdown, formulas, highlighted
 //! code, diffs and tables.
 //!
-//! Every function is pure and CPU-bound, and its work is bounded by [`limits`]. Call it on a blocking
-//! thread, and cache the result by the object id of its input.
+//! Every function is CPU-bound, and its work is bounded by [`limits`]. Call it on a blocking thread, and
+//! cache the result by the object id of its input. The texts of one request also share a [`budget`].
 //!
 //! All output has double-quoted attributes, escapes `<` and `>` in text and in attribute values, and
 //! has no inline styles or scripts. A page that shows it links [`STYLE`].
 
+pub mod budget;
 pub mod diff;
 pub mod highlight;
 pub mod limits;

@@ -6,6 +6,23 @@ pub const MAX_MARKDOWN_BYTES: usize = 1 << 20;
 /// The most HTML that a document may expand to, in bytes.
 pub const MAX_HTML_BYTES: usize = 8 << 20;
 
+/// Returns the most HTML that a source of this size may expand to, in bytes.
+pub fn max_html_bytes(source_bytes: usize) -> usize {
+    MAX_HTML_BYTES.min(source_bytes.saturating_add(1 << 10).saturating_mul(64))
+}
+
+/// The bytes of HTML that a tag counts as, since it takes longer to sanitise and to lay out than text.
+pub const TAG_BYTES: usize = 16;
+
+/// The cost of all texts of one request, in bytes of expansion. From half of it, code stays plain.
+pub const PAGE_BUDGET: usize = 4 << 20;
+
+/// The further cost that short texts may use, so that expensive texts do not displace them.
+pub const PAGE_RESERVE: usize = 1 << 20;
+
+/// The most HTML of such a short text, in bytes.
+pub const SHORT_TEXT_BYTES: usize = 32 << 10;
+
 /// The deepest nesting of elements in a document. Deeper tags are dropped and their text is kept.
 pub const MAX_HTML_DEPTH: usize = 100;
 
@@ -42,5 +59,5 @@ pub const MAX_MARKED_WORDS: usize = 300;
 /// The number of hidden lines of a diff that one request reveals.
 pub const CONTEXT_STEP: usize = 40;
 
-/// The most cells of a CSV or TSV file that is shown as a table.
+/// The most table cells of a Markdown text, or of a CSV or TSV file.
 pub const MAX_TABLE_CELLS: usize = 100_000;

@@ -155,6 +155,7 @@ impl Service {
         };
         let attempt = || -> BoxFuture<'_, _> {
             Box::pin(async {
+                frontend_markup::budget::renew();
                 let response = self.send(parts.clone(), body.clone().into()).await;
                 let is_miss =
                     scope::current().is_some_and(|it| is_miss(&parts, &response, &*it.reader));

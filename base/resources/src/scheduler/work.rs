@@ -1,6 +1,6 @@
 //! A request or a run of a job, and its entry in its tenant's ledger.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -40,6 +40,7 @@ struct Shared {
     scheduler: Scheduler,
     is_bulk: AtomicBool,
     is_counted: AtomicBool,
+    rendering_cost: Option<AtomicUsize>,
     place: Mutex<Option<Arc<Place>>>,
 }
 
@@ -87,10 +88,20 @@ impl Drop for Waiting<'_> {
 impl Work {
     /// Starts work that has no tenant yet.
     pub fn new(scheduler: &Scheduler) -> Self {
+        Self::start(scheduler, None)
+    }
+
+    /// Like [`new`](Self::new), for an HTTP request. It has a [`rendering_cost`](Self::rendering_cost).
+    pub fn for_request(scheduler: &Scheduler) -> Self {
+        Self::start(scheduler, Some(AtomicUsize::new(0)))
+    }
+
+    fn start(scheduler: &Scheduler, rendering_cost: Option<AtomicUsize>) -> Self {
         Self(Arc::new(Shared {
             scheduler: scheduler.clone(),
             is_bulk: AtomicBool::new(false),
             is_counted: AtomicBool::new(false),
+            rendering_cost,
             place: Mutex::default(),
         }))
     }
@@ -147,6 +158,11 @@ impl Work {
     /// Returns true only once, so that a request whose handler runs again counts once against a rate limit.
     pub fn count_once(&self) -> bool {
         !self.0.is_counted.swap(true, Ordering::Relaxed)
+    }
+
+    /// Returns the counter to which the renderers of a request's markup add their cost.
+    pub fn rendering_cost(&self) -> Option<&AtomicUsize> {
+        self.0.rendering_cost.as_ref()
     }
 
     /// Charges time that no probe sees, such as that of a child process.

@@ -281,10 +281,7 @@ impl Frame {
             revision: format!("commit/{}", self.attempt.run.sha),
         };
         let render = move || {
-            let render = |text: &str| {
-                markdown::render(text, &Options::new(&links))
-                    .unwrap_or_else(|error| html! { (Alert::warning(error.to_string())) })
-            };
+            let render = |text: &str| markdown::render_or_source(text, &Options::new(&links));
             Vec::from_iter(texts.iter().map(|(id, text)| (*id, render(text))))
         };
         let rendered = match runtime::run_blocking(

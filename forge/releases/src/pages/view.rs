@@ -122,14 +122,11 @@ pub(super) async fn render_notes(
             hard_breaks: true,
             ..Options::new(&resolver)
         };
-        markdown::render(&notes, &options).map_err(|error| error.to_string())
+        markdown::render_or_source(&notes, &options)
     };
     let rendered =
         runtime::run_blocking(&*visitor.state().runtime.tasks, "render notes", render).await;
-    match rendered.unwrap_or_else(|error| Err(error.to_string())) {
-        Ok(notes) => notes,
-        Err(message) => html! { (Alert::warning(message)) },
-    }
+    rendered.unwrap_or_else(|error| html! { (Alert::warning(error.to_string())) })
 }
 
 async fn cards(

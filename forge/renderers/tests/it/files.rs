@@ -102,3 +102,37 @@ async fn images_from_other_hosts_are_not_loaded() {
     assert!(!page.contains(" src=\"https://host"), "{page}");
     assert!(!project.shows("/b.rst", &[own]).await.contains(choice));
 }
+
+#[tokio::test]
+async fn a_small_file_that_expands_too_far_is_shown_as_source_in_every_format() {
+    let table = format!(
+        "{}|\n{}|\n{}",
+        "|a".repeat(300),
+        "|-".repeat(300),
+        "|b\n".repeat(300)
+    );
+    let cell = serde_json::json!({"cell_type": "markdown", "source": table});
+    let notebook = serde_json::json!({"nbformat": 4, "cells": [cell]}).to_string();
+    let long = "word ".repeat(400);
+    let rst = format!("{}\n\n.. |a| replace:: {long}\n", "|a| ".repeat(500));
+    let asciidoc = format!(":a: {long}\n\n{}", "{a}\n".repeat(500));
+    let csv = format!("{}\n{}", ",".repeat(1_000), "a\n".repeat(500));
+    let files = [
+        ("a.md", table),
+        ("a.ipynb", notebook),
+        ("a.rst", rst),
+        ("a.adoc", asciidoc),
+        ("a.csv", csv),
+    ];
+    let project = Project::new(
+        &files
+            .each_ref()
+            .map(|(path, text)| (*path, text.as_bytes())),
+    )
+    .await;
+    for (path, _) in &files {
+        project
+            .shows(&format!("/{path}"), &["The source is shown because"])
+            .await;
+    }
+}

@@ -32,14 +32,11 @@ pub(super) async fn render<P>(
             wiki_links: true,
             ..Options::new(&resolver)
         };
-        markdown::render(&decode_lossy(&source), &options).map_err(|error| error.to_string())
+        markdown::render_or_source(&decode_lossy(&source), &options)
     };
     let rendered =
         runtime::run_blocking(&*context.state.runtime.tasks, "render a wiki page", render);
-    match rendered
-        .await
-        .unwrap_or_else(|error| Err(error.to_string()))
-    {
+    match rendered.await {
         Ok(page) => {
             let links = visitor.cross_links();
             links
@@ -47,7 +44,7 @@ pub(super) async fn render<P>(
                 .await
                 .remove(0)
         }
-        Err(message) => html! { (Alert::warning(message)) },
+        Err(error) => html! { (Alert::warning(error.to_string())) },
     }
 }
 

@@ -1,9 +1,10 @@
 //! What an editor needs to know of Markdown source: its tasks, and the names of emoji.
 
+use comrak::Arena;
 use comrak::nodes::{NodeShortCode, NodeValue};
-use comrak::{Arena, parse_document};
 
-use super::{Link, Options, comrak_options, front_matter};
+use super::{Link, Options, comrak_options, front_matter, parse};
+use crate::budget::Allowance;
 
 /// Returns the byte offset of the mark between each task's brackets, in the rendered order.
 pub fn task_marks(text: &str) -> Vec<usize> {
@@ -19,7 +20,8 @@ pub fn task_marks(text: &str) -> Vec<usize> {
         comrak_options(&Options::new(&Link::encoded_path)),
     );
     let mut marks = Vec::new();
-    for node in parse_document(&arena, rest, &settings).descendants() {
+    let root = parse(&arena, rest, &settings, Allowance::alone(text.len()));
+    for node in root.iter().flat_map(|root| root.descendants()) {
         if let NodeValue::TaskItem(task) = &node.data().value
             && let Some(&line) = lines.get(task.symbol_sourcepos.start.line.wrapping_sub(1))
         {

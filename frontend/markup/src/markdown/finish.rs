@@ -5,11 +5,12 @@ use std::collections::{HashMap, HashSet};
 use comrak::Anchorizer;
 use maud::{Render, html};
 
-use super::Options;
 use super::links::{self, LinkKind};
 use super::tokens::{Tag, Token, tokenize, unescape};
+use super::{MarkdownError, Options};
+use crate::budget::{self, Allowance};
 use crate::highlight::{Highlighter, Language};
-use crate::limits::{MAX_HTML_BYTES, MAX_IMAGE_SOURCES};
+use crate::limits::{MAX_HIGHLIGHT_WORK, MAX_IMAGE_SOURCES};
 use crate::math::Typesetter;
 
 const ID_PREFIX: &str = "user-content-";
@@ -17,9 +18,13 @@ const ID_PREFIX: &str = "user-content-";
 /// The most tokens of a heading from which its anchor is made.
 const MAX_HEADING_TOKENS: usize = 100;
 
-/// Finishes the parts of one document, which share anchors, macros and limits. Returns `None` if the
-/// result exceeds [`MAX_HTML_BYTES`], as many long links can make it.
-pub(super) fn finish(parts: &[&str], options: &Options<'_>) -> Option<Vec<String>> {
+/// Finishes the parts of one document, which share anchors, macros and limits. Charges the page for
+/// the document, also if its links or formulas make it exceed the allowance.
+pub(super) fn finish(
+    parts: &[&str],
+    options: &Options<'_>,
+    allowance: Allowance,
+) -> Result<Vec<String>, MarkdownError> {
     let (mut tokens, mut ranges) = (Vec::new(), Vec::new());
     for part in parts {
         let start = tokens.len();
@@ -31,15 +36,24 @@ pub(super) fn finish(parts: &[&str], options: &Options<'_>) -> Option<Vec<String
         options,
         anchors: Anchors::collect(&tokens),
         highlighter: Highlighter::new(),
+        is_highlighting: budget::is_ample(),
         typesetter: Typesetter::default(),
     };
-    let (mut finished, mut room) = (Vec::new(), MAX_HTML_BYTES);
-    for range in ranges {
-        writer.part(&tokens[..range.end], range.start, room)?;
-        room -= writer.output.len();
+    let (mut finished, mut bytes, mut tags) = (Vec::new(), 0, 0);
+    let is_complete = ranges.into_iter().all(|range| {
+        let room = allowance.html_bytes - bytes;
+        let written = writer.part(&tokens[..range.end], range.start, room);
+        bytes += writer.output.len();
+        tags += budget::count_tags(&writer.output);
         finished.push(std::mem::take(&mut writer.output));
-    }
-    Some(finished)
+        written.is_some()
+    });
+    // Highlighting and macros take time even if they write nothing.
+    let work = MAX_HIGHLIGHT_WORK - writer.highlighter.budget() + writer.typesetter.work();
+    // The tags of a refused document cost only their sanitising.
+    let tags = if is_complete { tags } else { tokens.len() / 2 };
+    budget::charge(work + budget::cost(allowance.source_bytes, bytes, tags));
+    is_complete.then_some(finished).ok_or(allowance.refusal)
 }
 
 fn is_heading(tag: &Tag<'_>) -> bool {
@@ -125,6 +139,7 @@ struct Writer<'a> {
     options: &'a Options<'a>,
     anchors: Anchors,
     highlighter: Highlighter,
+    is_highlighting: bool,
     typesetter: Typesetter,
 }
 
@@ -270,7 +285,10 @@ impl Writer<'_> {
             return 0;
         }
         self.output.push_str("<pre tabindex=\"0\">");
-        let Some(language) = name.and_then(Language::named) else {
+        let Some(language) = name
+            .filter(|_| self.is_highlighting)
+            .and_then(Language::named)
+        else {
             return 0;
         };
         let (text, consumed) = match rest {

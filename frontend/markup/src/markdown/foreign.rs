@@ -4,7 +4,7 @@ use maud::{Markup, PreEscaped};
 
 use super::formulas::Dialect;
 use super::{MarkdownError, Options, balance, finish, raw_html, sanitize};
-use crate::limits::MAX_HTML_BYTES;
+use crate::budget::Allowance;
 
 /// Elements that are dropped with their content.
 const HIDDEN: [&str; 6] = ["head", "script", "style", "svg", "template", "title"];
@@ -45,25 +45,28 @@ pub fn render_parts(
     parts: &[Part<'_>],
     options: &Options<'_>,
 ) -> Result<Vec<Markup>, MarkdownError> {
-    let (mut sanitized, mut size) = (Vec::new(), 0);
-    for part in parts {
-        let converted;
-        let html = match *part {
-            Part::Html(html) => html,
-            Part::Notebook(text) => {
-                converted = raw_html(text, options, Dialect::Notebook)?;
-                converted.as_str()
-            }
+    let source_bytes = parts
+        .iter()
+        .map(|(Part::Html(text) | Part::Notebook(text))| text.len());
+    let allowance = Allowance::next(source_bytes.sum());
+    let mut left = allowance;
+    let balance = |part: &Part<'_>| {
+        let visible = match *part {
+            Part::Html(html) => drop_hidden(html),
+            Part::Notebook(text) => drop_hidden(&raw_html(text, options, Dialect::Notebook, left)?),
         };
-        let visible = drop_hidden(html);
-        size += visible.len();
-        if size > MAX_HTML_BYTES {
-            return Err(MarkdownError::TooComplex);
-        }
-        sanitized.push(sanitize::sanitize_with_images(&balance::balance(&visible)));
-    }
+        let html = balance::balance(&visible);
+        left.take(&html).map(|()| html)
+    };
+    let balanced: Result<Vec<String>, _> = parts.iter().map(balance).collect();
+    let balanced = balanced.map_err(|error| allowance.charge_refusal(error))?;
+    let sanitized = Vec::from_iter(
+        balanced
+            .into_iter()
+            .map(|it| sanitize::sanitize_with_images(&it)),
+    );
     let sanitized: Vec<&str> = sanitized.iter().map(String::as_str).collect();
-    let finished = finish::finish(&sanitized, options).ok_or(MarkdownError::TooComplex)?;
+    let finished = finish::finish(&sanitized, options, allowance)?;
     Ok(finished.into_iter().map(PreEscaped).collect())
 }
 

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use maud::{Render, html};
 
 use super::tokens::{Token, tokenize, unescape};
-use crate::limits::{MAX_FORMULA_BYTES, MAX_HTML_BYTES};
+use crate::limits::MAX_FORMULA_BYTES;
 
 /// A placeholder is this, a number and a dollar sign. It passes the parser unchanged, also in a URL.
 const PLACEHOLDER: &str = "$formula7f3a";
@@ -93,8 +93,8 @@ impl<'a> Formulas<'a> {
     }
 
     /// Replaces the placeholders in unsanitised HTML: with marked formulas, or in code and in
-    /// attributes with their source. Returns `None` if the result is too large.
-    pub(super) fn restore(&self, html: &str) -> Option<String> {
+    /// attributes with their source. Returns `None` if the result exceeds `room`.
+    pub(super) fn restore(&self, html: &str, room: usize) -> Option<String> {
         let (mut output, mut code_depth) = (String::new(), 0_usize);
         let is_code = |name: &str| {
             let mut names = ["code", "kbd", "pre", "samp", "tt"].into_iter();
@@ -125,7 +125,7 @@ impl<'a> Formulas<'a> {
                     }
                     None => output.extend([PLACEHOLDER, piece]),
                 }
-                if output.len() > MAX_HTML_BYTES {
+                if output.len() > room {
                     return None;
                 }
             }

@@ -8,6 +8,8 @@
 //! 3. ammonia sanitises it. Safety rests on this stage and on the next one escaping what it writes.
 //! 4. `finish` adds heading anchors, resolves relative links, highlights code and typesets formulas.
 //!
+//! Each stage stops at the text's share of the page's [`budget`](crate::budget).
+//!
 //! HTML from other formats enters at the second stage, through [`render_html`].
 //!
 //! [`add_links`] then links references, which depend on the reader.
@@ -29,8 +31,8 @@ mod words;
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
-use comrak::nodes::NodeValue;
-use comrak::{Arena, format_html, parse_document};
+use comrak::nodes::{Node, NodeValue};
+use comrak::{Arena, format_html, try_parse_document};
 use maud::{Markup, PreEscaped, html};
 
 pub use editing::{emoji, task_marks};
@@ -39,7 +41,8 @@ pub use links::{Link, LinkKind, RepositoryLinks, Resolver};
 pub use plain::{link_remainder, render_plain, render_title};
 pub use words::{BareUrl, Linkable, WordLink, WordLinker, add_links};
 
-use crate::limits::{MAX_HTML_BYTES, MAX_MARKDOWN_BYTES};
+use crate::budget::Allowance;
+use crate::limits::{MAX_MARKDOWN_BYTES, MAX_TABLE_CELLS};
 use formulas::{Dialect, Formulas};
 
 /// Extensions of Markdown files, in lower case.
@@ -76,9 +79,12 @@ pub enum MarkdownError {
     /// The text exceeds [`MAX_MARKDOWN_BYTES`].
     #[error("the Markdown text is too large to render; the limit is {} MiB", MAX_MARKDOWN_BYTES >> 20)]
     TooLarge,
-    /// The HTML exceeds [`MAX_HTML_BYTES`].
-    #[error("the Markdown text is too complex to render; it expands to more than {} MiB", MAX_HTML_BYTES >> 20)]
+    /// The text exceeds [`max_html_bytes`](crate::limits::max_html_bytes) or [`MAX_TABLE_CELLS`].
+    #[error("the text is too complex to render; its tables, links or formulas expand too far")]
     TooComplex,
+    /// Earlier texts have spent the page's [`budget`](crate::budget).
+    #[error("the page has too much to render")]
+    OverBudget,
 }
 
 /// Returns whether a file's name is that of a Markdown file.
@@ -94,31 +100,73 @@ pub fn render(text: &str, options: &Options<'_>) -> Result<Markup, MarkdownError
     Ok(html! { div.prose { (content) } })
 }
 
+/// Like [`render`], and shows the source of a document that is not rendered.
+pub fn render_or_source(text: &str, options: &Options<'_>) -> Markup {
+    render(text, options).unwrap_or_else(|reason| render_source(text, reason))
+}
+
+/// Renders the source of a document, with the reason why it is shown.
+pub fn render_source(text: &str, reason: MarkdownError) -> Markup {
+    html! { div.prose { p.faint { "The source is shown because " (reason) "." } pre.wrap { (text) } } }
+}
+
 /// Renders a document without an enclosing element.
 pub fn render_fragment(text: &str, options: &Options<'_>) -> Result<Markup, MarkdownError> {
-    let html = sanitized_html(text, options)?;
-    let finished = finish::finish(&[html.as_str()], options).and_then(|mut parts| parts.pop());
-    finished.map(PreEscaped).ok_or(MarkdownError::TooComplex)
+    let allowance = Allowance::next(text.len());
+    let html = sanitized_html(text, options, allowance);
+    let html = html.map_err(|error| allowance.charge_refusal(error))?;
+    let finished = finish::finish(&[html.as_str()], options, allowance)?;
+    Ok(PreEscaped(String::from_iter(finished)))
 }
 
 /// Returns the runs of text outside code and links, in order.
 pub fn linkable_text(text: &str) -> Result<Vec<String>, MarkdownError> {
-    let html = sanitized_html(text, &Options::new(&Link::encoded_path))?;
+    let options = Options::new(&Link::encoded_path);
+    let html = sanitized_html(text, &options, Allowance::alone(text.len()))?;
     Ok(Linkable::find(&html).runs)
 }
 
-fn sanitized_html(text: &str, options: &Options<'_>) -> Result<String, MarkdownError> {
-    let html = raw_html(text, options, Dialect::GitHub)?;
-    Ok(sanitize::sanitize(&balance::balance(&html)))
+fn sanitized_html(
+    text: &str,
+    options: &Options<'_>,
+    mut allowance: Allowance,
+) -> Result<String, MarkdownError> {
+    let html = balance::balance(&raw_html(text, options, Dialect::GitHub, allowance)?);
+    allowance.take(&html)?;
+    Ok(sanitize::sanitize(&html))
 }
 
-fn raw_html(text: &str, options: &Options<'_>, dialect: Dialect) -> Result<String, MarkdownError> {
+/// Parses a text. The nodes are counted as they are made, since short rows of a table are padded.
+fn parse<'a>(
+    arena: &'a Arena<'a>,
+    text: &str,
+    settings: &comrak::Options<'_>,
+    allowance: Allowance,
+) -> Result<Node<'a>, MarkdownError> {
+    let limit = arena.len() + allowance.tags();
+    let root = try_parse_document(arena, text, settings, &|| arena.len() > limit);
+    let root = root.map_err(|_| allowance.refusal)?;
+    let is_cell = |node: &Node<'_>| matches!(node.data().value, NodeValue::TableCell);
+    match root.descendants().filter(is_cell).nth(MAX_TABLE_CELLS) {
+        Some(_) => Err(MarkdownError::TooComplex),
+        None => Ok(root),
+    }
+}
+
+fn raw_html(
+    text: &str,
+    options: &Options<'_>,
+    dialect: Dialect,
+    allowance: Allowance,
+) -> Result<String, MarkdownError> {
     if text.len() > MAX_MARKDOWN_BYTES {
         return Err(MarkdownError::TooLarge);
+    } else if text.len() > allowance.html_bytes {
+        return Err(allowance.refusal);
     }
     let (mut html, text) = front_matter::split(text.trim_start_matches('\u{feff}'));
     let (arena, settings) = (Arena::new(), comrak_options(options));
-    let mut root = parse_document(&arena, text, &settings);
+    let mut root = parse(&arena, text, &settings, allowance)?;
     let mut formulas = None;
     if text.contains(['$', '\\']) {
         let code_lines = root.descendants().filter_map(|node| {
@@ -129,7 +177,7 @@ fn raw_html(text: &str, options: &Options<'_>, dialect: Dialect) -> Result<Strin
         formulas = Formulas::hide(text, code_lines, dialect);
     }
     if let Some(formulas) = &formulas {
-        root = parse_document(&arena, &formulas.text, &settings);
+        root = parse(&arena, &formulas.text, &settings, allowance)?;
     }
     // Comments share a page, so the ids of their footnotes must differ.
     let suffix = match options.hard_breaks && text.contains("[^") {
@@ -147,11 +195,13 @@ fn raw_html(text: &str, options: &Options<'_>, dialect: Dialect) -> Result<Strin
             _ => {}
         }
     }
-    if format_html(root, &settings, &mut html).is_err() || html.len() > MAX_HTML_BYTES {
-        return Err(MarkdownError::TooComplex);
+    if format_html(root, &settings, &mut html).is_err() || html.len() > allowance.html_bytes {
+        return Err(allowance.refusal);
     }
     match formulas {
-        Some(formulas) => formulas.restore(&html).ok_or(MarkdownError::TooComplex),
+        Some(formulas) => formulas
+            .restore(&html, allowance.html_bytes)
+            .ok_or(allowance.refusal),
         None => Ok(html),
     }
 }

@@ -6,7 +6,7 @@ use maud::{Markup, PreEscaped, Render, html};
 
 use super::links::decode;
 use super::tokens::{Token, tokenize, unescape};
-use crate::limits::MAX_HTML_BYTES;
+use crate::budget::{self, Allowance};
 
 /// A function that finds the links in a run of plain text. They must be in order and not overlap.
 pub type WordLinker<'a> = dyn Fn(&str) -> Vec<WordLink> + 'a;
@@ -111,12 +111,13 @@ impl Linkable {
 }
 
 /// Links words and replaces bare URLs in HTML that this crate rendered. The text stays as it is if
-/// the result would exceed [`MAX_HTML_BYTES`].
+/// the links would exceed its share of the page's [`budget`].
 pub fn add_links(
     html: &Markup,
     words: &WordLinker<'_>,
     urls: &mut dyn FnMut(&BareUrl) -> Option<Markup>,
 ) -> Markup {
+    let room = html.0.len() + Allowance::next(html.0.len()).html_bytes;
     let tokens: Vec<_> = tokenize(&html.0).collect();
     let (mut output, mut index, mut verbatim) = (String::new(), 0, Verbatim::default());
     while let Some(token) = tokens.get(index) {
@@ -126,22 +127,26 @@ pub fn add_links(
             index += BareUrl::TOKENS;
         } else {
             match token {
-                Token::Text(text) if !verbatim.is_open() => write(text, words, &mut output),
+                Token::Text(text) if !verbatim.is_open() => write(text, words, &mut output, room),
                 Token::Text(text) => output.push_str(text),
                 Token::Open(tag) | Token::Close(tag) => output.push_str(tag.source),
             }
             verbatim.track(token);
             index += 1;
         }
-        if output.len() > MAX_HTML_BYTES {
-            return html.clone();
+        if output.len() > room {
+            break;
         }
     }
-    PreEscaped(output)
+    budget::charge(output.len().saturating_sub(html.0.len()));
+    match output.len() > room {
+        true => html.clone(),
+        false => PreEscaped(output),
+    }
 }
 
-/// Writes escaped text with its links. Links with an invalid range are skipped.
-fn write(escaped: &str, linker: &WordLinker<'_>, output: &mut String) {
+/// Writes escaped text with its links, until the output exceeds `room`. Links with an invalid range are skipped.
+fn write(escaped: &str, linker: &WordLinker<'_>, output: &mut String, room: usize) {
     if escaped.trim().is_empty() {
         return output.push_str(escaped);
     }
@@ -155,6 +160,9 @@ fn write(escaped: &str, linker: &WordLinker<'_>, output: &mut String) {
         html! { (before) a class=(link.class) href=(link.url) title=[&link.title] { (label) } }
             .render_to(output);
         position = link.range.end;
+        if output.len() > room {
+            return;
+        }
     }
     text[position..].render_to(output);
 }

@@ -25,6 +25,11 @@ pub(crate) struct Typesetter {
 }
 
 impl Typesetter {
+    /// Returns the work so far, in bytes.
+    pub(crate) fn work(&self) -> usize {
+        self.work.min(MAX_MATH_WORK)
+    }
+
     /// Renders a formula, or its source with the reason why it cannot be typeset.
     pub(crate) fn render(&mut self, source: &str, is_display: bool) -> Markup {
         let source = source.trim();

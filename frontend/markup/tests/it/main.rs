@@ -1,5 +1,6 @@
 //! Tests of Markdown, highlighting, diffs, tables and decoding.
 
+mod budget;
 mod diff;
 mod foreign;
 mod highlight;

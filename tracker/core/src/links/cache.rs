@@ -7,10 +7,11 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use frontend_content::{SizedCache, Weight, sized_cache};
+use frontend_markup::budget;
 use frontend_markup::markdown::{
     self, BareUrl, Link, Linkable, Options, RepositoryLinks, Resolver, WordLink,
 };
-use maud::{Markup, html};
+use maud::Markup;
 
 use super::parse::{Word, find_words};
 use crate::limits::RENDERED_TEXT_BYTES;
@@ -54,7 +55,8 @@ impl Text {
 
     /// Keeps HTML that depends on nothing but this text and these links.
     pub(super) fn keep_linked(&self, links: WordLinks, html: &Markup) {
-        if html.0.len() <= self.html.0.len() + LINK_BYTES {
+        // HTML of the same length had no room for its links.
+        if (1..=LINK_BYTES).contains(&html.0.len().saturating_sub(self.html.0.len())) {
             let mut linked = self.linked.lock().unwrap_or_else(PoisonError::into_inner);
             *linked = Some((links, html.clone()));
         }
@@ -93,8 +95,7 @@ impl Source {
             hard_breaks: true,
             ..Options::new(&resolver)
         };
-        markdown::render(&self.markdown, &options)
-            .unwrap_or_else(|_| html! { div.prose { pre { (self.markdown) } } })
+        markdown::render_or_source(&self.markdown, &options)
     }
 }
 
@@ -106,19 +107,23 @@ impl TextCache {
         Self(sized_cache(RENDERED_TEXT_BYTES))
     }
 
-    /// Returns a text if it is cached.
+    /// Returns a text if it is cached and the page has room for it, and charges the page for it.
     pub(super) fn get(&self, source: &Source) -> Option<Arc<Text>> {
-        self.0.get(source)
+        let text = self.0.get(source)?;
+        budget::admit(source.markdown.len(), &text.html.0).then_some(text)
     }
 
     /// Returns a text, which it renders unless it is cached. It blocks.
     pub(super) fn render(&self, source: Source) -> Arc<Text> {
         self.get(&source).unwrap_or_else(|| {
+            let is_cacheable = budget::is_ample();
             let text = Arc::new(Text {
                 source_bytes: source.repository.len() + source.markdown.len(),
                 ..Text::new(source.render())
             });
-            self.0.insert(source, Arc::clone(&text));
+            if is_cacheable {
+                self.0.insert(source, Arc::clone(&text));
+            }
             text
         })
     }

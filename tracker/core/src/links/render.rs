@@ -206,15 +206,16 @@ impl Tracker {
             repository: repository.full_name(),
             markdown: (*text).to_owned(),
         }));
-        let cached: Option<Vec<_>> = sources.iter().map(|it| self.texts.get(it)).collect();
-        let texts = match cached {
-            Some(texts) => texts,
-            None => {
-                let cache = Arc::clone(&self.texts);
-                let render = move || Vec::from_iter(sources.into_iter().map(|it| cache.render(it)));
-                run_blocking(&*self.state.runtime.tasks, "render comments", render).await?
-            }
-        };
+        let mut texts = Vec::from_iter(sources.iter().map_while(|it| self.texts.get(it)));
+        if texts.len() < sources.len() {
+            let (cache, rest) = (
+                Arc::clone(&self.texts),
+                sources.into_iter().skip(texts.len()),
+            );
+            let render = move || Vec::from_iter(rest.map(|it| cache.render(it)));
+            let tasks = &*self.state.runtime.tasks;
+            texts.extend(run_blocking(tasks, "render comments", render).await?);
+        }
         self.link_texts(viewer, repository, texts).await
     }
 

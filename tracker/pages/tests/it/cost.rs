@@ -1,4 +1,4 @@
-//! The number of queries of an issue's page.
+//! The queries and the rendering of an issue's page.
 
 use platform_testkit::{QueryLog, TestForge};
 
@@ -27,4 +27,32 @@ async fn an_issue_page_runs_few_queries_however_many_comments_it_has() {
         counts.push(count("issue"));
     }
     assert_eq!(counts[0], counts[1]);
+}
+
+#[tokio::test]
+async fn the_comments_of_a_page_share_one_budget_also_when_they_are_cached() {
+    let site = start_on(TestForge::builder()).await;
+    open(&site.alice, "project", &[("title", "Wide")]).await;
+    let table = |columns: usize, rows: usize| {
+        let (head, rule) = ("|a".repeat(columns), "|-".repeat(columns));
+        format!("{head}|\n{rule}|\n{}", "|b\n".repeat(rows))
+    };
+    let mut texts = vec![table(1_000, 490)];
+    texts.extend((0..40).map(|number| format!("{number}\n\n{}", table(100, 40))));
+    texts.push("A **short** reply".to_owned());
+    for text in &texts {
+        assert_eq!(comment(&site.alice, &[("body", text)]).await.status, 303);
+    }
+    for _ in 0..2 {
+        let page = site.alice.page(FIRST).await;
+        let cells = page.matches("<td>").count();
+        assert!((40_000..120_000).contains(&cells), "{cells}");
+        for part in [
+            "expand too far",
+            "too much to render",
+            "<strong>short</strong>",
+        ] {
+            assert!(page.contains(part), "no {part}");
+        }
+    }
 }

@@ -7,7 +7,7 @@ use frontend_content::{SizedCache, Weight, sized_cache};
 use frontend_documents::{Documents, Failure, hold_outside_images};
 use frontend_markup::markdown::{self, Options, RepositoryLinks, is_markdown};
 use frontend_markup::table::{self, is_table};
-use frontend_markup::{highlight, text};
+use frontend_markup::{budget, highlight, text};
 use frontend_ui::components::Alert;
 use frontend_ui::error::PageError;
 use git_id::ObjectId;
@@ -117,10 +117,11 @@ impl Request {
             Ok(decoded) => decoded,
             Err(notice) => return Ok(notice),
         };
+        let is_cacheable = budget::is_ample();
         let rendered = documents
             .render(*format, &text, links, parent(&self.path))
             .await;
-        let is_final = !matches!(rendered, Err(Failure::Unavailable(_)));
+        let is_final = is_cacheable && !matches!(rendered, Err(Failure::Unavailable(_)));
         let path = self.path.clone();
         let finish = page.view.read(move |_| {
             let html = rendered.map_or_else(
@@ -141,6 +142,7 @@ impl Request {
         if let Some(preview) = PREVIEWS.get(self) {
             return preview;
         }
+        let is_cacheable = budget::is_ample();
         let decoded = text::decode(content);
         let html = match &decoded {
             Some(decoded) => self.render_text(&decoded.text),
@@ -148,7 +150,9 @@ impl Request {
         };
         let text = decoded.map(|decoded| (decoded.text.lines().count(), decoded.encoding));
         let preview = Preview::new(html, text);
-        PREVIEWS.insert(self.clone(), Arc::clone(&preview));
+        if is_cacheable {
+            PREVIEWS.insert(self.clone(), Arc::clone(&preview));
+        }
         preview
     }
 

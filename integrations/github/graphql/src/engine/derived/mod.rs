@@ -24,7 +24,7 @@ mod rest;
 use async_graphql_parser::types::FieldDefinition;
 use async_graphql_value::ConstValue;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
-use frontend_markup::markdown::{Link, Options};
+use frontend_markup::markdown::{self, Link, Options};
 
 pub(super) use self::owner::attach_owners;
 use self::path::Subject;
@@ -135,15 +135,11 @@ async fn html(field: &Field<'_>, text: String) -> Result<Value> {
     }
     field.cx.budget.load(1)?;
     let render = move || {
-        frontend_markup::markdown::render_fragment(
-            &text,
-            &Options::new(&|link: &Link| link.path.clone()),
-        )
-        .ok()
+        markdown::render_fragment(&text, &Options::new(&|link: &Link| link.path.clone()))
+            .unwrap_or_else(|reason| markdown::render_source(&text, reason))
     };
-    let html = tokio::task::spawn_blocking(render).await.ok().flatten();
-    Ok(html
-        .ok_or_else(|| super::Error::unprocessable("The text is too large to render."))?
-        .0
-        .into())
+    let tasks = &*field.cx.state.runtime.tasks;
+    let html = runtime::run_blocking(tasks, "render Markdown", render).await;
+    let html = html.map_err(|_| super::Error::unprocessable("The text could not be rendered."))?;
+    Ok(html.0.into())
 }
