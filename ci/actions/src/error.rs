@@ -1,8 +1,9 @@
 //! Errors for jobs, as plain text that their logs show.
 
 use axum::response::{IntoResponse, Response};
+use ci_protocol::extension::UPSTREAM_FAILURE_HEADER;
 use frontend_core::error::{ToFailure, public_message, set_retry_after};
-use http::StatusCode;
+use http::{HeaderValue, StatusCode};
 
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -46,6 +47,10 @@ impl IntoResponse for Error {
     fn into_response(self) -> Response {
         let mut response = (self.status, self.message).into_response();
         set_retry_after(&mut response);
+        if response.status() == StatusCode::BAD_GATEWAY {
+            let headers = response.headers_mut();
+            headers.insert(UPSTREAM_FAILURE_HEADER, HeaderValue::from_static("1"));
+        }
         response
     }
 }

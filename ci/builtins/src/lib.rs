@@ -5,6 +5,7 @@
 
 pub mod confined;
 pub mod glob;
+pub mod retry;
 
 mod archives;
 mod checkout;
@@ -65,7 +66,7 @@ pub struct Program {
 pub struct Finished {
     /// Its exit code.
     pub code: i32,
-    /// The captured lines of both streams.
+    /// The captured lines of both streams, or else the last lines that were logged.
     pub lines: Vec<String>,
 }
 

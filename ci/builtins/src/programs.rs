@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::confined::Dir;
+use crate::retry::{Backoff, patience_for_output};
 use crate::{Error, Finished, Invocation, Program};
 
 /// Returns an input without surrounding ASCII white space; empty if it is absent.
@@ -49,6 +50,24 @@ impl Client<'_> {
             .await
     }
 
+    /// Like [`Self::start`], repeated while its output reports an unavailable server.
+    async fn retry(&self, args: &[&str], capture: bool) -> Result<Finished, Error> {
+        let mut backoff = Backoff::default();
+        loop {
+            let finished = self.start(args, capture).await?;
+            let Err(Error(cause)) = self.check(args, finished.code) else {
+                return Ok(finished);
+            };
+            let patience = patience_for_output(&finished.lines, &self.call.server_url);
+            if !backoff
+                .wait(patience, &cause, |line| self.call.step.log(line))
+                .await
+            {
+                return Ok(finished);
+            }
+        }
+    }
+
     fn check(&self, args: &[&str], code: i32) -> Result<(), Error> {
         match code {
             0 => Ok(()),
@@ -64,12 +83,12 @@ impl Client<'_> {
         self.call
             .step
             .log(&format!("{} {}", self.name, args.join(" ")));
-        self.check(args, self.start(args, false).await?.code)
+        self.check(args, self.retry(args, false).await?.code)
     }
 
     /// Returns its output, which is logged only if it fails.
     pub(crate) async fn output(&self, args: &[&str]) -> Result<Vec<String>, Error> {
-        let Finished { code, lines } = self.start(args, true).await?;
+        let Finished { code, lines } = self.retry(args, true).await?;
         if code != 0 {
             lines.iter().for_each(|line| self.call.step.log(line));
         }

@@ -65,7 +65,7 @@ pub use job::{Job, JobId, Review, Step};
 pub use job_api::JobApi;
 pub use job_events::JobsChanged;
 pub use json::Json;
-pub use managed::StandIns;
+pub use managed::{RETRY_SCRIPT, StandIns};
 pub use module::Engine;
 pub use outside::{OutsideValues, ValueSource};
 pub use policy::{ForkApproval, Policy};

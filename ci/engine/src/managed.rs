@@ -18,6 +18,10 @@ use crate::{Engine, JobId, Result, Run, Scope, Step};
 /// The start of the name of a step that stands in for an action.
 pub(crate) const STAND_IN: &str = "Built-in scanner instead of ";
 
+/// The start of each script that the server writes. It defines `retry request FILE CURL_ARGUMENT...`, which outlasts a
+/// restart of the server.
+pub const RETRY_SCRIPT: &str = include_str!("retry.sh");
+
 /// The source of scripts that run instead of some actions.
 #[async_trait]
 pub trait StandIns: std::fmt::Debug + Send + Sync {

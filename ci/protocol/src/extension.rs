@@ -21,6 +21,9 @@ pub const ACTION_COMMIT_HEADER: &str = "x-action-commit";
 /// The header with a warning about an action's source, for the job's log.
 pub const ACTION_WARNING_HEADER: &str = "x-action-warning";
 
+/// The header that tells a failure of the server's upstream from that of a proxy before the server.
+pub const UPSTREAM_FAILURE_HEADER: &str = "x-upstream-failure";
+
 /// The path from which a job requests OIDC ID tokens.
 pub const ID_TOKEN_PATH: &str = "/api/actions/oidc/token?api-version=1";
 

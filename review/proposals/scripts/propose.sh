@@ -9,7 +9,5 @@ touch "$RUNNER_TEMP/description"
   printf '\000'
   git diff-index --cached --patch --text "$GITHUB_SHA"
 } >"$RUNNER_TEMP/proposal"
-status=$(curl -sS --retry 5 -H "Authorization: Bearer $TOKEN" --data-binary "@$RUNNER_TEMP/proposal" \
-  -o "$RUNNER_TEMP/response" -w '%{http_code}' "$PROPOSALS")
+retry request "$RUNNER_TEMP/response" --data-binary "@$RUNNER_TEMP/proposal" "$PROPOSALS"
 cat "$RUNNER_TEMP/response"
-test "$status" = 200

@@ -6,6 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** @typedef {{branch: string, title: string, is_open: boolean}} Known */
 /** @typedef {{number: number, sourceBranch: string, title: string, body: string, state: string, failure?: string}} Update */
@@ -92,12 +93,17 @@ async function renovate() {
   return !process.exitCode && problems.length === 0 && updates.length < most;
 }
 
-/** @param {string} method @param {string} branch @param {Blob} [body] */
+/** Repeats the request for five minutes while the server is unavailable. @param {string} method @param {string} branch @param {Blob} [body] */
 async function send(method, branch, body) {
-  const response = await fetch(`${PROPOSALS}?${new URLSearchParams({ branch })}`, { method, body, headers: { authorization: `Bearer ${TOKEN}` } });
-  const line = `${branch}: ${await response.text()}`;
-  if (response.ok) console.log(line);
-  else report('error', line);
+  for (let waited = 0, pause = 1; ; waited += pause, pause = Math.min(2 * pause, 8)) {
+    const { status, text } = await fetch(`${PROPOSALS}?${new URLSearchParams({ branch })}`, { method, body, headers: { authorization: `Bearer ${TOKEN}` } })
+      .then(async (response) => ({ status: response.status, text: await response.text() }))
+      .catch((error) => ({ status: 503, text: String(error.cause ?? error) }));
+    if (status === 200) return console.log(`${branch}: ${text}`);
+    if (waited >= 300 || (status < 500 && ![408, 429].includes(status))) return report('error', `${branch}: ${text}`);
+    console.log(`Trying again in ${pause} s: ${branch}: ${text}`);
+    await sleep(pause * 1000);
+  }
 }
 
 for (const warning of input.warnings) report('warning', warning);

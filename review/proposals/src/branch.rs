@@ -141,9 +141,12 @@ impl Caller {
             View::open(&state.git, &self.repository).await?,
         );
         let old = view.refs().get(&name).map(|it| it.id);
-        if let Some(old) = old
-            && !self.is_replaceable(&view, old).await?
-        {
+        let is_replaceable = match old {
+            Some(old) => self.is_replaceable(&view, old).await?,
+            None => true,
+        };
+        // On the run's own branch, a repeated request finds its first commit. The trees tell.
+        if !is_replaceable && self.branch != self.run.head_branch {
             return Ok(false);
         }
         let (author, message) = (
@@ -163,6 +166,9 @@ impl Caller {
             Ok(patch.commit(&draft, services.cancel))
         });
         if let Some((new, pack)) = build.await?? {
+            if !is_replaceable {
+                return Ok(false);
+            }
             for outcome in writer
                 .push_all(
                     &[RefUpdate {

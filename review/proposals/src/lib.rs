@@ -10,6 +10,8 @@ mod dependabot;
 mod job_api;
 mod order;
 mod pull;
+#[cfg(test)]
+mod script_tests;
 mod updates;
 
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! Starts a run that may propose patches.
 
-use ci_engine::{NewRun, Run};
+use ci_engine::{NewRun, RETRY_SCRIPT, Run};
 use domain::{AccountId, Repository, Unit};
 use frontend_core::api::ApiError;
 use frontend_core::new_commit::branch_name;
@@ -46,7 +46,7 @@ pub(crate) struct Start<'a> {
 /// Returns a step that runs a script with the job's token and the address of the routes for it.
 pub(crate) fn step(name: &str, script: &str) -> Value {
     let env = json!({ "TOKEN": "${{ github.token }}", "PROPOSALS": "${{ github.server_url }}/api/actions/devflow/proposals" });
-    json!({ "name": name, "shell": "sh", "env": env, "run": script })
+    json!({ "name": name, "shell": "sh", "env": env, "run": format!("{RETRY_SCRIPT}{script}") })
 }
 
 /// Gives a step the secrets `PREFIX_NAME` as the variables `NAME`, and returns their full names.

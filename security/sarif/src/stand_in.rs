@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use axum::Extension;
 use axum::extract::Query;
-use ci_engine::{Engine, Run, StandIns};
+use ci_engine::{Engine, RETRY_SCRIPT, Run, StandIns};
 use ci_workflow::Value;
 use domain::{DbError, Repository, Slice};
 use frontend_core::api::ApiError;
@@ -22,8 +22,9 @@ use crate::SarifModule;
 
 /// Prints the server's report, which has annotations, and fails if one is an error. An empty report means "not yet".
 const SCRIPT: &str = r#"for _ in $(seq 600); do
-  report=$(curl -fsSG --retry 5 -H "Authorization: Bearer $TOKEN" --data-urlencode "source=$SOURCE" \
-    --data-urlencode "severity=$SEVERITY" --data-urlencode "warn_only=$WARN_ONLY" "$GITHUB_SERVER_URL/api/actions/devflow/scan")
+  retry request "$RUNNER_TEMP/scan-$$" -G --data-urlencode "source=$SOURCE" \
+    --data-urlencode "severity=$SEVERITY" --data-urlencode "warn_only=$WARN_ONLY" "$GITHUB_SERVER_URL/api/actions/devflow/scan"
+  report=$(cat "$RUNNER_TEMP/scan-$$")
   if [ -n "$report" ]; then break; fi
   sleep 3
 done
@@ -60,8 +61,10 @@ impl StandIns for Scanners {
                 "echo 'CodeQL does not run. The built-in scanner needs no set-up and no build.'"
                     .to_owned(),
             ),
-            ("github/codeql-action/analyze", _) => ("sast", SCRIPT.to_owned()),
-            ("actions/dependency-review-action", None) => ("dependencies", SCRIPT.to_owned()),
+            ("github/codeql-action/analyze", _) => ("sast", [RETRY_SCRIPT, SCRIPT].concat()),
+            ("actions/dependency-review-action", None) => {
+                ("dependencies", [RETRY_SCRIPT, SCRIPT].concat())
+            }
             ("actions/dependency-review-action", Some(name)) => (
                 "",
                 format!(

@@ -18,7 +18,7 @@ pub(super) const LINTERS: [Linter; 4] = [
         name: "shellcheck",
         needs: "shellcheck",
         probe: "shellcheck --version",
-        command: "shellcheck dev xtask/rustc-wrapper .ci/run benches/samples benches/layer-formats benches/releases deploy/debian/* ci/executors/src/docker/*.sh review/proposals/scripts/*.sh jepsen/tests/it/released/*.sh \
+        command: "shellcheck dev xtask/rustc-wrapper .ci/run benches/samples benches/layer-formats benches/releases deploy/debian/* ci/engine/src/retry.sh ci/executors/src/docker/*.sh review/proposals/scripts/*.sh jepsen/tests/it/released/*.sh \
                   jepsen/tests/it/released/generator/*.sh",
     },
     Linter {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use async_trait::async_trait;
-use serde_json::json;
 
 use super::download::find_own;
 use super::files::{blocking, failed};
@@ -64,10 +63,7 @@ impl Builtin for MergeArtifacts {
         UploadArtifact.run(&inner).await?;
         if must_delete {
             for artifact in artifacts {
-                let request = json!({"name": artifact.name});
-                Service(call)
-                    .twirp("ArtifactService/DeleteArtifact", &request)
-                    .await?;
+                Service(call).delete_artifact(&artifact.name).await?;
             }
         }
         blocking(move |_| scratch.close()).await

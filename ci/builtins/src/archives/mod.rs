@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 pub(crate) use self::cache::Cache;
 pub(crate) use self::download::DownloadArtifact;
 pub(crate) use self::merge::MergeArtifacts;
-pub(crate) use self::service::Service;
+pub(crate) use self::service::{Failure, Service};
 pub(crate) use self::upload::UploadArtifact;
 use crate::{Error, Invocation};
 

@@ -4,33 +4,31 @@ use std::fs::File;
 use std::io::Seek;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use reqwest::header::{CONTENT_TYPE, LOCATION};
 use reqwest::{RequestBuilder, Response, StatusCode};
-use serde_json::Value;
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use tokio::io::AsyncWriteExt;
 
 use super::files::{blocking, failed};
+use crate::retry::{Backoff, OUTAGE, is_temporary};
 use crate::{Error, Invocation};
 
 /// The default size of the blocks of an upload.
 pub(super) const BLOCK_BYTES: u64 = 8 << 20;
 /// The blocks that are sent at once.
 const PARALLEL_BLOCKS: usize = 4;
-/// The seconds before each repetition of a request that failed for a passing reason.
-const RETRY_SECONDS: [u64; 4] = [1, 3, 9, 20];
 /// The start of the path of a signed URL.
 const BLOBS: &str = "/api/actions_pipeline/blobs/";
 
 /// A failed request.
 pub(crate) struct Failure {
     /// The status, if the server responded.
-    pub(super) status: Option<StatusCode>,
-    message: String,
+    pub(crate) status: Option<StatusCode>,
+    pub(crate) message: String,
 }
 
 impl From<Failure> for Error {
@@ -79,6 +77,15 @@ impl Service<'_> {
                 .body(body.to_string())
         };
         self.json(request).await
+    }
+
+    /// Deletes an artifact of the run, if it exists.
+    pub(super) async fn delete_artifact(&self, name: &str) -> Result<(), Failure> {
+        let request = json!({ "name": name });
+        match self.twirp("ArtifactService/DeleteArtifact", &request).await {
+            Err(failure) if failure.status != Some(StatusCode::NOT_FOUND) => Err(failure),
+            _ => Ok(()),
+        }
     }
 
     /// Sends a request and returns the JSON of its response.
@@ -194,24 +201,22 @@ impl Service<'_> {
         }
     }
 
-    async fn retry<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, Failure>
+    /// Repeats an attempt while the server is unavailable.
+    pub(crate) async fn retry<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, Failure>
     where
         F: Future<Output = Result<T, Failure>>,
     {
-        let is_passing =
-            |status: StatusCode| matches!(status.as_u16(), 408 | 429 | 500 | 502..=504);
-        for seconds in RETRY_SECONDS {
-            match attempt().await {
-                Err(failure) if failure.status.is_none_or(is_passing) => {
-                    self.0
-                        .step
-                        .log(&format!("Trying again in {seconds} s: {}", failure.message));
-                }
+        let mut backoff = Backoff::default();
+        loop {
+            let failure = match attempt().await {
+                Err(failure) if failure.status.is_none_or(is_temporary) => failure,
                 result => return result,
+            };
+            let log = |line: &str| self.0.step.log(line);
+            if !backoff.wait(OUTAGE, &failure.message, log).await {
+                return Err(failure);
             }
-            tokio::time::sleep(Duration::from_secs(seconds)).await;
         }
-        attempt().await
     }
 }
 

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 
 use async_trait::async_trait;
 use digest_io::IoWrapper;
-use reqwest::StatusCode;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
@@ -79,13 +78,8 @@ impl Builtin for UploadArtifact {
         source.close().await;
 
         let service = Service(call);
-        if overwrite
-            && let Err(failure) = service
-                .twirp("ArtifactService/DeleteArtifact", &json!({"name": name}))
-                .await
-            && failure.status != Some(StatusCode::NOT_FOUND)
-        {
-            return Err(failure.into());
+        if overwrite {
+            service.delete_artifact(&name).await?;
         }
         let media_type = if is_zip || name.ends_with(".zip") {
             "application/zip"

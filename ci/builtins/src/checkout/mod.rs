@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use std::io::{ErrorKind, Write};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use async_trait::async_trait;
 use base64::Engine;
@@ -22,9 +21,6 @@ use self::options::{INPUTS, Options};
 use self::target::Target;
 use crate::programs::{Client, file_error, input, variable, workspace};
 use crate::{Builtin, Error, Invocation};
-
-/// The pauses before a failed fetch is repeated.
-const RETRY_PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(4)];
 
 /// The state that holds the path of the persisted credentials.
 const CREDENTIALS: &str = "credentials";
@@ -269,12 +265,6 @@ async fn fetch(
             .into_iter()
             .filter_map(|(is_used, arg)| is_used.then_some(arg)),
     );
-    for pause in RETRY_PAUSES {
-        if git.run(&args).await.is_ok() {
-            return Ok(());
-        }
-        tokio::time::sleep(pause).await;
-    }
     let Err(Error(cause)) = git.run(&args).await else {
         return Ok(());
     };

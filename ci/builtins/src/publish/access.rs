@@ -6,35 +6,26 @@ use serde_json::Value;
 
 use super::{Publication, RIGHTS, encode};
 use crate::Error;
+use crate::archives::{Failure, Service};
 use crate::programs::variable;
 
 impl Publication<'_> {
     /// Returns a REST resource; null if the job cannot see it.
-    async fn get(&self, path: &str) -> Result<Value, Error> {
-        let failed = |cause: &dyn std::fmt::Display| {
-            Error(format!("cannot check the input 'access': {cause}"))
+    pub(super) async fn get(&self, path: &str) -> Result<Value, Error> {
+        let url = format!("{}/api/v1/{path}", self.call.server_url);
+        let request = || {
+            let request = self.call.http.get(&url).bearer_auth(&self.call.token);
+            request.timeout(std::time::Duration::from_secs(120))
         };
-        let request = self
-            .call
-            .http
-            .get(format!("{}/api/v1/{path}", self.call.server_url));
-        let request = request
-            .bearer_auth(&self.call.token)
-            .timeout(std::time::Duration::from_secs(120));
-        let response = request.send().await.map_err(|error| failed(&error))?;
-        if matches!(
-            response.status(),
-            StatusCode::NOT_FOUND | StatusCode::FORBIDDEN
-        ) {
-            return Ok(Value::Null);
+        match Service(self.call).json(request).await {
+            Err(Failure {
+                status: Some(StatusCode::NOT_FOUND | StatusCode::FORBIDDEN),
+                ..
+            }) => Ok(Value::Null),
+            result => {
+                result.map_err(|it| Error(format!("cannot check the package: {}", it.message)))
+            }
         }
-        let body = response
-            .error_for_status()
-            .map_err(|error| failed(&error))?
-            .bytes()
-            .await;
-        serde_json::from_slice(&body.map_err(|error| failed(&error))?)
-            .map_err(|error| failed(&error))
     }
 
     async fn visibility(&self, package: &str) -> Result<Option<String>, Error> {

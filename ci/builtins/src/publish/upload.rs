@@ -3,15 +3,18 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures_util::TryStreamExt;
 use reqwest::header::{CONTENT_LENGTH, CONTENT_TYPE};
-use reqwest::{Body, Method};
+use reqwest::{Body, Method, RequestBuilder};
+use sha2::{Digest, Sha256};
 use tokio::io::AsyncReadExt;
 use tokio_util::io::ReaderStream;
 
 use super::{Publication, RIGHTS, encode};
 use crate::Error;
+use crate::archives::{Failure, Service};
 use crate::confined::{Dir, Kind};
 use crate::programs::{file_error, workspace};
 
@@ -20,6 +23,9 @@ const MAX_ENTRIES: usize = 10_000;
 
 /// The part of an error response that is shown.
 const MAX_CAUSE_BYTES: usize = 1024;
+
+/// The newest versions of a package in which the file of an interrupted upload is sought.
+const SEARCHED_VERSIONS: usize = 20;
 
 /// The extensions of the files in a Maven repository that the registry computes itself.
 const COMPUTED: [&str; 4] = ["md5", "sha1", "sha256", "sha512"];
@@ -180,7 +186,7 @@ impl Publication<'_> {
             self.check_ahead(package).await?;
         }
         for (path, upload) in &uploads {
-            let result = self.send(&workspace, path, upload).await;
+            let result = self.publish(&workspace, path, upload).await;
             result.map_err(|cause| Error(format!("cannot publish {}: {cause}", path.display())))?;
             self.call
                 .step
@@ -189,12 +195,79 @@ impl Publication<'_> {
         Ok(packages.into_iter().collect())
     }
 
+    /// Uploads a file. A registry refuses the repetition of a request that it stored but did not answer.
+    async fn publish(&self, workspace: &Dir, path: &Path, upload: &Upload) -> Result<(), Error> {
+        let attempts = AtomicUsize::new(0);
+        let attempt = || {
+            attempts.fetch_add(1, Ordering::Relaxed);
+            self.send(workspace, path, upload)
+        };
+        let failure = match Service(self.call).retry(attempt).await {
+            Ok(local) => return local.map_err(|error| Error(error.to_string())),
+            Err(failure) => failure,
+        };
+        let is_refused = failure.status.is_some_and(|it| it.is_client_error());
+        if is_refused && attempts.into_inner() > 1 {
+            let digest = sha256(workspace, path).await.map_err(file_error(path))?;
+            if self.has_file(&upload.package, &digest).await? {
+                return Ok(());
+            }
+        }
+        Err(failure.into())
+    }
+
+    /// Returns whether one of a package's newest versions has a file with this SHA-256.
+    async fn has_file(&self, package: &str, digest: &str) -> Result<bool, Error> {
+        let (owner, package) = (encode(self.owner), encode(package));
+        let package = format!("packages/{owner}/{}/{package}", self.package_type);
+        let versions = self
+            .get(&format!("{package}?limit={SEARCHED_VERSIONS}"))
+            .await?;
+        for version in versions.as_array().into_iter().flatten() {
+            let version = encode(version["version"].as_str().unwrap_or_default());
+            let files = self.get(&format!("{package}/{version}/files")).await?;
+            if files
+                .as_array()
+                .into_iter()
+                .flatten()
+                .any(|it| it["sha256"] == digest)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the inner error for a local failure, which is not retried.
     async fn send(
         &self,
         workspace: &Dir,
         path: &Path,
         upload: &Upload,
-    ) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
+    ) -> Result<io::Result<()>, Failure> {
+        let mut response = match self.request(workspace, path, upload) {
+            Ok(request) => request.send().await?,
+            Err(error) => return Ok(Err(error)),
+        };
+        let status = response.status();
+        if status.is_success() {
+            return Ok(Ok(()));
+        }
+        let cause = response.chunk().await?.unwrap_or_default();
+        let cause = String::from_utf8_lossy(&cause[..cause.len().min(MAX_CAUSE_BYTES)]);
+        let advice = if matches!(status.as_u16(), 401 | 403 | 404) {
+            RIGHTS
+        } else {
+            ""
+        };
+        let message = format!("{} ({status}). {advice}", cause.trim());
+        Err(Failure {
+            status: Some(status),
+            message: message.trim_end().to_owned(),
+        })
+    }
+
+    fn request(&self, workspace: &Dir, path: &Path, upload: &Upload) -> io::Result<RequestBuilder> {
         const BOUNDARY: &str = "devflow-6c1f0b7e52a94d38b1e7c9a04f3d25e8";
         let file = workspace.open(path)?;
         let size = file.metadata()?.len();
@@ -206,7 +279,7 @@ impl Publication<'_> {
         if !upload.form.is_empty() {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             if name.contains(|it: char| it.is_control() || "\"\\".contains(it)) {
-                return Err("its name is not valid".into());
+                return Err(io::Error::other("its name is not valid"));
             }
             let part = format!("--{BOUNDARY}\r\nContent-Disposition: form-data; name=");
             head.extend(
@@ -232,23 +305,15 @@ impl Publication<'_> {
             .bearer_auth(&self.call.token)
             .header(CONTENT_TYPE, media_type)
             .header(CONTENT_LENGTH, length);
-        let mut response = request
-            .body(Body::wrap(http_body_util::StreamBody::new(frames)))
-            .send()
-            .await?;
-        let status = response.status();
-        if status.is_success() {
-            return Ok(());
-        }
-        let cause = response.chunk().await?.unwrap_or_default();
-        let cause = String::from_utf8_lossy(&cause[..cause.len().min(MAX_CAUSE_BYTES)]);
-        let advice = if matches!(status.as_u16(), 401 | 403 | 404) {
-            RIGHTS
-        } else {
-            ""
-        };
-        Err(format!("{} ({status}). {advice}", cause.trim())
-            .trim_end()
-            .into())
+        Ok(request.body(Body::wrap(http_body_util::StreamBody::new(frames))))
     }
+}
+
+async fn sha256(workspace: &Dir, path: &Path) -> io::Result<String> {
+    let mut chunks = ReaderStream::new(tokio::fs::File::from_std(workspace.open(path)?));
+    let mut digest = Sha256::new();
+    while let Some(chunk) = chunks.try_next().await? {
+        digest.update(&chunk);
+    }
+    Ok(hex::encode(digest.finalize()))
 }

@@ -11,6 +11,9 @@ use super::{Error, Result, Strings, lock};
 /// The most output that is captured from one program.
 const MAX_CAPTURED_BYTES: usize = 16 << 20;
 
+/// The last lines of a logged program that the action gets, to tell why it failed.
+const LAST_LINES: usize = 30;
+
 struct Services<'a> {
     run: &'a StepRun<'a>,
     /// Read-locked by each running program.
@@ -121,6 +124,10 @@ impl ci_builtins::Step for Services<'_> {
         let (mut lines, mut size) = (Vec::new(), 0);
         let on_line = |line: &str| {
             if !program.capture {
+                if lines.len() == LAST_LINES {
+                    lines.remove(0);
+                }
+                lines.push(line.to_owned());
                 return log.line(line);
             }
             size += line.len() + size_of::<String>();

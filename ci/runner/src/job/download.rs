@@ -10,7 +10,10 @@ use std::time::Duration;
 
 use ci_builtins::Builtin;
 use ci_builtins::confined::Dir;
-use ci_protocol::extension::{ACTION_COMMIT_HEADER, ACTION_ROUTE, ACTION_WARNING_HEADER};
+use ci_builtins::retry::{Backoff, OTHER_HOST_OUTAGE, OUTAGE, is_temporary};
+use ci_protocol::extension::{
+    ACTION_COMMIT_HEADER, ACTION_ROUTE, ACTION_WARNING_HEADER, UPSTREAM_FAILURE_HEADER,
+};
 use ci_workflow::action::{Action, Hook, Runs};
 use ci_workflow::{MAX_FILE_BYTES, Node, Step, StepBody, Uses};
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
@@ -38,9 +41,6 @@ const MAX_CAUSE_BYTES: usize = 1024;
 
 /// The time for one download, including the server's fetch from its upstream.
 const TIMEOUT: Duration = Duration::from_secs(600);
-
-/// The pauses before a request is repeated after a temporary failure.
-const RETRY_PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(5)];
 
 /// An action with its files.
 pub(super) struct LoadedAction {
@@ -198,7 +198,7 @@ pub(super) async fn load(job: &Job, uses: &Uses, log: &Log) -> Result<Arc<Loaded
                 archive,
                 commit,
                 warning,
-            } = Box::pin(fetch(job, &url)).await.map_err(describe)?;
+            } = Box::pin(fetch(job, &url, log)).await.map_err(describe)?;
             unpack(&job.directory.confined, archive, &root).map_err(describe)?;
             log.line(&format!(
                 "Downloaded the action {owner}/{name}@{reference} (commit {commit})"
@@ -273,25 +273,29 @@ struct Fetched {
     warning: Option<String>,
 }
 
-async fn fetch(job: &Job, url: &str) -> Result<Fetched> {
-    let mut pauses = RETRY_PAUSES.into_iter();
+async fn fetch(job: &Job, url: &str, log: &Log) -> Result<Fetched> {
+    let mut backoff = Backoff::default();
     loop {
-        let mut is_temporary = false;
-        match (fetch_once(job, url, &mut is_temporary).await, pauses.next()) {
-            (Err(_), Some(pause)) if is_temporary => tokio::time::sleep(pause).await,
-            (result, _) => return result,
+        let mut patience = Duration::ZERO;
+        match fetch_once(job, url, &mut patience).await {
+            Err(Error(cause)) if backoff.wait(patience, &cause, |line| log.line(line)).await => {}
+            result => return result,
         }
     }
 }
 
-/// Sets `is_temporary` if it fails in a way that another request may not.
-async fn fetch_once(job: &Job, url: &str, is_temporary: &mut bool) -> Result<Fetched> {
+/// Sets `patience` if it fails in a way that another request may not.
+async fn fetch_once(job: &Job, url: &str, patience: &mut Duration) -> Result<Fetched> {
     let request = job.setup.http.get(url).bearer_auth(&job.runtime_token);
     let response = request.timeout(TIMEOUT).send().await;
-    let mut response = response.inspect_err(|error| *is_temporary = !error.is_timeout())?;
+    let mut response = response.inspect_err(|_| *patience = OUTAGE)?;
     let status = response.status();
     if !status.is_success() {
-        *is_temporary = matches!(status.as_u16(), 429 | 502..=504);
+        if response.headers().contains_key(UPSTREAM_FAILURE_HEADER) {
+            *patience = OTHER_HOST_OUTAGE;
+        } else if is_temporary(status) {
+            *patience = OUTAGE;
+        }
         let mut cause = Vec::new();
         while cause.len() < MAX_CAUSE_BYTES
             && let Ok(Some(chunk)) = response.chunk().await
@@ -310,11 +314,7 @@ async fn fetch_once(job: &Job, url: &str, is_temporary: &mut bool) -> Result<Fet
     let warning = response.headers().get(ACTION_WARNING_HEADER);
     let warning = warning.and_then(|it| it.to_str().ok()).map(str::to_owned);
     let mut file = tempfile::tempfile_in(job.directory.path())?;
-    while let Some(chunk) = response
-        .chunk()
-        .await
-        .inspect_err(|error| *is_temporary = !error.is_timeout())?
-    {
+    while let Some(chunk) = response.chunk().await.inspect_err(|_| *patience = OUTAGE)? {
         if file.stream_position()? + chunk.len() as u64 > MAX_ARCHIVE_BYTES {
             return Err(too_large());
         }

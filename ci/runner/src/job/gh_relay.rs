@@ -9,13 +9,15 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
+use ci_builtins::retry::{Backoff, OUTAGE};
+use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
 use hyper::header::{CONNECTION, CONTENT_TYPE, HOST, HeaderValue, TRANSFER_ENCODING};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
-use reqwest::{Body, Url};
+use reqwest::{Body, RequestBuilder, Url};
 use sha2::{Digest, Sha256};
 use tokio::net::UnixListener;
 use tokio::task::JoinSet;
@@ -26,6 +28,9 @@ use super::layout::{Isolation, Layout};
 
 /// The most open connections of one job. Further ones wait.
 const MAX_CONNECTIONS: usize = 64;
+
+/// The largest body that is kept, so that its request can be repeated.
+const MAX_KEPT_BYTES: u64 = 1 << 20;
 
 /// The paths that are forwarded, below the server's URL.
 const PREFIXES: [&str; 4] = ["/api/v3", "/api/graphql", "/api/uploads", "/api/v1"];
@@ -131,16 +136,22 @@ async fn forward(
         return Ok(refusal(StatusCode::MISDIRECTED_REQUEST, message));
     };
     let (parts, body) = request.into_parts();
+    let is_read = parts.method.is_safe();
     let mut outgoing = upstream.http.request(parts.method, url);
     for (name, value) in &parts.headers {
         if HEADERS.split(' ').any(|allowed| allowed == name.as_str()) {
             outgoing = outgoing.header(name, value);
         }
     }
-    if !body.is_end_stream() {
-        outgoing = outgoing.body(Body::wrap(body));
+    match body.size_hint().exact() {
+        Some(0) => {}
+        Some(..=MAX_KEPT_BYTES) => match body.collect().await {
+            Ok(body) => outgoing = outgoing.body(body.to_bytes()),
+            Err(error) => return Ok(refusal(StatusCode::BAD_REQUEST, &error.to_string())),
+        },
+        _ => outgoing = outgoing.body(Body::wrap(body)),
     }
-    Ok(match outgoing.send().await {
+    Ok(match send(outgoing, is_read).await {
         Ok(response) => {
             let mut response = Response::<Body>::from(response);
             response.headers_mut().remove(CONNECTION);
@@ -152,6 +163,22 @@ async fn forward(
             &format!("the runner cannot reach the server: {error}"),
         ),
     })
+}
+
+/// Repeats a request while the server is unavailable, unless it is a write that may have arrived.
+async fn send(request: RequestBuilder, is_read: bool) -> reqwest::Result<reqwest::Response> {
+    let mut backoff = Backoff::default();
+    while let Some(attempt) = request.try_clone() {
+        let result = attempt.send().await;
+        let may_repeat = match &result {
+            Ok(response) => is_read && response.status().is_server_error(),
+            Err(error) => is_read || error.is_connect(),
+        };
+        if !may_repeat || !backoff.wait(OUTAGE, "", |_| {}).await {
+            return result;
+        }
+    }
+    request.send().await
 }
 
 fn refusal(status: StatusCode, message: &str) -> Response<Body> {

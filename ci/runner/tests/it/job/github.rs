@@ -115,3 +115,17 @@ async fn a_token_on_its_way_to_github_gets_a_warning() {
         assert_eq!(run.expect(Success, &lines).annotations().len(), lines.len());
     }
 }
+
+#[tokio::test]
+async fn the_relay_repeats_a_read_but_no_write_that_arrived() {
+    if !has_program("curl") {
+        return;
+    }
+    let steps = r#"
+- run: |
+    socket=$(sed -n 's/^http_unix_socket: "\(.*\)"/\1/p' "$GH_CONFIG_DIR/config.yml")
+    curl -s --unix-socket "$socket" -w 'read %{http_code}\n' http://127.0.0.1/api/v3/busy
+    curl -s --unix-socket "$socket" -w 'write %{http_code}\n' -d x http://127.0.0.1/api/v3/busy"#;
+    let run = job(steps).run().await;
+    run.expect(Success, &["read 200", "write 503"]);
+}

@@ -244,7 +244,8 @@ fn convert(json: &Value) -> runner::Value {
     runner::Value { kind: Some(kind) }
 }
 
-/// Serves archives until the test ends, and returns the server's URL. The ref `busy` fails once.
+/// Serves archives until the test ends, and returns the server's URL. The ref `busy` fails once, and
+/// so does every other request for `/api/v3/busy`.
 async fn serve(archives: BTreeMap<String, Vec<u8>>, downloads: Arc<Mutex<Vec<String>>>) -> String {
     let handler = move |Path((owner, name)): Path<(String, String)>,
                         Query(query): Query<BTreeMap<String, String>>,
@@ -267,7 +268,17 @@ async fn serve(archives: BTreeMap<String, Vec<u8>>, downloads: Arc<Mutex<Vec<Str
             None => Err((StatusCode::NOT_FOUND, format!("no such action: {name}"))),
         }
     };
+    let calls = Arc::new(Mutex::new(0));
+    let busy = move || {
+        let mut calls = calls.lock().unwrap();
+        *calls += 1;
+        std::future::ready(match *calls % 2 {
+            0 => StatusCode::OK,
+            _ => StatusCode::SERVICE_UNAVAILABLE,
+        })
+    };
     let router = axum::Router::new()
+        .route("/api/v3/busy", axum::routing::any(busy))
         .route(ACTION_ROUTE, axum::routing::get(handler))
         .route("/git/api/v3/echo", axum::routing::any(echo));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
