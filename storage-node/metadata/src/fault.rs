@@ -28,6 +28,12 @@ pub enum Fault {
         #[source]
         source: io::Error,
     },
+    /// The write-ahead log is damaged in a part that an unfinished checkpoint was copying.
+    #[error("{} is damaged", path.display())]
+    DamagedWal {
+        /// The log.
+        path: PathBuf,
+    },
     /// The log holds an entry that this program cannot read: skipping it would
     /// fork the state.
     #[error("apply entry {index}")]
@@ -87,7 +93,7 @@ impl Fault {
     pub fn is_damage(&self) -> bool {
         match self {
             Self::Sqlite { source, .. } => crate::store::is_damage(source),
-            Self::Foreign => true,
+            Self::Foreign | Self::DamagedWal { .. } => true,
             _ => false,
         }
     }

@@ -174,9 +174,9 @@ impl Reader {
         FactsDump::open(&self.store)
     }
 
-    /// Reads the whole database and says what is damaged, if anything is. What
-    /// SQLite cannot know, a changed value in a row, only the
-    /// [`state_hash`](Self::state_hash) shows.
+    /// Reads the whole database and says what is damaged, if anything is. A value
+    /// that changed before its page had a checksum shows only in the
+    /// [`state_hash`](Self::state_hash).
     pub fn check(&self) -> Result<Option<String>, Fault> {
         self.store.check(crate::integrity::check)
     }

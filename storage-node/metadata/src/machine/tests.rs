@@ -502,12 +502,15 @@ fn files_of_a_newer_release_or_another_program_are_refused() {
         .execute_batch("UPDATE _devflow_state SET format = 2")
         .unwrap();
     drop(connection);
+    let checksums = directory.path().join("state-1.db-checksums-v1");
+    std::fs::remove_file(&checksums).unwrap();
     let fault = SqliteMachine::open(directory.path()).unwrap_err();
     assert!(
         matches!(fault, Fault::Newer { found: 2, known: 1 }),
         "{fault:?}"
     );
     std::fs::remove_file(&file).unwrap();
+    std::fs::remove_file(&checksums).unwrap();
     let connection = rusqlite::Connection::open(&file).unwrap();
     connection.execute_batch("CREATE TABLE other (x)").unwrap();
     drop(connection);

@@ -121,7 +121,10 @@ fn a_snapshot_is_of_the_moment_it_was_asked_for() {
         install(&target, &parts, b"m").unwrap();
         assert_eq!(target.state_hash().unwrap(), hash);
     }
-    assert_eq!(names(&directory.path().join("a")), ["state-1.db"]);
+    assert_eq!(
+        names(&directory.path().join("a")),
+        ["state-1.db", "state-1.db-checksums-v1"]
+    );
 }
 
 #[test]
@@ -169,7 +172,10 @@ fn a_damaged_snapshot_is_refused_and_the_state_stays() {
         install(&machine, &good, b"new").unwrap();
         assert_eq!(machine.state_hash().unwrap(), source.state_hash().unwrap());
     }
-    assert_eq!(names(&directory.path().join("a")), ["state-2.db"]);
+    assert_eq!(
+        names(&directory.path().join("a")),
+        ["state-2.db", "state-2.db-checksums-v1"]
+    );
 }
 
 #[test]
@@ -223,7 +229,8 @@ fn a_crash_while_installing_leaves_the_old_state_or_the_new() {
             "after {name}"
         );
         let number = if switched { 2 } else { 1 };
-        let files = ["", "-shm", "-wal"].map(|suffix| format!("state-{number}.db{suffix}"));
+        let files = ["", "-checksums-v1", "-shm", "-wal"]
+            .map(|suffix| format!("state-{number}.db{suffix}"));
         assert_eq!(names(&path), files, "after {name}");
     }
     drop(machine);
@@ -244,11 +251,16 @@ fn an_abandoned_snapshot_leaves_no_file() {
     let mut reader = machine.snapshot().unwrap();
     reader.next(100).unwrap();
     reader.next(100).unwrap();
-    assert_eq!(names(directory.path()).len(), 4);
+    assert_eq!(names(directory.path()).len(), 5);
     drop(reader);
     assert_eq!(
         names(directory.path()),
-        ["state-1.db", "state-1.db-shm", "state-1.db-wal"]
+        [
+            "state-1.db",
+            "state-1.db-checksums-v1",
+            "state-1.db-shm",
+            "state-1.db-wal"
+        ]
     );
 }
 

@@ -7,6 +7,7 @@ use rusqlite::config::DbConfig;
 use rusqlite::limits::Limit;
 use rusqlite::{Connection, MAIN_DB, OpenFlags, OptionalExtension};
 
+use super::checksums::{Checksums, vfs_name};
 use crate::Fault;
 use crate::limits::{
     MAX_CASCADE_DEPTH, MAX_COLUMNS, MAX_COMPOUND_SELECTS, MAX_EXPRESSION_DEPTH, MAX_PARAMETERS,
@@ -41,13 +42,18 @@ pub(super) fn open_writing(path: &Path) -> Result<Connection, Fault> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE
         | OpenFlags::SQLITE_OPEN_CREATE
         | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-    let connection = Connection::open_with_flags(path, flags).map_err(Fault::sqlite("open"))?;
+    let checksums = Checksums::prepare(path)?;
+    let connection = open_verified(path, flags)?;
     connection
         .execute_batch(
             "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; \
              PRAGMA journal_size_limit = 67108864; PRAGMA cache_size = -8192;",
         )
         .map_err(Fault::sqlite("open"))?;
+    open_wal(&connection)?;
+    checksums
+        .record_wal()
+        .map_err(Fault::file("write the checksums of", path))?;
     Ok(connection)
 }
 
@@ -55,15 +61,24 @@ pub(super) fn open_writing(path: &Path) -> Result<Connection, Fault> {
 /// readable when the state is replaced and its files are removed.
 pub(crate) fn open_reading(path: &Path) -> Result<Connection, Fault> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-    let connection = Connection::open_with_flags(path, flags).map_err(Fault::sqlite("open"))?;
-    // SQLite opens the log and its index at the first read.
-    connection
-        .query_row("SELECT count(*) FROM sqlite_schema", [], |_| Ok(()))
-        .map_err(Fault::sqlite("open"))?;
+    let connection = open_verified(path, flags)?;
+    open_wal(&connection)?;
     Ok(connection)
 }
 
-/// Opens a state that has no write-ahead log, without creating one. No other process may be writing.
+/// Opens a connection that verifies the checksum of each page that it reads.
+fn open_verified(path: impl AsRef<Path>, flags: OpenFlags) -> Result<Connection, Fault> {
+    Connection::open_with_flags_and_vfs(path, flags, vfs_name()).map_err(Fault::sqlite("open"))
+}
+
+/// SQLite opens the log and its index at the first read.
+fn open_wal(connection: &Connection) -> Result<(), Fault> {
+    connection
+        .query_row("SELECT count(*) FROM sqlite_schema", [], |_| Ok(()))
+        .map_err(Fault::sqlite("open"))
+}
+
+/// Opens a state without reading or creating a write-ahead log. No other process may be writing.
 pub(super) fn open_immutable(path: &Path) -> Result<Connection, Fault> {
     let path = std::path::absolute(path).map_err(Fault::file("find", path))?;
     let bytes = path.as_os_str().as_encoded_bytes().iter();
@@ -76,8 +91,7 @@ pub(super) fn open_immutable(path: &Path) -> Result<Connection, Fault> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY
         | OpenFlags::SQLITE_OPEN_URI
         | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-    Connection::open_with_flags(format!("file://{escaped}?immutable=1"), flags)
-        .map_err(Fault::sqlite("open"))
+    open_verified(format!("file://{escaped}?immutable=1"), flags)
 }
 
 /// Opens a file that nobody else uses, without a log beside it.

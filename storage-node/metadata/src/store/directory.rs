@@ -5,11 +5,15 @@ use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use super::checksums;
 use crate::Fault;
 
 const PREFIX: &str = "state-";
 const SUFFIX: &str = ".db";
 const TEMPORARY: &str = ".part";
+/// The endings of a database's files. After a crash during the switch to WAL mode, the rollback
+/// journal restores the first page and its checksum.
+const FILES: [&str; 5] = ["", "-wal", "-shm", "-journal", checksums::SUFFIX];
 
 /// Makes the directory, finds the number of its state (1 if there is none yet),
 /// and removes what a crash left.
@@ -17,10 +21,10 @@ pub(super) fn prepare(directory: &Path) -> Result<u64, Fault> {
     fs::create_dir_all(directory).map_err(Fault::file("create", directory))?;
     let number = newest(directory)?;
     for name in &names(directory)? {
-        let current = state_number(name).is_some_and(|found| found == number);
-        let side = |suffix| *name == format!("{PREFIX}{number}{SUFFIX}{suffix}");
+        let ending = name.strip_prefix(&format!("{PREFIX}{number}{SUFFIX}"));
+        let current = ending.is_some_and(|ending| FILES.contains(&ending));
         let ours = name.starts_with(PREFIX) || name.contains(TEMPORARY);
-        if ours && !current && !side("-wal") && !side("-shm") {
+        if ours && !current {
             let path = directory.join(name);
             fs::remove_file(&path).map_err(Fault::file("remove", path))?;
         }
@@ -43,9 +47,9 @@ pub(super) fn temporary_path(directory: &Path, number: u64) -> PathBuf {
     directory.join(format!("{number}{TEMPORARY}"))
 }
 
-/// Removes a database and the files that SQLite keeps beside it.
+/// Removes a database and the files beside it.
 pub(crate) fn remove_database(path: &Path) -> Result<(), Fault> {
-    for suffix in ["", "-wal", "-shm", "-journal"] {
+    for suffix in FILES {
         let path = beside(path, suffix);
         match fs::remove_file(&path) {
             Err(error) if error.kind() != ErrorKind::NotFound => {

@@ -1,7 +1,7 @@
 //! Where a replica keeps its database, and who may use it.
 //!
 //! On disk a replica is a directory. The state is the file `state-N.db` of the
-//! greatest N, with SQLite's `-wal` and `-shm` beside it. Installing a snapshot
+//! greatest N, with SQLite's `-wal` and `-shm` and its [`checksums`] beside it. Installing a snapshot
 //! builds another file under a temporary name, syncs it, and renames it to
 //! `state-(N+1).db`: that rename is the switch. Whatever else is there after a
 //! crash, lower numbers and temporary files, is removed on opening.
@@ -12,6 +12,7 @@
 //! releases all POSIX locks that the process holds on it. An outside reader would then take itself
 //! for the last connection and delete the write-ahead log when it closes.
 
+mod checksums;
 mod connection;
 mod directory;
 mod image;
@@ -83,6 +84,7 @@ impl Store {
     pub(crate) fn open(path: PathBuf) -> Result<Self, Fault> {
         let number = directory::prepare(&path)?;
         let file = directory::state_path(&path, number);
+        checksums::repair_wal(&file)?;
         let connection = connection::open_writing(&file)?;
         let store = Self::new(Place::Directory(path.clone()), connection, number)?;
         sync_wal(&file)?;
@@ -94,7 +96,8 @@ impl Store {
     pub(crate) fn inspect(path: &Path) -> Result<Self, Fault> {
         let number = directory::newest(path)?;
         let file = directory::state_path(path, number);
-        let connection = match directory::beside(&file, "-wal").exists() {
+        let has_wal = directory::beside(&file, "-wal").exists();
+        let connection = match has_wal && checksums::is_wal_usable(&file)? {
             true => open_reading(&file)?,
             false => connection::open_immutable(&file)?,
         };
