@@ -93,7 +93,7 @@ pub enum OpenError {
     },
     /// The machine has lost entries that the log no longer holds.
     #[error(
-        "the state of {group} ends at entry {applied:?} but its log begins after {purged}: the state was lost or replaced; give this node a new id and join it again"
+        "the state of {group} ends at entry {applied:?} but its log begins after {purged}: the state was lost, damaged or replaced"
     )]
     StateBehindLog {
         /// Which.

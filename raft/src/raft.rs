@@ -316,6 +316,11 @@ impl Raft {
         self.store.is_poisoned()
     }
 
+    /// Whether a read has found the log's files damaged.
+    pub fn is_log_damaged(&self) -> bool {
+        self.store.is_damaged()
+    }
+
     /// Whether [`shutdown`](Self::shutdown) was called.
     pub fn is_shut_down(&self) -> bool {
         self.writer().is_none()

@@ -59,7 +59,7 @@ pub(super) async fn run(arguments: &RebuildArguments) -> anyhow::Result<()> {
 pub(super) fn set_aside(directory: &DataDirectory) -> anyhow::Result<()> {
     ensure!(
         has_files(&directory.path().join("raft")),
-        "{} has no raft log, so the node's votes are lost and it cannot be rebuilt under the same id; replace it: `devflow cluster node remove ID --dead`, and join with an empty directory",
+        "{} has no raft log, so the node's votes are lost and it cannot be rebuilt under the same id; replace it: join with an empty directory and run `devflow cluster node replace OLD --by NEW`",
         directory.path().display()
     );
     let files = RealFiles::open(directory.path())?;

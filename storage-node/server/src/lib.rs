@@ -6,6 +6,7 @@ pub mod member;
 pub mod node;
 pub mod pace;
 pub mod recover;
+mod remedy;
 pub mod replica;
 pub mod start;
 pub mod volumes;

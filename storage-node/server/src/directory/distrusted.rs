@@ -4,6 +4,7 @@ use runtime::Files;
 use storage_node_api::scrub::ReplicaFault;
 
 use super::sealed::{Loaded, Sealed};
+use crate::remedy::REPLACE;
 
 const FILE: Sealed = Sealed {
     name: "distrusted",
@@ -24,9 +25,7 @@ pub enum DistrustedError {
     #[error("access the list of untrusted replicas")]
     Io(#[from] io::Error),
     /// The file is damaged.
-    #[error(
-        "the list of untrusted replicas is damaged: join the cluster again with an empty directory"
-    )]
+    #[error("the list of untrusted replicas is damaged: {REPLACE}")]
     Damaged,
 }
 

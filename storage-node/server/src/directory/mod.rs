@@ -65,7 +65,7 @@ pub enum DirectoryError {
     },
     /// A later release wrote it.
     #[error(
-        "the data directory {} has format {found}, this program knows {KNOWN}: use the release that wrote it, or a newer one",
+        "the data directory {} has format {found}, this program knows {KNOWN}: use the release that wrote it, or a newer one; if no newer release has used it, its file `format` is damaged: write {NEW} into it",
         path.display()
     )]
     Newer {
@@ -84,7 +84,7 @@ pub enum DirectoryError {
         path: PathBuf,
     },
     /// The format file is damaged.
-    #[error("the format file of the data directory {} cannot be read as a number", path.display())]
+    #[error("the file `format` of the data directory {} is damaged: write {NEW} into it", path.display())]
     BadFormat {
         /// The directory.
         path: PathBuf,
@@ -144,12 +144,15 @@ fn check_format(path: &Path) -> Result<(), DirectoryError> {
         path: path.to_owned(),
         source,
     };
-    match fs::read_to_string(path.join(FORMAT_FILE)) {
-        Ok(text) => {
+    match fs::read(path.join(FORMAT_FILE)) {
+        Ok(bytes) => {
             let bad = |_| DirectoryError::BadFormat {
                 path: path.to_owned(),
             };
-            let found: u32 = text.trim().parse().map_err(bad)?;
+            let found: u32 = String::from_utf8_lossy(&bytes)
+                .trim()
+                .parse()
+                .map_err(bad)?;
             if found > KNOWN {
                 return Err(DirectoryError::Newer {
                     path: path.to_owned(),

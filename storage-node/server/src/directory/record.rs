@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::{ClusterId, Incarnation, NodeId, RequestId};
 
 use super::sealed::{Loaded, Sealed};
+use crate::remedy::REPLACE;
 
 const FILE: Sealed = Sealed {
     name: "node",
@@ -35,9 +36,7 @@ pub enum RecordError {
     #[error("access the node record")]
     Io(#[from] io::Error),
     /// The file is damaged. The node must not guess who it is.
-    #[error(
-        "the node record is damaged: restore it, or join the cluster again with an empty directory"
-    )]
+    #[error("the node record is damaged: {REPLACE}")]
     Damaged,
 }
 

@@ -321,7 +321,7 @@ impl Node for StorageNode {
             .map_err(|failure| match failure {
                 DumpFailure::Query(error) => NodeFailure::Failed(error),
                 DumpFailure::Fault(fault) => {
-                    tracing::error!(error = %fault, "a replica cannot read its metadata database");
+                    self.report_metadata_fault(&fault);
                     unavailable()
                 }
             })

@@ -148,7 +148,7 @@ impl StorageNode {
             .map_err(|failure| match failure {
                 ReadFailure::Query(error) => error,
                 ReadFailure::Fault(fault) => {
-                    tracing::error!(error = %fault, "a replica cannot read its metadata database");
+                    self.report_metadata_fault(&fault);
                     QueryError::Unavailable
                 }
             })

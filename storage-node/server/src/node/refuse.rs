@@ -1,11 +1,13 @@
 //! A node that cannot go on: the cluster does not take it any more, since it was removed or has a
 //! disk from an earlier time, its store of states is damaged, or nothing can be written any more.
 
+use storage_node_api::GroupId;
 use storage_node_api::map::{ClusterMap, Standing};
 
 use super::StorageNode;
 use super::keeper::is_peer;
 use crate::directory::RefusedForever;
+use crate::remedy::{NoCopy, REPLACE};
 
 impl StorageNode {
     /// Waits until this node cannot go on, because the cluster refuses it or its disk has failed it,
@@ -48,6 +50,26 @@ impl StorageNode {
         tracing::error!(node.id = self.id().0, "the state store is damaged");
         self.end("the state store is damaged: start the node again, and it moves the files aside and rebuilds its replicas from the other nodes".to_owned())
             .await;
+    }
+
+    /// Ends the only node of a cluster, whose replica of this group is damaged.
+    pub(super) async fn end_without_copy(&self, group: GroupId) {
+        self.end_for(NoCopy::of(group).to_string()).await;
+    }
+
+    /// Ends the node if its log is damaged, which no other node can repair.
+    pub(super) async fn check_log(&self) {
+        if self.parts.raft.is_log_damaged() {
+            let reason = format!("the raft log is damaged: {REPLACE}");
+            self.end_for(reason).await;
+        }
+    }
+
+    async fn end_for(&self, reason: String) {
+        if !self.has_ended() {
+            tracing::error!(node.id = self.id().0, %reason, "stopping the node");
+            self.end(reason).await;
+        }
     }
 
     /// Ends the node if a write has failed after which its log or its states take no more. What of it is

@@ -7,6 +7,7 @@ use storage_node_client::tier::OlderRelease;
 use super::Contradiction;
 use crate::directory::{DistrustedError, RecordError};
 use crate::node::FoundError;
+use crate::remedy::{NoCopy, REPLACE};
 use crate::volumes;
 
 /// Why a node did not start.
@@ -61,9 +62,12 @@ pub enum StartError {
         "the state store is damaged: start the node again, and it moves the files aside and rebuilds its replicas from the other nodes"
     )]
     Damaged(#[source] Box<StartError>),
+    /// Files are damaged, and no other node offers a copy.
+    #[error(transparent)]
+    NoCopy(#[from] NoCopy),
     /// The founder has lost its state, and does not know whom to ask.
     #[error(
-        "node {0} has a raft log and no cluster map: its state was lost or moved aside; give the address of a running node with --seed to rebuild it from there"
+        "node {0} has a raft log and no cluster map: its state was lost or moved aside; on a single server, restore a backup; in a cluster, give the address of a running node with --seed to rebuild it from there"
     )]
     StateLost(NodeId),
     /// It has no id yet.
@@ -82,9 +86,7 @@ pub enum StartError {
     #[error(transparent)]
     Raft(#[from] raft::StartError),
     /// A replica did not open, for a reason that no other node can mend.
-    #[error(
-        "open a replica: if its log is damaged, replace this node: `devflow cluster node remove ID --dead` on another, and join with an empty directory"
-    )]
+    #[error("open a replica; if its files are damaged: {REPLACE}")]
     Group(#[from] raft::OpenError),
     /// A new cluster could not be founded.
     #[error(transparent)]

@@ -17,14 +17,16 @@ use prometheus_client::registry::Registry;
 use raft::{Peers, Raft};
 use runtime::{Files, Runtime};
 use storage_node_api::limits::{MAX_DUMPS, MAX_REPLICA_COPIES};
-use storage_node_api::map::{ClusterMap, MACHINE_VERSION, METADATA_GROUP, Members, Node, Policies};
-use storage_node_api::map::{Enforcement, MembersChange, OLDEST_PEER_VERSION, ResidencyRules};
+use storage_node_api::map::{
+    CLUSTER_GROUP, Enforcement, MembersChange, OLDEST_PEER_VERSION, ResidencyRules,
+};
+use storage_node_api::map::{ClusterMap, MACHINE_VERSION, Members, Node, Policies};
 use storage_node_api::scrub::ReplicaFault;
 use storage_node_api::{ClusterId, Generation, GroupId, Incarnation, MapEpoch, NodeId, RequestId};
 use storage_node_client::tier::{Links, check_versions};
-use storage_node_metadata::Reader;
 use tokio::sync::watch;
 
+pub use crate::remedy::NoCopy;
 use addressed::Addressed;
 pub use alone::Alone;
 pub use config::{Checked, Config, ConfigError};
@@ -32,6 +34,7 @@ pub use error::StartError;
 pub use location::{Contradiction, Location};
 use metrics::Metrics;
 pub(crate) use open::facts;
+use open::open_facts;
 pub use stores::{MetadataPlace, Stores, StoresError};
 
 use crate::directory::{Distrusted, NodeRecord, SetAside, had_log, has_log, raise_format};
@@ -160,7 +163,7 @@ pub async fn start(
         SetAside::State.order(&*files)?;
         return Err(StartError::Damaged(Box::new(error)));
     }
-    Err(error)
+    Err(NoCopy::because(CLUSTER_GROUP, error).into())
 }
 
 /// The cluster map as this node knew it, if it knew one.
@@ -180,27 +183,6 @@ fn known_map(stores: &Stores, membership: &Membership) -> Result<Option<ClusterM
 /// Whether there is no other node from which anything could be rebuilt.
 fn is_alone(map: &ClusterMap) -> bool {
     map.nodes.len() <= 1
-}
-
-/// Opens the facts, or begins anew with them if they are damaged and others have them.
-async fn open_facts(
-    place: &MetadataPlace,
-    raft: &Raft,
-    id: NodeId,
-    map: &ClusterMap,
-    links: &dyn Links,
-    runtime: &Runtime,
-) -> Result<Reader, StartError> {
-    let damage = match facts(place) {
-        Err(fault) if fault.is_damage() => fault,
-        opened => return Ok(opened?),
-    };
-    let begins = |group: GroupId| raft.begins(raft::GroupId(group.0));
-    let groups = [METADATA_GROUP];
-    if !others_have(&groups, &begins, id, map, links, &*runtime.clock).await {
-        return Err(damage.into());
-    }
-    Ok(open::facts_anew(place, &damage)?)
 }
 
 /// Opens the replicas, and orders those rebuilt that cannot be trusted.

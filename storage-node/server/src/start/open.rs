@@ -4,11 +4,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use raft::{OpenError, Raft};
+use runtime::Runtime;
 use storage_node_api::map::{CLUSTER_GROUP, ClusterMap, METADATA_GROUP};
 use storage_node_api::scrub::ReplicaFault;
+use storage_node_api::{GroupId, NodeId};
+use storage_node_client::tier::Links;
 use storage_node_metadata::{Fault, Reader, SqliteMachine};
 
-use super::{MetadataPlace, StartError};
+use super::{MetadataPlace, NoCopy, StartError};
+use crate::node::rebuild::others_have;
 use crate::replica::Machines;
 
 /// Opens the facts.
@@ -20,8 +24,29 @@ pub(crate) fn facts(place: &MetadataPlace) -> Result<Reader, Fault> {
     Ok(machine?.reader())
 }
 
+/// Opens the facts, or begins anew with them if they are damaged and others have them.
+pub(super) async fn open_facts(
+    place: &MetadataPlace,
+    raft: &Raft,
+    id: NodeId,
+    map: &ClusterMap,
+    links: &dyn Links,
+    runtime: &Runtime,
+) -> Result<Reader, StartError> {
+    let damage = match facts(place) {
+        Err(fault) if fault.is_damage() => fault,
+        opened => return Ok(opened?),
+    };
+    let begins = |group: GroupId| raft.begins(raft::GroupId(group.0));
+    let groups = [METADATA_GROUP];
+    if !others_have(&groups, &begins, id, map, links, &*runtime.clock).await {
+        return Err(NoCopy::because(METADATA_GROUP, damage).into());
+    }
+    Ok(facts_anew(place, &damage)?)
+}
+
 /// Sets a damaged database aside and begins with an empty one: others have what is in it.
-pub(super) fn facts_anew(place: &MetadataPlace, damage: &Fault) -> Result<Reader, Fault> {
+fn facts_anew(place: &MetadataPlace, damage: &Fault) -> Result<Reader, Fault> {
     let error = damage as &dyn std::error::Error;
     tracing::error!(
         error,
@@ -58,6 +83,13 @@ pub(super) async fn groups(
     distrusted: &[ReplicaFault],
     is_alone: bool,
 ) -> Result<Vec<ReplicaFault>, StartError> {
+    let own = NodeId(raft.node().0);
+    if let Some(fault) = distrusted.first()
+        && is_alone
+        && map.node(own).is_some()
+    {
+        return Err(NoCopy::of(fault.group).into());
+    }
     let mut left = distrusted.to_vec();
     let data = map.data_groups();
     for group in [CLUSTER_GROUP, METADATA_GROUP].into_iter().chain(data) {

@@ -7,6 +7,7 @@ use runtime::{Files, RealFiles, Runtime};
 use storage_node_metadata::MemoryDirectory;
 
 use crate::directory::{DataDirectory, DirectoryError, SetAside};
+use crate::remedy::{REBUILD, REPLACE};
 use crate::replica::{REPLICAS, STATE};
 use crate::volumes;
 
@@ -43,14 +44,10 @@ pub enum StoresError {
     #[error(transparent)]
     Directory(#[from] DirectoryError),
     /// The log of the groups did not open.
-    #[error(
-        "open the raft log: if it is damaged, its votes cannot be recovered, so replace this node: `devflow cluster node remove ID --dead` on another, and join with an empty directory"
-    )]
+    #[error("open the raft log; if it is damaged: {REPLACE}")]
     Log(#[source] kv::OpenError),
     /// The store of states did not open.
-    #[error(
-        "open the state store: if it is damaged and there are other nodes, start with `devflow storage-node --rebuild`, which moves it aside and rebuilds it from them; otherwise restore from a backup"
-    )]
+    #[error("open the state store; if it is damaged: {REBUILD}")]
     State(#[source] kv::OpenError),
     /// A root directory could not be used.
     #[error("open the data directory")]

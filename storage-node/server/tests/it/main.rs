@@ -7,6 +7,7 @@ mod cold;
 mod collect;
 mod conformance;
 mod crashes;
+mod damage;
 mod gate;
 mod identity;
 mod members;

@@ -57,6 +57,10 @@ impl KeyValue for SlowLog {
         self.log.sync()
     }
 
+    fn is_damaged(&self) -> bool {
+        self.log.is_damaged()
+    }
+
     fn is_poisoned(&self) -> bool {
         self.log.is_poisoned()
     }

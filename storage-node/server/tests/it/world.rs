@@ -338,6 +338,11 @@ impl World {
         world
     }
 
+    /// A cluster whose first node has not started.
+    pub(crate) fn unstarted() -> Self {
+        Self::empty(together, |_| {}, None)
+    }
+
     /// The disks of a first node, and nobody yet.
     fn empty(
         place: fn(NodeId) -> Place,
@@ -433,6 +438,15 @@ impl World {
 
     /// The same, unless it does not start.
     pub(crate) async fn try_launch(&mut self, id: NodeId) -> Result<(), StartError> {
+        self.try_launch_on(id, self.stores(id)).await
+    }
+
+    /// Starts a node on these stores instead of its disks.
+    pub(crate) async fn try_launch_on(
+        &mut self,
+        id: NodeId,
+        stores: Stores,
+    ) -> Result<(), StartError> {
         let newest = self.links.running();
         let newest = newest.iter().filter_map(|node| node.current_map());
         let newest = newest.max_by_key(|map| map.epoch).map(|map| (*map).clone());
@@ -450,7 +464,7 @@ impl World {
             background: self.runtime.clone(),
         };
         let node = start(
-            self.disks[&id].stores(&self.volume_syncs),
+            stores,
             membership,
             network,
             addresses(id),
@@ -469,6 +483,13 @@ impl World {
 
     /// A new node joins and starts.
     pub(crate) async fn join(&mut self) -> NodeId {
+        let id = self.admit().await;
+        self.launch(id).await;
+        id
+    }
+
+    /// Gives a new node its id and disks, without starting it.
+    pub(crate) async fn admit(&mut self) -> NodeId {
         let place = (self.place)(NodeId(self.disks.len() as u64 + 1));
         let request = Request {
             id: RequestId::random(&*self.runtime.random),
@@ -486,7 +507,6 @@ impl World {
             panic!("{joined:?}")
         };
         self.add_disks(id);
-        self.launch(id).await;
         id
     }
 

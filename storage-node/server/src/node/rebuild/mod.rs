@@ -10,6 +10,7 @@
 //! A store whose files are damaged is beyond this, since what is damaged comes up again when the
 //! store moves it: the node ends, and its next start sets the store aside and begins with an
 //! empty one. So is a damaged log, which no other node can give back: such a node is replaced.
+//! The only node of a cluster has no copy to fetch, and ends on any damage.
 
 mod copies;
 mod metrics;
@@ -23,7 +24,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use raft::{Fault, SnapshotWrite};
 use runtime::run_blocking;
-use storage_node_api::map::{ClusterMap, METADATA_GROUP, Node as Peer};
+use storage_node_api::map::{CLUSTER_GROUP, ClusterMap, METADATA_GROUP, Node as Peer};
 use storage_node_api::node::{Node, NodeFailure};
 use storage_node_api::rebuild::{ReplicaError, ReplicaOrder, ReplicaPart, Stage};
 use storage_node_api::{GroupId, NodeId};
@@ -87,9 +88,12 @@ pub(super) async fn run(node: Weak<StorageNode>) {
         if strong.has_ended() {
             return;
         }
+        // Damage also fails writes, and has the more exact message.
+        strong.check_log().await;
+        strong.check_store().await;
         strong.check_writes().await;
         strong.find_stopped().await;
-        strong.check_store().await;
+        strong.check_suspect_metadata().await;
         let clock = Arc::clone(&strong.parts.runtime.clock);
         let rebuilds = Arc::clone(&strong.parts.rebuilds);
         if let Some(group) = rebuilds.next(clock.monotonic()) {
@@ -140,11 +144,34 @@ impl StorageNode {
             .await;
     }
 
-    /// Ends the node if its store of states is damaged and others have what is in it.
+    /// Logs a failed read of the metadata database. Damage leads to a check of all of it.
+    pub(super) fn report_metadata_fault(&self, fault: &storage_node_metadata::Fault) {
+        let error = chain(fault);
+        tracing::error!(%error, "a replica cannot read its metadata database");
+        if fault.is_damage() {
+            self.parts.rebuilds.suspect_metadata();
+        }
+    }
+
+    /// The read that failed may have been of a database that has been replaced since.
+    async fn check_suspect_metadata(&self) {
+        let rebuilds = &self.parts.rebuilds;
+        if rebuilds.take_suspicion()
+            && !rebuilds.is_pending(METADATA_GROUP)
+            && let Err(reason) = self.check_facts().await
+        {
+            self.distrust(METADATA_GROUP, reason).await;
+        }
+    }
+
+    /// Ends the node if its state store is damaged, and either others have a copy or there are no others.
     async fn check_store(&self) {
         let Some(map) = self.current_map().filter(|_| self.parts.state.is_damaged()) else {
             return;
         };
+        if self.is_only_node(&map) {
+            return self.end_without_copy(CLUSTER_GROUP).await;
+        }
         let (links, clock) = (&*self.parts.peers, &*self.parts.runtime.clock);
         let begins = |group: GroupId| self.parts.raft.begins(raft::GroupId(group.0));
         if !others_have(&states_of(&map), &begins, self.id(), &map, links, clock).await {
@@ -159,9 +186,8 @@ impl StorageNode {
 
     async fn rebuild(self: &Arc<Self>, group: GroupId) -> Result<(), RebuildFailure> {
         let map = self.current_map().ok_or(RebuildFailure::NoSource)?;
-        if map.nodes.len() == 1 && !self.parts.scrubbing.distrusts(group) {
-            // What made it stop may have passed, and nobody else could give a copy.
-            return self.open_again(group, self.id()).await;
+        if self.is_only_node(&map) {
+            return self.reopen_or_end(group).await;
         }
         let mut failure = RebuildFailure::NoSource;
         for peer in self.sources(group, &map).await {
@@ -171,6 +197,23 @@ impl StorageNode {
             }
         }
         Err(failure)
+    }
+
+    fn is_only_node(&self, map: &ClusterMap) -> bool {
+        matches!(&map.nodes[..], [only] if only.id == self.id())
+    }
+
+    /// Reopens a replica of the only node, because what stopped it may have passed. Ends the node if
+    /// the replica is damaged.
+    async fn reopen_or_end(self: &Arc<Self>, group: GroupId) -> Result<(), RebuildFailure> {
+        if !self.parts.scrubbing.distrusts(group) {
+            match self.open_again(group, self.id()).await {
+                Err(RebuildFailure::Wrong { reason, .. }) => self.distrust(group, reason).await,
+                opened => return opened,
+            }
+        }
+        self.end_without_copy(group).await;
+        Ok(())
     }
 
     /// The other nodes that answer: the group's leader first, then whoever says to have the group.

@@ -1,4 +1,5 @@
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -20,6 +21,8 @@ pub(crate) struct Rebuilds {
     metrics: Metrics,
     state: Mutex<State>,
     woken: Notify,
+    /// Whether a read has found damage in the metadata database since its last check.
+    metadata_suspect: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -44,6 +47,7 @@ impl Rebuilds {
             metrics,
             state: Mutex::default(),
             woken: Notify::new(),
+            metadata_suspect: AtomicBool::new(false),
         }
     }
 
@@ -74,6 +78,17 @@ impl Rebuilds {
         self.metrics.pending(state.report.pending.len());
         drop(state);
         self.woken.notify_one();
+    }
+
+    /// Requests a check of the metadata database.
+    pub(super) fn suspect_metadata(&self) {
+        self.metadata_suspect.store(true, Ordering::Release);
+        self.woken.notify_one();
+    }
+
+    /// Whether a check of the metadata database was requested since the last call.
+    pub(super) fn take_suspicion(&self) -> bool {
+        self.metadata_suspect.swap(false, Ordering::AcqRel)
     }
 
     /// Whether the replica waits to be rebuilt.

@@ -117,7 +117,7 @@ impl StorageNode {
     }
 
     /// Takes a replica that is wrong out of service until it is rebuilt, also by a later start.
-    async fn distrust(&self, group: GroupId, reason: String) {
+    pub(in crate::node) async fn distrust(&self, group: GroupId, reason: String) {
         let reason =
             format!("{reason}; it is not served until it is rebuilt from another node's replica");
         tracing::error!(group.id = group.0, %reason, "a replica cannot be trusted");
