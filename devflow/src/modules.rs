@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
+use backup::Holders;
 use ci_actions::ActionsModule;
 use ci_artifacts::Artifacts;
 use ci_checks::Checks;
@@ -96,11 +97,14 @@ static PACKAGE_TYPES: LazyLock<Vec<&dyn Format>> = LazyLock::new(|| {
 
 type Modules = Vec<Box<dyn Module>>;
 
+/// The state of the storage nodes, and their chunks if this process can search them.
+type Nodes = (Arc<dyn ClusterSource>, Option<Arc<dyn Holders>>);
+
 /// Returns the feature modules in the order of their navigation entries, and the one that serves runners.
 pub(crate) fn features(
     state: &Arc<AppState>,
     config: &Config,
-    cluster: Arc<dyn ClusterSource>,
+    nodes: Nodes,
 ) -> anyhow::Result<(Modules, Dispatch)> {
     config.registry.validate()?;
     let registry = Registry::new(state, config.registry.clone());
@@ -146,12 +150,12 @@ pub(crate) fn features(
         Box::new(RegistryModule::new(&registry)),
         Box::new(UpstreamModule::new(&upstreams)),
         Box::new(ProtocolModule::new(&packages)),
-        Box::new(ManagementModule::new(&packages).with_cluster(cluster.clone())),
+        Box::new(ManagementModule::new(&packages).with_cluster(nodes.0.clone())),
         Box::new(RegistriesModule::new(&packages)),
         Box::new(TrustModule::new(&packages, http.clone())),
         Box::new(LifecycleModule::new(&packages, http.clone())),
     ];
-    modules.extend(admin(&findings, (config, &http), cluster, sso, &analyzer)?);
+    modules.extend(admin(&findings, (config, &http), nodes, sso, &analyzer)?);
     modules.extend(guarded_pulls(state, &packages, images));
     modules.extend(issue_tracking(&tracker, &engine));
     let logs = Logs::new(&engine, http.clone());
@@ -186,7 +190,7 @@ impl SiteCheck for AdvisoryCheck {
     }
 }
 
-/// The warning of the administration's overview about scheduled backups.
+/// The warning of the administration's overview about lost content and scheduled backups.
 #[derive(Debug)]
 struct BackupCheck(BackupsModule);
 
@@ -421,7 +425,7 @@ fn scanning(
 fn admin(
     findings: &Findings,
     (config, http): (&Config, &HttpClient),
-    cluster: Arc<dyn ClusterSource>,
+    (cluster, holders): Nodes,
     sso: SsoModule,
     analyzer: &Analyzer,
 ) -> anyhow::Result<Modules> {
@@ -431,6 +435,7 @@ fn admin(
         state,
         config.read_backup()?,
         objects::options_from_environment(crate::config::environment()),
+        holders,
     )
     .map_err(anyhow::Error::msg)?;
     let site = Site {

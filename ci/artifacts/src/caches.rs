@@ -119,6 +119,11 @@ impl Artifacts {
                 let Some(cache) = self.db.fetch_optional::<Archive>(query).await? else {
                     continue;
                 };
+                // The job then saves it again.
+                if self.blobs.is_lost(&cache.reference()).await? {
+                    self.delete(&[cache]).await?;
+                    continue;
+                }
                 if now.since(cache.last_used()) >= USE_PRECISION {
                     let touch = "UPDATE ci_archives SET expires = $2 WHERE id = $1";
                     self.db

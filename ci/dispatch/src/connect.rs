@@ -84,7 +84,7 @@ impl<E: ToFailure> From<E> for ConnectError {
             Failure::Conflict => Code::AlreadyExists,
             Failure::Throttled | Failure::Full => Code::ResourceExhausted,
             Failure::Overloaded | Failure::Unavailable | Failure::Uncertain => Code::Unavailable,
-            Failure::Internal => Code::Internal,
+            Failure::Lost | Failure::Internal => Code::Internal,
         };
         Self::new(code, public_message(&error))
     }

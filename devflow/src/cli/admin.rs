@@ -27,8 +27,12 @@ pub(crate) enum AdminCommand {
     Cold(ColdArguments),
     /// Rebuild a cluster from one surviving node after its quorum is permanently lost
     Recover(RecoverArguments),
-    /// List repositories and blobs with lost chunks, and what a recovery discarded
+    /// List the repositories, packages and files with lost content, and what a recovery discarded
     Lost(LostArguments),
+    /// Take the lost content, and nothing else, from backups
+    ///
+    /// The site may be running. Without a destination, the command uses backup.destination.
+    Repair(RepairArguments),
     /// Create and list accounts, and reset passwords and two-factor authentication
     ///
     /// No account's password is needed. --data is the directory of `devflow serve`, running or
@@ -240,4 +244,13 @@ pub(crate) struct LostArguments {
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
+}
+
+#[derive(Debug, Args)]
+#[command(mut_arg("destination", |it| it.required(false)))]
+pub(crate) struct RepairArguments {
+    #[command(flatten)]
+    pub(crate) common: ForgeArguments,
+    #[command(flatten)]
+    pub(crate) store: DestinationArguments,
 }

@@ -18,8 +18,8 @@ use clap::{Args, Parser, Subcommand};
 pub(crate) use access::{AuthorityCommand, CertificateCommand, OnCluster, ResidencyCommand};
 pub(crate) use admin::{
     AdminCommand, BackupCommand, ColdArguments, DestinationArguments, LostArguments,
-    PruneArguments, RecoverArguments, RestoreArguments, StoreArguments, TakeArguments,
-    VerifyBackupArguments,
+    PruneArguments, RecoverArguments, RepairArguments, RestoreArguments, StoreArguments,
+    TakeArguments, VerifyBackupArguments,
 };
 use cluster::share;
 pub(crate) use cluster::{

@@ -82,7 +82,11 @@ impl Alone<ForgeStorage> {
             links,
             storage,
         } = Alone::start_tier(config, directory, runtime.clone(), registry).await?;
-        match database::open(config, startup.wrap(storage), runtime).await {
+        let opened = tokio::select! {
+            opened = database::open(config, startup.wrap(storage), runtime) => opened,
+            reason = node.ended() => Err(anyhow::Error::msg(reason)),
+        };
+        match opened {
             Ok(storage) => Ok(Self {
                 node,
                 links,

@@ -19,13 +19,14 @@ use storage_node_client::remote::RemoteLinks;
 use storage_node_client::tier::{Links, NoPeers};
 
 use super::access;
+use super::admin::lost;
+use super::admin::request::NodeRequest;
 use super::admin::secrets::generate_key;
 use super::identity::{
     INVITATION, Invitation, Place, check_certificate, directory, load, renew, save,
 };
 use super::{
     block_on, cluster_demo, collect, formation, node, policy, progress, scrub, slots, status,
-    verify,
 };
 use crate::cli::{
     ClusterCommand, InitArguments, InviteArguments, JoinArguments, NodeAddresses, Role,
@@ -43,15 +44,15 @@ pub(crate) fn run(command: &ClusterCommand) -> anyhow::Result<()> {
         ClusterCommand::Invite(arguments) => invite(arguments),
         ClusterCommand::Join(arguments) => join(arguments),
         ClusterCommand::Status(arguments) => {
-            let data = Config::load(&arguments.common, None)?.data;
+            let (config, as_json) = (Config::load(&arguments.common, None)?, arguments.json);
             match arguments.watch {
-                true => block_on(progress::watch(data)),
-                false => block_on(status::show(data, arguments.json)),
+                true => block_on(progress::watch(config.data)),
+                false => block_on(run_on_nodes(&config, NodeRequest::Status { as_json })),
             }
         }
         ClusterCommand::Verify(arguments) => {
-            let data = Config::load(&arguments.common, None)?.data;
-            block_on(verify::all(data))
+            let config = Config::load(&arguments.common, None)?;
+            block_on(run_on_nodes(&config, NodeRequest::Verify))
         }
         ClusterCommand::Certificate(it) => {
             block_on(access::certificate::run(&it.common, &it.command))
@@ -64,15 +65,15 @@ pub(crate) fn run(command: &ClusterCommand) -> anyhow::Result<()> {
         ClusterCommand::Slots(command) => block_on(slots::run(command)),
         ClusterCommand::Transfer(arguments) => block_on(node::transfer(arguments)),
         ClusterCommand::Scrub(arguments) => {
-            let data = Config::load(&arguments.common, None)?.data;
+            let config = Config::load(&arguments.common, None)?;
             let order = scrub::Order {
                 node: arguments.node,
                 fast: arguments.fast,
             };
-            block_on(scrub::run(data, order))
+            block_on(run_on_nodes(&config, NodeRequest::Scrub(order)))
         }
         ClusterCommand::Collect(arguments) => {
-            let data = Config::load(&arguments.common, None)?.data;
+            let config = Config::load(&arguments.common, None)?;
             let order = match (arguments.status, arguments.dry_run) {
                 (true, _) => collect::Order::Status,
                 (_, true) => collect::Order::DryRun,
@@ -80,9 +81,22 @@ pub(crate) fn run(command: &ClusterCommand) -> anyhow::Result<()> {
                     fast: arguments.fast,
                 },
             };
-            block_on(collect::run(data, order))
+            block_on(run_on_nodes(&config, NodeRequest::Collect(order)))
         }
     }
+}
+
+/// Runs a request. If it has found damage, names what is lost and fails.
+async fn run_on_nodes(config: &Config, request: NodeRequest) -> anyhow::Result<()> {
+    let damage = request.run(config).await?;
+    if damage.is_empty() {
+        return Ok(());
+    }
+    match Box::pin(lost::report(config, false)).await {
+        Ok(report) => println!("{report}"),
+        Err(error) => eprintln!("cannot name what is lost, run `devflow admin lost`: {error:#}"),
+    }
+    anyhow::bail!(damage)
 }
 
 /// Checks a new node's addresses and returns its record. The advertised name need not resolve yet.

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::io::{IsTerminal, Write};
-use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -16,10 +15,6 @@ use storage_node_api::order::{Answer, Command, Query, Refusal, Reply, Request};
 use storage_node_api::{Generation, NodeId, ReadPoint, RequestId};
 use storage_node_client::tier::Links;
 
-use super::admin::socket;
-use super::admin::store::Printed;
-use super::cluster::links;
-use super::identity;
 use super::policy::propose;
 use super::status::newest_map;
 
@@ -34,7 +29,7 @@ const START_PATIENCE: Duration = Duration::from_secs(10);
 
 /// The operation of the command, in the form that the admin socket carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Order {
+pub(crate) enum Order {
     /// Runs a collection, without pauses if `fast`.
     Cycle { fast: bool },
     /// Counts what a collection would remove.
@@ -47,20 +42,6 @@ type Reports = BTreeMap<NodeId, CollectReport>;
 
 /// Receives the command's output, line by line.
 pub(super) type Output<'a> = &'a dyn Progress;
-
-/// Runs the command against a cluster, or passes it to the `devflow serve` of the data directory.
-pub(super) async fn run(data: PathBuf, order: Order) -> anyhow::Result<()> {
-    if let Some(server) = socket::connect(&data).await? {
-        return socket::ask(server, &order).await;
-    }
-    ensure!(
-        identity::directory(&data).exists() || !data.join("node").exists(),
-        "no server is running on {}: start `devflow serve` first",
-        data.display()
-    );
-    let runtime = Runtime::real();
-    execute(&*links(&data, &runtime)?, order, &runtime, &Printed).await
-}
 
 pub(super) async fn execute(
     links: &dyn Links,

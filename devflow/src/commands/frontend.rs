@@ -146,8 +146,9 @@ pub(super) async fn serve(
         state.reads.enable(Arc::clone(readers));
     }
     let gauges = Box::pin(gauges::from_database(&state, &config, &mut registry)?);
+    let holders = Arc::new(super::holders::Nodes::new(Arc::clone(&links)));
     let cluster = Arc::new(LinkedCluster::new(&state, links));
-    let (features, dispatch) = crate::modules::features(&state, &config, cluster)?;
+    let (features, dispatch) = crate::modules::features(&state, &config, (cluster, Some(holders)))?;
     let git = frontend_git::GitModule::new(&state);
     let mut modules = crate::modules::base(&state, &git);
     modules.extend(features);

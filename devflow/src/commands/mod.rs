@@ -19,6 +19,7 @@ mod gauges;
 pub(crate) mod git;
 mod grow;
 mod health;
+mod holders;
 mod holds;
 mod identity;
 pub(crate) mod import;

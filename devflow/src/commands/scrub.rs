@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::io::{IsTerminal, Write};
-use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use runtime::Runtime;
+use serde::{Deserialize, Serialize};
 use storage_node_api::NodeId;
 use storage_node_api::map::Node as MapNode;
 use storage_node_api::scrub::{Faults, ScrubOrder, ScrubReport};
 use storage_node_client::tier::Links;
 
-use super::cluster::links;
+use super::collect::Output;
 use super::status::newest_map;
 
 /// How often the nodes are asked how far they are.
@@ -24,7 +24,8 @@ const SILENCES: u32 = 60;
 const REPAIR_PATIENCE: Duration = Duration::from_secs(30);
 
 /// What is to be scrubbed, and how.
-pub(super) struct Order {
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Order {
     /// The only node, or all.
     pub(super) node: Option<u64>,
     /// Without pauses.
@@ -32,11 +33,14 @@ pub(super) struct Order {
 }
 
 /// Orders a pass and shows how it goes until all nodes are through and what
-/// they found is repaired. Fails if something is not.
-pub(super) async fn run(data: PathBuf, order: Order) -> anyhow::Result<()> {
-    let runtime = Runtime::real();
-    let links = links(&data, &runtime)?;
-    let map = newest_map(&*links).await?;
+/// they found is repaired. Returns what is left to do, or nothing.
+pub(super) async fn run(
+    links: &dyn Links,
+    order: Order,
+    runtime: &Runtime,
+    out: Output<'_>,
+) -> anyhow::Result<String> {
+    let map = newest_map(links).await?;
     let mut nodes = map.nodes;
     if let Some(only) = order.node {
         nodes.retain(|node| node.id == NodeId(only));
@@ -51,21 +55,21 @@ pub(super) async fn run(data: PathBuf, order: Order) -> anyhow::Result<()> {
         link.scrub(start).await.with_context(asked)?;
         before.insert(node.id, known);
     }
-    let reports = follow(&*links, &nodes, &runtime).await?;
+    let reports = follow(links, &nodes, runtime).await?;
     let mut lost = 0;
     for (node, report) in &reports {
         let known = before.get(node).cloned().unwrap_or_default();
-        println!("node {node}: {}", summary(report, &known));
+        out.say(&format!("node {node}: {}", summary(report, &known)));
         lost += report.quarantined + report.replicas.len() as u64;
         for fault in &report.replicas {
-            println!("  group {}: {}", fault.group, fault.reason);
+            out.say(&format!("  group {}: {}", fault.group, fault.reason));
         }
     }
-    ensure!(
-        lost == 0,
-        "not everything is intact: `devflow cluster status` says what is being repaired, the nodes' logs say which chunks are lost"
-    );
-    Ok(())
+    Ok(match lost {
+        0 => String::new(),
+        _ => "not everything is intact: `devflow cluster status` says what is being repaired"
+            .to_owned(),
+    })
 }
 
 /// Waits until all passes are complete and nothing is left to repair that can be.

@@ -4,6 +4,7 @@ use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use storage_node_server::directory::DataDirectory;
 
+use super::admin::request::Tier;
 use super::admin::socket;
 use super::alone::Alone;
 use super::gauges::watch_node;
@@ -40,7 +41,7 @@ async fn serve(mut config: Config, is_attached: bool) -> anyhow::Result<()> {
     watch_node(&alone.node, &config, &runtime, &mut registry);
     alone.storage.register_metrics(&mut registry);
     let orders = socket::listen(directory.path())?;
-    let tier = socket::Tier {
+    let tier = Tier {
         domains: config.frontend.domains.clone(),
         storage: alone.storage.clone(),
         links: alone.links.clone(),

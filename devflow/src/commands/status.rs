@@ -1,7 +1,6 @@
 //! `devflow cluster status`.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -19,8 +18,7 @@ use storage_node_api::{GroupId, NodeId, Timestamp};
 use storage_node_client::tier::Links;
 use storage_node_server::start::{Contradiction, Location};
 
-use super::cluster::links;
-use super::collect;
+use super::collect::{self, Output};
 use super::health;
 use super::holds::Holds;
 use super::progress::Progress;
@@ -30,18 +28,18 @@ use super::slots;
 use super::verdict::{Verdict, newest_replicas};
 
 /// Prints the status of every node in the cluster map.
-pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
-    let runtime = Runtime::real();
-    let links = links(&data, &runtime)?;
-    let map = newest_map(&*links).await?;
+pub(super) async fn show(
+    links: &dyn Links,
+    runtime: &Runtime,
+    as_json: bool,
+    out: Output<'_>,
+) -> anyhow::Result<()> {
+    let map = newest_map(links).await?;
     let now = runtime.clock.now();
-    let requests = map
-        .nodes
-        .iter()
-        .map(|node| NodeReport::fetch(&*links, node));
+    let requests = map.nodes.iter().map(|node| NodeReport::fetch(links, node));
     let (members, holds, mut nodes) = tokio::join!(
-        Progress::ask(&*links, &map),
-        Holds::ask(&*links, &map, now),
+        Progress::ask(links, &map),
+        Holds::ask(links, &map, now),
         join_all(requests)
     );
     let statuses: Vec<_> = nodes
@@ -52,11 +50,10 @@ pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
     let problems = nodes.iter().flat_map(NodeReport::problems).collect();
     let verdict = Verdict::new(&map, &statuses, problems);
     if as_json {
-        join_all(nodes.iter_mut().map(|node| node.add_sql_hash(&*links))).await;
+        join_all(nodes.iter_mut().map(|node| node.add_sql_hash(links))).await;
         let nodes: Vec<Value> = nodes.iter().map(|report| report.json(&members)).collect();
-        println!(
-            "{}",
-            json!({
+        out.say(
+            &json!({
                 "verdict": verdict.state(),
                 "summary": verdict.to_string(),
                 "problems": verdict.problems,
@@ -69,23 +66,23 @@ pub(super) async fn show(data: PathBuf, as_json: bool) -> anyhow::Result<()> {
                 "without_quorum": stuck.iter().map(|(group, _, _)| group.0).collect::<Vec<_>>(),
                 "backups": holds.json(),
             })
+            .to_string(),
         );
     } else {
-        println!("{verdict}");
-        println!(
+        out.say(&verdict.to_string());
+        out.say(&format!(
             "cluster {}, map epoch {}, machine version {}",
             map.cluster, map.epoch, map.machine_version
-        );
+        ));
         let lines = [slots::moving(&map), holds.line(now)];
-        lines
-            .into_iter()
-            .flatten()
-            .for_each(|line| println!("{line}"));
+        lines.into_iter().flatten().for_each(|line| out.say(&line));
         for report in &nodes {
-            report.print(&members, now);
+            report.print(&members, now, out);
         }
         for (group, answering, voters) in &stuck {
-            println!("group {group}  NO QUORUM: {answering} of {voters} voters answer");
+            out.say(&format!(
+                "group {group}  NO QUORUM: {answering} of {voters} voters answer"
+            ));
         }
     }
     ensure!(
@@ -208,31 +205,31 @@ impl<'a> NodeReport<'a> {
         json
     }
 
-    fn print(&self, members: &Progress, now: Timestamp) {
+    fn print(&self, members: &Progress, now: Timestamp, out: Output<'_>) {
         match &self.status {
-            None => println!(
+            None => out.say(&format!(
                 "node {}  {}  does not answer",
                 self.node.id, self.node.control
-            ),
-            Some(status) => print(self, status, members.is_whole(self.node.id)),
+            )),
+            Some(status) => print(self, status, members.is_whole(self.node.id), out),
         }
         let Node { region, zone, .. } = self.node;
-        println!("  location   region {region}, zone {zone}");
+        out.say(&format!("  location   region {region}, zone {zone}"));
         if let Some(contradiction) = &self.contradiction {
-            println!("  location   {contradiction}");
+            out.say(&format!("  location   {contradiction}"));
         }
-        println!("  members    {}", members.line(self.node.id));
+        out.say(&format!("  members    {}", members.line(self.node.id)));
         if let Some(report) = &self.health {
-            println!("  health     {}", health::line(report));
+            out.say(&format!("  health     {}", health::line(report)));
         }
         for line in self.rebuild.iter().flat_map(rebuild::lines) {
-            println!("  rebuild    {line}");
+            out.say(&format!("  rebuild    {line}"));
         }
         if let Some(scrub) = &self.scrub {
-            print_scrub(scrub, now);
+            print_scrub(scrub, now, out);
         }
         if let Some(report) = &self.collected {
-            println!("  collect    {}", collect::line(report));
+            out.say(&format!("  collect    {}", collect::line(report)));
         }
     }
 }
@@ -257,21 +254,21 @@ pub(super) async fn newest_map(links: &dyn Links) -> anyhow::Result<ClusterMap> 
     newest.context("no node of the cluster answered: check that the nodes are running and that their names resolve, and that this directory's certificate is not revoked")
 }
 
-fn print(report: &NodeReport<'_>, status: &NodeStatus, is_whole: bool) {
+fn print(report: &NodeReport<'_>, status: &NodeStatus, is_whole: bool, out: Output<'_>) {
     let address = &report.node.control;
     let missing = match status.missing_chunks {
         Some(0) if is_whole => "lacks none".to_owned(),
         None | Some(0) => "has yet to count what it lacks".to_owned(),
         Some(missing) => format!("lacks {missing}"),
     };
-    println!(
+    out.say(&format!(
         "node {}  {address}  {} chunks, {} MiB, {missing}, {} corrupt; {} MiB free",
         status.id,
         status.chunks,
         status.chunk_bytes >> 20,
         status.corrupt_chunks,
         status.available_bytes >> 20,
-    );
+    ));
     for group in &status.groups {
         let leader = group
             .leader
@@ -280,18 +277,18 @@ fn print(report: &NodeReport<'_>, status: &NodeStatus, is_whole: bool) {
             .lags
             .get(&group.group)
             .map_or("unknown".to_owned(), |lag| format!("{} s", lag.as_secs()));
-        println!(
+        out.say(&format!(
             "  group {:<4} {leader}, term {}, applied {} of {}, {} voters, lag {lag}",
             group.group,
             group.term,
             group.applied,
             group.committed,
             group.voters.len()
-        );
+        ));
     }
 }
 
-fn print_scrub(scrub: &ScrubReport, now: Timestamp) {
+fn print_scrub(scrub: &ScrubReport, now: Timestamp, out: Output<'_>) {
     let last = match scrub.last_full_pass {
         Some(last) => format!("last full pass {} h ago", now.since(last).as_secs() / 3600),
         None => "no full pass yet".to_owned(),
@@ -301,16 +298,16 @@ fn print_scrub(scrub: &ScrubReport, now: Timestamp) {
     } else {
         last
     };
-    println!(
+    out.say(&format!(
         "  scrub      {pass}; found {}; {} quarantined, being replaced, {} on no other node, {} replaced; {} chunks belong elsewhere",
         faults(&scrub.faults, &Faults::default()),
         scrub.quarantined.saturating_sub(scrub.lost),
         scrub.lost,
         scrub.repaired,
         scrub.surplus,
-    );
+    ));
     for fault in &scrub.replicas {
-        println!("  group {:<4} {}", fault.group, fault.reason);
+        out.say(&format!("  group {:<4} {}", fault.group, fault.reason));
     }
 }
 

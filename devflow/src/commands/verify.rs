@@ -1,11 +1,8 @@
 //! `devflow cluster verify`: the proof that every node has what it should.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
-use anyhow::ensure;
 use chunking::{ChunkId, ChunkRef};
-use runtime::Runtime;
 use storage_node_api::limits::{CHUNK_BATCH, PUT_BATCH_BYTES};
 use storage_node_api::map::{ClusterMap, Node as MapNode};
 use storage_node_api::order::{Answer, Query};
@@ -13,7 +10,7 @@ use storage_node_api::placement::Placement;
 use storage_node_api::{DedupDomain, GroupId, ReadPoint};
 use storage_node_client::tier::Links;
 
-use super::cluster::links;
+use super::collect::Output;
 use super::status::newest_map;
 
 /// What one node was found to hold.
@@ -25,26 +22,26 @@ struct Found {
 }
 
 /// Reads every live chunk from every node that placement names, and checks it
-/// against its id. Fails if one is missing or damaged.
-pub(super) async fn all(data: PathBuf) -> anyhow::Result<()> {
-    let runtime = Runtime::real();
-    let links = links(&data, &runtime)?;
-    let map = newest_map(&*links).await?;
+/// against its id. Returns how many are missing or damaged, or nothing.
+pub(super) async fn all(links: &dyn Links, out: Output<'_>) -> anyhow::Result<String> {
+    let map = newest_map(links).await?;
     let mut faults = 0;
     // Nothing is placed on a node that is drained.
     for node in map.nodes.iter().filter(|node| !node.draining) {
-        let found = check_node(&*links, &map, node).await?;
-        println!(
+        let found = check_node(links, &map, node).await?;
+        out.say(&format!(
             "node {}: {} chunks read and intact ({} MiB), {} missing or damaged",
             node.id,
             found.intact,
             found.bytes >> 20,
             found.faults
-        );
+        ));
         faults += found.faults;
     }
-    ensure!(faults == 0, "{faults} chunks are missing or damaged");
-    Ok(())
+    Ok(match faults {
+        0 => String::new(),
+        _ => format!("{faults} chunks are missing or damaged"),
+    })
 }
 
 async fn check_node(links: &dyn Links, map: &ClusterMap, node: &MapNode) -> anyhow::Result<Found> {

@@ -47,7 +47,7 @@ impl Site {
         let steps = Arc::clone(&purge_steps);
         let builder = builder.runtime(runtime).modules(move |state| {
             let (modules, _) =
-                crate::modules::features(state, &config, Arc::new(NoCluster)).unwrap();
+                crate::modules::features(state, &config, (Arc::new(NoCluster), None)).unwrap();
             steps.get_or_init(|| modules.iter().flat_map(|it| it.purge_steps()).collect());
             modules
         });

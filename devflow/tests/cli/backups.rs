@@ -173,7 +173,7 @@ async fn recorded_runs_belong_to_a_destination_from_the_first_backup_that_it_has
         let config: integrations_backups::Config = serde_json::from_value(config).unwrap();
         let own = config.clone();
         let builder = TestForge::builder().modules(move |state| {
-            let module = BackupsModule::new(state, own.clone(), Vec::new());
+            let module = BackupsModule::new(state, own.clone(), Vec::new(), None);
             vec![Box::new(module.unwrap())]
         });
         let mut forge = builder.start().await;
@@ -183,7 +183,8 @@ async fn recorded_runs_belong_to_a_destination_from_the_first_backup_that_it_has
         let db = forge.forge.db.clone();
         db.execute(sql!(insert, present)).await.unwrap();
 
-        let module = BackupsModule::new(forge.frontend().state(), config, Vec::new()).unwrap();
+        let module =
+            BackupsModule::new(forge.frontend().state(), config, Vec::new(), None).unwrap();
         let assigned = async {
             let open = "SELECT count(*) FROM backup_runs WHERE destination IS NULL";
             while db.fetch_one::<u64>(sql!(open)).await.unwrap() > 0 {
@@ -204,4 +205,31 @@ async fn recorded_runs_belong_to_a_destination_from_the_first_backup_that_it_has
         assert_eq!(Value::from_iter(backups), expected, "{destination}");
         forge.stop().await;
     }
+}
+
+#[tokio::test]
+async fn administrators_are_told_what_is_lost_and_a_scheduled_backup_saves_the_rest() {
+    let Some(mut sink) = Sink::start("none").await else {
+        return;
+    };
+    let sandbox = Sandbox::new();
+    let mut server = start_with_mail(&sandbox, &sink);
+    let files = crate::damage::store(http_address(&server)).await;
+    server.stop().unwrap();
+    crate::damage::damage(&sandbox, &files[..1]);
+    server.restart().unwrap();
+    let run = back_up(&server, |_| true);
+    assert!(run["backup"].is_string(), "{run}");
+    assert!(
+        run["error"].as_str().unwrap().contains("widget.bin"),
+        "{run}"
+    );
+    let mails = [sink.next().await, sink.next().await].map(|it| format!("{it:?}"));
+    let is_about_loss = |it: &String| it.contains("Content is lost") && it.contains("widget");
+    assert!(mails.iter().any(is_about_loss), "{mails:?}");
+    assert!(
+        overview(&server)
+            .await
+            .contains("Content is lost: generic package")
+    );
 }

@@ -10,6 +10,7 @@ mod ci;
 mod cluster;
 mod collect;
 mod conformance;
+mod damage;
 mod database;
 mod demo;
 mod doctor;

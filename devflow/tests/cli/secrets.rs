@@ -55,12 +55,9 @@ async fn a_backup_and_a_restore_without_the_key_need_an_explicit_choice() {
     );
     let error = sandbox.fail("admin backup @/backups --data @/data", &[]);
     assert!(error.contains("--passphrase-file"), "{error}");
-    assert!(!sandbox.root().join("backups").exists());
+    assert!(error.contains("the backup was taken, but"), "{error}");
     let output = sandbox.run("admin backup @/backups --data @/data --encryption-key omit");
     assert!(output.contains("does not contain the encryption key"));
-    // A destination in use still gets its backup.
-    let error = sandbox.fail("admin backup @/backups --data @/data", &[]);
-    assert!(error.contains("the backup was taken, but"), "{error}");
 
     secrets(&sandbox, "new-key", "data");
     assert!(secrets(&sandbox, "rotate", "data").contains("older backups still need"));

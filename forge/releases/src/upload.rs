@@ -149,6 +149,12 @@ impl Context<Write> {
         file: &StagedFile,
     ) -> Result<Asset, ReleaseError> {
         self.recheck().await?;
+        if file.blob.is_repair
+            && let Some(old) = self.store.asset_by_name(release, &file.name).await?
+            && old.sha256 == file.blob.blob.digest.to_string()
+        {
+            return Ok(old);
+        }
         let uploader = self.viewer().account();
         self.store
             .add_asset(&self.repo, release, file, uploader, Vec::new())

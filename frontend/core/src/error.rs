@@ -99,7 +99,8 @@ pub fn status(failure: Failure) -> StatusCode {
             StatusCode::SERVICE_UNAVAILABLE
         }
         Failure::Full => StatusCode::INSUFFICIENT_STORAGE,
-        Failure::Internal => StatusCode::INTERNAL_SERVER_ERROR,
+        // Not 410, at which clients try their next source.
+        Failure::Lost | Failure::Internal => StatusCode::INTERNAL_SERVER_ERROR,
     }
 }
 

@@ -23,7 +23,7 @@ const MAX_RECIPIENTS: u32 = 200;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Level {
     Working = 0,
-    /// The newest backup lacks the key, or older ones were not pruned.
+    /// The newest backup lacks the key or lost content, or older ones were not pruned.
     Incomplete = 1,
     /// The last run made no backup, or backups are overdue.
     Failing = 2,
@@ -96,23 +96,34 @@ impl Backups {
             Level::Incomplete => "Backups need attention",
             Level::Failing => "Backups are failing",
         };
-        let select =
-            "SELECT id FROM users WHERE is_admin = 1 AND is_active = 1 ORDER BY id LIMIT $1";
-        let administrators: Vec<AccountId> = db.fetch_all(sql!(select, MAX_RECIPIENTS)).await?;
-        for account in administrators {
-            let mail = AlertMail {
-                account,
-                subject: subject.to_owned(),
-                text: format!("{}\n\nDestination: {}", status.text, self.destination),
-            };
-            mail.enqueue(db, &mut batch)?;
-        }
+        let text = format!("{}\n\nDestination: {}", status.text, self.destination);
+        mail_administrators(db, &mut batch, subject, &text).await?;
         match db.execute(batch).await {
             // Another frontend was first.
             Err(error) if error.failure() == Failure::Conflict => Ok(()),
             result => result.map(drop),
         }
     }
+}
+
+/// Adds the jobs that mail all administrators to a batch.
+pub(crate) async fn mail_administrators(
+    db: &Db,
+    batch: &mut Batch,
+    subject: &str,
+    text: &str,
+) -> Result<(), DbError> {
+    let select = "SELECT id FROM users WHERE is_admin = 1 AND is_active = 1 ORDER BY id LIMIT $1";
+    let administrators: Vec<AccountId> = db.fetch_all(sql!(select, MAX_RECIPIENTS)).await?;
+    for account in administrators {
+        let mail = AlertMail {
+            account,
+            subject: subject.to_owned(),
+            text: text.to_owned(),
+        };
+        mail.enqueue(db, batch)?;
+    }
+    Ok(())
 }
 
 /// The job that mails one administrator.
@@ -140,7 +151,7 @@ pub(crate) async fn send(state: Arc<AppState>, job: AlertMail) -> Result<Progres
     let mail = Mail {
         to: user.email.clone(),
         subject: job.subject,
-        body: format!("Hello,\n\n{text}\nRuns: {url}{PATH}\n\n-- \nDevFlow Code, {url}\n"),
+        body: format!("Hello,\n\n{text}\nDetails: {url}{PATH}\n\n-- \nDevFlow Code, {url}\n"),
         ..Mail::default()
     };
     match mailer.send(&state.runtime, &mail).await {

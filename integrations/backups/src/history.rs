@@ -7,6 +7,9 @@ use serde::Deserialize;
 /// The runs that are kept, besides each destination's last successful and last verified one.
 const KEPT_RUNS: u32 = 50;
 
+/// The error of a run that never ended.
+const INTERRUPTED: &str = "the run was interrupted";
+
 pub(crate) const SCHEMA: Schema = Schema {
     module: "backups",
     migrations: &[
@@ -19,6 +22,10 @@ pub(crate) const SCHEMA: Schema = Schema {
             "destinations",
             "ALTER TABLE backup_runs ADD COLUMN destination TEXT; \
          CREATE TABLE backup_alerts (destination TEXT NOT NULL PRIMARY KEY, level BIGINT NOT NULL)",
+        ),
+        (
+            "lost content",
+            "CREATE TABLE lost_content (name TEXT NOT NULL PRIMARY KEY)",
         ),
     ],
 };
@@ -100,11 +107,15 @@ impl Run {
         let trim = "DELETE FROM backup_runs WHERE started NOT IN (SELECT started FROM backup_runs ORDER BY started DESC LIMIT $1) \
              AND started NOT IN (SELECT max(started) FROM backup_runs WHERE backup IS NOT NULL GROUP BY destination, is_verified)";
         db.execute(vec![
-            sql!("UPDATE backup_runs SET finished = $1, error = 'the run was interrupted' WHERE finished IS NULL", run.started),
+            sql!("UPDATE backup_runs SET finished = $1, error = $2 WHERE finished IS NULL", run.started, INTERRUPTED),
             sql!("INSERT INTO backup_runs (started, written_bytes, is_verified, is_removed, destination) VALUES ($1, 0, 0, 0, $2)", run.started, destination),
             sql!(trim, KEPT_RUNS),
         ]).await?;
         Ok(run)
+    }
+
+    pub(crate) fn was_interrupted(&self) -> bool {
+        self.error.as_deref() == Some(INTERRUPTED)
     }
 
     pub(crate) async fn save(&self, db: &Db) -> Result<(), DbError> {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use axum::Router;
-use backup::Location;
+use backup::{Holders, Location};
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use platform_db::{DbError, ReadPoint, Schema};
@@ -15,6 +15,7 @@ use runtime::Timestamp;
 
 use crate::alert::{self, Level};
 use crate::history::{self, Run};
+use crate::lost::{self, Search};
 use crate::run::Task;
 use crate::{Config, KeyError, routes};
 
@@ -33,6 +34,7 @@ pub(crate) struct Backups {
     pub(crate) destination: String,
     /// The options of the object store, of which later ones override earlier ones.
     pub(crate) options: Vec<(String, Password)>,
+    search: Option<Arc<Search>>,
     started: Timestamp,
     age: Gauge,
     overdue: Gauge,
@@ -101,18 +103,26 @@ impl Backups {
 }
 
 impl BackupsModule {
-    /// Creates the module. `environment` holds the object store's options from variables.
+    /// Creates the module. `environment` holds the object store's options from variables. Without `holders`, it does not
+    /// search for lost content.
     pub fn new(
         state: &Arc<AppState>,
         config: Config,
         environment: Vec<(String, String)>,
+        holders: Option<Arc<dyn Holders>>,
     ) -> Result<Self, String> {
         let location = config.location()?;
         let environment = environment.into_iter();
         let mut options = Vec::from_iter(environment.map(|(name, value)| (name, Password(value))));
         options.extend(config.options.clone());
         let destination = location.as_ref().map(|it| destination_name(it, &options));
+        let search = holders.map(|holders| Search {
+            forge: state.forge.clone(),
+            holders,
+            last: (0, Timestamp(0)).into(),
+        });
         Ok(Self(Arc::new(Backups {
+            search: search.map(Arc::new),
             state: Arc::clone(state),
             destination: destination.unwrap_or_default(),
             location,
@@ -135,10 +145,20 @@ impl BackupsModule {
             && !self.0.is_overdue(&runs))
     }
 
-    /// Returns a sentence about what is wrong with the backups that this frontend schedules.
+    /// Returns a sentence about lost content, and one about what is wrong with the backups that this frontend schedules.
     #[boxed::future]
     pub async fn warning(&self) -> Result<Option<String>, DbError> {
-        Ok(self.0.warning(&self.0.runs().await?))
+        let lost = lost::listed(&self.0.state.forge.db).await?;
+        let lost = lost
+            .split_first()
+            .map(|(first, others)| match others.len() {
+                0 => format!("Content is lost: {first}."),
+                count => format!("Content is lost: {first}, and {count} more."),
+            });
+        let sentences = lost
+            .into_iter()
+            .chain(self.0.warning(&self.0.runs().await?));
+        Ok(sentences.reduce(|first, second| format!("{first} {second}")))
     }
 }
 
@@ -188,6 +208,9 @@ impl Module for BackupsModule {
 
     fn register_jobs(&self, registry: &mut platform_jobs::Registry) {
         registry.register(Arc::clone(&self.0.state), alert::send);
+        if let Some(search) = &self.0.search {
+            search.register(registry);
+        }
         if self.0.location.is_some() {
             registry.schedule(self.0.config.schedule.clone(), self.0.clone(), Backups::run);
         }

@@ -82,6 +82,7 @@ async fn show(
 ) -> Result<Response, PageError> {
     let (title, runs) = ("Backups", backups.runs().await?);
     let (config, keep) = (&backups.config, backups.config.retention());
+    let lost = crate::lost::listed(&backups.state.forge.db).await?;
     let content = html! {
         @if let Some(location) = &backups.location {
             (Heading::page(title).action(Form::post(&visitor, PATH).inline(Button::submit("Back up now"))))
@@ -109,6 +110,14 @@ async fn show(
             (EmptyState::new(frontend_ui::icons::LuArchive, "This frontend schedules no backups",
                 "Set backup.destination in the configuration file to a directory or a bucket.")
                 .action(Button::link("Read how", "/-/help/backups#schedule")))
+        }
+        @if !lost.is_empty() {
+            (Heading::section("Lost content"))
+            p {
+                "No storage node has an intact copy of a part of each of these. "
+                a href="/-/help/lost-content#repair" { "Repair them" } " from a backup, or have them pushed or published again."
+            }
+            div.card { ul.list { @for name in &lost { li.row { span.wrap { (name) } } } } }
         }
         @if !runs.is_empty() {
             (Heading::section("Runs"))

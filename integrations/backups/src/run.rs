@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use backup::{BackupId, Destination, Pruning, Rate, Silent};
+use backup::{BackupId, Destination, Pruning, Rate, Silent, TakeError};
 use domain::automations::{Pause, SiteTask};
 use frontend_core::error::error_chain;
 use platform_jobs::{Job, JobError, Lane, Progress};
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::{self, Run};
 use crate::module::Backups;
-use crate::{KeyChoice, KeyError, store_keys};
+use crate::{KeyChoice, KeyError, incompleteness, store_keys};
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct TakeBackup;
@@ -96,14 +96,18 @@ impl Backups {
             destination.abandon_prune(id.parse()?).await?;
         }
         let rate = Arc::new(Rate::new(config.bytes_per_second, state.runtime.clone()));
-        let taken = backup::take(
-            state.storage.clone(),
-            state.runtime.clone(),
-            destination.clone(),
-            rate.clone(),
-            &Silent,
-        )
-        .await?;
+        // A run that was killed still holds the groups for a while.
+        let mut may_wait = earlier.get(1).is_some_and(Run::was_interrupted);
+        let taken = loop {
+            let (storage, runtime) = (state.storage.clone(), state.runtime.clone());
+            match backup::take(storage, runtime, destination.clone(), rate.clone(), &Silent).await {
+                Err(TakeError::Held { until }) if std::mem::take(&mut may_wait) => {
+                    let pause = until.since(db.now()) + Duration::from_secs(1);
+                    state.runtime.clock.sleep(pause).await;
+                }
+                taken => break taken?,
+            }
+        };
         run.written_bytes = taken.written;
         if present.is_empty()
             || !earlier
@@ -116,7 +120,11 @@ impl Backups {
         run.backup = Some(taken.id.to_string());
         self.prune(&destination, run).await?;
         // The key may have been rotated during the backup.
-        self.store_keys(&destination).await
+        let keys = self.store_keys(&destination).await;
+        match incompleteness(&state.forge, &taken).await? {
+            Some(error) => Err(error.into()),
+            None => keys,
+        }
     }
 
     async fn prune(&self, destination: &Destination, run: &mut Run) -> Result<(), JobError> {

@@ -58,6 +58,11 @@ pub enum BlobError {
     /// The blob is not stored.
     #[error("the blob does not exist")]
     NotFound,
+    /// No storage node has an intact copy of a part of it.
+    #[error(
+        "this file is lost from storage: an administrator can repair it from a backup, or upload the same file again"
+    )]
+    Lost,
     /// The upload took longer than the grace period to commit.
     #[error("the upload was collected before it was committed; send it again")]
     Expired,
@@ -106,8 +111,8 @@ impl BlobError {
             Self::Put(PutError::Full) | Self::Spool(std::io::ErrorKind::StorageFull) => {
                 Failure::Full
             }
+            Self::Lost | Self::Recipe(_) => Failure::Lost,
             Self::Expired
-            | Self::Recipe(_)
             | Self::Spool(_)
             | Self::ShuttingDown
             | Self::Read(_)

@@ -71,5 +71,14 @@ pub(crate) const PATCHED_MAX_BYTES: u64 = 512 << 20;
 /// The chunks of an archive's contents by which similar archives are found, and likewise its anchors.
 pub(crate) const SAMPLED_CHUNKS: usize = 32;
 
+/// The lost blobs that a frontend remembers to have recorded.
+pub(crate) const REMEMBERED_LOSSES: u64 = 1024;
+
+/// The references that are named for one lost blob.
+pub(crate) const LISTED_USES: u32 = 100;
+
+/// How long a blob is known to have been repaired, so that the rest of its package can be published again.
+pub const REPAIR_WINDOW: std::time::Duration = std::time::Duration::from_secs(3600);
+
 /// The downloads that a frontend remembers to have recorded, and those that wait to be recorded.
 pub(crate) const REMEMBERED_DOWNLOADS: u64 = 1 << 16;

@@ -77,7 +77,11 @@ impl BlobReader {
                 self.read(start..end).await
             }
             result => result,
-        }?;
+        };
+        let bytes = match bytes {
+            Ok(bytes) => bytes,
+            Err(error) => return Err(self.blobs.read_error(&self.blob, error).await),
+        };
         if start == 0 {
             self.blobs.note_download(&self.blob, &bytes);
         }

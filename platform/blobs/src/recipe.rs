@@ -136,7 +136,11 @@ impl Recipe {
         )
         .await?;
         let inner = &self.blobs.0;
-        let restore = move || platform_recipes::restore(&recipe.concat(), &contents.concat());
+        let restore = move || {
+            // The pieces are freed before the work begins.
+            let [recipe, contents] = [recipe, contents].map(|pieces| pieces.concat());
+            platform_recipes::restore(&recipe, &contents)
+        };
         let bytes = run_blocking(&*inner.runtime.tasks, "restore blob", restore).await??;
         if checkpoint.original.start + bytes.len() as u64 != checkpoint.original.end {
             return Err(DamagedRecipe::Malformed.into());

@@ -14,6 +14,7 @@ pub const SCHEMA: Schema = Schema {
             "CREATE INDEX blobs_sha256 ON blobs (sha256)",
         ),
         ("recipes", RECIPES),
+        ("lost blobs", LOST),
     ],
 };
 
@@ -100,6 +101,10 @@ CREATE TABLE blob_samples (
 );
 CREATE INDEX blob_samples_blob ON blob_samples (blob_id)
 ";
+
+/// The files and packs of which a part is on no node. A row with `repaired` is no longer lost, and goes an hour later.
+const LOST: &str = "CREATE TABLE lost_blobs (sha256 TEXT NOT NULL, domain BIGINT NOT NULL, repaired BIGINT, \
+    PRIMARY KEY (sha256, domain))";
 
 /// Converts a domain to a column value, keeping all 64 bits.
 pub(crate) fn domain_value(domain: DedupDomain) -> Value {

@@ -4,15 +4,16 @@ use std::collections::HashMap;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, Weak};
 
+use chunking::BlobId;
 use platform_db::{Commits, Db};
-use runtime::Runtime;
+use runtime::{Runtime, Timestamp};
 use storage_node_api::DedupDomain;
 use storage_node_api::Storage;
 use storage_node_api::content::GetError;
 
 use crate::cache::{Cache, WeightedLru};
 use crate::convert::Downloads;
-use crate::limits::JOINED_CHUNKS;
+use crate::limits::{JOINED_CHUNKS, REMEMBERED_LOSSES};
 use crate::session::{Joined, SessionId};
 use crate::source::Source;
 use crate::{Blob, BlobError, Config, Metrics};
@@ -37,6 +38,8 @@ pub(crate) struct Inner {
     /// The sessions whose parts all came through this process.
     pub(crate) joined: Mutex<WeightedLru<SessionId, Joined>>,
     pub(crate) downloads: Mutex<Downloads>,
+    /// When each loss was last recorded.
+    pub(crate) losses: Mutex<WeightedLru<(DedupDomain, BlobId), Timestamp>>,
     /// Has one more reference for each writer and spool whose chunks have no owner yet.
     pub(crate) writers: Arc<()>,
 }
@@ -63,6 +66,7 @@ impl Blobs {
             spooled_bytes: AtomicU64::new(0),
             joined: Mutex::new(WeightedLru::new(JOINED_CHUNKS)),
             downloads: Mutex::default(),
+            losses: Mutex::new(WeightedLru::new(REMEMBERED_LOSSES)),
             writers: Arc::default(),
             db,
             storage,

@@ -28,6 +28,8 @@ pub struct StagedBlob {
     pub blob: Blob,
     /// Its SHA-256 and the digests that were requested.
     pub hashes: Hashes,
+    /// Whether the blob had been lost, and this upload has repaired it.
+    pub is_repair: bool,
     pub(crate) row: i64,
     pub(crate) staged_at: Timestamp,
     /// The session that ends when the blob is attached, and its number of parts.
@@ -39,6 +41,7 @@ struct Reservation {
     row: i64,
     slot: Slot,
     owner: OwnerId,
+    is_lost: bool,
 }
 
 impl Blobs {
@@ -75,28 +78,36 @@ impl Blobs {
             ..Expected::default()
         };
         let mut writer = self.writer(options, &expected).await?;
-        self.shared_source(blob).copy_to(&mut writer).await?;
+        if let Err(error) = self.shared_source(blob).copy_to(&mut writer).await {
+            return Err(self.read_error(blob, error).await);
+        }
         self.stage(&writer.finish().await?).await
     }
 
-    /// Gives written content its row and its owner record.
+    /// Gives written content its row and its owner record. That repairs a lost blob with the same bytes.
     #[boxed::future]
     pub async fn stage(&self, content: &BlobContent) -> Result<StagedBlob, BlobError> {
         let Self(inner) = self;
         for _ in 0..OWNER_ATTEMPTS {
             let started = inner.db.now();
             let reservation = self.reserve(content).await?;
-            let Reservation { row, slot, owner } = reservation;
+            let Reservation {
+                row, slot, owner, ..
+            } = reservation;
             let added = self.add_owner(content, slot, owner).await;
             let was_slow = inner.db.now().since(started) >= inner.config.grace.min(SHORT_GRACE) / 2;
             let is_reserved = !was_slow || self.renew(&reservation, content.digest()).await?;
             added?;
             if is_reserved {
+                if reservation.is_lost {
+                    self.repair(content, row, owner).await?;
+                }
                 inner.metrics.uploads.inc();
                 inner.metrics.uploaded_bytes.inc_by(content.size());
                 return Ok(StagedBlob {
                     blob: Blob::new(content.options.domain, content.digest(), content.size()),
                     hashes: content.finished.hashes,
+                    is_repair: reservation.is_lost,
                     row,
                     staged_at: inner.db.now(),
                     session: None,
@@ -143,8 +154,15 @@ impl Blobs {
             Stage::of_new(content.size()),
             Stage::Converted,
         );
-        let (row, slot, owner): (i64, u16, String) = inner.db.execute(upsert).await?.one(0)?;
+        let lost = sql!(
+            "SELECT domain FROM lost_blobs WHERE sha256 = $1 AND domain = $2 AND repaired IS NULL",
+            digest_value(content.digest()),
+            domain_value(domain),
+        );
+        let results = inner.db.execute(vec![upsert, lost]).await?;
+        let (row, slot, owner): (i64, u16, String) = results.one(0)?;
         Ok(Reservation {
+            is_lost: results.optional::<i64>(1)?.is_some(),
             row,
             slot: Slot(slot),
             owner: OwnerId(from_hex(&owner)?),
@@ -156,7 +174,9 @@ impl Blobs {
     /// another tombstone.
     async fn renew(&self, reservation: &Reservation, digest: BlobId) -> Result<bool, BlobError> {
         let db = &self.0.db;
-        let Reservation { row, slot, owner } = reservation;
+        let Reservation {
+            row, slot, owner, ..
+        } = reservation;
         let mut batch = Batch::new();
         let renewed = batch.push(sql!(
             "UPDATE blobs SET idle_since = $2 WHERE id = $1 AND owner = $3",

@@ -21,6 +21,8 @@ pub enum Failure {
     Uncertain,
     /// The disks are full.
     Full,
+    /// No storage node has an intact copy of the content, so a retry does not help.
+    Lost,
     /// A defect in the program or its data.
     Internal,
 }

@@ -89,7 +89,10 @@ impl EditedFiles {
         repository: &Repository,
     ) -> Result<(), StoreError> {
         for file in &self.lfs {
-            let stored = forge.lfs.find(repository.key, &[file.object.id]).await?;
+            let stored = forge
+                .lfs
+                .find_intact(repository.key, &[file.object.id])
+                .await?;
             if !stored.is_empty() {
                 continue;
             }

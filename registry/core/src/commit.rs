@@ -73,10 +73,13 @@ impl Registry {
         let (key, mut found) = (&target.key, HashMap::new());
         for group in digests.chunks(INDEX_ROWS) {
             let query = SqlBuilder::new(sql!(
-                "SELECT b.sha256, b.domain, b.size FROM registry_blobs b \
-                 WHERE b.owner_id = $1 AND b.type = $2 AND b.name_key = $3 AND (b.expires + 0 > $4 \
-                 OR EXISTS (SELECT 1 FROM registry_files f JOIN registry_versions v ON v.id = f.version_id \
-                 WHERE f.blob_id = b.id AND v.package_id + 0 = $5))",
+                format!(
+                    "SELECT b.sha256, b.domain, b.size FROM registry_blobs b \
+                     WHERE b.owner_id = $1 AND b.type = $2 AND b.name_key = $3 AND (b.expires + 0 > $4 \
+                     OR EXISTS (SELECT 1 FROM registry_files f JOIN registry_versions v ON v.id = f.version_id \
+                     WHERE f.blob_id = b.id AND v.package_id + 0 = $5)) AND NOT {}",
+                    platform_blobs::is_lost_sql("b")
+                ),
                 target.owner.id,
                 key.type_key(),
                 key.name_key(),

@@ -6,7 +6,7 @@ use chunking::{BlobId, Hashes};
 use domain::accounts::{NAMED_OWNER, USER_IS_LISTED};
 use domain::{Action, RepositoryKey};
 use frontend_core::permission::Write;
-use platform_blobs::{Blob, Reference, StagedBlob, WriteOptions};
+use platform_blobs::{Blob, Reference, StagedBlob, WriteOptions, is_lost_sql};
 use platform_db::{Batch, Guard, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -54,6 +54,8 @@ pub struct PackageBlob {
     expires: Option<Timestamp>,
     /// A live version that has this blob as a file.
     used_by: Option<String>,
+    /// Whether a part of it is lost from storage, so that it has to be uploaded again.
+    pub is_lost: bool,
 }
 
 pub(crate) fn parse_blob_id<'de, D: serde::Deserializer<'de>>(
@@ -102,12 +104,14 @@ impl PackageBlob {
 
 /// Selects the [`PackageBlob`] rows `b` of the key's owner and type.
 fn select_blobs(key: &PackageKey) -> SqlBuilder {
+    let is_lost = is_lost_sql("b");
     // The subquery starts from the blob's files: `+ 0` keeps it off the package's versions.
     SqlBuilder::new(sql!(
         format!(
             "SELECT b.id, b.owner_id, CAST($1 AS TEXT) AS owner, b.type AS package_type, b.name_key, \
              {VISIBILITY} AS visibility, b.domain, b.size, \
              b.sha256, b.sha512, b.expires, {GRANTING_REPOSITORY} AS granting_repository, \
+             CASE WHEN {is_lost} THEN 1 ELSE 0 END AS is_lost, \
              (SELECT v.version FROM registry_files f JOIN registry_versions v ON v.id = f.version_id \
               WHERE f.blob_id = b.id AND v.package_id + 0 = p.id AND v.deletion IS NULL \
               ORDER BY f.version_id LIMIT 1) AS used_by \
@@ -224,7 +228,7 @@ impl Registry {
     }
 
     /// Adds a blob of another package, as [`add_blob`](Self::add_blob) does. Content is copied only
-    /// between deduplication domains. Returns `false` if the blob was collected meanwhile.
+    /// between deduplication domains. Returns `false` if the blob is lost, or was collected meanwhile.
     #[boxed::future]
     pub async fn mount_blob(
         &self,
@@ -232,6 +236,9 @@ impl Registry {
         source: &PackageBlob,
         options: &WriteOptions,
     ) -> Result<bool, RegistryError> {
+        if source.is_lost {
+            return Ok(false);
+        }
         let blob = source.blob();
         if blob.domain != options.domain {
             self.add_blob(target, &self.blobs.copy(&blob, options).await?)

@@ -32,7 +32,8 @@ pub struct Download {
     visibility: Visibility,
     granting_repository: Option<RepositoryKey>,
     package_id: PackageId,
-    version_id: VersionId,
+    /// The version. For a tag, its target.
+    pub version_id: VersionId,
     /// The version's name. For a tag, the name of its target.
     pub version: String,
     /// The state of the tag, or of its target if the tag is active.

@@ -27,6 +27,7 @@ mod import;
 mod index;
 mod limits;
 mod list;
+mod lost;
 mod migration;
 mod module;
 mod package;

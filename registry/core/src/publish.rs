@@ -130,7 +130,11 @@ impl Registry {
         for _ in 0..MAX_ATTEMPTS {
             let mut attempt = Attempt::read(self, &target, new).await?;
             attempt.check()?;
-            if attempt.find(&new.name).is_none() && staged.is_empty() {
+            let lacks_files = match attempt.find(&new.name) {
+                Some(old) => self.has_lost_files(old.id).await?,
+                None => true,
+            };
+            if lacks_files && staged.is_empty() {
                 staged = self.store_inline_files(&target, new).await?;
             }
             let (package, key) = (attempt.package_id, target.key.name_key());

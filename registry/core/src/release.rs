@@ -63,7 +63,7 @@ pub struct NewFile {
 }
 
 impl NewRelease {
-    fn key(&self) -> &str {
+    pub(crate) fn key(&self) -> &str {
         match self.version_key.as_str() {
             "" => &self.version,
             key => key,

@@ -78,6 +78,8 @@ pub(crate) async fn preupload(context: &Context, repo: &Repo, branch: &str) -> O
         .await?;
     let stored = files::find(&head.files, IGNORE_FILE).filter(|_| request.git_ignore.is_none());
     let stored = read_small(context, &package, stored).await?;
+    let present = (request.files.iter()).filter_map(|it| files::find(&head.files, &it.path));
+    let lost = context.lost_files(&Vec::from_iter(present)).await?;
     let plan = move || {
         let stored = stored.and_then(|bytes| parse::decode(IGNORE_FILE, &bytes).ok());
         let ignore = Ignore::parse(&request.git_ignore.or(stored).unwrap_or_default())?;
@@ -88,11 +90,13 @@ pub(crate) async fn preupload(context: &Context, repo: &Repo, branch: &str) -> O
                 .decode(sample)
                 .or_invalid("a sample is not Base64")?;
             let is_lfs = size > MAX_REGULAR_BYTES || sample.contains(&0);
-            let existing = files::find(&head.files, &path).map(Identity::of);
+            let existing = files::find(&head.files, &path);
+            // The client would skip a file that has this id.
+            let intact = existing.filter(|it| !lost.contains(&it.checksums.sha256));
             planned.push(json!({
                 "uploadMode": if is_lfs { "lfs" } else { "regular" },
                 "shouldIgnore": existing.is_none() && ignore.covers(&path),
-                "oid": existing.as_ref().map(Identity::etag),
+                "oid": intact.map(Identity::of).as_ref().map(Identity::etag),
                 "path": path,
             }));
         }

@@ -87,7 +87,9 @@ fn parse_info(bytes: &[u8], existed: Timestamp) -> Result<Info> {
     let paths = Vec::from_iter(paths.filter(|path| check_path(path).is_ok()));
     let commit = Release {
         version: id.or_invalid("it names no commit")?.to_owned(),
-        published: Some(text("lastModified").and_then(parse_time).unwrap_or(existed)),
+        // The Hub sets `createdAt`, whatever date a commit states.
+        published: Some(text("lastModified").and_then(parse_time).unwrap_or(existed))
+            .max(text("createdAt").and_then(parse_time)),
         files: match siblings.iter().all(|it| it.size.is_some()) {
             true => to_files(siblings)?,
             false => Vec::new(),

@@ -59,6 +59,13 @@ pub(crate) async fn manifest(
     let (pulled, is_gated) = tokio::join!(context.pull(image, lookup), is_gated);
     let (caller, found) = pulled?;
     let download = found.ok_or_else(unknown)?;
+    // A client that pushes would skip the whole image.
+    if context.parts.method == Method::HEAD
+        && caller.scopes.is_for_push(image)
+        && (context.registry.has_lost_files(download.version_id)).await?
+    {
+        return Err(unknown());
+    }
     let download = rolled_out(context, &caller, (image, reference), download).await?;
     if is_gated? && let Some(gate) = gate {
         let requested = RequestedImage {
@@ -160,6 +167,9 @@ pub(crate) async fn blob(
     };
     let found = found.ok_or_else(|| unknown_blob(image, digest))?;
     if context.parts.method == Method::HEAD {
+        if found.is_lost {
+            return Err(unknown_blob(image, digest));
+        }
         context.registry.keep_blob(&caller.viewer, &found).await?;
     } else if context.registry.is_gated(&key).await? {
         let _permit = context.admit(&caller.viewer).await?;

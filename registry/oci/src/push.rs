@@ -139,7 +139,7 @@ impl Push<'_> {
             .await?;
         let mut blobs = BTreeMap::new();
         for (descriptor, digest) in manifest.blobs().zip(&digests) {
-            match stored.iter().find(|blob| blob.has_digest(digest)) {
+            match (stored.iter()).find(|blob| blob.has_digest(digest) && !blob.is_lost) {
                 Some(blob) => {
                     check_size(descriptor, blob.blob().size)?;
                     blobs.insert(descriptor.digest, blob.clone());

@@ -96,6 +96,8 @@ pub struct Context {
     /// Set once the body is being streamed.
     pub(crate) body_state: OnceLock<Fault>,
     pub(crate) read_failure: ReadFailure,
+    /// The request's uploads that have not been published.
+    pub(crate) received: Mutex<Vec<crate::Upload>>,
     pub(crate) resolution: Mutex<Resolution>,
 }
 

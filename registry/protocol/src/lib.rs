@@ -42,6 +42,7 @@ mod receive;
 mod refusal;
 mod relay;
 mod removed;
+mod repair;
 mod resolution;
 mod revisions;
 mod rollout;

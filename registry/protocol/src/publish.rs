@@ -3,7 +3,7 @@
 use frontend_core::permission::Write;
 use futures_util::TryStreamExt;
 use http::StatusCode;
-use platform_blobs::{ChunkWriter, Expected, StagedBlob};
+use platform_blobs::{ChunkWriter, Expected, StagedBlob, WriteOptions};
 use registry_core::{Authorized, Cascade, NewFile, NewRelease, Owners, PackageKey};
 
 use crate::metrics::ByType;
@@ -94,7 +94,10 @@ impl Context {
         };
         let names = publication.files.iter().filter(|file| !file.replaces);
         let names: Vec<_> = names.map(|file| file.name.as_str()).collect();
-        registry.check_release(&target, &release, &names).await?;
+        if let Err(error) = registry.check_release(&target, &release, &names).await {
+            let files = &publication.files;
+            return (self.accept_repair(&target, &release, files, error.into())).await;
+        }
         let bytes = publication
             .files
             .iter()
@@ -110,6 +113,8 @@ impl Context {
         {
             release.source = registry.linkable_repository(&target, name).await?;
         }
+        let options = registry.write_options(&target);
+        self.received().clear();
         for PublishedFile {
             name,
             upload,
@@ -117,7 +122,7 @@ impl Context {
             replaces,
         } in publication.files
         {
-            let content = self.stage(&target, upload).await?;
+            let content = self.stage(&target, &options, upload).await?;
             release.files.push(NewFile {
                 name,
                 content,
@@ -135,11 +140,13 @@ impl Context {
         Ok(())
     }
 
-    async fn stage(&self, target: &Authorized<Write>, upload: Upload) -> Result<StagedBlob> {
-        let (blobs, options) = (
-            &self.registry().state.forge.blobs,
-            self.registry().write_options(target),
-        );
+    async fn stage(
+        &self,
+        target: &Authorized<Write>,
+        options: &WriteOptions,
+        upload: Upload,
+    ) -> Result<StagedBlob> {
+        let blobs = &self.registry().state.forge.blobs;
         if let Some(content) = upload.stored().filter(|it| it.domain() == options.domain) {
             self.server.unpublished.add(
                 target.owner().id,
@@ -148,12 +155,22 @@ impl Context {
             );
             return Ok(blobs.stage(content).await?);
         }
+        self.write_blob(options, &upload).await
+    }
+
+    #[boxed::future]
+    pub(crate) async fn write_blob(
+        &self,
+        options: &WriteOptions,
+        upload: &Upload,
+    ) -> Result<StagedBlob> {
+        let blobs = &self.registry().state.forge.blobs;
         let expected = Expected {
             size: Some(upload.size()),
             ..Expected::default()
         };
-        let mut writer = ChunkWriter::new(blobs, &options, &expected).await?;
-        let mut blocks = self.blocks(&upload);
+        let mut writer = ChunkWriter::new(blobs, options, &expected).await?;
+        let mut blocks = self.blocks(upload);
         while let Some(block) = blocks.try_next().await? {
             writer.write(block).await?;
         }

@@ -186,7 +186,14 @@ impl Context {
 
     /// Receives a file to publish. `opaque` names its package if it is not parsed.
     #[boxed::future]
-    async fn receive(&self, mut body: Blocks<'_>, opaque: Option<&str>) -> Result<Upload> {
+    async fn receive(&self, body: Blocks<'_>, opaque: Option<&str>) -> Result<Upload> {
+        let upload = self.store_body(body, opaque).await?;
+        self.received().push(upload.clone());
+        Ok(upload)
+    }
+
+    #[boxed::future]
+    async fn store_body(&self, mut body: Blocks<'_>, opaque: Option<&str>) -> Result<Upload> {
         let start = Bytes::from(read_beyond(&mut body, BLOCK_BYTES).await?);
         let mut digests = self.format.checksums() | DigestSet::SHA256;
         if self.header("x-checksum-sha512").is_some() {

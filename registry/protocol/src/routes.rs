@@ -165,11 +165,7 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
     let runtime = &server.registry.state.runtime;
     let started = runtime.clock.monotonic();
     let (mut parts, body) = request.into_parts();
-    let segments = parts
-        .uri
-        .path()
-        .split('/')
-        .filter(|segment| !segment.is_empty());
+    let segments = parts.uri.path().split('/').filter(|it| !it.is_empty());
     let mut path = Vec::from_iter(segments.map(decode));
     // The suffix of `/api/packages/{owner}/rpm.repo` is a path below the registry's address.
     if let [api, kind, _, name] = &mut path[..]
@@ -217,6 +213,7 @@ async fn handle(State(server): State<Arc<PackageServer>>, request: Request) -> R
         body: Mutex::new(body),
         body_state: OnceLock::new(),
         read_failure: Arc::default(),
+        received: Mutex::default(),
         resolution: Mutex::default(),
     };
     let result = match open(&mut context, address).await {
@@ -422,7 +419,7 @@ async fn write(context: &Context) -> Result<Response> {
             .is_some_and(|body| body.is_awaited())
     };
     permit
-        .during(actor.scope(context.format.handle(context)), is_waiting)
+        .during(actor.scope(context.handle_write()), is_waiting)
         .await
 }
 

@@ -178,8 +178,12 @@ impl Upstreams {
         if let Some(entry) = self.pending().get(&id) {
             return Ok(Some(entry.clone()));
         }
-        let query = "SELECT domain, size, sha256, sha512, sha1, md5, content_type, etag, modified, \
-             stored, removed, checked, expires, last_used FROM registry_cache WHERE id = $1";
+        // A lost entry is fetched again.
+        let query = format!(
+            "SELECT domain, size, sha256, sha512, sha1, md5, content_type, etag, modified, \
+             stored, removed, checked, expires, last_used FROM registry_cache WHERE id = $1 AND NOT {}",
+            platform_blobs::is_lost_sql("registry_cache")
+        );
         let found = db
             .fetch_optional(sql!(query, id))
             .await?

@@ -255,8 +255,8 @@ impl PutError {
 /// Why chunks could not be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum GetError {
-    /// No node that was reached has an intact copy.
-    #[error("read chunk {chunk}: no reachable node has an intact copy")]
+    /// Every node has responded, and none has an intact copy. The chunk is lost unless it was collected.
+    #[error("read chunk {chunk}: no storage node has an intact copy")]
     Missing {
         /// The chunk.
         chunk: ChunkId,
@@ -264,8 +264,8 @@ pub enum GetError {
     /// More than a batch.
     #[error("read chunks: at most {CHUNK_BATCH} at a time")]
     TooMany,
-    /// No storage node answered.
-    #[error("read chunks: no storage node responded; try again")]
+    /// A node that may have them did not respond.
+    #[error("read chunks: a storage node did not respond; try again")]
     Unavailable,
     /// Some are in the cold store of a node, which cannot use it at the moment,
     /// and on no other node that was reached.

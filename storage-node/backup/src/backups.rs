@@ -19,6 +19,8 @@ pub struct Summary {
     pub cluster: ClusterId,
     /// How much is in it.
     pub totals: Totals,
+    /// The chunks that it lacks, because the site had lost them.
+    pub lost_chunks: usize,
 }
 
 /// Why there is no such backup.
@@ -48,6 +50,7 @@ pub async fn list(
             ended: manifest.ended,
             cluster: manifest.cluster,
             totals: manifest.totals,
+            lost_chunks: manifest.lost.len(),
         });
         (id, summary)
     });

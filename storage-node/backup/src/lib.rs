@@ -3,7 +3,7 @@
 //! [`take`] writes a backup to a [`Destination`] (a directory or an object
 //! store), [`restore`] brings one into an empty cluster of any size and number
 //! of groups, [`verify`] reads every byte of one, [`list`] says which there are,
-//! [`prune`] removes old ones; [`lost`] says what of a cluster's content is on no node.
+//! [`prune`] removes old ones; [`lost`] says what of a cluster's content is on no node, and [`repair`] puts it back.
 //! All of it reads and writes through `storage-node/api`: it runs alike on one
 //! process, nine nodes and the twin in memory.
 //!
@@ -71,6 +71,7 @@ mod progress;
 mod prune;
 mod rate;
 mod records;
+mod repair;
 mod restore;
 mod stream;
 mod take;
@@ -84,6 +85,7 @@ pub use order::GroupError;
 pub use progress::{Progress, Silent};
 pub use prune::{Keep, PruneError, Pruned, Pruning, prune, prune_as};
 pub use rate::Rate;
+pub use repair::repair;
 pub use restore::{
     Extractor, MetadataRecord, RestoreError, Restored, Selection, UnfinishedRestore,
     all_repositories, has_unfinished_restore, restore, restore_content,

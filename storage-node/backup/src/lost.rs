@@ -22,6 +22,11 @@ use crate::progress::Progress;
 pub trait Holders: Debug + Send + Sync {
     /// For each chunk whether some node holds it, intact as far as that node knows.
     async fn held(&self, domain: DedupDomain, chunks: &[ChunkRef]) -> Result<Vec<bool>, String>;
+
+    /// Returns the number of chunks that reads and scrubs have found to be lost, as far as the nodes respond.
+    async fn lost_chunks(&self) -> u64 {
+        0
+    }
 }
 
 /// What was looked at, and what is nowhere.

@@ -49,10 +49,7 @@ impl Records {
         rate: Arc<Rate>,
         manifest: Manifest,
     ) -> Result<Self, ObjectError> {
-        let name = manifest_name(manifest.id);
-        let catalogue = Catalogue::of(destination, &manifest.packs).await?;
-        let packs = PackReader::new(destination.clone(), rate, catalogue, name.clone());
-        Ok(Self::begin(manifest, Arc::new(packs), name))
+        Self::open_as(destination, rate, manifest, false).await
     }
 
     /// The same backup, from its beginning.
@@ -67,12 +64,19 @@ impl Records {
         rate: Arc<Rate>,
         manifest: Manifest,
     ) -> Result<Self, ObjectError> {
-        let (name, catalogue) = (
-            manifest_name(manifest.id),
-            Catalogue::of(destination, &manifest.packs).await?,
-        );
+        Self::open_as(destination, rate, manifest, true).await
+    }
+
+    async fn open_as(
+        destination: &Destination,
+        rate: Arc<Rate>,
+        manifest: Manifest,
+        is_selective: bool,
+    ) -> Result<Self, ObjectError> {
+        let name = manifest_name(manifest.id);
+        let catalogue = Catalogue::of(destination, &manifest.packs).await?;
         let mut packs = PackReader::new(destination.clone(), rate, catalogue, name.clone());
-        packs.is_selective = true;
+        (packs.is_selective, packs.lost) = (is_selective, manifest.lost.clone());
         Ok(Self::begin(manifest, Arc::new(packs), name))
     }
 
@@ -148,7 +152,9 @@ impl Records {
                     return Err(self.wrong("the manifest of a blob is invalid"));
                 }
                 for chunk in &manifest.chunks {
-                    self.packs.find(chunk)?;
+                    if !self.packs.lost.contains(&chunk.id) {
+                        self.packs.find(chunk)?;
+                    }
                 }
                 self.enter(*slot);
                 self.blobs.insert((*domain, manifest.blob));

@@ -24,6 +24,8 @@ pub struct Verified {
     pub chunks: u64,
     /// Bytes of those chunks.
     pub bytes: u64,
+    /// The chunks that it lacks, because the site had lost them.
+    pub lost_chunks: usize,
 }
 
 /// Reads every byte of a backup (the last, if none is named): hashes every pack
@@ -42,6 +44,7 @@ pub async fn verify(
         packs: 0,
         chunks: 0,
         bytes: 0,
+        lost_chunks: manifest.lost.len(),
     };
     for pack in &manifest.packs {
         let index = read_index(destination, &index_name(*pack)).await?;

@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use chunking::ChunkId;
@@ -48,6 +48,12 @@ impl MemoryStorage {
             metadata,
             feed: FeedSignal::default(),
         }
+    }
+
+    /// Drops the chunks whose bytes `is_lost` selects, as a damaged disk would. Returns how many there were.
+    pub fn lose_chunks(&self, mut is_lost: impl FnMut(&[u8]) -> bool) -> usize {
+        let mut chunks = self.chunks.lock().unwrap_or_else(PoisonError::into_inner);
+        chunks.extract_if(.., |_, bytes| is_lost(bytes)).count()
     }
 }
 

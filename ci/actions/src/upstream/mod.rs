@@ -149,10 +149,11 @@ impl Upstream {
                 .execute(sql!(update, address, self.db.now()))
                 .await?;
         }
-        let blob = self
-            .blobs
-            .find_referenced(&Reference::new(BLOB_KIND, address))
-            .await?;
+        let reference = Reference::new(BLOB_KIND, address);
+        if self.blobs.is_lost(&reference).await? {
+            return Ok(None);
+        }
+        let blob = self.blobs.find_referenced(&reference).await?;
         let commit = address.rsplit('@').next().unwrap_or_default().to_owned();
         Ok(blob.map(|blob| Archive { commit, blob }))
     }

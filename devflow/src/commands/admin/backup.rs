@@ -1,30 +1,24 @@
 //! `devflow admin backup DESTINATION`.
 
+use std::io::IsTerminal;
 use std::sync::Arc;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use backup::{Destination, Location, Progress, Rate};
-use integrations_backups::{KeyChoice, store_keys};
+use integrations_backups::{KeyChoice, incompleteness, store_keys};
 use platform_secrets::Key;
-use prometheus_client::registry::Registry;
-use runtime::Runtime;
 use serde::{Deserialize, Serialize};
 use storage_node_api::Storage;
-use storage_node_client::tier::Client;
-use storage_node_server::directory::DataDirectory;
 
+use super::request::{self, Tier};
 use super::secrets::current_key;
-use super::socket;
-use super::store::{Printed, bytes, configured_passphrase, open, options, read_passphrase, totals};
+use super::store::{bytes, configured_passphrase, open, options, read_passphrase, totals};
 use crate::cli::{DestinationArguments, TakeArguments};
-use crate::commands::alone::Alone;
-use crate::commands::cluster::links;
-use crate::commands::database;
 use crate::config::Config;
 
 /// The error of a backup that cannot restore the site's secrets.
 const CHOOSE: &str = "a restore needs the encryption key of SSH host keys, CI secrets and other secrets; choose one:
-  --passphrase-file FILE     encrypt the backup, which then contains the key; an unencrypted destination cannot take it
+  --passphrase-file FILE     encrypt the backup, which then contains the key; use a new destination
   --encryption-key include   store the key in plain text in the backup
   --encryption-key omit      keep a copy of the file that `devflow admin secrets status` names yourself";
 
@@ -50,32 +44,19 @@ pub(super) struct Target {
 pub(super) async fn take(arguments: &TakeArguments) -> anyhow::Result<()> {
     let config = Config::load_forge(&arguments.common, None)?;
     let (request, is_decided) = Request::new(arguments, &config)?;
-    // A destination in use keeps getting backups. A new one does not begin without the key, since it could then never be encrypted.
-    ensure!(is_decided || has_backups(&arguments.store).await, CHOOSE);
-    let runtime = Runtime::real();
-    if config.data.join("identity").exists() {
-        let client_config = config.storage.clone().validate()?;
-        let links = links(&config.data, &runtime)?;
-        let tier = Arc::new(Client::new(links, runtime.clone(), client_config));
-        let storage = database::open(&config, tier, &runtime).await?;
-        println!("{}", request.execute(storage, runtime, &Printed).await?);
-    } else if let Some(server) = socket::connect(&config.data).await? {
-        socket::ask(server, &request).await?;
-    } else {
-        ensure!(
-            config.data.exists(),
-            "there is nothing to back up in {}",
-            config.data.display()
-        );
-        let directory = DataDirectory::open(&config.data)?;
-        let mut registry = Registry::default();
-        let alone = Alone::start(&config, &directory, runtime.clone(), &mut registry).await?;
-        let summary = request
-            .execute(alone.storage.clone(), runtime, &Printed)
-            .await;
-        alone.node.shutdown().await;
-        println!("{}", summary?);
-    }
+    // A person can choose before the first backup, which decides whether the destination is encrypted. A script gets its backup.
+    let is_attended = std::io::stderr().is_terminal();
+    ensure!(
+        is_decided || !is_attended || has_backups(&arguments.store).await,
+        CHOOSE
+    );
+    ensure!(
+        config.data.exists(),
+        "there is nothing to back up in {}",
+        config.data.display()
+    );
+    let summary = request::run(&config, request::Request::Backup(request)).await?;
+    println!("{summary}");
     ensure!(is_decided, "the backup was taken, but {CHOOSE}");
     Ok(())
 }
@@ -122,10 +103,10 @@ impl Request {
     /// Takes the backup and returns the text to print.
     pub(super) async fn execute(
         &self,
-        storage: Arc<dyn Storage>,
-        runtime: Runtime,
+        tier: &Tier,
         progress: &dyn Progress,
     ) -> anyhow::Result<String> {
+        let (storage, runtime) = (Arc::clone(&tier.storage), tier.runtime.clone());
         let (target, passphrase) = (&self.target, self.passphrase.as_deref());
         let destination = Destination::open(&target.destination.parse()?, &target.options, true)
             .with_context(|| format!("open the destination {}", target.destination))?;
@@ -148,12 +129,17 @@ impl Request {
             (false, true) => "it is not encrypted, and contains the encryption key in plain text",
             (_, false) => "it does not contain the encryption key, which a restore needs",
         };
-        Ok(format!(
+        let summary = format!(
             "backup {} is there: {}; {} were new to the destination\n{key}",
             taken.id,
             totals(&taken.totals),
             bytes(taken.written)
-        ))
+        );
+        if let Some(error) = incompleteness(&tier.forge(), &taken).await? {
+            progress.say(&summary);
+            bail!(error);
+        }
+        Ok(summary)
     }
 
     async fn store_keys(

@@ -1,6 +1,6 @@
 //! `devflow admin backup list DESTINATION`.
 
-use super::store::{open, totals, utc};
+use super::store::{incomplete, open, totals, utc};
 use crate::cli::DestinationArguments;
 
 /// Shows what backups there are. Fails if one of them cannot be read.
@@ -10,11 +10,12 @@ pub(super) async fn show(arguments: &DestinationArguments) -> anyhow::Result<()>
     for (id, summary) in backup::list(&destination).await? {
         match summary {
             Ok(summary) => println!(
-                "{id}  begun {}, ended {}, cluster {}: {}",
+                "{id}  begun {}, ended {}, cluster {}: {}{}",
                 utc(id.began()),
                 utc(summary.ended),
                 summary.cluster,
-                totals(&summary.totals)
+                totals(&summary.totals),
+                incomplete(summary.lost_chunks)
             ),
             Err(error) => {
                 damaged += 1;

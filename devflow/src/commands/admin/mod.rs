@@ -3,11 +3,13 @@
 mod backup;
 mod cold;
 mod list;
-mod lost;
+pub(super) mod lost;
 mod migrate_database;
 mod prune;
 mod recover;
 mod recovery;
+mod repair;
+pub(super) mod request;
 pub(super) mod restore;
 mod restore_keys;
 mod restore_pause;
@@ -15,6 +17,7 @@ mod restore_placement;
 mod restore_repository;
 pub(super) mod secrets;
 pub(super) mod socket;
+mod source;
 pub(super) mod store;
 mod user;
 mod verify;
@@ -33,6 +36,7 @@ pub(crate) fn run(command: &AdminCommand) -> anyhow::Result<()> {
         AdminCommand::Cold(arguments) => block_on(cold::leftovers(arguments)),
         AdminCommand::Recover(arguments) => block_on(recover::recover(arguments)),
         AdminCommand::Lost(arguments) => block_on(lost::show(arguments)),
+        AdminCommand::Repair(arguments) => block_on(repair::run(arguments)),
         AdminCommand::MigrateDatabase(arguments) => block_on(migrate_database::run(arguments)),
         AdminCommand::Restore(arguments) if arguments.repository.is_some() => {
             block_on(restore_repository::run(arguments))

@@ -11,7 +11,7 @@ use storage_node_server::member;
 use storage_node_server::recover::{accept_loss, others, preview};
 use storage_node_server::start::Stores;
 
-use super::lost::{Report, print, report};
+use super::lost::{print, report};
 use super::recovery::Recovery;
 use crate::cli::RecoverArguments;
 use crate::commands::cluster::links;
@@ -44,8 +44,8 @@ pub(super) async fn recover(arguments: &RecoverArguments) -> anyhow::Result<()> 
         true => None,
         false => Some(look(&config, stores, arguments.json).await),
     };
-    let found = looked.as_ref().and_then(|looked| looked.as_ref().ok());
-    print(Some(&recovery), found, arguments.json);
+    let found = looked.as_ref().and_then(|looked| looked.as_deref().ok());
+    print(Some(&recovery), found, arguments.json)?;
     if let Some(Err(error)) = &looked {
         eprintln!("cannot check for missing content: {error:#}");
     }
@@ -111,7 +111,7 @@ async fn check_alone(config: &Config, stores: &Stores) -> anyhow::Result<()> {
 }
 
 /// Runs the survivor for as long as it takes to ask it what content it has.
-async fn look(config: &Config, stores: Stores, quiet: bool) -> anyhow::Result<Report> {
+async fn look(config: &Config, stores: Stores, as_json: bool) -> anyhow::Result<String> {
     let runtime = Runtime::real();
     let part = identity::node_part(&config.data)?;
     let node_config = config.node.clone().validate()?;
@@ -127,7 +127,7 @@ async fn look(config: &Config, stores: Stores, quiet: bool) -> anyhow::Result<Re
             );
             runtime.clock.sleep(LOOK).await;
         }
-        report(config, &config.data, quiet).await
+        report(config, as_json).await
     }
     .await;
     running.service.stop(&runtime).await;

@@ -1,133 +1,50 @@
 //! `devflow admin restore --repository`.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
-
-use anyhow::{Context, ensure};
-use backup::{Destination, Location, Progress, Rate};
-use domain::{Forge, PasswordCost};
+use backup::Progress;
 use integrations_backups::{RestoreRequest, Restored, restore_repository};
-use prometheus_client::registry::Registry;
-use runtime::Runtime;
 use serde::{Deserialize, Serialize};
-use storage_node_api::{DedupDomain, Storage};
-use storage_node_client::tier::Client;
+use storage_node_api::DedupDomain;
 
-use super::socket;
-use super::store::{Printed, bytes, environment, read_passphrase, utc};
+use super::request::{self, Tier};
+use super::source::Source;
+use super::store::{bytes, utc};
 use crate::cli::RestoreArguments;
-use crate::commands::alone::{Alone, open_existing};
-use crate::commands::{cluster, database};
 use crate::config::Config;
 
 /// A restore, as it is sent to a running `devflow serve`.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Request {
     restore: RestoreRequest,
-    source: String,
-    options: Vec<(String, String)>,
-    passphrase: Option<String>,
-    rate: Option<u64>,
+    source: Source,
 }
 
 pub(super) async fn run(arguments: &RestoreArguments) -> anyhow::Result<()> {
     crate::output::ignore_errors();
-    let (config, runtime) = (
-        Config::load_forge(&arguments.common, None)?,
-        Runtime::real(),
-    );
-    let (request, domains) = (Request::new(arguments, &config)?, &config.frontend.domains);
-    let report = if config.data.join("identity").exists() {
-        let tier = Client::new(
-            cluster::links(&config.data, &runtime)?,
-            runtime.clone(),
-            config.storage.clone().validate()?,
-        );
-        let storage = database::open(&config, Arc::new(tier), &runtime).await?;
-        storage.share().await;
-        request.execute(storage, runtime, domains, &Printed).await
-    } else if let Some(server) = socket::connect(&config.data).await? {
-        return socket::ask(server, &request).await;
-    } else {
-        let directory = open_existing(&config.data)?;
-        let alone = Alone::start(
-            &config,
-            &directory,
-            runtime.clone(),
-            &mut Registry::default(),
-        )
-        .await?;
-        let report = request
-            .execute(alone.storage.clone(), runtime, domains, &Printed)
-            .await;
-        alone.node.shutdown().await;
-        report
+    let config = Config::load_forge(&arguments.common, None)?;
+    let restore = RestoreRequest {
+        repository: arguments.repository.clone().unwrap_or_default(),
+        new_name: arguments.new_name.clone(),
+        backup: arguments.backup,
+        may_change_regions: arguments.change_regions,
     };
-    println!("{}", report?);
+    let source = Source::new(&arguments.store, &config)?;
+    let request = request::Request::Restore(Request { restore, source });
+    println!("{}", request::run(&config, request).await?);
     Ok(())
 }
 
 impl Request {
-    /// Without a destination on the command line, the request uses that of the schedule.
-    fn new(arguments: &RestoreArguments, config: &Config) -> anyhow::Result<Self> {
-        let store = &arguments.store;
-        let (mut source, mut options, mut passphrase) = (
-            store.text().to_owned(),
-            environment(),
-            read_passphrase(store)?,
-        );
-        if source.is_empty() {
-            let scheduled = config.read_backup()?;
-            ensure!(
-                !scheduled.destination.is_empty(),
-                "name the backups' destination, or give the --config that has backup.destination"
-            );
-            source = scheduled.destination;
-            options.extend(
-                scheduled
-                    .options
-                    .into_iter()
-                    .map(|(name, value)| (name, value.0)),
-            );
-            passphrase = passphrase.or(scheduled.passphrase.map(|it| it.0.trim().to_owned()));
-        }
-        options.extend(store.options.iter().cloned());
-        if let Location::Directory(path) = source.parse()? {
-            source = std::path::absolute(path)?.to_string_lossy().into_owned();
-        }
-        let restore = RestoreRequest {
-            repository: arguments.repository.clone().unwrap_or_default(),
-            new_name: arguments.new_name.clone(),
-            backup: arguments.backup,
-            may_change_regions: arguments.change_regions,
-        };
-        Ok(Self {
-            restore,
-            source,
-            options,
-            passphrase,
-            rate: store.rate,
-        })
-    }
-
     pub(super) async fn execute(
         &self,
-        storage: Arc<dyn Storage>,
-        runtime: Runtime,
-        domains: &BTreeMap<String, u64>,
+        tier: &Tier,
         progress: &dyn Progress,
     ) -> anyhow::Result<String> {
-        let source = Destination::open(&self.source.parse()?, &self.options, false)
-            .with_context(|| format!("open the destination {}", self.source))?;
-        let source = source.unlock(self.passphrase.as_deref(), false).await?;
-        let rate = Arc::new(Rate::new(self.rate, runtime.clone()));
+        let (source, rate) = self.source.open(&tier.runtime).await?;
         // The owners' domains are read from the cached map.
-        storage.map().await?;
-        let domains = domains
-            .iter()
+        tier.storage.map().await?;
+        let domains = (tier.domains.iter())
             .map(|(owner, domain)| (owner.to_ascii_lowercase(), DedupDomain(*domain)));
-        let forge =
-            Forge::new(storage, runtime, PasswordCost::default()).with_domains(domains.collect());
+        let forge = tier.forge().with_domains(domains.collect());
         Ok(report(
             &restore_repository(&forge, &source, rate, &self.restore, progress).await?,
         ))

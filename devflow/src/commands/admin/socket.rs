@@ -1,5 +1,5 @@
-//! The socket through which `devflow serve` takes requests for backups, account changes and
-//! collections. It is in the data directory, and only that directory's owner can open it.
+//! The socket through which `devflow serve` takes the requests of `devflow admin` and
+//! `devflow cluster`. It is in the data directory, and only that directory's owner can open it.
 //!
 //! One line of JSON asks; lines of JSON answer, the last with how it ended.
 
@@ -7,20 +7,17 @@ use std::convert::Infallible;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::sync::Arc;
 
 use anyhow::{Context, bail};
 use backup::Progress;
-use runtime::Runtime;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
-use storage_node_api::Storage;
-use storage_node_client::tier::Links;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::mpsc;
 
-use super::user;
-use crate::commands::collect;
+use super::request::{Request, Tier};
 
 const NAME: &str = "admin.sock";
 
@@ -28,7 +25,9 @@ const NAME: &str = "admin.sock";
 const MAX_ORDER_BYTES: u64 = 64 << 10;
 
 /// Lines that wait to be sent; more are dropped.
-const LINES: usize = 64;
+const LINES: usize = 1024;
+
+const CONCURRENT_REQUESTS: usize = 8;
 
 /// One line of the answer.
 #[derive(Serialize, Deserialize)]
@@ -60,56 +59,18 @@ pub(crate) fn listen(data: &Path) -> anyhow::Result<UnixListener> {
     Ok(listener)
 }
 
-/// The storage tier of the serving process.
-pub(crate) struct Tier {
-    pub(crate) storage: Arc<dyn Storage>,
-    pub(crate) links: Arc<dyn Links>,
-    pub(crate) runtime: Runtime,
-    /// The server's `frontend.domains`.
-    pub(crate) domains: std::collections::BTreeMap<String, u64>,
-}
-
-/// The requests, which differ in their fields.
-#[derive(Deserialize)]
-#[serde(untagged)]
-enum Request {
-    Backup(super::backup::Request),
-    User(user::Request),
-    Collect(collect::Order),
-    Restore(super::restore_repository::Request),
-}
-
-impl Request {
-    async fn execute(self, tier: &Tier, progress: Said) -> anyhow::Result<String> {
-        let (storage, runtime) = (Arc::clone(&tier.storage), tier.runtime.clone());
-        match self {
-            Self::Backup(request) => request.execute(storage, runtime, &progress).await,
-            Self::Restore(request) => {
-                request
-                    .execute(storage, runtime, &tier.domains, &progress)
-                    .await
-            }
-            Self::User(request) => request.execute(storage, runtime).await,
-            Self::Collect(order) => {
-                collect::execute(&*tier.links, order, &runtime, &progress).await?;
-                Ok(String::new())
-            }
-        }
-    }
-}
-
-/// Handles one request at a time, until the future is dropped.
+/// Handles requests until the future is dropped.
 pub(crate) async fn answer(listener: UnixListener, tier: Tier) -> Infallible {
+    let mut running = FuturesUnordered::new();
     loop {
-        let Ok((stream, _)) = listener.accept().await else {
-            tier.runtime
-                .clock
-                .sleep(std::time::Duration::from_secs(1))
-                .await;
-            continue;
-        };
-        if let Err(error) = serve(stream, &tier).await {
-            tracing::info!(error = %error, "a request on the admin socket was not completed");
+        tokio::select! {
+            accepted = listener.accept(), if running.len() < CONCURRENT_REQUESTS => match accepted {
+                Ok((stream, _)) => running.push(serve(stream, &tier)),
+                Err(_) => tier.runtime.clock.sleep(std::time::Duration::from_secs(1)).await,
+            },
+            Some(outcome) = running.next() => if let Err(error) = outcome {
+                tracing::info!(error = %error, "a request on the admin socket was not completed");
+            },
         }
     }
 }
@@ -121,7 +82,8 @@ async fn serve(stream: UnixStream, tier: &Tier) -> anyhow::Result<()> {
     read.read_line(&mut text).await?;
     let request: Request = serde_json::from_str(&text)?;
     let (sender, mut lines) = mpsc::channel(LINES);
-    let mut work = Box::pin(request.execute(tier, Said(sender)));
+    let said = Said(sender);
+    let mut work = Box::pin(request.execute(tier, &said));
     let mut rest = [0; 1];
     let outcome = loop {
         tokio::select! {
@@ -169,8 +131,8 @@ pub(crate) async fn connect(data: &Path) -> anyhow::Result<Option<UnixStream>> {
     }
 }
 
-/// Sends a request to the serving process and prints its response.
-pub(crate) async fn ask(stream: UnixStream, order: &impl Serialize) -> anyhow::Result<()> {
+/// Sends a request to the serving process, prints its progress and returns its response.
+pub(super) async fn send_request(stream: UnixStream, order: &Request) -> anyhow::Result<String> {
     let (read, mut write) = stream.into_split();
     let mut text = serde_json::to_string(order)?;
     text.push('\n');
@@ -179,11 +141,7 @@ pub(crate) async fn ask(stream: UnixStream, order: &impl Serialize) -> anyhow::R
     while let Some(line) = lines.next_line().await? {
         match serde_json::from_str(&line)? {
             Line::Say(text) => println!("{text}"),
-            Line::Done(text) if text.is_empty() => return Ok(()),
-            Line::Done(text) => {
-                println!("{text}");
-                return Ok(());
-            }
+            Line::Done(text) => return Ok(text),
             Line::Failed(text) => bail!(text),
         }
     }

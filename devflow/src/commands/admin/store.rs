@@ -88,6 +88,14 @@ pub(super) fn totals(totals: &Totals) -> String {
     )
 }
 
+/// Returns the end of a line about a backup that lacks chunks.
+pub(super) fn incomplete(lost_chunks: usize) -> String {
+    match lost_chunks {
+        0 => String::new(),
+        count => format!("; INCOMPLETE: {count} chunks were lost before it was taken"),
+    }
+}
+
 pub(super) fn bytes(bytes: u64) -> String {
     match bytes {
         0..=9_999 => format!("{bytes} B"),

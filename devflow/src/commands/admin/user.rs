@@ -5,17 +5,12 @@ use std::sync::Arc;
 use anyhow::{Context, ensure};
 use domain::accounts::{AccountEdit, NewUser};
 use domain::{Accounts, Forge, PasswordCost, Slice, User};
-use prometheus_client::registry::Registry;
 use runtime::Runtime;
 use serde::{Deserialize, Serialize};
 use storage_node_api::Storage;
-use storage_node_client::tier::Client;
 
-use super::{secrets, socket};
+use super::{request, secrets};
 use crate::cli::{CredentialArguments, ForgeArguments, UserCommand};
-use crate::commands::alone::{Alone, open_existing};
-use crate::commands::cluster::links;
-use crate::commands::database;
 use crate::config::{Config, read_text_or_stdin};
 
 /// Accounts that one query of a listing reads.
@@ -69,42 +64,10 @@ pub(super) async fn run(command: &UserCommand) -> anyhow::Result<()> {
 
 /// Has the forge that the data directory belongs to carry out a request, and prints the result.
 pub(super) async fn send(common: &ForgeArguments, request: Request) -> anyhow::Result<()> {
-    let (config, runtime) = (Config::load_forge(common, None)?, Runtime::real());
-    let report = if config.data.join("identity").exists() {
-        let (links, settings) = (
-            links(&config.data, &runtime)?,
-            config.storage.clone().validate()?,
-        );
-        let tier = Arc::new(Client::new(links, runtime.clone(), settings));
-        let storage = database::open(&config, tier, &runtime).await?;
-        storage.share().await;
-        request.execute(storage, runtime).await?
-    } else if let Some(server) = socket::connect(&config.data).await? {
-        return socket::ask(server, &request).await;
-    } else {
-        execute_offline(request, &config, runtime).await?
-    };
+    let config = Config::load_forge(common, None)?;
+    let report = request::run(&config, request::Request::User(request)).await?;
     println!("{report}");
     Ok(())
-}
-
-/// Starts the storage of a stopped `devflow serve` for the time of one request.
-async fn execute_offline(
-    request: Request,
-    config: &Config,
-    runtime: Runtime,
-) -> anyhow::Result<String> {
-    let directory = open_existing(&config.data)?;
-    let alone = Alone::start(
-        config,
-        &directory,
-        runtime.clone(),
-        &mut Registry::default(),
-    )
-    .await?;
-    let report = request.execute(alone.storage.clone(), runtime).await;
-    alone.node.shutdown().await;
-    report
 }
 
 impl Credentials {

@@ -2,7 +2,7 @@
 
 use runtime::Runtime;
 
-use super::store::{Printed, bytes, open, rate, totals};
+use super::store::{Printed, bytes, incomplete, open, rate, totals};
 use crate::cli::VerifyBackupArguments;
 
 /// Reads all of a backup. Fails with the name of the first damaged object.
@@ -13,12 +13,18 @@ pub(super) async fn verify(arguments: &VerifyBackupArguments) -> anyhow::Result<
     // Reading the encryption keys verifies them.
     source.secrets().await?;
     println!(
-        "backup {} is whole: {}; {} chunks in {} packs, {} read",
+        "backup {} is {}: {}; {} chunks in {} packs, {} read{}",
         verified.id,
+        if verified.lost_chunks == 0 {
+            "whole"
+        } else {
+            "undamaged"
+        },
         totals(&verified.totals),
         verified.chunks,
         verified.packs,
-        bytes(verified.bytes)
+        bytes(verified.bytes),
+        incomplete(verified.lost_chunks)
     );
     Ok(())
 }

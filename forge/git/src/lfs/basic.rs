@@ -70,7 +70,11 @@ pub(super) async fn is_stored(
     repository: &Repository,
     object: LfsObject,
 ) -> Result<bool, LfsError> {
-    let found = state.forge.lfs.find(repository.key, &[object.id]).await?;
+    let found = state
+        .forge
+        .lfs
+        .find_intact(repository.key, &[object.id])
+        .await?;
     match found.first() {
         Some(found) if found.size != object.size => Err(LfsError::invalid(format!(
             "the object has {} bytes",

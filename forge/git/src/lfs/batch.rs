@@ -87,7 +87,10 @@ pub(super) async fn batch(
     let transfer = batch.transfer();
     let objects: Vec<_> = batch.objects.iter().filter_map(parse_object).collect();
     let ids: Vec<_> = objects.iter().map(|object| object.id).collect();
-    let stored = forge.lfs.find(repository.key, &ids).await?;
+    let stored = match operation {
+        Operation::Download => forge.lfs.find(repository.key, &ids).await?,
+        Operation::Upload => forge.lfs.find_intact(repository.key, &ids).await?,
+    };
     if operation == Operation::Upload {
         check_quota(&state, repository, &objects, &stored).await?;
     } else if ids.iter().any(|id| stored.iter().all(|it| it.id != *id)) {

@@ -22,7 +22,9 @@ pub(crate) enum Stop {
 impl Stop {
     fn local(failure: Failure, message: String) -> Self {
         match failure {
-            Failure::Invalid | Failure::Forbidden | Failure::Full => Self::Permanent(message),
+            Failure::Invalid | Failure::Forbidden | Failure::Full | Failure::Lost => {
+                Self::Permanent(message)
+            }
             _ => Self::Temporary(message),
         }
     }

@@ -18,11 +18,11 @@ use storage_node_api::DedupDomain;
 pub(crate) use self::downloads::Downloads;
 use crate::limits::CONVERTED_MIN_BYTES;
 use crate::reference::drop_references;
-use crate::schema::{digest_value, domain_value, from_hex};
+use crate::schema::{domain_value, from_hex};
 use crate::{Blob, Blobs};
 
 /// The kind of the references from a converted blob, by its row's id, to its recipe and its contents.
-const REFERENCE_KIND: &str = "recipe";
+pub(crate) const REFERENCE_KIND: &str = "recipe";
 
 /// How far a blob has come. The numbers are stored, and from [`Self::Converted`] on it has no owner record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,12 +133,5 @@ impl Blobs {
             query.push(filter).push_subquery(digests);
         }
         self.0.db.fetch_one(query.build()).await
-    }
-
-    /// Returns the SHA-256 in hexadecimal of some converted files whose recipe or contents a blob is. It reads all recipes.
-    #[boxed::future]
-    pub async fn files_made_from(&self, part: BlobId) -> Result<Vec<String>, DbError> {
-        let select = "SELECT sha256 FROM blob_recipes WHERE recipe = $1 OR contents = $1 ORDER BY sha256 LIMIT 10";
-        self.0.db.fetch_all(sql!(select, digest_value(part))).await
     }
 }

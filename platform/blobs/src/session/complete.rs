@@ -136,6 +136,7 @@ impl Blobs {
         Ok(StagedBlob {
             blob,
             hashes: *part.hashes,
+            is_repair: false,
             row: part.row,
             staged_at: self.0.db.now(),
             session: None,

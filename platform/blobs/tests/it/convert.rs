@@ -8,7 +8,7 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use futures_util::{FutureExt, TryStreamExt};
-use platform_blobs::{Blob, Blobs, Config, Savings};
+use platform_blobs::{Blob, BlobError, Blobs, Config, Savings};
 use platform_db::sql;
 use storage_node_api::DedupDomain;
 
@@ -108,15 +108,6 @@ async fn similar_archives_are_converted_once_unused_and_all_else_stays_whole() {
         assert_eq!(world.blobs.savings(Some(only)).await, Ok(expected));
     }
     world.blobs.check_recipes().await.unwrap();
-    let part = sql!("SELECT min(contents) FROM blob_recipes");
-    let part: String = world.db.fetch_one(part).await.unwrap();
-    let files_of_part = world
-        .blobs
-        .files_made_from(part.parse().unwrap())
-        .await
-        .unwrap();
-    let converted = [0, 4].map(|it| blobs[it].digest.to_string());
-    assert!(!files_of_part.is_empty() && files_of_part.iter().all(|it| converted.contains(it)));
 
     world.unlink(&blobs[0], "0").await;
     world.collect_after_grace().await;
@@ -432,4 +423,37 @@ async fn a_deleted_version_is_not_made_whole_when_its_base_goes_first() {
     world.take_counts();
     world.blobs.convert().await.unwrap();
     assert_eq!(world.take_counts()[1..], [0, 0]);
+}
+
+#[tokio::test]
+async fn lost_contents_name_their_files_spare_new_ones_and_are_repaired_by_an_upload() {
+    let (world, files) = (World::new().await, small_builds());
+    let blobs = world.store_all(&files).await;
+    world.convert_later().await;
+    let is_plain = |chunk: &[u8]| chunk.len() > 2000 && chunk.is_ascii();
+    assert!(world.storage.inner.lose_chunks(is_plain) > 0);
+
+    let select =
+        "SELECT sha256, owner FROM blobs WHERE sha256 = (SELECT min(contents) FROM blob_recipes)";
+    let (part, owner): (String, String) = world.db.fetch_one(sql!(select)).await.unwrap();
+    let uses = (world.blobs).uses((DOMAIN, part.parse().unwrap()), owner.parse().unwrap());
+    let uses = uses.await.unwrap();
+    let is_file = |digest| blobs.iter().any(|it| it.digest == digest);
+    assert!(!uses.is_empty() && uses.iter().all(|it| is_file(it.digest)));
+
+    let (reader, _) = world.instance(Config::default());
+    let read = reader.read_to_bytes(&blobs[0], u64::MAX).await;
+    assert_eq!(read, Err(BlobError::Lost));
+    let lost = async || world.blobs.lost_among(&[blobs[0].digest]).await.unwrap();
+    assert_eq!(lost().await, [(DOMAIN, blobs[0].digest)]);
+    assert!(world.stage(&files[0]).await.unwrap().is_repair);
+    assert!(!world.is_restored(&blobs[0], &files[0]).await);
+    assert_eq!(lost().await, []);
+
+    // Its base may be unreadable.
+    let third = build(3, 1, 400_000);
+    let blob = world.store(&third, "2").await.unwrap();
+    world.convert_later().await;
+    world.is_restored(&blob, &third).await;
+    world.is_restored(&blobs[0], &files[0]).await;
 }

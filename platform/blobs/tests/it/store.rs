@@ -143,3 +143,20 @@ async fn read_to_bytes_is_bounded() {
     let read = world.blobs.read_to_bytes(&blob, 999).await;
     assert_eq!(read, Err(BlobError::TooLarge { limit: 999 }));
 }
+
+#[tokio::test]
+async fn an_upload_repairs_a_lost_blob_that_was_stored_in_other_chunks() {
+    let (world, file) = (World::new().await, content(9, 3 * MIB));
+    let other = WriteOptions {
+        profile: chunking::Profile::GitPackV1,
+        ..options()
+    };
+    let expected = Expected::default();
+    let staged = world.blobs.put_bytes(&other, &expected, file.clone()).await;
+    let blob = world.attach(&staged.unwrap(), "file").await.unwrap();
+    assert!(world.storage.inner.lose_chunks(|_| true) > 1);
+    assert_eq!(world.fetch(&blob).await, Err(BlobError::Lost));
+    assert!(world.stage(&file).await.unwrap().is_repair);
+    assert!(world.fetch(&blob).await.unwrap() == file);
+    assert!(!world.stage(&file).await.unwrap().is_repair);
+}

@@ -42,6 +42,21 @@ impl Lfs {
         rows.into_iter().map(decode).collect()
     }
 
+    /// Like [`Self::find`] without the lost objects, which an upload repairs.
+    #[boxed::future]
+    pub async fn find_intact(
+        &self,
+        repository: RepositoryKey,
+        ids: &[BlobId],
+    ) -> Result<Vec<LfsObject>, DbError> {
+        let mut found = self.find(repository, ids).await?;
+        let ids = Vec::from_iter(found.iter().map(|it| it.id));
+        for (_, id) in self.blobs.lost_among(&ids).await? {
+            found.retain(|it| it.id != id);
+        }
+        Ok(found)
+    }
+
     /// Returns the number of the repository's objects and their total size.
     #[boxed::future]
     pub async fn size(&self, repository: RepositoryKey) -> Result<(u64, u64), DbError> {

@@ -150,7 +150,9 @@ impl GitClient {
         repository: &Repository,
         objects: &[LfsObject],
     ) -> Result<Vec<LfsObject>, ClientError> {
-        let (stored, mut lacking) = (self.stored(repository, objects).await?, objects.to_vec());
+        let ids = Vec::from_iter(objects.iter().map(|object| object.id));
+        let stored = self.forge.lfs.find_intact(repository.key, &ids).await?;
+        let mut lacking = objects.to_vec();
         lacking.retain(|object| stored.iter().all(|it| it.id != object.id));
         Ok(lacking)
     }

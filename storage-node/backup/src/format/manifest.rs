@@ -1,4 +1,6 @@
-use chunking::ChunkRef;
+use std::collections::BTreeSet;
+
+use chunking::{ChunkId, ChunkRef};
 use serde::{Deserialize, Serialize};
 use storage_node_api::dump::AppliedMigration;
 use storage_node_api::map::Policies;
@@ -31,6 +33,9 @@ pub(crate) struct Manifest {
     /// Every pack that has a chunk of this backup.
     pub(crate) packs: Vec<PackId>,
     pub(crate) totals: Totals,
+    /// The chunks that neither a node nor the destination had. Their ids are the trailer.
+    #[serde(skip)]
+    pub(crate) lost: BTreeSet<ChunkId>,
 }
 
 /// Bytes that are kept as chunks.
@@ -73,5 +78,15 @@ impl Sealed for Manifest {
 
     fn version(&self) -> u8 {
         VERSION
+    }
+
+    fn trailer(&self) -> Vec<u8> {
+        self.lost.iter().flat_map(|it| *it.as_bytes()).collect()
+    }
+
+    fn with_trailer(mut self, trailer: &[u8]) -> Option<Self> {
+        let (ids, rest) = trailer.as_chunks();
+        self.lost = ids.iter().copied().map(ChunkId::from_bytes).collect();
+        rest.is_empty().then_some(self)
     }
 }

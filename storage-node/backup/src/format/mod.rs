@@ -29,7 +29,7 @@ pub(crate) use record::{FactsRecord, GroupsRecord};
 
 const HASH: usize = 32;
 /// The newest version. It has the layout of version 1 and marks a backup whose records and packs may hold
-/// what older releases cannot restore: module migrations (2), placement (3) and compressed chunks (4).
+/// what older releases cannot restore: module migrations (2), placement (3), and compressed and lost chunks (4).
 const VERSION: u8 = 4;
 
 /// What is wrong with an object.
@@ -64,6 +64,11 @@ pub enum Damage {
     /// A chunk that the indexes do not have.
     #[error("chunk {0} is in none of its packs")]
     NoChunk(chunking::ChunkId),
+    /// A chunk that the site had lost when the backup was taken.
+    #[error(
+        "it is incomplete, because chunk {0} was lost before it was taken: use an older backup"
+    )]
+    Lost(chunking::ChunkId),
     /// A chunk at whose place there is something else.
     #[error("chunk {0} does not match its hash")]
     Chunk(chunking::ChunkId),
@@ -81,6 +86,16 @@ pub(crate) trait Sealed: Serialize + DeserializeOwned {
     fn version(&self) -> u8 {
         1
     }
+
+    /// Returns the fields that follow the layout of version 1.
+    fn trailer(&self) -> Vec<u8> {
+        Vec::new()
+    }
+
+    /// Adds those fields, or returns `None` if they are malformed.
+    fn with_trailer(self, trailer: &[u8]) -> Option<Self> {
+        trailer.is_empty().then_some(self)
+    }
 }
 
 pub(crate) fn seal<T: Sealed>(value: &T) -> Vec<u8> {
@@ -88,6 +103,7 @@ pub(crate) fn seal<T: Sealed>(value: &T) -> Vec<u8> {
     bytes.push(value.version());
     let mut bytes = postcard::serialize_with_flavor(value, bytes)
         .expect("a sealed object consists of what postcard encodes, into a vector that grows");
+    bytes.extend(value.trailer());
     let hash = blake3::hash(&bytes);
     bytes.extend(hash.as_bytes());
     bytes
@@ -101,10 +117,10 @@ pub(crate) fn unseal<T: Sealed>(bytes: &[u8]) -> Result<T, Damage> {
     }
     let rest = content.strip_prefix(&T::MAGIC).ok_or(Damage::Kind)?;
     match rest.split_first() {
-        Some((1..=VERSION, rest)) => match postcard::take_from_bytes(rest) {
-            Ok((value, [])) => Ok(value),
-            _ => Err(Damage::Content),
-        },
+        Some((1..=VERSION, rest)) => {
+            let (value, trailer) = postcard::take_from_bytes::<T>(rest).or(Err(Damage::Content))?;
+            value.with_trailer(trailer).ok_or(Damage::Content)
+        }
         Some((version, _)) => Err(Damage::Version(*version)),
         None => Err(Damage::Kind),
     }

@@ -1,9 +1,9 @@
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use chunking::ChunkRef;
+use chunking::{Chunk, ChunkId, ChunkRef};
 use tokio::sync::Mutex;
 
 use super::{Catalogue, Place, damage_name, decode, pack_name};
@@ -20,6 +20,8 @@ pub(crate) struct PackReader {
     pub(crate) is_selective: bool,
     /// The bytes that it has read by ranges.
     pub(crate) range_bytes: AtomicU64,
+    /// The chunks that an incomplete backup lacks.
+    pub(crate) lost: BTreeSet<ChunkId>,
     destination: Destination,
     rate: Arc<Rate>,
     catalogue: Catalogue,
@@ -42,6 +44,7 @@ impl PackReader {
             named_by,
             kept: Mutex::default(),
             is_selective: false,
+            lost: BTreeSet::new(),
             range_bytes: AtomicU64::new(0),
         }
     }
@@ -49,9 +52,13 @@ impl PackReader {
     /// Where a chunk is. It is an error if it is nowhere, or is longer there.
     pub(crate) fn find(&self, chunk: &ChunkRef) -> Result<Place, ObjectError> {
         let place = self.catalogue.find(&chunk.id);
+        let damage = || match self.lost.contains(&chunk.id) {
+            true => Damage::Lost(chunk.id),
+            false => Damage::NoChunk(chunk.id),
+        };
         place
             .filter(|place| place.length <= chunk.length)
-            .ok_or_else(|| ObjectError::damaged(&self.named_by, Damage::NoChunk(chunk.id)))
+            .ok_or_else(|| ObjectError::damaged(&self.named_by, damage()))
     }
 
     /// A chunk's bytes, verified.
@@ -85,6 +92,14 @@ impl PackReader {
             all.push(self.get(chunk).await?);
         }
         Ok(all)
+    }
+
+    /// Like [`Self::get_all`], in the form that a put takes.
+    pub(crate) async fn chunks(&self, chunks: &[ChunkRef]) -> Result<Vec<Chunk>, ObjectError> {
+        let found = chunks.iter().zip(self.get_all(chunks).await?);
+        Ok(found
+            .map(|(it, bytes)| Chunk { id: it.id, bytes })
+            .collect())
     }
 
     /// Reads chunks with one request for each run of neighbours.

@@ -9,6 +9,7 @@ pub(crate) mod mark;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chunking::ChunkId;
 use runtime::Runtime;
 use storage_node_api::ClusterId;
 
@@ -155,14 +156,29 @@ struct Plan {
     unnamed: BTreeSet<PackId>,
 }
 
+/// The packs of a backup, and the chunks that it lacks.
+type Contents = (Vec<PackId>, BTreeSet<ChunkId>);
+
+/// Returns the last backup before each loss from which the newest backup still suffers. It may have the content in
+/// other chunks: as the original of a converted archive, or in the packs before a repack.
+fn last_before_losses(backups: &BTreeMap<BackupId, Contents>) -> BTreeSet<BackupId> {
+    let lost = backups
+        .values()
+        .next_back()
+        .into_iter()
+        .flat_map(|it| &it.1);
+    let last_without = |chunk| backups.iter().rfind(|(_, it)| !it.1.contains(chunk));
+    lost.filter_map(last_without).map(|(id, _)| *id).collect()
+}
+
 async fn plan(destination: &Destination, pruning: &Pruning) -> Result<Plan, PruneError> {
-    let mut clusters: BTreeMap<ClusterId, BTreeMap<BackupId, Vec<PackId>>> = BTreeMap::new();
+    let mut clusters: BTreeMap<ClusterId, BTreeMap<BackupId, Contents>> = BTreeMap::new();
     let mut pruned = Pruned::default();
     for id in ids(destination).await? {
         match read(destination, id).await {
             Ok(manifest) => {
                 let of = clusters.entry(manifest.cluster).or_default();
-                of.insert(id, manifest.packs);
+                of.insert(id, (manifest.packs, manifest.lost));
             }
             // One of a later release is not damaged, but not ours to judge.
             Err(
@@ -178,9 +194,12 @@ async fn plan(destination: &Destination, pruning: &Pruning) -> Result<Plan, Prun
     }
     let mut named = BTreeSet::new();
     for backups in clusters.into_values() {
-        let kept = pruning.keep.of(backups.keys().copied());
-        for (id, packs) in backups {
-            if kept.contains(&id) {
+        let (kept, needed) = (
+            pruning.keep.of(backups.keys().copied()),
+            last_before_losses(&backups),
+        );
+        for (id, (packs, _)) in backups {
+            if kept.contains(&id) || needed.contains(&id) {
                 named.extend(packs);
                 pruned.kept.push(id);
             } else {

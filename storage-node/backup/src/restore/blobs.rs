@@ -1,7 +1,8 @@
 use std::pin::pin;
 use std::sync::Arc;
 
-use chunking::{BlobId, Chunk, Manifest};
+use bytes::Bytes;
+use chunking::{BlobId, Chunk, ChunkId, ChunkRef, Manifest};
 use futures_util::StreamExt;
 use futures_util::future::{Either, select};
 use futures_util::stream::FuturesUnordered;
@@ -188,6 +189,9 @@ impl Restoring<'_> {
     }
 
     /// Puts a blob's chunks at the current generation.
+    ///
+    /// A whole restore keeps a blob with lost chunks, so that it is listed and can be repaired. Each of them gets the
+    /// receipts of a placeholder.
     async fn chunks(
         &self,
         domain: DedupDomain,
@@ -196,15 +200,17 @@ impl Restoring<'_> {
     ) -> Result<Certificate, RestoreError> {
         let session = self.tier.storage.begin(domain).await?;
         let mut certificate = Certificate::default();
-        for batch in batches(&manifest.chunks, PUT_BATCH_BYTES) {
-            let chunks = batch
-                .iter()
-                .zip(packs.get_all(batch).await?)
-                .map(|(chunk, bytes)| Chunk {
-                    id: chunk.id,
-                    bytes,
-                })
-                .collect();
+        let is_lost = |chunk: &ChunkRef| !packs.is_selective && packs.lost.contains(&chunk.id);
+        let runs = manifest.chunks.chunk_by(|a, b| is_lost(a) == is_lost(b));
+        for batch in runs.flat_map(|run| batches(run, PUT_BATCH_BYTES)) {
+            let chunks = match batch.iter().any(is_lost) {
+                true => {
+                    let bytes = Bytes::from_static(b"lost");
+                    let id = ChunkId::of(&bytes);
+                    vec![Chunk { id, bytes }; batch.len()]
+                }
+                false => packs.chunks(batch).await?,
+            };
             let held = self.tier.storage.put(&session, chunks).await;
             for held in held.map_err(|source| RestoreError::Put {
                 blob: manifest.blob,

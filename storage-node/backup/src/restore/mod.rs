@@ -188,6 +188,12 @@ pub async fn restore_content<'a>(
         progress,
     };
     restoring.claim().await?;
+    if !manifest.lost.is_empty() {
+        progress.say(&format!(
+            "this backup is incomplete: {} chunks were lost before it was taken; afterwards, `devflow admin lost` names what needs them",
+            manifest.lost.len()
+        ));
+    }
     let mut records = Records::open(source, rate, manifest).await?;
     restoring.blobs(&mut records.again()).await?;
     restoring.groups(&mut records).await?;

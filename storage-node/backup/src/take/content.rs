@@ -1,9 +1,12 @@
 use chunking::{ChunkRef, Manifest};
+use storage_node_api::content::GetError;
 use storage_node_api::limits::{CHUNK_BATCH, PUT_BATCH_BYTES};
 use storage_node_api::order::{Answer, Query};
-use storage_node_api::{DedupDomain, Slot};
+use storage_node_api::{BlobOwner, DedupDomain, Slot};
 
 use super::{TakeError, Taking};
+use crate::limits::MAX_LOST_BLOBS;
+use crate::lost::LostBlob;
 use crate::order::GroupError;
 
 impl Taking<'_> {
@@ -58,10 +61,47 @@ impl Taking<'_> {
             chunk: first.id,
             source,
         };
-        let found = self.tier.storage.get(domain, batch).await.map_err(failed)?;
-        for (chunk, bytes) in batch.iter().zip(found) {
-            self.packs.add(chunk.id, &bytes).await?;
+        match self.tier.storage.get(domain, batch).await {
+            Ok(found) => {
+                for (chunk, bytes) in batch.iter().zip(found) {
+                    self.packs.add(chunk.id, &bytes).await?;
+                }
+            }
+            // The hold keeps it from being collected, so it is lost.
+            Err(GetError::Missing { .. }) if batch.len() == 1 => {
+                let blob = self.unreadable.entry((domain, manifest.blob));
+                let (_, chunks) = blob.or_insert((manifest.length, Vec::new()));
+                if !chunks.contains(first) {
+                    chunks.push(*first);
+                }
+            }
+            Err(GetError::Missing { .. }) => {
+                for chunk in batch {
+                    Box::pin(self.fetch(domain, manifest, &[*chunk])).await?;
+                }
+            }
+            Err(error) => return Err(failed(error)),
         }
         Ok(())
+    }
+
+    /// Lists a blob for one of its owners if part of it could not be read.
+    pub(super) fn note_if_lost(
+        &mut self,
+        (slot, domain, blob): (Slot, DedupDomain, chunking::BlobId),
+        owner: BlobOwner,
+    ) {
+        if let Some((length, chunks)) = self.unreadable.get(&(domain, blob))
+            && self.lost.len() < MAX_LOST_BLOBS
+        {
+            self.lost.push(LostBlob {
+                slot,
+                domain,
+                blob,
+                owner,
+                length: Some(*length),
+                chunks: chunks.clone(),
+            });
+        }
     }
 }

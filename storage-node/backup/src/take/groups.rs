@@ -5,7 +5,7 @@ use storage_node_api::backup::{OwnedBlob, RepositoryCopy, SlotSpan};
 use storage_node_api::map::ACCESS_VERSION;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::order::{Answer, Query};
-use storage_node_api::{DedupDomain, RepositoryId, Slot};
+use storage_node_api::{BlobOwner, DedupDomain, RepositoryId, Slot};
 
 use super::{TakeError, Taking};
 use crate::format::Placement;
@@ -116,6 +116,7 @@ impl Taking<'_> {
                 if seen.is_new(id.slot(), domain, blob) {
                     self.blob(id.slot(), domain, blob, to).await?;
                 }
+                self.note_if_lost((id.slot(), domain, blob), BlobOwner::Repository(id));
             }
         }
         self.totals.repositories += 1;
@@ -152,6 +153,7 @@ impl Taking<'_> {
                 if seen.is_new(slot, domain, blob) {
                     self.blob(slot, domain, blob, to).await?;
                 }
+                self.note_if_lost((slot, domain, blob), BlobOwner::Named(owned.owner));
                 self.totals.owners += 1;
                 to.add(&GroupsRecord::Owner(*owned), &mut self.packs)
                     .await?;

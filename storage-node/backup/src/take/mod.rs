@@ -10,16 +10,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chunking::{BlobId, ChunkId};
+use chunking::{BlobId, ChunkId, ChunkRef};
 use runtime::Runtime;
 use storage_node_api::content::GetError;
 use storage_node_api::map::ClusterMap;
 use storage_node_api::metadata::QueryError;
-use storage_node_api::{Storage, Timestamp};
+use storage_node_api::{DedupDomain, Storage, Timestamp};
 
 use crate::backups::manifest_name;
 use crate::destination::{Destination, ObjectError};
 use crate::format::{BackupId, Manifest, Totals, seal};
+use crate::lost::LostBlob;
 use crate::order::{GroupError, Tier};
 use crate::packs::{Catalogue, PackWriter};
 use crate::progress::Progress;
@@ -36,6 +37,8 @@ pub struct Taken {
     pub totals: Totals,
     /// How many bytes were written for it: what the destination did not have.
     pub written: u64,
+    /// The blobs of which it lacks a part, once for each owner. With any, it is incomplete.
+    pub lost: Vec<LostBlob>,
 }
 
 /// Why no backup was taken. What was uploaded is used by the next.
@@ -134,6 +137,8 @@ async fn marked(
         packs: PackWriter::new(destination.clone(), rate, catalogue),
         destination: destination.clone(),
         totals: Totals::default(),
+        unreadable: BTreeMap::new(),
+        lost: Vec::new(),
         progress,
         tier,
     };
@@ -149,6 +154,9 @@ struct Taking<'a> {
     destination: Destination,
     packs: PackWriter,
     totals: Totals,
+    /// The length and the lost chunks of each blob that has any.
+    unreadable: BTreeMap<(DedupDomain, BlobId), (u64, Vec<ChunkRef>)>,
+    lost: Vec<LostBlob>,
     progress: &'a dyn Progress,
 }
 
@@ -178,6 +186,7 @@ impl Taking<'_> {
             id: self.id,
             totals: manifest.totals,
             written,
+            lost: std::mem::take(&mut self.lost),
         })
     }
 
@@ -202,7 +211,9 @@ impl Taking<'_> {
         if owners(&after) != owners(map) {
             return Err(TakeError::SlotsMoved);
         }
+        let lost = self.unreadable.values().flat_map(|(_, chunks)| chunks);
         Ok(Manifest {
+            lost: lost.map(|it| it.id).collect(),
             id: self.id,
             ended: self.tier.runtime.clock.now(),
             cluster: map.cluster,

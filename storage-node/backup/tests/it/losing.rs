@@ -1,13 +1,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
-use backup::{Holders, Lost, LostError, Silent};
+use backup::{Holders, Keep, Lost, LostError, Pruning, Silent};
 use chunking::{ChunkId, ChunkRef};
 use storage_node_api::order::{Answer, Query};
 use storage_node_api::{BlobOwner, DedupDomain, Slot};
 
-use crate::world::{DOMAIN, World};
+use crate::world::{DOMAIN, Place, World};
 
 /// Nodes that hold all but these chunks, or nothing.
 #[derive(Debug)]
@@ -78,4 +79,50 @@ async fn a_fork_has_lost_what_its_origin_has_lost() {
     );
     let silent = lost(&world, &Nodes::Silent).await.unwrap_err();
     assert!(silent.to_string().contains("node 2"), "{silent}");
+}
+
+#[tokio::test]
+async fn a_backup_saves_all_but_what_is_lost_and_another_destination_repairs_it() {
+    let (world, complete, place) = (World::full().await, Place::new(), Place::new());
+    let before = world.take(&place).await.id;
+    world.clock.advance(Duration::from_secs(60));
+    let owned = world.named_blob(Slot(5), 777).await;
+    world.take(&complete).await;
+    let everything = world.everything().await;
+    assert_eq!(world.memory.lose_chunks(|chunk| chunk.len() == 777), 1);
+    assert_eq!(world.take(&complete).await.lost, [], "it has the chunk");
+
+    let skipped = world.take(&place).await.id;
+    world.clock.advance(Duration::from_secs(60));
+    let taken = world.take(&place).await;
+    let lost = Vec::from_iter(taken.lost.iter().map(|it| (it.owner, it.lost_bytes())));
+    assert_eq!(lost, [(BlobOwner::Named(owned.owner), 777)]);
+    let source = place.open();
+    let verified = backup::verify(&source, world.rate(), None, &Silent).await;
+    assert_eq!(verified.unwrap().lost_chunks, 1);
+
+    let pruning = Pruning {
+        keep: Keep {
+            last: 1,
+            ..Keep::default()
+        },
+        ..Pruning::default()
+    };
+    let pruned = backup::prune(&source, &world.runtime, &pruning, &Silent).await;
+    let pruned = pruned.unwrap();
+    assert_eq!(
+        (pruned.kept, pruned.removed),
+        (vec![before, taken.id], vec![skipped])
+    );
+
+    let restored = World::empty();
+    restored.restore(&place, None).await.unwrap();
+    for site in [&world, &restored] {
+        for (place, bytes) in [(&place, 0), (&complete, 777)] {
+            let (tier, source) = ((&*site.storage, &site.runtime), place.open());
+            let repaired = backup::repair(tier, &source, site.rate(), &taken.lost).await;
+            assert_eq!(repaired.unwrap(), bytes);
+        }
+        assert!(site.everything().await == everything);
+    }
 }

@@ -28,6 +28,7 @@ pub(crate) const DOMAIN: DedupDomain = DedupDomain(0);
 
 pub(crate) struct World {
     pub(crate) storage: Arc<dyn Storage>,
+    pub(crate) memory: Arc<MemoryStorage>,
     pub(crate) runtime: Runtime,
     pub(crate) clock: ManualClock,
 }
@@ -64,8 +65,10 @@ pub(crate) fn migrations() -> Vec<Migration> {
 impl World {
     pub(crate) fn empty() -> Self {
         let (runtime, clock) = Runtime::simulated(7);
+        let memory = Arc::new(MemoryStorage::new(runtime.clone()));
         Self {
-            storage: Arc::new(MemoryStorage::new(runtime.clone())),
+            storage: memory.clone(),
+            memory,
             runtime,
             clock,
         }

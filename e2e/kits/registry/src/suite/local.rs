@@ -1,7 +1,11 @@
 //! Shared tests of an owner's own packages.
 
+use std::sync::Arc;
+
 use futures_util::future::join_all;
-use platform_testkit::{Request, Response};
+use platform_testkit::{Request, Response, TestForge};
+use registry_core::Config;
+use runtime::Runtime;
 use serde_json::{Value, json};
 
 use super::{Fixture, Sample};
@@ -181,6 +185,29 @@ pub async fn a_version_is_published_once<F: Fixture>(formats: Formats) {
     .await;
     let (_, download, content) = &outcomes[0];
     assert_eq!(&h.get(download).await.body, content);
+}
+
+pub async fn a_lost_file_says_so_and_is_repaired_by_publishing_it_again<F: Fixture>(
+    formats: Formats,
+) {
+    let storage = Arc::new(platform_testkit::storage(Runtime::real()));
+    let builder = TestForge::builder().storage(storage.clone());
+    let mut h = Harness::start_from(formats, builder, Config::default(), Vec::new).await;
+    let (download, content) = publish::<F>(&h, WORD, "1.0.0", "first").await;
+    assert_eq!(storage.lose_chunks(|chunk| chunk == content), 1);
+    h.forge.restart("empty").await;
+    let lost = expect(500, h.get(&download).await);
+    assert!(lost.text().contains("is lost"), "{}", lost.text());
+
+    let send = async |payload| {
+        let sample = F::sample(&base(F::TYPE), WORD, "1.0.0", payload);
+        h.send(sample.request).await
+    };
+    expect(409, send("other").await);
+    let repeated = send("first").await;
+    let text = repeated.text();
+    assert!(repeated.status < 300 || text.contains("repaired"), "{text}");
+    assert_eq!(expect(200, h.get(&download).await).body, content);
 }
 
 pub async fn a_wrong_hash_or_a_similar_name_stores_nothing<F: Fixture>(formats: Formats) {

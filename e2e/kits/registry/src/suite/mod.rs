@@ -89,6 +89,7 @@ macro_rules! shared_suite {
             yanked_versions_are_not_offered_but_stay_downloadable
             deleted_versions_disappear_and_can_be_restored
             a_version_is_published_once
+            a_lost_file_says_so_and_is_repaired_by_publishing_it_again
             a_wrong_hash_or_a_similar_name_stores_nothing
             publishing_needs_the_right_token
             addresses_and_tokens_follow_a_rename

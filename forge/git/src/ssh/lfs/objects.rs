@@ -42,7 +42,12 @@ impl Session<'_> {
         }
         let ids: Vec<BlobId> = wanted.iter().map(|object| object.id).collect();
         let permit = self.state.requests.enter(self.tenant, Cost::ONE).await?;
-        let present = self.state.forge.lfs.find(self.repository.key, &ids).await?;
+        let present = self
+            .state
+            .forge
+            .lfs
+            .find_intact(self.repository.key, &ids)
+            .await?;
         if self.operation == Operation::Upload {
             check_quota(self.state, &self.repository, &wanted, &present).await?;
         }

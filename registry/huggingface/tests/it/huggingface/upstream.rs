@@ -210,6 +210,13 @@ async fn a_backdated_commit_waits_for_the_minimum_age() {
     upstream.put(&format!("{api}/refs"), refs.to_string());
     let history = json!([{"id": id(1)}, {"id": id(3)}]);
     upstream.put(&format!("{api}/commits/main"), history.to_string());
+    // No commit is older than its repository.
+    let new = "/api/models/alice/new/revision";
+    let info = json!({"sha": id(9), "lastModified": "2001-01-01T00:00:00Z", "createdAt": "2999-01-01T00:00:00Z", "siblings": []});
+    for revision in ["main", &id(9)] {
+        upstream.put(&format!("{new}/{revision}"), info.to_string());
+    }
+    expect(403, h.get(&format!("{all}{new}/main")).await);
     // Commits 1 to 3 exist at the first request.
     let rounds: [&[(&str, u8, u16)]; 3] = [
         &[("main", 1, 200)],

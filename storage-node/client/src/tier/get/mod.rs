@@ -33,8 +33,7 @@ impl Client {
         chunks.iter().map(bytes).collect()
     }
 
-    /// Finds all chunks, or those that there are once every node has said that
-    /// it lacks the others or no time is left.
+    /// Finds all chunks, or those that there are once every node has said that it lacks the others.
     async fn find(
         &self,
         domain: DedupDomain,
@@ -49,7 +48,6 @@ impl Client {
         let _underway = Underway::begin(&self.underway, bytes);
         let deadline = self.deadline_of(bytes);
         let mut backoff = self.backoff();
-        let mut has_answer = false;
         let mut cold = None;
         while !wanted.is_empty() {
             if let Some(map) = self.maps.current(&deadline).await {
@@ -57,10 +55,15 @@ impl Client {
                     .pass(&map, domain, &wanted, &mut found, &deadline)
                     .await;
                 wanted.retain(|chunk| !found.contains_key(chunk));
-                has_answer |= heard.an_answer;
                 cold = heard.cold;
-                if wanted.is_empty() || (heard.from_all && !self.has_newer(&map, &deadline).await) {
+                if wanted.is_empty() {
                     break;
+                }
+                if heard.from_all && !self.has_newer(&map, &deadline).await {
+                    // A failing disk may have the chunks again after a restart.
+                    return (!heard.has_failing_node)
+                        .then_some(found)
+                        .ok_or(GetError::Unavailable);
                 }
             }
             if !backoff.pause(&deadline).await {
@@ -69,7 +72,7 @@ impl Client {
         }
         if let Some(node) = cold.filter(|_| !wanted.is_empty()) {
             Err(GetError::ColdAway { node })
-        } else if wanted.is_empty() || has_answer {
+        } else if wanted.is_empty() {
             Ok(found)
         } else {
             Err(GetError::Unavailable)

@@ -25,8 +25,8 @@ const FETCH_BYTES: usize = 512 << 10;
 /// What the nodes said in a pass about chunks that they did not return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Heard {
-    /// Some node answered.
-    pub(super) an_answer: bool,
+    /// Some node has reported that its disk fails.
+    pub(super) has_failing_node: bool,
     /// Every node that was asked answered.
     pub(super) from_all: bool,
     /// A node that has chunks in its cold store and cannot use it.
@@ -35,10 +35,10 @@ pub(super) struct Heard {
 
 impl Heard {
     fn record_failure(&mut self, error: &NodeError) {
-        // A failing disk says as much as "not here".
-        let is_answer = matches!(error, NodeError::Failing { .. });
-        self.from_all &= is_answer;
-        self.an_answer |= is_answer;
+        // Such a node is not worth another request.
+        let is_failing = matches!(error, NodeError::Failing { .. });
+        self.from_all &= is_failing;
+        self.has_failing_node |= is_failing;
         if let NodeError::ColdAway { node } = error {
             self.cold = Some(*node);
         }
@@ -76,7 +76,7 @@ impl Client {
         deadline: &Deadline,
     ) -> Heard {
         let mut heard = Heard {
-            an_answer: false,
+            has_failing_node: false,
             from_all: true,
             cold: None,
         };
@@ -95,7 +95,6 @@ impl Client {
                 match running.next().await {
                     None => break,
                     Some((node, asked, Ok(chunks))) => {
-                        heard.an_answer = true;
                         found.extend(chunks);
                         let missing = asked.iter().filter(|it| !found.contains_key(it));
                         findings.lacking.extend(missing.map(|it| (node, *it)));

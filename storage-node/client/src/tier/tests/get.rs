@@ -192,10 +192,9 @@ async fn nodes_that_cannot_be_reached_are_waited_for_until_the_deadline() {
     let (failed, took) = get(&world, references(&one)).await;
     assert_eq!(failed, Err(GetError::Unavailable));
     assert!(took > DEADLINE / 2 && took <= DEADLINE, "{took:?}");
-    // An answer of one node shows that the storage is there.
+    // The others may still have it.
     world.node(1).always(&[Call::Fetch], Do::Well);
-    let missing = Err(GetError::Missing { chunk: one[0].id });
-    assert_eq!(get(&world, references(&one)).await.0, missing);
+    assert_eq!(get(&world, references(&one)).await.0, failed);
 
     world.node(2).keep(&one[0].bytes);
     let failures = (0..5).map(|_| {
@@ -264,9 +263,10 @@ proptest! {
             match (intact.iter().position(|intact| !intact), got) {
                 (None, got) => assert_eq!(got, Ok(bytes(&chunks))),
                 (Some(_), Err(GetError::Unavailable)) => {
-                    assert!(nodes.iter().all(|(how, _)| *how == 3));
+                    assert!(nodes.iter().any(|(how, _)| *how >= 3));
                 }
                 (Some(lost), got) => {
+                    assert!(nodes.iter().all(|(how, _)| *how < 3));
                     assert_eq!(got, Err(GetError::Missing { chunk: chunks[lost].id }));
                 }
             }
