@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use reqwest::StatusCode;
+use tokio::time::Instant;
 
 /// How long a call is repeated while the server is unavailable.
 pub const OUTAGE: Duration = Duration::from_secs(5 * 60);
@@ -19,6 +20,14 @@ const TEMPORARY_FAILURES: &str = "could not resolve host:|failed to connect|coul
     non-properly terminated|ssl_error_syscall|returned error: 5|returned error: 429|http 5|server error|\
     got 5|status 5|econnrefused|econnreset|epipe|eai_again|etimedout|code e5";
 
+/// The words of the server for lost content, and those of npm and cargo for a failure of the project's own code.
+const PERMANENT_FAILURES: &str =
+    "is lost from storage|npm error command failed|failed to verify package tarball";
+
+fn is_permanent(text: &str) -> bool {
+    PERMANENT_FAILURES.split('|').any(|it| text.contains(it))
+}
+
 /// Returns whether a request that got this status may succeed later.
 pub fn is_temporary(status: StatusCode) -> bool {
     status.is_server_error() || matches!(status.as_u16(), 408 | 429)
@@ -26,6 +35,9 @@ pub fn is_temporary(status: StatusCode) -> bool {
 
 /// Returns how long to repeat a program that failed with this output.
 pub(crate) fn patience_for_output(lines: &[String], server_url: &str) -> Duration {
+    if lines.iter().any(|it| is_permanent(it)) {
+        return Duration::ZERO;
+    }
     let server = server_url.to_lowercase();
     let patience = |line: &String| {
         let line = line.to_lowercase();
@@ -44,20 +56,23 @@ pub(crate) fn patience_for_output(lines: &[String], server_url: &str) -> Duratio
 /// The pauses between the attempts of one call.
 #[derive(Debug, Default)]
 pub struct Backoff {
-    waited: Duration,
+    first_failure: Option<Instant>,
 }
 
 impl Backoff {
-    /// Logs the cause and waits before another attempt. Returns `false` at once if the pauses so far
-    /// have reached `patience`.
+    /// Logs the cause and waits before another attempt. Returns `false` at once if the cause is permanent, or
+    /// `patience` has passed since the first failure.
     pub async fn wait(&mut self, patience: Duration, cause: &str, log: impl FnOnce(&str)) -> bool {
-        if self.waited >= patience {
+        let waited = self
+            .first_failure
+            .get_or_insert_with(Instant::now)
+            .elapsed();
+        if waited >= patience || is_permanent(cause) {
             return false;
         }
-        let pause = MAX_PAUSE.min(self.waited + Duration::from_secs(1));
+        let pause = MAX_PAUSE.min(Duration::from_secs(waited.as_secs() + 1));
         log(&format!("Trying again in {} s: {cause}", pause.as_secs()));
         tokio::time::sleep(pause).await;
-        self.waited += pause;
         true
     }
 }

@@ -22,5 +22,6 @@ request() {
   esac
   [ "$status" != 200 ] || return 0
   echo "The server responded with $status: $(head -c 4096 "$file")" >&2
+  if grep -q 'is lost from storage' "$file"; then return 1; fi
   case $status in 408 | 429 | 5??) return 75 ;; *) return 1 ;; esac
 }

@@ -70,6 +70,9 @@ impl PushCheck for WorkflowGuard {
                 .iter()
                 .map(|update| (old(&update.name), update.new)),
         );
+        if updates.iter().all(|(_, new)| new.is_null()) {
+            return Ok(vec![Verdict::Allow; updates.len()]);
+        }
         let objects = push.objects().await?;
         let judge = move || -> Result<Vec<Verdict>, ReadError> {
             let known: Vec<_> = tips

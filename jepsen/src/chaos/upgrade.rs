@@ -159,6 +159,7 @@ fn layout(old: &Path, has_modules: bool) -> Layout {
     };
     let mut variables = variables(NODES, FRONTENDS, needs, &[]);
     for own in variables.iter_mut().skip(NODES).filter(|_| has_modules) {
+        own.retain(|(key, _)| !key.ends_with("__KEEP_ORIGINAL"));
         own.push(allow_webhooks(Ipv4Addr::LOCALHOST));
         own.push(("DEVFLOW_SSH__ADDRESS".to_owned(), "127.0.0.1:0".to_owned()));
     }

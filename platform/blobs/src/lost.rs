@@ -1,14 +1,15 @@
 //! The record of lost content, and its repair by an upload.
 //!
-//! Reads never consult the record, because a cache may still have the bytes. Everything that would tell a client that
+//! The record alone fails no read, because a cache may still have the bytes. Everything that would tell a client that
 //! it need not send a file does.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
 use chunking::{BlobId, Chunk, ChunkId};
-use platform_db::{Batch, DbError, Guard, SqlBuilder, Statement, sql};
+use platform_db::{Batch, DbError, Guard, ReadPoint, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, Lane};
 use serde::{Deserialize, Serialize};
 use storage_node_api::blob::put_renewed;
@@ -18,7 +19,7 @@ use storage_node_api::{DedupDomain, OwnerId};
 
 use crate::cache::lock;
 use crate::convert::{REFERENCE_KIND as RECIPE, Stage, forget_recipes};
-use crate::limits::{COLLECT_BATCH, LISTED_USES, REPAIR_WINDOW};
+use crate::limits::{COLLECT_BATCH, DIRECT_BYTES, LISTED_USES, REPAIR_WINDOW};
 use crate::schema::{digest_value, domain_value, from_hex};
 use crate::source::Source;
 use crate::{Blob, BlobContent, BlobError, Blobs, Reference};
@@ -54,6 +55,15 @@ pub struct BlobUse {
     pub digest: BlobId,
     /// The kind and the holder of the reference. An upload that nothing uses has none.
     pub reference: Option<(String, String)>,
+}
+
+/// Returns a query that has a row if a blob is lost.
+pub(crate) fn select_lost(domain: DedupDomain, digest: BlobId) -> Statement {
+    sql!(
+        "SELECT domain FROM lost_blobs WHERE sha256 = $1 AND domain = $2 AND repaired IS NULL",
+        digest_value(digest),
+        domain_value(domain),
+    )
 }
 
 fn mark_lost(domain: DedupDomain, digest: BlobId) -> Statement {
@@ -98,6 +108,22 @@ impl Blobs {
         };
         self.report_loss(blob.domain, blob.digest).await;
         BlobError::Lost
+    }
+
+    /// Fails if a long range of a blob that is recorded as lost cannot be read. A response that has begun could not say so.
+    #[boxed::future]
+    pub async fn require_readable(&self, blob: &Blob, range: Range<u64>) -> Result<(), BlobError> {
+        if range.end - range.start <= DIRECT_BYTES / 2 {
+            return Ok(());
+        }
+        let db = self.0.db.at(ReadPoint::Stale);
+        let recorded = db.fetch_optional::<i64>(select_lost(blob.domain, blob.digest));
+        // A cached blob is served without the database.
+        if let Ok(Some(_)) = recorded.await {
+            let mut reader = self.read(blob, range);
+            while reader.next().await?.is_some() {}
+        }
+        Ok(())
     }
 
     /// Returns those of some digests that are lost, with their domains.

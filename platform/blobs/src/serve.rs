@@ -121,6 +121,7 @@ impl Blobs {
 
     async fn body(&self, blob: &Blob, range: Range<u64>) -> Result<Body, BlobError> {
         let len = range.end - range.start;
+        self.require_readable(blob, range.clone()).await?;
         let mut reader = self.read(blob, range);
         let first = reader.next().await?.unwrap_or_default();
         if first.len() as u64 == len {

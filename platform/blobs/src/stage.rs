@@ -17,6 +17,7 @@ use storage_node_api::{BlobOwner, DedupDomain, OwnerId, Slot, UploadId};
 
 use crate::convert::Stage;
 use crate::limits::{OWNER_ATTEMPTS, SHORT_GRACE, STAGE_CONCURRENCY};
+use crate::lost::select_lost;
 use crate::schema::{digest_value, domain_value, from_hex};
 use crate::{Blob, BlobContent, BlobError, Blobs, Expected, SessionId, WriteOptions};
 
@@ -154,11 +155,7 @@ impl Blobs {
             Stage::of_new(content.size()),
             Stage::Converted,
         );
-        let lost = sql!(
-            "SELECT domain FROM lost_blobs WHERE sha256 = $1 AND domain = $2 AND repaired IS NULL",
-            digest_value(content.digest()),
-            domain_value(domain),
-        );
+        let lost = select_lost(domain, content.digest());
         let results = inner.db.execute(vec![upsert, lost]).await?;
         let (row, slot, owner): (i64, u16, String) = results.one(0)?;
         Ok(Reservation {

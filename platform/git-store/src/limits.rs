@@ -5,6 +5,9 @@ use std::time::Duration;
 /// The number of repositories whose refs and open packs are kept in memory.
 pub const OPEN_REPOSITORIES: usize = 256;
 
+/// The objects of idle open repositories. The pack indexes take 32 bytes of memory for each.
+pub const OPEN_OBJECTS: u64 = 16 << 20;
+
 /// The number of recently used repositories that keep their readers, which hold up to 64 MiB each.
 pub const REPOSITORIES_WITH_READERS: usize = 8;
 

@@ -290,13 +290,9 @@ impl git_serve::Repository for StorageRepository {
         if is_recorded {
             self.entry.request_verification();
         }
-        let has_losses = is_recorded || self.entry.has_losses();
-        if self.entry.cached().is_some() && !has_losses {
-            return false;
-        }
         // The open packs may be those from before the lost one was pushed. Any other error is left
         // to the push.
-        if has_losses && self.refs().await.is_err() {
+        if !(is_recorded || self.entry.has_losses()) || self.refs().await.is_err() {
             return false;
         }
         matches!(self.objects().await, Err(RepositoryError::Lost))

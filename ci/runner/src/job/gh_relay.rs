@@ -136,7 +136,7 @@ async fn forward(
         return Ok(refusal(StatusCode::MISDIRECTED_REQUEST, message));
     };
     let (parts, body) = request.into_parts();
-    let is_read = parts.method.is_safe();
+    let (mut is_read, is_graphql) = (parts.method.is_safe(), url.path().ends_with("/graphql"));
     let mut outgoing = upstream.http.request(parts.method, url);
     for (name, value) in &parts.headers {
         if HEADERS.split(' ').any(|allowed| allowed == name.as_str()) {
@@ -146,7 +146,11 @@ async fn forward(
     match body.size_hint().exact() {
         Some(0) => {}
         Some(..=MAX_KEPT_BYTES) => match body.collect().await {
-            Ok(body) => outgoing = outgoing.body(body.to_bytes()),
+            Ok(body) => {
+                let body = body.to_bytes();
+                is_read |= is_graphql && !String::from_utf8_lossy(&body).contains("mutation");
+                outgoing = outgoing.body(body);
+            }
             Err(error) => return Ok(refusal(StatusCode::BAD_REQUEST, &error.to_string())),
         },
         _ => outgoing = outgoing.body(Body::wrap(body)),
@@ -171,7 +175,7 @@ async fn send(request: RequestBuilder, is_read: bool) -> reqwest::Result<reqwest
     while let Some(attempt) = request.try_clone() {
         let result = attempt.send().await;
         let may_repeat = match &result {
-            Ok(response) => is_read && response.status().is_server_error(),
+            Ok(response) => is_read && matches!(response.status().as_u16(), 502..=504),
             Err(error) => is_read || error.is_connect(),
         };
         if !may_repeat || !backoff.wait(OUTAGE, "", |_| {}).await {

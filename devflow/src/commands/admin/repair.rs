@@ -40,7 +40,7 @@ impl Request {
         let repaired = String::from_iter(repaired);
         ensure!(
             left.is_empty(),
-            "some content is still lost\n{repaired}{}push or publish these again, or try another destination",
+            "some content is still lost\n{repaired}{}push or publish these again; an older backup may have a repository in other packs: restore it with --repository and --as, and push from that copy",
             String::from_iter(left.iter().map(|it| format!("LOST {it}\n")))
         );
         Ok(format!(

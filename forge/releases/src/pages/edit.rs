@@ -145,7 +145,11 @@ async fn save(
     let (removed, kept): (Vec<_>, Vec<_>) =
         assets.iter().partition(|it| form.remove.contains(&it.id.0));
     let mut names = HashSet::<&str>::from_iter(kept.iter().map(|it| it.name.as_str()));
-    if let Some(file) = files.iter().find(|file| !names.insert(&file.name)) {
+    let is_repair = |file: &StagedFile| {
+        let digest = file.blob.blob.digest.to_string();
+        file.blob.is_repair && (kept.iter()).any(|it| it.name == file.name && it.sha256 == digest)
+    };
+    if let Some(file) = (files.iter()).find(|it| !is_repair(it) && !names.insert(&it.name)) {
         return Err(ReleaseError::AssetNameTaken(file.name.clone()));
     }
     context.recheck().await?;

@@ -35,10 +35,11 @@ impl Site {
         Self { forge, storage }
     }
 
-    /// Loses the chunks that begin with these bytes, and starts a frontend with an empty cache.
+    /// Loses the chunks that begin with these bytes, and lets a frontend with an empty cache find that out.
     async fn lose(&mut self, start: &[u8]) {
         assert!(self.storage.lose_chunks(|bytes| bytes.starts_with(start)) > 0);
         self.forge.restart("empty").await;
+        assert!(self.refused_clone().await.contains(LOST));
     }
 
     fn domain(&self) -> DedupDomain {
@@ -116,7 +117,6 @@ async fn every_interface_reports_the_loss_until_the_chunks_are_back() {
     site.lose(b"PACK").await;
     let forge = &site.forge;
 
-    assert!(site.refused_clone().await.contains(LOST));
     let alice = forge
         .forge
         .accounts
@@ -201,6 +201,7 @@ async fn a_repair_moves_a_branch_only_forward_and_needs_write_access() {
 
     site.storage.lose_chunks(|bytes| bytes.starts_with(b"PACK"));
     site.forge.restart("lost-again").await;
+    site.refused_clone().await;
     commit(&work, "new.txt", "new").await;
     site.push("main").await;
     let tip = git(&work, &["rev-parse", "main"]).await;
@@ -245,6 +246,17 @@ async fn several_pushes_each_bring_a_part_and_a_branch_that_nobody_has_can_be_de
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_lost_test_merge_does_not_block_a_repair() {
+    let mut site = Site::start().await;
+    let before = clone(&site.forge, "alice", "before").await;
+    commit(&site.forge.path("work"), "merged.txt", "merged").await;
+    site.push("main:refs/pull/1/merge").await;
+    site.lose(b"PACK").await;
+    site.push("main~1:refs/heads/main").await;
+    assert_eq!(site.stored("cold").await, before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn what_only_the_server_has_is_salvaged_and_a_fork_is_repaired_on_its_own() {
     let mut site = Site::start().await;
     commit_noise(&site.forge.path("work")).await;
@@ -281,6 +293,7 @@ async fn what_only_the_server_has_is_salvaged_and_a_fork_is_repaired_on_its_own(
         site.forge.path("work"),
         site.forge.url("bob", "bob/project.git"),
     );
+    fails(&work, &["clone", "-q", &fork, "../refused"]).await;
     git(&work, &["push", "-q", &fork, "main"]).await;
     assert_eq!(clone(&site.forge, "bob", "fork").await, before);
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use bytes::Bytes;
 use chunking::{BlobId, DigestSet, Digests};
 use futures_util::stream;
-use platform_blobs::{Blob, BlobError, Expected, WriteOptions};
+use platform_blobs::{Blob, BlobError, Config, Expected, WriteOptions};
 use platform_db::{Failure, Guard, sql};
 use storage_node_api::DedupDomain;
 
@@ -159,4 +159,15 @@ async fn an_upload_repairs_a_lost_blob_that_was_stored_in_other_chunks() {
     assert!(world.stage(&file).await.unwrap().is_repair);
     assert!(world.fetch(&blob).await.unwrap() == file);
     assert!(!world.stage(&file).await.unwrap().is_repair);
+}
+
+#[tokio::test]
+async fn a_known_loss_at_the_end_of_a_large_blob_is_reported_before_the_response_begins() {
+    let (world, file) = (World::new().await, content(9, 9 * MIB));
+    let blob = world.store(&file, "file").await.unwrap();
+    assert_eq!(world.storage.inner.lose_chunks(|it| file.ends_with(it)), 1);
+    assert_eq!(world.fetch(&blob).await, Err(BlobError::Lost));
+    let (blobs, headers) = (world.instance(Config::default()).0, http::HeaderMap::new());
+    let response = blobs.serve(&blob, &http::Method::GET, &headers).await;
+    assert_eq!(response.err(), Some(BlobError::Lost));
 }

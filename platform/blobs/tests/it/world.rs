@@ -31,9 +31,11 @@ impl World {
     pub(crate) async fn new() -> Self {
         let (runtime, clock) = Runtime::simulated(7);
         let memory = platform_postgres::testing::storage(runtime.clone());
-        let migrations = SCHEMA.numbered();
-        let migrated = memory.migrate_module(SCHEMA.module, &migrations).await;
-        migrated.unwrap();
+        for schema in [platform_jobs::SCHEMA, SCHEMA] {
+            let migrations = schema.numbered();
+            let migrated = memory.migrate_module(schema.module, &migrations).await;
+            migrated.unwrap();
+        }
         let storage = Arc::new(Probe::new(memory));
         let db = Db::new(storage.clone(), runtime);
         Self {

@@ -114,7 +114,7 @@ impl Entry {
         Some((version.min(refs.version), cached))
     }
 
-    fn open_objects(&self) -> Option<(u64, Objects)> {
+    pub(super) fn open_objects(&self) -> Option<(u64, Objects)> {
         let published = self
             .published
             .lock()

@@ -18,7 +18,7 @@ use super::layout::Layout;
 use super::readers::RecentRepositories;
 use super::{CacheError, Entry, Quarantine};
 use crate::Config;
-use crate::limits::{CACHED_REFS, MAX_STREAMING_FETCHES, OPEN_REPOSITORIES};
+use crate::limits::{CACHED_REFS, MAX_STREAMING_FETCHES, OPEN_OBJECTS, OPEN_REPOSITORIES};
 use crate::maintenance::{Extent, MaintenanceQueue, MaintenanceRequest};
 use crate::metrics::{CacheMetrics, Metrics};
 use crate::refs::VersionedRefs;
@@ -166,13 +166,16 @@ impl PackCache {
         if let Some(disk) = state.disk.get_mut(&id) {
             disk.last_use = now;
         }
+        let is_new = !state.open.contains_key(&id);
         let fresh = || (Arc::new(Entry::new(id, hash)), now);
         let (entry, last_use) = state.open.entry(id).or_insert_with(fresh);
         *last_use = now;
         let entry = Arc::clone(entry);
         let State { recent, open, .. } = &mut *state;
         recent.record_use(id, |id| open.get(&id).map(|(entry, _)| entry));
-        state.close_excess();
+        if is_new {
+            state.close_excess();
+        }
         entry
     }
 
@@ -263,9 +266,13 @@ impl State {
         disk
     }
 
-    /// Closes the least recently used idle repositories beyond the limit.
+    /// Closes the least recently used idle repositories beyond the limits.
     fn close_excess(&mut self) {
-        while self.open.len() > OPEN_REPOSITORIES {
+        let count = |(entry, _): &(Arc<Entry>, u64)| {
+            (entry.open_objects()).map_or(0, |(_, objects)| u64::from(objects.packed_objects()))
+        };
+        let mut objects: u64 = self.open.values().map(count).sum();
+        while self.open.len() > OPEN_REPOSITORIES || objects > OPEN_OBJECTS {
             let idle = self
                 .open
                 .iter()
@@ -276,7 +283,7 @@ impl State {
             else {
                 return;
             };
-            self.open.remove(&id);
+            objects = objects.saturating_sub(self.open.remove(&id).as_ref().map_or(0, count));
         }
     }
 

@@ -65,6 +65,11 @@ impl From<RepairError> for RepositoryError {
     }
 }
 
+/// Returns whether a ref is a pull request's test merge, which no clone has and the server computes again.
+fn is_test_merge(name: &RefName) -> bool {
+    name.as_str().starts_with("refs/pull/") && name.as_str().ends_with("/merge")
+}
+
 impl PushContext {
     /// Stores the cached copies of packs that are recorded as lost, a loss that no read would meet.
     /// Returns whether such a pack has no intact copy here.
@@ -131,7 +136,7 @@ impl PushContext {
         Err(last_error)
     }
 
-    /// Takes one step: adds recovered packs, or drops the lost ones. Returns the incomplete refs
+    /// Takes one step: adds recovered packs, deletes lost test merges, or drops the lost packs. Returns the incomplete refs
     /// once there is no step left.
     async fn repair_once(
         &self,
@@ -162,10 +167,10 @@ impl PushContext {
             recovered = self.recover(&survey, sources, &tips, &scratch).await?;
         }
         let refs = refs.snapshot.refs();
-        if recovered.packs.is_empty() && !recovered.incomplete.is_empty() {
-            let tips = HashSet::<ObjectId>::from_iter(recovered.incomplete);
-            let incomplete = refs.iter().filter(|it| tips.contains(&it.id));
-            return Ok(Some(incomplete.map(|it| it.name.clone()).collect()));
+        let tips = HashSet::<ObjectId>::from_iter(recovered.incomplete);
+        let incomplete = Vec::from_iter(refs.iter().filter(|it| tips.contains(&it.id)));
+        if recovered.packs.is_empty() && !incomplete.iter().all(|it| is_test_merge(&it.name)) {
+            return Ok(Some(incomplete.iter().map(|it| it.name.clone()).collect()));
         }
         if !self
             .pusher
@@ -181,7 +186,8 @@ impl PushContext {
                     self.add_pack(pack, reference, survey.version).await?;
                 }
             }
-            None => self.drop_lost(&survey).await?,
+            None if tips.is_empty() => self.drop_lost(&survey).await?,
+            None => self.delete_refs(&incomplete, survey.version).await?,
         }
         Ok(None)
     }
@@ -229,6 +235,23 @@ impl PushContext {
         let request = RequestId::random(&*self.cache.runtime.random);
         self.propose(request, &proposal, Some(stored), version)
             .await?;
+        Ok(())
+    }
+
+    async fn delete_refs(&self, refs: &[&Reference], version: u64) -> Result<(), RepairError> {
+        let delete = |it: &&Reference| RefCommand {
+            name: it.name.clone(),
+            old: Some(it.id),
+            new: None,
+        };
+        let proposal = Proposal {
+            commands: refs.iter().map(delete).collect(),
+            atomic: false,
+            options: Vec::new(),
+            pack: None,
+        };
+        let request = RequestId::random(&*self.cache.runtime.random);
+        self.propose(request, &proposal, None, version).await?;
         Ok(())
     }
 

@@ -38,7 +38,7 @@ async fn the_comments_of_a_page_share_one_budget_also_when_they_are_cached() {
         format!("{head}|\n{rule}|\n{}", "|b\n".repeat(rows))
     };
     let mut texts = vec![table(1_000, 490)];
-    texts.extend((0..40).map(|number| format!("{number}\n\n{}", table(100, 40))));
+    texts.extend((0..60).map(|number| format!("{number}\n\n{}", table(100, 20))));
     texts.push("A **short** reply".to_owned());
     for text in &texts {
         assert_eq!(comment(&site.alice, &[("body", text)]).await.status, 303);

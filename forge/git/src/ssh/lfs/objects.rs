@@ -76,6 +76,7 @@ impl Session<'_> {
         let _permit = self.state.fetches.enter(self.tenant, cost).await?;
         let forge = &self.state.forge;
         let blob = forge.lfs.blob(&self.repository, object).await?;
+        forge.blobs.require_readable(&blob, 0..blob.size).await?;
         let mut reader = forge.blobs.read(&blob, 0..blob.size);
         // An unreadable object can still be refused before the status is sent.
         let mut next = reader.next().await?;

@@ -75,7 +75,10 @@ async fn a_tree_that_expands_to_too_many_paths_is_not_created() {
         (file, "201; /sha as $tree"),
         (directory, "201; /sha as $tree"),
         (directory, "201; /sha as $tree"),
-        (directory, "422; /message has more than 5000000 paths"),
+        (
+            directory,
+            "422; /errors/0/message has more than 5000000 paths",
+        ),
     ] {
         let entries = (0..100).map(|name| format!(r#"{{"path":"{name}",{entry}}}"#));
         let entries = Vec::from_iter(entries).join(",");
