@@ -37,7 +37,8 @@ async fn start_on(builder: Builder) -> Site {
         let tracker = Tracker::new(state);
         vec![Box::new(IssuePagesModule::new(&tracker)), Box::new(tracker)]
     });
-    let forge = builder.start().await;
+    // As in the binary. Only with a probe does a request's rendering budget follow it into blocking calls.
+    let forge = (builder.start_with(|it| it.probe = Some(Default::default))).await;
     forge.user("alice").await;
     forge.user("bob").await;
     for (name, private) in [("project", false), ("secret", true)] {
