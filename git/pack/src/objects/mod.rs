@@ -1,7 +1,7 @@
 //! The objects of one repository: packs, loose objects, alternates.
 //!
 //! A set of packs never changes once it is open; who wants a newer state opens
-//! anew, and packs that stay are shared between the two. Pack files are
+//! again, and packs that stay are shared between the two. Pack files are
 //! memory-mapped: they are immutable, and the page cache holds one copy for all
 //! readers.
 //!

@@ -17,7 +17,7 @@ use storage_node_api::repository::{Pack, PackList};
 
 use super::{CacheError, Entry, PackCache};
 
-/// What a frontend knows of one repository's losses.
+/// The losses of one repository that this frontend has found.
 #[derive(Debug, Default)]
 pub(super) struct Losses {
     /// A missing chunk of each blob whose download failed for that reason.

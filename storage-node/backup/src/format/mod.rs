@@ -29,7 +29,7 @@ pub(crate) use record::{FactsRecord, GroupsRecord};
 
 const HASH: usize = 32;
 /// The newest version. It has the layout of version 1 and marks a backup whose records and packs may hold
-/// what older releases cannot restore: module migrations (2), placement (3), and compressed and lost chunks (4).
+/// data that older releases cannot restore: module migrations (2), placement (3), and compressed and lost chunks (4).
 const VERSION: u8 = 4;
 
 /// What is wrong with an object.

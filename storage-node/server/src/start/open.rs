@@ -24,7 +24,7 @@ pub(crate) fn facts(place: &MetadataPlace) -> Result<Reader, Fault> {
     Ok(machine?.reader())
 }
 
-/// Opens the facts, or begins anew with them if they are damaged and others have them.
+/// Opens the metadata database, or starts an empty one if it is damaged and peers have a copy.
 pub(super) async fn open_facts(
     place: &MetadataPlace,
     raft: &Raft,

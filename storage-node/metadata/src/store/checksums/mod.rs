@@ -31,7 +31,7 @@ pub(super) use vfs::name as vfs_name;
 use super::directory::beside;
 use crate::Fault;
 
-/// What follows the database's name in that of its checksums, with the version of their format.
+/// The suffix of the checksum file's name, with the version of its format.
 pub(super) const SUFFIX: &str = "-checksums-v1";
 
 /// The page size of every release.

@@ -18,7 +18,7 @@ const FRAME_BYTES: usize = FRAME_HEADER_BYTES + PAGE_BYTES;
 /// The logs that this process has open.
 static OPEN: Mutex<BTreeMap<PathBuf, Weak<Frames>>> = Mutex::new(BTreeMap::new());
 
-/// What this process has written to one log or recovered from it. All its connections share this.
+/// The state of one log, as this process has written or recovered it. All its connections share this.
 #[derive(Debug, Default)]
 pub(super) struct Frames(Mutex<State>);
 
