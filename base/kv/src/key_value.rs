@@ -82,6 +82,14 @@ pub trait KeyValue: View {
     /// Everything written so far is on the disk when this returns.
     fn sync(&self) -> Result<(), KvError>;
 
+    /// Rewrites the store's files without the values that were deleted or replaced before the call. Reads and writes go on.
+    ///
+    /// Returns `false` if it has to be repeated later, because it needs more than `room_bytes` or a view still shows old values.
+    /// The default suits a store without files.
+    fn erase_deleted(&self, _room_bytes: u64) -> Result<bool, KvError> {
+        Ok(true)
+    }
+
     /// Whether a write has failed, so that nothing more is taken until the store is reopened.
     fn is_poisoned(&self) -> bool {
         false

@@ -166,6 +166,14 @@ impl LogFiles {
         self.mark.write(self.label.number, self.synced)
     }
 
+    /// Deletes the spare file and goes on in a new one, which holds no old bytes.
+    pub(super) fn begin_blank_file(&mut self) -> io::Result<()> {
+        if self.spare.take().is_some() {
+            self.home.files.remove(SPARE)?;
+        }
+        self.turn_over()
+    }
+
     /// Goes on in the next file.
     fn turn_over(&mut self) -> io::Result<()> {
         self.newest.set_len(self.end)?;

@@ -90,6 +90,17 @@ impl Journal {
         self.writer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Runs a step that writes, unless an earlier one has failed.
+    fn with_writer<T>(&self, step: fn(&mut Writer) -> io::Result<T>) -> Result<T, KvError> {
+        let mut writer = self.writer();
+        writer.check()?;
+        let result = step(&mut writer);
+        self.poisoned.fetch_or(result.is_err(), Ordering::AcqRel);
+        self.note(result).map_err(|error| KvError::Write {
+            source: error.into(),
+        })
+    }
+
     /// Remembers that the files are not what was written.
     fn note<T>(&self, result: io::Result<T>) -> io::Result<T> {
         if let Err(error) = &result
@@ -146,6 +157,19 @@ impl KeyValue for Journal {
         synced.map_err(|error| KvError::Sync {
             source: error.into(),
         })
+    }
+
+    fn erase_deleted(&self, room_bytes: u64) -> Result<bool, KvError> {
+        // Each old file is deleted as soon as its live values have moved.
+        if index::read(&self.index).live_bytes().min(2 * FILE_BYTES) > room_bytes {
+            return Ok(false);
+        }
+        self.with_writer(Writer::begin_erasure)?;
+        while !self.with_writer(Writer::continue_erasure)? {
+            // The lock is not fair, and writers wait for it.
+            std::thread::yield_now();
+        }
+        Ok(true)
     }
 
     fn is_poisoned(&self) -> bool {

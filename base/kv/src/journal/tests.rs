@@ -351,3 +351,50 @@ fn a_newer_store_is_refused_in_words() {
     };
     assert_eq!(families, [BETA.name()]);
 }
+
+fn holds(files: &MemoryFiles, needle: &[u8]) -> bool {
+    files.list("").unwrap().iter().any(|name| {
+        let bytes = files.open(name).unwrap().read_bytes(0, 1 << 20).unwrap();
+        bytes.windows(needle.len()).any(|window| window == needle)
+    })
+}
+
+/// Replaces a value so often that recycled files and the spare one hold it.
+fn with_replaced_secret(files: &MemoryFiles) -> Journal {
+    let store = open(files, SMALL).unwrap();
+    put(&store, b"live", b"stays".to_vec(), Durability::Synced);
+    for _ in 0..60 {
+        put(&store, b"key", b"secret".repeat(9), Durability::Synced);
+    }
+    put(&store, b"key", b"new".to_vec(), Durability::Synced);
+    store
+}
+
+#[test]
+fn an_erasure_leaves_replaced_values_in_no_file() {
+    let files = MemoryFiles::new();
+    let store = with_replaced_secret(&files);
+    assert!(!store.erase_deleted(0).unwrap(), "without room");
+    assert!(holds(&files, b"secret"));
+    for _ in 0..2 {
+        assert!(store.erase_deleted(u64::MAX).unwrap());
+        assert!(!holds(&files, b"secret"));
+    }
+    assert!(!holds(&files.crash(Survives::Nothing), b"secret"));
+}
+
+#[test]
+fn a_power_failure_anywhere_in_an_erasure_loses_nothing() {
+    for calls in 0.. {
+        let files = MemoryFiles::new();
+        let store = with_replaced_secret(&files);
+        files.faults().fail_all_after(calls);
+        let is_done = store.erase_deleted(u64::MAX).is_ok();
+        let store = open(&files.crash(Survives::Random(calls)), SMALL).unwrap();
+        assert_eq!(store.get(ALPHA, b"live").unwrap().unwrap(), &b"stays"[..]);
+        assert_eq!(store.get(ALPHA, b"key").unwrap().unwrap(), &b"new"[..]);
+        if is_done {
+            break;
+        }
+    }
+}

@@ -10,6 +10,9 @@ use crate::{Batch, Durability, KvError};
 /// Bytes of the oldest file that a write looks through besides twice of its own.
 const LOOK_BYTES: u64 = 64 << 10;
 
+/// Bytes of the oldest file that one step of an erasure looks through. Writes wait meanwhile.
+const ERASE_STEP_BYTES: u64 = 1 << 20;
+
 /// Files that the log may have more than twice of what lives.
 const ROOM_FILES: u64 = 3;
 
@@ -20,6 +23,8 @@ pub(super) struct Writer {
     log: LogFiles,
     /// Up to where the oldest file has been looked through.
     looked: u64,
+    /// Files with lower numbers are emptied however short the log is, and deleted instead of recycled.
+    erase_before: u32,
     draft: Draft,
     failed: bool,
 }
@@ -30,6 +35,7 @@ impl Writer {
             index,
             log,
             looked: 0,
+            erase_before: 0,
             draft: Draft::default(),
             failed: false,
         }
@@ -50,14 +56,36 @@ impl Writer {
     }
 
     pub(super) fn write(&mut self, batch: &Batch, durability: Durability) -> io::Result<()> {
-        let written = self.try_write(batch, durability);
+        let look_bytes = 2 * batch.size_bytes() as u64 + LOOK_BYTES;
+        let written = self.try_write(batch, durability, look_bytes);
         self.failed |= written.is_err();
         written
     }
 
-    fn try_write(&mut self, batch: &Batch, durability: Durability) -> io::Result<()> {
+    /// Starts to erase all present files.
+    pub(super) fn begin_erasure(&mut self) -> io::Result<()> {
+        let begun = self.log.begin_blank_file();
+        self.failed |= begun.is_err();
+        self.erase_before = self.log.label.number;
+        begun
+    }
+
+    /// Moves some live values out of the files that are being erased. Returns whether those files are gone.
+    pub(super) fn continue_erasure(&mut self) -> io::Result<bool> {
+        let written = self.try_write(&Batch::new(), Durability::Synced, ERASE_STEP_BYTES);
+        self.failed |= written.is_err();
+        let oldest = self.log.full.keys().next();
+        written.map(|()| oldest.is_none_or(|label| label.number >= self.erase_before))
+    }
+
+    fn try_write(
+        &mut self,
+        batch: &Batch,
+        durability: Durability,
+        look_bytes: u64,
+    ) -> io::Result<()> {
         self.draft.clear();
-        self.take_along(2 * batch.size_bytes() as u64 + LOOK_BYTES)?;
+        self.take_along(look_bytes)?;
         for operation in batch.operations() {
             self.draft.push(operation)?;
         }
@@ -80,16 +108,15 @@ impl Writer {
     }
 
     /// Puts what lives in the next so many bytes of the oldest file into the record that is being
-    /// made, if the log is long for what lives in it.
+    /// made, if the log is long for what lives in it or the file is being erased.
     fn take_along(&mut self, bytes: u64) -> io::Result<()> {
         let index = index::read(&self.index);
         let Some((&label, &length)) = self.log.full.first_key_value() else {
             return Ok(());
         };
-        let (Some(file), true) = (
-            index.file(label.number),
-            self.log.bytes() > 2 * index.live_bytes() + ROOM_FILES * self.log.home.file_bytes,
-        ) else {
+        let is_due = label.number < self.erase_before
+            || self.log.bytes() > 2 * index.live_bytes() + ROOM_FILES * self.log.home.file_bytes;
+        let Some(file) = index.file(label.number).filter(|_| is_due) else {
             return Ok(());
         };
         let until = length.min(self.looked + bytes);
@@ -126,6 +153,7 @@ impl Writer {
         };
         self.looked = 0;
         let file = index::write(&self.index).remove_file(label.number);
-        self.log.retire(label, file)
+        let recycled = file.filter(|_| label.number >= self.erase_before);
+        self.log.retire(label, recycled)
     }
 }

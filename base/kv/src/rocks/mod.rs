@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use rocksdb::{
-    BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType,
-    DBRawIterator, DBRecoveryMode, LogLevel, Options, ReadOptions, Snapshot, WriteBatch,
-    WriteOptions,
+    BlockBasedOptions, BottommostLevelCompaction, Cache, ColumnFamily, ColumnFamilyDescriptor,
+    CompactOptions, DB, DBCompressionType, DBRawIterator, DBRecoveryMode, LogLevel, Options,
+    ReadOptions, Snapshot, WriteBatch, WriteOptions,
 };
 use self_cell::self_cell;
 
@@ -79,6 +79,7 @@ pub struct RocksDb {
 
 struct Inner {
     db: DB,
+    families: Vec<Family>,
     path: PathBuf,
     poisoned: AtomicBool,
     damaged: AtomicBool,
@@ -130,6 +131,7 @@ impl RocksDb {
         Ok(Self {
             inner: Arc::new(Inner {
                 db,
+                families: families.to_vec(),
                 path: path.to_owned(),
                 poisoned: AtomicBool::new(false),
                 damaged: AtomicBool::new(false),
@@ -324,6 +326,42 @@ impl KeyValue for RocksDb {
                 source: error.into(),
             }
         })
+    }
+
+    fn erase_deleted(&self, room_bytes: u64) -> Result<bool, KvError> {
+        let (inner, db) = (&self.inner, &self.inner.db);
+        inner.writable()?;
+        let failed = |error: rocksdb::Error| {
+            inner.note(&error);
+            KvError::Write {
+                source: error.into(),
+            }
+        };
+        let began = db.latest_sequence_number();
+        // Flushing every family also deletes the write-ahead logs.
+        for family in &inner.families {
+            db.flush_cf(inner.family(*family)?).map_err(failed)?;
+        }
+        let number = |name: &str| db.property_int_value(name).map_err(failed);
+        if number("rocksdb.num-snapshots")? != Some(0)
+            && number("rocksdb.oldest-snapshot-sequence")? < Some(began)
+        {
+            return Ok(false);
+        }
+        let errors = number("rocksdb.background-errors")?;
+        let mut options = CompactOptions::default();
+        options.set_exclusive_manual_compaction(false);
+        options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
+        for family in &inner.families {
+            let handle = inner.family(*family)?;
+            let bytes = db.property_int_value_cf(handle, "rocksdb.total-sst-files-size");
+            if bytes.map_err(failed)? > Some(room_bytes) {
+                return Ok(false);
+            }
+            db.compact_range_cf_opt(handle, None::<&[u8]>, None::<&[u8]>, &options);
+        }
+        // A manual compaction returns no error.
+        Ok(number("rocksdb.background-errors")? == errors)
     }
 
     fn is_poisoned(&self) -> bool {

@@ -200,3 +200,33 @@ fn tables_use_the_compression_and_format_that_every_build_reads() {
     assert_eq!(value("compression="), Some("kSnappyCompression"));
     assert_eq!(value("format_version="), Some("5"));
 }
+
+#[test]
+fn an_erasure_leaves_deleted_values_in_no_file_once_no_view_shows_them() {
+    // Compression cannot shorten it.
+    const SECRET: &[u8] = b"q7Zp0xVb3LmK9sWd";
+    let dir = tempfile::tempdir().unwrap();
+    let is_on_disk = || {
+        fs::read_dir(dir.path()).unwrap().any(|entry| {
+            let bytes = fs::read(entry.unwrap().path()).unwrap_or_default();
+            bytes.windows(SECRET.len()).any(|window| window == SECRET)
+        })
+    };
+    let store = RocksDb::open(dir.path(), &FAMILIES).unwrap();
+    let mut batch = Batch::new();
+    batch.put(ALPHA, b"gone".to_vec(), SECRET.to_vec());
+    batch.put(ALPHA, b"live".to_vec(), b"stays".to_vec());
+    store.write(batch, Durability::Synced).unwrap();
+    assert!(store.erase_deleted(u64::MAX).unwrap());
+    let view = store.view();
+    let mut batch = Batch::new();
+    batch.delete(ALPHA, b"gone".to_vec());
+    store.write(batch, Durability::Synced).unwrap();
+    assert!(!store.erase_deleted(u64::MAX).unwrap(), "with a view");
+    drop(view);
+    assert!(!store.erase_deleted(0).unwrap(), "without room");
+    assert!(is_on_disk());
+    assert!(store.erase_deleted(u64::MAX).unwrap());
+    assert!(!is_on_disk());
+    assert_eq!(store.get(ALPHA, b"live").unwrap().unwrap(), &b"stays"[..]);
+}
