@@ -134,6 +134,15 @@ impl Incoming {
         })
     }
 
+    /// Drops an unfinished transfer that the replica has caught up with.
+    pub(super) async fn drop_outdated(&self, applied: u64) {
+        let is_outdated = |transfer: &mut Transfer| {
+            let last = transfer.meta.applied.as_ref();
+            last.is_none_or(|last| last.index <= applied)
+        };
+        drop(self.transfer.lock().await.take_if(is_outdated));
+    }
+
     pub(super) async fn drop_transfer(&self) {
         *self.transfer.lock().await = None;
         *self.install.lock().await = None;

@@ -6,6 +6,7 @@ mod incoming;
 mod membership;
 mod progress;
 mod propose;
+mod purge;
 mod quorum;
 mod read;
 mod resign;

@@ -123,3 +123,25 @@ async fn a_snapshot_that_cannot_be_begun_for_a_while_stops_nobody() {
     cluster.converged().await;
     assert!(cluster.journal(behind).installs() >= 1);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn whole_logs_are_purged_on_request_and_the_group_survives_power_failures() {
+    let mut cluster = Cluster::of(3).await;
+    cluster.propose("before").await;
+    cluster.converged().await;
+    for node in (1..=3).map(NodeId) {
+        let group = cluster.group(node, GROUP);
+        let applied = group.read_index().await.unwrap();
+        let began = Instant::now();
+        while !group.purge_log(applied).await {
+            assert!(began.elapsed().as_secs() < 60, "{:?}", group.status());
+        }
+        assert!(group.flush_log().await);
+        assert_eq!(group.status().purged, Some(applied));
+        cluster.crash(node, Survives::Nothing).await;
+    }
+    cluster.propose("after").await;
+    let commands = cluster.converged().await;
+    assert_eq!(commands.first().unwrap(), "before");
+    assert_eq!(commands.last().unwrap(), "after");
+}
