@@ -11,7 +11,7 @@ use storage_node_api::migrations::APPLIED_IN_MODULE;
 use storage_node_api::query_cache::{ResultCache, Tables};
 
 use crate::limits::{MAX_QUERY_OPS, MAX_QUERY_RESULT_BYTES};
-use crate::machine::{SqliteMachine, marker, state_hash};
+use crate::machine::{SqliteMachine, erase, marker, state_hash};
 use crate::rules::Rules;
 use crate::sql::gate::{Gate, Mode};
 use crate::sql::statement::{Runner, Stop};
@@ -185,6 +185,22 @@ impl Reader {
     /// database.
     pub fn check_by_lookups(&self) -> Result<Option<String>, Fault> {
         self.store.check(crate::integrity::check_by_lookups)
+    }
+
+    /// Returns the statement of a batch that erases the text and bytes in the stored results of the batches up to a log index, or
+    /// `None` if there are none. Blocks.
+    pub fn erase_results_statement(&self, through: u64) -> Result<Option<Statement>, Fault> {
+        let found = self
+            .store
+            .read(|connection, _| erase::find(connection, through))?;
+        let found = found.map_err(Fault::sqlite("read the stored results of"))?;
+        Ok((!found.is_empty()).then(|| erase::statement(through)))
+    }
+
+    /// Removes the rows that were deleted before the call from the replica's files. Returns `false` if a dump, a snapshot or a
+    /// long query still holds them. Blocks.
+    pub fn erase_deleted(&self) -> Result<bool, Fault> {
+        self.store.erase_deleted()
     }
 
     /// Returns the size of the database in bytes.

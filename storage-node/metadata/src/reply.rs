@@ -47,6 +47,8 @@ pub enum Refusal {
         /// The time on the database's clock.
         now: Timestamp,
     },
+    /// Not a refusal: the batch was applied, and its stored result has been erased.
+    Erased,
 }
 
 /// Bytes that are not a reply.
@@ -110,6 +112,7 @@ impl From<Refusal> for ExecuteError {
                 now,
                 effect: Effect::None,
             },
+            Refusal::Erased => Self::Interrupted,
         }
     }
 }

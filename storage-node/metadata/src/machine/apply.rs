@@ -6,6 +6,9 @@
 //! with that entry known to be refused. What was computed before is computed
 //! again, alike.
 //!
+//! A savepoint does not restore the free pages that its entry filled, so they would keep rows that no deletion can reach.
+//! A group in which an entry was refused after it wrote therefore runs once more, without those entries.
+//!
 //! The count of instructions that decides this must not depend on the
 //! connection's past: a [kept statement](crate::sql::plans) counts like a new one, and the lookup of
 //! a batch's id, which is not counted, has made SQLite read the schema before.
@@ -19,7 +22,7 @@ use storage_node_api::metadata::{Rows, Statement, WatchCursor};
 use storage_node_api::query_cache::Tables;
 
 use super::remember::Replies;
-use super::{migrate, set_marker};
+use super::{erase, migrate, set_marker};
 use crate::command::{Entry, Timing};
 use crate::limits::MAX_DIGESTED_BYTES;
 use crate::rules::Rules;
@@ -29,9 +32,8 @@ use crate::store::{Active, Store};
 use crate::topics::Topics;
 use crate::{Command, Fault, Refusal, Reply};
 
-/// The entries of a group that are known to run for too long, by their place,
-/// and the statement at which they do.
-type Exhausted = BTreeMap<usize, u32>;
+/// The entries of a group that an earlier run has refused and that do not run again, by their place.
+type Refused = BTreeMap<usize, Refusal>;
 
 /// Why statements changed nothing.
 #[derive(Debug)]
@@ -53,7 +55,8 @@ pub(super) enum Halt {
 
 enum Group {
     Committed(Vec<Bytes>),
-    Exhausted { entry: usize, statement: u32 },
+    /// It has to run again without these entries.
+    Repeat(Refused),
 }
 
 pub(super) fn apply(
@@ -105,31 +108,44 @@ fn decode(entries: &[(u64, Option<Bytes>)]) -> Result<Vec<(u64, Option<Entry>)>,
     entries.iter().map(decode).collect()
 }
 
-/// Applies the group as often as it has entries that run for too long, and once.
+/// Applies the group until a run commits.
 fn repeat(
     active: &Active,
     store: &Store,
     commands: &[(u64, Option<Entry>)],
     marker: &[u8],
 ) -> Result<Vec<Bytes>, Fault> {
-    let mut exhausted = Exhausted::new();
+    let mut refused = Refused::new();
     loop {
-        let group = group(active, store, commands, marker, &exhausted);
-        if !matches!(group, Ok(Group::Committed(_))) && !active.connection.is_autocommit() {
-            active
-                .connection
-                .execute_batch("ROLLBACK")
-                .map_err(Fault::sqlite("roll back"))?;
-        }
-        if !matches!(group, Ok(Group::Committed(_))) {
-            // The rollback may have undone a migration.
-            active.gate.forget_plans(&active.connection);
-        }
-        match group? {
-            Group::Committed(replies) => return Ok(replies),
-            Group::Exhausted { entry, statement } => exhausted.insert(entry, statement),
+        let more = match group(active, store, commands, marker, &refused) {
+            Ok(Group::Committed(replies)) => return Ok(replies),
+            Ok(Group::Repeat(more)) => Ok(more),
+            Err(fault) => Err(fault),
         };
+        roll_back(active)?;
+        refused.extend(more?);
     }
+}
+
+/// Ends the transaction, unless SQLite has, and drops the plans if that may have undone a migration.
+fn roll_back(active: &Active) -> Result<(), Fault> {
+    let connection = &active.connection;
+    let schema = || pragma(connection, "schema_version").ok();
+    let mut before = None;
+    if !connection.is_autocommit() {
+        before = schema();
+        let rolled_back = connection.execute_batch("ROLLBACK");
+        rolled_back.map_err(Fault::sqlite("roll back"))?;
+    }
+    if before.is_none() || before != schema() {
+        active.gate.forget_plans(connection);
+    }
+    Ok(())
+}
+
+fn pragma(connection: &Connection, name: &str) -> Result<i64, Fault> {
+    let value = connection.pragma_query_value(None, name, |row| row.get(0));
+    value.map_err(Fault::sqlite("read the header of"))
 }
 
 fn group(
@@ -137,7 +153,7 @@ fn group(
     store: &Store,
     commands: &[(u64, Option<Entry>)],
     marker: &[u8],
-    exhausted: &Exhausted,
+    refused: &Refused,
 ) -> Result<Group, Fault> {
     let connection = &active.connection;
     connection
@@ -146,8 +162,9 @@ fn group(
     let mut replies = Vec::with_capacity(commands.len());
     let mut remembered = Replies::load(active)?;
     let mut changed = Tables::default();
+    let mut undone = Refused::new();
     for (entry, (index, command)) in commands.iter().enumerate() {
-        let known = exhausted.get(&entry).copied();
+        let mut refusal = refused.get(&entry).cloned();
         let reply = match command {
             None => Ok(Bytes::new()),
             Some(command) => apply_entry(
@@ -155,15 +172,25 @@ fn group(
                 &mut remembered,
                 *index,
                 command,
-                known,
+                &mut refusal,
                 &mut changed,
             ),
         };
         match reply {
             Ok(reply) => replies.push(reply),
-            Err(Halt::Exhausted(statement)) => return Ok(Group::Exhausted { entry, statement }),
+            Err(Halt::Exhausted(statement)) => {
+                let message = "the statement takes too long".to_owned();
+                undone.insert(entry, Refusal::Statement { statement, message });
+                return Ok(Group::Repeat(undone));
+            }
             Err(Halt::Fault(fault)) => return Err(fault),
         }
+        if !refused.contains_key(&entry) {
+            undone.extend(refusal.map(|refusal| (entry, refusal)));
+        }
+    }
+    if !undone.is_empty() {
+        return Ok(Group::Repeat(undone));
     }
     remembered.save()?;
     (active.gate.take_written().add(connection, &mut changed))
@@ -181,21 +208,26 @@ fn apply_entry(
     replies: &mut Replies<'_>,
     index: u64,
     entry: &Entry,
-    exhausted: Option<u32>,
+    refusal: &mut Option<Refusal>,
     changed: &mut Tables,
 ) -> Result<Bytes, Halt> {
     let rules = entry.rules;
     let (module, migration) = match &entry.command {
         Command::Execute { id, statements } => {
+            if let Some(through) = erase::parse(statements).filter(|_| entry.timing.is_some()) {
+                replies.erase(through)?;
+                let outcome = Ok(vec![Rows::default()]);
+                return Ok(Reply { index, outcome }.encode());
+            }
             let run = || run(active, rules, statements, changed);
-            let run = || savepoint(&active.connection, exhausted, run);
+            let run = || savepoint(&active.connection, refusal, run);
             return execute_once(replies, index, &id.0, entry.timing, run);
         }
         Command::Migrate(migration) => (None, migration),
         Command::MigrateModule(step) => (Some(step.module.as_str()), &step.migration),
     };
     let run = || migrate::run(active, rules, module, migration);
-    let outcome = savepoint(&active.connection, exhausted, run)?;
+    let outcome = savepoint(&active.connection, refusal, run)?;
     active.gate.forget_plans(&active.connection);
     *changed = Tables::All;
     Ok(Reply { index, outcome }.encode())
@@ -276,15 +308,17 @@ fn check_guard(statement: &Statement, position: u32, rows: Rows) -> Result<Rows,
 }
 
 /// Runs `change` so that it leaves nothing unless it succeeds.
+///
+/// If `skip` is set, it returns that refusal instead. It sets `skip` if a refused change may have written to free pages.
 fn savepoint(
     connection: &Connection,
-    exhausted: Option<u32>,
+    skip: &mut Option<Refusal>,
     change: impl FnOnce() -> Result<Vec<Rows>, Failure>,
 ) -> Result<Result<Vec<Rows>, Refusal>, Halt> {
-    if let Some(statement) = exhausted {
-        let message = "the statement takes too long".to_owned();
-        return Ok(Err(Refusal::Statement { statement, message }));
+    if let Some(refusal) = skip {
+        return Ok(Err(refusal.clone()));
     }
+    let changes = connection.total_changes();
     let sql = |sql| {
         connection
             .execute_batch(sql)
@@ -298,6 +332,9 @@ fn savepoint(
         }
         Err(Failure::Refused(refusal)) => {
             sql("ROLLBACK TO entry; RELEASE entry")?;
+            if connection.total_changes() != changes && pragma(connection, "freelist_count")? > 0 {
+                *skip = Some(refusal.clone());
+            }
             Ok(Err(refusal))
         }
         Err(Failure::Halt(halt)) => Err(halt),

@@ -2,6 +2,7 @@
 
 mod apply;
 mod clock;
+pub(crate) mod erase;
 mod hash;
 mod migrate;
 mod remember;

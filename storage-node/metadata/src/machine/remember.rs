@@ -81,6 +81,16 @@ impl<'a> Replies<'a> {
         is_refused.then_some(Refusal::Deadline { now })
     }
 
+    /// Erases the text and bytes in the replies up to a log index.
+    pub(super) fn erase(&mut self, through: u64) -> Result<(), Fault> {
+        let freed = super::erase::erase(&self.active.connection, through);
+        let freed = freed.map_err(Fault::sqlite("erase the stored results of"))?;
+        if let Some(retention) = &mut self.retention {
+            retention.bytes = retention.bytes.saturating_sub(freed);
+        }
+        Ok(())
+    }
+
     /// Keeps a reply, and drops old ones.
     pub(super) fn remember(
         &mut self,

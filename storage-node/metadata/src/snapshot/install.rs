@@ -1,4 +1,4 @@
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,7 +10,8 @@ use super::stream::Parser;
 use crate::limits::MAX_MEMORY_SNAPSHOT_BYTES;
 use crate::machine::set_marker;
 use crate::store::{
-    Active, Store, check_format, open_image, open_plain, remove_database, sync_directory,
+    Active, Store, check_format, clear_file, open_image, open_plain, remove_database,
+    sync_directory,
 };
 use crate::{Fault, SnapshotError, integrity};
 
@@ -46,7 +47,7 @@ impl SnapshotWriter {
         let aside = match store.temporary_path() {
             None => Aside::Memory(Vec::new()),
             Some(path) => {
-                let file = OpenOptions::new().write(true).create_new(true).open(&path);
+                let file = File::create_new(&path);
                 let file = file.map_err(Fault::file("create", &path))?;
                 Aside::File(path, Some(file))
             }
@@ -107,6 +108,7 @@ impl SnapshotWriter {
                 connection
                     .close()
                     .map_err(|(_, e)| Fault::sqlite("close")(e))?;
+                clear_file(path, &file)?;
                 watch(Step::Verified);
                 file.sync_all()
                     .map_err(Fault::file("sync", path.as_path()))?;

@@ -47,7 +47,8 @@ pub(super) fn open_writing(path: &Path) -> Result<Connection, Fault> {
     connection
         .execute_batch(
             "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; \
-             PRAGMA journal_size_limit = 67108864; PRAGMA cache_size = -8192;",
+             PRAGMA journal_size_limit = 67108864; PRAGMA cache_size = -8192; \
+             PRAGMA secure_delete = ON;",
         )
         .map_err(Fault::sqlite("open"))?;
     open_wal(&connection)?;

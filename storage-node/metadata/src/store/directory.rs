@@ -39,6 +39,14 @@ pub(super) fn newest(directory: &Path) -> Result<u64, Fault> {
     Ok(numbers.max().unwrap_or(1))
 }
 
+/// Whether the directory holds a snapshot that is being sent or received, or a state that one has replaced.
+pub(super) fn has_other_copies(directory: &Path, number: u64) -> Result<bool, Fault> {
+    let is_other = |name: &String| {
+        name.contains(TEMPORARY) || state_number(name).is_some_and(|other| other != number)
+    };
+    Ok(names(directory)?.iter().any(is_other))
+}
+
 pub(super) fn state_path(directory: &Path, number: u64) -> PathBuf {
     directory.join(format!("{PREFIX}{number}{SUFFIX}"))
 }

@@ -15,8 +15,10 @@
 mod checksums;
 mod connection;
 mod directory;
+mod erase;
 mod image;
 mod readers;
+mod unused;
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -30,6 +32,7 @@ pub(crate) use connection::{check_format, open_image, open_plain, open_reading};
 pub(crate) use directory::{remove_database, sync_directory, sync_wal};
 pub use image::MemoryDirectory;
 use readers::Readers;
+pub(crate) use unused::clear_file;
 
 use crate::Fault;
 use crate::limits::READER_CACHE_KIB;
@@ -85,6 +88,7 @@ impl Store {
         let number = directory::prepare(&path)?;
         let file = directory::state_path(&path, number);
         checksums::repair_wal(&file)?;
+        erase::clear_foreign(&file)?;
         let connection = connection::open_writing(&file)?;
         let store = Self::new(Place::Directory(path.clone()), connection, number)?;
         sync_wal(&file)?;

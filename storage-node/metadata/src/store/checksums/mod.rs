@@ -35,7 +35,7 @@ use crate::Fault;
 pub(super) const SUFFIX: &str = "-checksums-v1";
 
 /// The page size of every release.
-const PAGE_BYTES: usize = 4096;
+pub(super) const PAGE_BYTES: usize = 4096;
 const HAS_WAL_AT: u64 = 16;
 const IS_WHOLE_AT: u64 = 17;
 const HEADER_BYTES: usize = 24;
@@ -58,6 +58,22 @@ impl Checksums {
             None => compute(database).and_then(|()| Self::open(database, true)),
         };
         prepare().map_err(Fault::file("prepare the checksums of", database))
+    }
+
+    /// Returns whether the database has current checksums, which shows that no other program has written it.
+    ///
+    /// It deletes outdated ones, because a new write-ahead log would make them look current.
+    pub(super) fn keep_if_current(database: &Path) -> Result<bool, Fault> {
+        let keep = || {
+            if Self::open_current(database, false)?.is_some() {
+                return Ok(true);
+            }
+            match fs::remove_file(beside(database, SUFFIX)) {
+                Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+                _ => Ok(false),
+            }
+        };
+        keep().map_err(Fault::file("read the checksums of", database))
     }
 
     /// Opens the checksums unless they are missing or outdated.

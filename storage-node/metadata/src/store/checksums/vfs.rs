@@ -1,4 +1,4 @@
-//! A SQLite VFS that adds checksums to the default one.
+//! A SQLite VFS that adds checksums to the default one, and clears the [`unused`] bytes of the database's pages.
 //!
 //! The default VFS opens each file. For a database or a write-ahead log, the file's table of methods
 //! is then replaced by a [`Shim`], which begins with such a table.
@@ -14,6 +14,7 @@ use std::{ptr, slice};
 
 use rusqlite::ffi::{self, SQLITE_OK, sqlite3_file, sqlite3_io_methods, sqlite3_vfs};
 
+use super::super::unused;
 use super::wal::Frames;
 use super::{Checksums, PAGE_BYTES};
 
@@ -200,7 +201,11 @@ unsafe extern "C" fn write(
     // SAFETY: SQLite passes an open file and this many bytes.
     unsafe {
         let shim = shim(file);
-        let written = shim.inner.xWrite.expect(COMPLETE)(file, buffer, length, offset);
+        let bytes = slice::from_raw_parts(buffer.cast::<u8>(), length.unsigned_abs() as usize);
+        let cleared = cleared(file, bytes, offset);
+        let bytes = cleared.as_ref().map_or(bytes, |page| &page[..]);
+        let written =
+            shim.inner.xWrite.expect(COMPLETE)(file, bytes.as_ptr().cast(), length, offset);
         if written != SQLITE_OK {
             if let Checks::Wal { frames, .. } = &shim.checks {
                 // The commit may be incomplete, so no sync must count it.
@@ -208,10 +213,29 @@ unsafe extern "C" fn write(
             }
             return written;
         }
-        let bytes = slice::from_raw_parts(buffer.cast::<u8>(), length.unsigned_abs() as usize);
         let updated = shim.checks.update(offset.unsigned_abs(), bytes);
         code(updated, ffi::SQLITE_IOERR_WRITE)
     }
+}
+
+/// Returns a b-tree page of the database without its unused bytes, if it has any that are not zero.
+///
+/// # Safety
+/// As for [`shim`].
+unsafe fn cleared(file: *mut sqlite3_file, bytes: &[u8], offset: i64) -> Option<[u8; PAGE_BYTES]> {
+    // SAFETY: The caller guarantees it.
+    let shim = unsafe { shim(file) };
+    if !matches!(shim.checks, Checks::Database { .. }) {
+        return None;
+    }
+    let mut page: [u8; PAGE_BYTES] = bytes.try_into().ok()?;
+    if !unused::clear_tree_page(&mut page, offset == 0) {
+        return None;
+    }
+    let mut size = 0;
+    // SAFETY: The file is open, and of the default VFS.
+    let measured = unsafe { shim.inner.xFileSize.expect(COMPLETE)(file, &raw mut size) };
+    (measured == SQLITE_OK && size.max(offset) < unused::MAX_DATABASE_BYTES).then_some(page)
 }
 
 unsafe extern "C" fn sync(file: *mut sqlite3_file, flags: c_int) -> c_int {
