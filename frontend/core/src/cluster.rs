@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 
 use async_trait::async_trait;
+use storage_node_api::Timestamp;
 
 /// The reason why the cluster's state could not be read. The page shows it.
 pub type ClusterError = Box<dyn std::error::Error + Send + Sync>;
@@ -17,6 +18,25 @@ pub trait ClusterSource: Debug + Send + Sync {
     async fn collect_garbage(&self) -> Result<(), ClusterError> {
         Err("this frontend cannot start a garbage collection".into())
     }
+
+    /// Has every node erase from its files and its cold store what was deleted before `since`:
+    /// chunks, SQL rows and Raft state.
+    ///
+    /// The call returns quickly and drives the work, so repeat it with the same `since` until it
+    /// reports done. Any frontend may repeat it, also after a restart. Make the first call after
+    /// the deletion: `since` only names the erasure, and is compared with no node's clock.
+    async fn erase(&self, _since: Timestamp) -> Result<Erasure, ClusterError> {
+        Err("this frontend cannot erase deleted data".into())
+    }
+}
+
+/// The progress of [`ClusterSource::erase`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Erasure {
+    /// The nodes that have not finished, including those that did not respond.
+    pub waiting_for: Vec<u64>,
+    /// Whether every node has finished.
+    pub is_done: bool,
 }
 
 /// The state of a cluster.

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use runtime::{Random, SeededRandom};
-use storage_node_api::Generation;
 use storage_node_api::collect::CollectOrder;
 use storage_node_api::node::Node;
 use storage_node_api::order::{Command, Reply};
+use storage_node_api::{Generation, Timestamp};
 use storage_node_server::StorageNode;
 use tokio::time::Instant;
 
@@ -21,11 +21,18 @@ const PATIENCE: Duration = Duration::from_secs(90);
 const LOOK: Duration = Duration::from_millis(50);
 /// The shortest and the longest time between two cycles.
 const PAUSES: (u64, u64) = (200, 3_000);
+/// An erasure is requested before one in so many cycles.
+const CYCLES_PER_ERASURE: u64 = 8;
 
 /// Begins one cycle after the other, for as long as it is let.
 pub async fn run(network: Network, seed: u64) {
     let random = SeededRandom::new(seed ^ 0x636f_6c6c);
-    loop {
+    for round in 1..=u64::MAX {
+        if round % CYCLES_PER_ERASURE == 0 {
+            for node in network.running() {
+                drop(node.erase(Timestamp(round)).await);
+            }
+        }
         let pause = PAUSES.0 + random.below(PAUSES.1 - PAUSES.0);
         tokio::time::sleep(Duration::from_millis(pause)).await;
         let begun = advance(&network.running(), &random).await;

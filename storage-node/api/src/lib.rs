@@ -19,6 +19,7 @@ pub mod collect;
 pub mod content;
 pub mod dump;
 mod effect;
+pub mod erase;
 pub mod event;
 pub mod feed_signal;
 pub mod freshness;

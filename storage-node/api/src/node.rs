@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::collect::{CollectOrder, CollectReport};
 use crate::content::{Receipt, Session};
 use crate::dump::{DumpOrder, DumpPart};
+use crate::erase::ErasureStep;
 use crate::freshness::{Bound, Confirmation, Indexed};
 use crate::health::HealthReport;
 use crate::map::{ClusterMap, MACHINE_VERSION};
@@ -170,6 +171,13 @@ pub trait Node: Debug + Send + Sync {
     /// that keeps nothing on a disk has nothing to report.
     async fn collect(&self, _order: CollectOrder) -> Result<CollectReport, NodeError> {
         Ok(CollectReport::default())
+    }
+
+    /// Erases from the node's files what was deleted before the first call with this `key`, and returns the progress at once.
+    ///
+    /// The key is compared with no clock. A restarted node has forgotten it, and starts again.
+    async fn erase(&self, _key: Timestamp) -> Result<ErasureStep, NodeError> {
+        Ok(ErasureStep::Queued)
     }
 
     /// Opens, reads or closes a dump of this node's replica of the facts.

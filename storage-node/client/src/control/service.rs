@@ -121,6 +121,7 @@ impl NodeService {
             Call::Status => Outcome::Status(node.status().await),
             Call::Scrub(order) => Outcome::Scrub(node.scrub(order).await),
             Call::Collect(order) => Outcome::Collect(node.collect(order).await),
+            Call::Erase(key) => Outcome::Erase(node.erase(key).await),
             Call::Dump(order) => {
                 let part = node.dump(order).await;
                 Outcome::Dump(part.map_err(Into::into))

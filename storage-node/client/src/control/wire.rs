@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::dump::{DumpOrder, DumpPart};
+use storage_node_api::erase::ErasureStep;
 use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
@@ -104,6 +105,7 @@ pub(crate) enum Call {
         batch: Batch,
         deadline: Timestamp,
     },
+    Erase(Timestamp),
 }
 
 /// The content of a call that is never sent and never decodes.
@@ -179,6 +181,7 @@ pub(crate) enum Outcome {
     Lags(Result<Vec<(GroupId, Duration)>, NodeError>),
     Certificates(Result<Vec<SeenCertificate>, NodeError>),
     QueryCacheable(Result<Indexed<(Rows, Option<Validity>)>, Failure<QueryError>>),
+    Erase(Result<ErasureStep, NodeError>),
 }
 
 /// A [`NodeFailure`] as it travels.
@@ -323,6 +326,10 @@ mod tests {
         assert_eq!(encode(&start).unwrap()[..], [1, 6, 1, 1]);
         let hurry = Call::Collect(CollectOrder::Hurry);
         assert_eq!(encode(&hurry).unwrap()[..], [1, 8, 1]);
+        let erase = Call::Erase(super::Timestamp(7));
+        assert_eq!(encode(&erase).unwrap()[..], [1, 27, 7]);
+        let erased = Outcome::Erase(Ok(super::ErasureStep::Done));
+        assert_eq!(encode(&erased).unwrap()[..], [1, 23, 0, 5]);
     }
 
     #[test]

@@ -7,6 +7,7 @@ use chunking::{Chunk, ChunkId, ChunkRef};
 use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::dump::{DumpOrder, DumpPart};
+use storage_node_api::erase::ErasureStep;
 use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::ClusterMap;
@@ -299,6 +300,13 @@ impl Node for RemoteNode {
     async fn collect(&self, order: CollectOrder) -> Result<CollectReport, NodeError> {
         match self.call(Call::Collect(order)).await? {
             Outcome::Collect(report) => report,
+            _ => Err(self.silent()),
+        }
+    }
+
+    async fn erase(&self, key: Timestamp) -> Result<ErasureStep, NodeError> {
+        match self.call(Call::Erase(key)).await? {
+            Outcome::Erase(step) => step,
             _ => Err(self.silent()),
         }
     }

@@ -22,6 +22,7 @@ mod commit;
 mod config;
 mod content;
 mod dump;
+mod erase;
 mod get;
 mod latency;
 mod leases;
@@ -45,6 +46,7 @@ mod windows;
 
 pub use client::Client;
 pub use config::{Checked, Config, ConfigError};
+pub use erase::{UnfinishedErasures, poll_erasure};
 pub use links::{InPlace, Links, NoPeers};
 pub use scoped::ScopedReads;
 pub use versions::{OlderRelease, check_versions};

@@ -53,6 +53,18 @@ impl SetAside {
         files.sync_dir("")
     }
 
+    /// Deletes the stores that were set aside.
+    pub(crate) fn delete_all(files: &dyn Files) -> io::Result<()> {
+        let names = files.list("")?;
+        for store in Self::ALL {
+            let directory = format!("{}.damaged", store.name());
+            if names.contains(&directory) {
+                remove_tree(files, &directory)?;
+            }
+        }
+        files.sync_dir("")
+    }
+
     /// Sets aside, below `root`, what was ordered to be: `state` becomes `state.damaged`, in the
     /// place of what an earlier order left there. A crash in between leaves an order that is
     /// carried out by the next start. Returns what was set aside.
@@ -81,6 +93,17 @@ impl SetAside {
         }
         Ok(done)
     }
+}
+
+fn remove_tree(files: &dyn Files, path: &str) -> io::Result<()> {
+    match files.remove(path) {
+        Err(error) if error.kind() == io::ErrorKind::DirectoryNotEmpty => {}
+        removed => return removed,
+    }
+    for name in files.list(path)? {
+        remove_tree(files, &format!("{path}/{name}"))?;
+    }
+    files.remove(path)
 }
 
 #[cfg(test)]

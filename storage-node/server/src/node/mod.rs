@@ -6,7 +6,7 @@
 //! its placement names and it lacks ([`fill`]), verifies what it has ([`scrub`]),
 //! moves to an object store what nobody reads ([`cold`]),
 //! replaces what is corrupt ([`repair`]), builds replicas anew that are wrong ([`rebuild`]), drops
-//! what nothing names ([`collect`]) and finds out whether it is too slow to lead ([`health`]).
+//! what nothing names ([`collect`]), erases what was deleted ([`erase`]) and finds out whether it is too slow to lead ([`health`]).
 //!
 //! Not here: which processes there are, files and certificates (`start`).
 
@@ -14,6 +14,7 @@ mod cold;
 pub(crate) mod collect;
 mod copy;
 mod dumps;
+mod erase;
 mod facts_hash;
 mod fill;
 mod freshness;
@@ -62,6 +63,7 @@ use freshness::Freshness;
 use lack::Lack;
 
 pub(crate) use dumps::Dumps;
+pub(crate) use erase::Erasures;
 pub use keeper::FoundError;
 pub(crate) use members::Metrics as MembersMetrics;
 pub(crate) use space::Space;
@@ -77,6 +79,7 @@ pub(crate) struct Parts {
     /// Where chunks from other nodes are hashed.
     pub(crate) background: Runtime,
     pub(crate) raft: Arc<Raft>,
+    pub(crate) log: Arc<dyn KeyValue>,
     pub(crate) state: Arc<dyn KeyValue>,
     pub(crate) machines: Machines,
     pub(crate) feed: storage_node_api::feed_signal::FeedSignal,
@@ -93,6 +96,7 @@ pub(crate) struct Parts {
     pub(crate) peers: Arc<dyn storage_node_client::tier::Links>,
     pub(crate) scrubbing: Arc<scrub::Scrubbing>,
     pub(crate) collecting: Arc<collect::Collecting>,
+    pub(crate) erasures: Arc<Erasures>,
     /// The data directory itself.
     pub(crate) files: Arc<dyn Files>,
     pub(crate) members: MembersMetrics,
@@ -157,7 +161,7 @@ impl StorageNode {
     /// Starts what a node does by itself.
     pub(crate) fn run(self: &Arc<Self>) {
         let node = || Arc::downgrade(self);
-        let works: [(&'static str, BoxFuture<'static, ()>); 13] = [
+        let works: [(&'static str, BoxFuture<'static, ()>); 15] = [
             ("keep groups in line", Box::pin(keeper::run(node()))),
             ("fetch missing chunks", Box::pin(fill::run(node()))),
             ("fetch new chunks", Box::pin(fill::follow::run(node()))),
@@ -174,6 +178,8 @@ impl StorageNode {
             ("confirm replicas", Box::pin(freshness::probe::run(node()))),
             ("save confirmations", Box::pin(freshness::save::run(node()))),
             ("write states", Box::pin(states::run(node()))),
+            ("erase on request", Box::pin(erase::run(node()))),
+            ("erase old rows", Box::pin(erase::periodic::run(node()))),
         ];
         let tasks = &self.parts.runtime.tasks;
         let running = works.map(|(name, work)| tasks.spawn(name, work));

@@ -11,6 +11,7 @@ use runtime::{Tasks, run_blocking};
 use storage_node_api::collect::{CollectOrder, CollectReport};
 use storage_node_api::content::{Receipt, Session};
 use storage_node_api::dump::{DumpOrder, DumpPart};
+use storage_node_api::erase::ErasureStep;
 use storage_node_api::feed_signal::FEED_TOPIC;
 use storage_node_api::freshness::{Bound, Confirmation, Indexed};
 use storage_node_api::health::HealthReport;
@@ -333,6 +334,10 @@ impl Node for StorageNode {
 
     async fn collect(&self, order: CollectOrder) -> Result<CollectReport, NodeError> {
         Ok(self.order_collection(order))
+    }
+
+    async fn erase(&self, key: Timestamp) -> Result<ErasureStep, NodeError> {
+        Ok(self.parts.erasures.request(key))
     }
 
     async fn members(&self) -> Result<MembersReport, NodeError> {

@@ -1,6 +1,7 @@
 //! The queue of chunks that newly applied manifests name, from which a node fetches its copies.
 
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use chunking::ChunkRef;
@@ -15,6 +16,8 @@ const MAX_CHUNKS: usize = 1 << 18;
 #[derive(Debug, Default)]
 pub(crate) struct NewManifests {
     chunks: Mutex<VecDeque<(DedupDomain, ChunkRef)>>,
+    /// The number of chunks that have left the queue.
+    taken: AtomicU64,
     /// Entries were applied. Their chunks are queued once the state is written.
     pub(crate) applied: Notify,
     /// The node may lack chunks that are not in the queue.
@@ -37,10 +40,18 @@ impl NewManifests {
         let mut queue = self.chunks();
         let count = limit.min(queue.len());
         let taken = queue.drain(..count).collect();
+        self.taken.fetch_add(count as u64, Ordering::Relaxed);
         if queue.is_empty() {
             queue.shrink_to(limit);
         }
         taken
+    }
+
+    /// Returns the positions of the queued chunks, counted since the start.
+    pub(crate) fn positions(&self) -> std::ops::Range<u64> {
+        let queue = self.chunks();
+        let taken = self.taken.load(Ordering::Relaxed);
+        taken..taken + queue.len() as u64
     }
 
     fn chunks(&self) -> MutexGuard<'_, VecDeque<(DedupDomain, ChunkRef)>> {

@@ -31,6 +31,9 @@ pub struct Config {
     /// How fast the collector goes over manifests, and writes again what is live
     /// in volumes that are to go.
     pub collect_bytes_per_second: u64,
+    /// How often deleted SQL rows and applied log entries are erased, in seconds. They go after one to two intervals; 0 leaves it to
+    /// `devflow cluster collect --erase`.
+    pub erase_interval_seconds: u64,
     /// How fast missing chunks are fetched, unless a node is leaving or was lost, or a fast scrub was ordered.
     pub fill_bytes_per_second: NonZeroU64,
     /// Requests for missing chunks, of half a MiB each, that are under way at a time.
@@ -91,6 +94,7 @@ impl Default for Config {
             collect_interval_seconds: 6 * 3600,
             collect_wait_seconds: 15,
             collect_bytes_per_second: 20 << 20,
+            erase_interval_seconds: 3600,
             fill_bytes_per_second: NonZeroU64::new(20 << 20).expect("not 0"),
             fill_requests: NonZeroU8::new(4).expect("not 0"),
             volume_bytes: volumes::Config::default().volume_bytes,

@@ -41,7 +41,7 @@ use crate::directory::{Distrusted, NodeRecord, SetAside, had_log, has_log, raise
 use crate::node::collect::Collecting;
 use crate::node::rebuild::{Copies, Rebuilds, others_have, states_of};
 use crate::node::scrub::Scrubbing;
-use crate::node::{Dumps, Parts, Space, StorageNode};
+use crate::node::{Dumps, Erasures, Parts, Space, StorageNode};
 use crate::replica::{Machines, States, local_map};
 use crate::volumes::{self, ChunkStore, ColdStore};
 
@@ -312,6 +312,7 @@ async fn start_on(
         runtime,
         background: network.background,
         raft,
+        log: stores.log,
         state: stores.state,
         machines,
         feed,
@@ -324,6 +325,7 @@ async fn start_on(
         peers: network.links,
         scrubbing: Arc::new(scrubbing),
         collecting: Arc::new(collecting),
+        erasures: Arc::new(Erasures::new(config)),
         files: stores.files,
         members: metrics.members,
         health,

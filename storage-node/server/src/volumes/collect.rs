@@ -31,7 +31,7 @@ pub(super) enum Collect {
         chunks: Vec<Moving>,
         done: Arc<Tally>,
     },
-    /// Seal this volume if it is still the open one, so that it can be compacted.
+    /// Begin another volume if this one is still open or none is, so that it can be compacted.
     Seal(VolumeId),
 }
 
@@ -88,7 +88,7 @@ impl Committer {
                 if self
                     .appender
                     .current()
-                    .is_some_and(|open| open.volume == *volume)
+                    .is_none_or(|open| open.volume == *volume)
                 {
                     let rotated = self.appender.rotate();
                     rotated.map_err(|error| self.append_failed(error))?;

@@ -64,10 +64,10 @@ pub struct Compacted {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Live {
     /// Chunks that are held there, and the bytes of their records.
-    chunks: u64,
-    bytes: u64,
+    pub(super) chunks: u64,
+    pub(super) bytes: u64,
     /// Whether one of them is known to be corrupt and was not put again.
-    corrupt: bool,
+    pub(super) corrupt: bool,
 }
 
 /// A volume of which enough is dead.
@@ -93,6 +93,9 @@ struct Due {
     damaged: u64,
     away: u64,
 }
+
+/// A volume that is to be rewritten, with the length of its file.
+pub(super) type Selected = (Live, VolumeId, u64);
 
 impl ChunkStore {
     /// Drops those of the chunks of a domain that were last touched before a
@@ -127,6 +130,25 @@ impl ChunkStore {
         let store = self.clone();
         let find = move || store.find_sparse(dead_percent);
         let due = self.blocking("look for sparse volumes", find).await??;
+        self.rewrite_due(due, pace).await
+    }
+
+    /// One pass over these volumes, which may leave some of them to the next.
+    pub(super) async fn rewrite(
+        &self,
+        volumes: Vec<Selected>,
+        pace: Pace,
+    ) -> Result<Compacted, StoreError> {
+        let store = self.clone();
+        let plan = move || store.plan_pass(volumes);
+        let due = Due {
+            volumes: self.blocking("list the chunks of volumes", plan).await??,
+            ..Due::default()
+        };
+        self.rewrite_due(due, pace).await
+    }
+
+    async fn rewrite_due(&self, due: Due, pace: Pace) -> Result<Compacted, StoreError> {
         let mut compacted = Compacted {
             damaged: due.damaged,
             away: due.away,
@@ -236,6 +258,12 @@ impl ChunkStore {
                 sparse.push((live, id, bytes));
             }
         }
+        due.volumes = self.plan_pass(sparse)?;
+        Ok(due)
+    }
+
+    /// Lists the chunks of as many volumes as one pass takes, the emptiest first.
+    fn plan_pass(&self, mut sparse: Vec<Selected>) -> Result<Vec<Sparse>, StoreError> {
         sparse.sort_unstable_by_key(|(live, id, _)| (live.bytes, *id));
         let mut chunks = 0;
         let fits = sparse.iter().take_while(|(live, _, _)| {
@@ -249,8 +277,7 @@ impl ChunkStore {
             bytes,
             chunks: held.remove(&volume).unwrap_or_default(),
         });
-        due.volumes = volumes.collect();
-        Ok(due)
+        Ok(volumes.collect())
     }
 
     /// What the index says of each volume that it points to.
@@ -407,7 +434,10 @@ fn batch_length(chunks: &[(Key, Place)]) -> usize {
     fits.count().max(1)
 }
 
-fn failing(doing: &'static str, error: &(dyn std::error::Error + 'static)) -> StoreError {
+pub(super) fn failing(
+    doing: &'static str,
+    error: &(dyn std::error::Error + 'static),
+) -> StoreError {
     tracing::error!(doing, error, "a volume cannot be compacted");
     StoreError::Failing
 }

@@ -359,6 +359,7 @@ impl ChunkStore {
     pub(super) fn forget(&self, volume: VolumeId) -> Result<(), StoreError> {
         self.close(volume);
         self.inner.damage().retain(|damage| damage.volume != volume);
+        self.inner.index.set_chunk_records(volume, None)?;
         Ok(self.inner.index.forget_damage(volume)?)
     }
 

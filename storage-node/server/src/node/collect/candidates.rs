@@ -31,6 +31,7 @@ pub(super) struct Candidates {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Candidate {
     pub(super) chunk: ChunkRef,
+    pub(super) touched: Generation,
     pub(super) listed: bool,
 }
 
@@ -66,6 +67,7 @@ impl Candidates {
                 let of_domain = self.domains.entry(stored.domain).or_default();
                 of_domain.push(Candidate {
                     chunk: stored.chunk,
+                    touched: stored.touched,
                     listed: false,
                 });
                 self.count += 1;

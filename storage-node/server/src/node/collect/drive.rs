@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::{Either, join_all, select};
 use storage_node_api::Timestamp;
-use storage_node_api::collect::{CollectOrder, Phase};
+use storage_node_api::collect::{CollectOrder, Cycle, Phase};
 use storage_node_api::map::{CLUSTER_GROUP, ClusterMap};
 use storage_node_api::order::{Answer, Command, Query, Reply};
 use storage_node_machine::query;
@@ -21,17 +21,13 @@ impl StorageNode {
         let Some(interval) = self.parts.collecting.interval() else {
             return;
         };
-        let known = self
-            .view(CLUSTER_GROUP)
-            .and_then(|view| query(&view, &Query::Cycle));
-        let Ok(Answer::Cycle { cycle, .. }) = known else {
+        let Some(cycle) = self.cycle() else {
             return;
         };
         let clock = &self.parts.runtime.clock;
         let waited = self.parts.collecting.waited(clock.monotonic());
         let is_due = is_due(cycle.began, clock.now(), waited, interval);
-        let passed = |group| cycle.barrier_of(group) >= map.generation;
-        if is_due && map.owners().into_iter().all(passed) && !self.is_any_node_sweeping(map).await {
+        if is_due && self.have_barriers_passed(map) && !self.is_any_node_sweeping(map).await {
             tracing::info!(
                 generation = map.generation.0 + 1,
                 "starting a garbage collection cycle"
@@ -45,9 +41,25 @@ impl StorageNode {
         }
     }
 
+    /// Returns the cycle under way, as the local replica of the cluster group has it.
+    fn cycle(&self) -> Option<Cycle> {
+        match query(&self.view(CLUSTER_GROUP).ok()?, &Query::Cycle) {
+            Ok(Answer::Cycle { cycle, .. }) => Some(cycle),
+            _ => None,
+        }
+    }
+
+    /// Returns whether every group has reported the barrier of the map's generation.
+    pub(super) fn have_barriers_passed(&self, map: &ClusterMap) -> bool {
+        self.cycle().is_some_and(|cycle| {
+            let passed = |group| cycle.barrier_of(group) >= map.generation;
+            map.owners().into_iter().all(passed)
+        })
+    }
+
     /// Returns whether a node is in the middle of a sweep, which a new cycle would void. Without this check, a sweep
     /// that takes longer than the interval would never end. A node that does not reply delays nothing.
-    async fn is_any_node_sweeping(&self, map: &ClusterMap) -> bool {
+    pub(super) async fn is_any_node_sweeping(&self, map: &ClusterMap) -> bool {
         if self.parts.collecting.report(map.generation).phase == Phase::Sweeps {
             return true;
         }

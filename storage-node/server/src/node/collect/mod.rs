@@ -30,6 +30,7 @@ mod extras;
 pub(super) mod forget;
 mod listing;
 mod metrics;
+mod spared;
 mod state;
 mod sweep;
 #[cfg(test)]
@@ -195,6 +196,10 @@ impl StorageNode {
     /// Passes of compaction until none removes anything.
     async fn compact_volumes(&self) {
         let collecting = &self.parts.collecting;
+        // An erasure rewrites every volume with dead records, and may take long.
+        let Ok(_rewriting) = collecting.rewriting.try_lock() else {
+            return;
+        };
         collecting.enter(Phase::Compacts);
         let chunks = &self.parts.chunks;
         let (percent, bytes) = if self.parts.space.is_full() {

@@ -9,6 +9,7 @@ use storage_node_api::{DedupDomain, Generation};
 use tokio::sync::Notify;
 
 use super::metrics::Metrics;
+use super::spared::Spared;
 use super::sweep::Judged;
 use crate::pace::Pace;
 use crate::start::Config;
@@ -29,6 +30,9 @@ pub(crate) struct Collecting {
     metrics: Metrics,
     state: Mutex<State>,
     woken: Notify,
+    pub(super) spared: Spared,
+    /// Held while volumes are rewritten.
+    pub(in crate::node) rewriting: tokio::sync::Mutex<()>,
 }
 
 #[derive(Debug, Default)]
@@ -56,6 +60,8 @@ impl Collecting {
             metrics,
             state: Mutex::default(),
             woken: Notify::new(),
+            spared: Spared::default(),
+            rewriting: tokio::sync::Mutex::default(),
         }
     }
 
@@ -122,7 +128,7 @@ impl Collecting {
     }
 
     /// How fast it goes at the moment.
-    pub(super) fn pace(&self) -> Pace {
+    pub(in crate::node) fn pace(&self) -> Pace {
         let state = self.lock();
         if state.hurries || state.counts {
             return Pace::Fast;

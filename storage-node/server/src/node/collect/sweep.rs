@@ -13,6 +13,7 @@ use storage_node_api::{DedupDomain, Generation, GroupId};
 
 use super::super::StorageNode;
 use super::candidates::{Candidate, Candidates, PASS_CHUNKS};
+use super::spared::SparedChunks;
 use super::state::Collecting;
 use crate::volumes::StoreError;
 
@@ -64,12 +65,21 @@ pub(super) struct Sweep<'a> {
     pub(super) node: &'a Arc<StorageNode>,
     pub(super) map: Arc<ClusterMap>,
     pub(super) kind: Kind,
+    /// The unlisted chunks that it has left in place, if an erasure waits for them.
+    spared: Option<SparedChunks>,
 }
 
 impl<'a> Sweep<'a> {
     pub(super) fn new(node: &'a Arc<StorageNode>, map: &Arc<ClusterMap>, kind: Kind) -> Self {
         let map = Arc::clone(map);
-        Self { node, map, kind }
+        let is_watched =
+            kind == Kind::Drops && node.parts.collecting.spared.watches(map.generation);
+        Self {
+            node,
+            map,
+            kind,
+            spared: is_watched.then(SparedChunks::default),
+        }
     }
 
     pub(super) fn collecting(&self) -> &Collecting {
@@ -88,7 +98,7 @@ impl<'a> Sweep<'a> {
     }
 
     /// Goes over everything that the node has.
-    pub(super) async fn run(self) -> Result<(), Stopped> {
+    pub(super) async fn run(mut self) -> Result<(), Stopped> {
         self.check_groups().await?;
         self.collecting().begins(self.phase(), self.map.generation);
         let began = self.clock().monotonic();
@@ -109,6 +119,9 @@ impl<'a> Sweep<'a> {
             }
             self.collecting().judged(&judged);
             if after.is_none() {
+                if let Some(spared) = self.spared.take() {
+                    self.collecting().spared.record(self.map.generation, spared);
+                }
                 return Ok(());
             }
         }
@@ -141,8 +154,8 @@ impl<'a> Sweep<'a> {
         after: Option<(DedupDomain, ChunkId)>,
     ) -> Result<Candidates, Stopped> {
         let before = match self.kind {
-            Kind::Drops => self.map.generation,
-            Kind::Counts => Generation(u64::MAX),
+            Kind::Drops if self.spared.is_none() => self.map.generation,
+            Kind::Drops | Kind::Counts => Generation(u64::MAX),
         };
         let mut candidates = Candidates::after(after, PASS_CHUNKS);
         loop {
@@ -161,14 +174,33 @@ impl<'a> Sweep<'a> {
     }
 
     /// Drops what is not listed, and what others have that it belongs to.
-    async fn judge(&self, candidates: Candidates, judged: &mut Judged) -> Result<(), Stopped> {
+    async fn judge(&mut self, candidates: Candidates, judged: &mut Judged) -> Result<(), Stopped> {
         for (domain, chunks) in candidates.into_domains() {
             let placement = Placement::new(domain, &self.map);
             for step in chunks.chunks(STEP_CHUNKS) {
                 let began = self.clock().monotonic();
                 self.judge_step(domain, &placement, step, judged).await?;
+                self.note_spared(domain, step).await?;
                 self.rest(0, began).await;
             }
+        }
+        Ok(())
+    }
+
+    /// Remembers the unlisted chunks that a touch or a lease has kept.
+    async fn note_spared(
+        &mut self,
+        domain: DedupDomain,
+        step: &[Candidate],
+    ) -> Result<(), Stopped> {
+        let Some(spared) = &mut self.spared else {
+            return Ok(());
+        };
+        let unlisted = step.iter().filter(|candidate| !candidate.listed);
+        let unlisted: Vec<ChunkId> = unlisted.map(|candidate| candidate.chunk.id).collect();
+        if !unlisted.is_empty() {
+            let indexed = self.node.parts.chunks.indexed(domain, unlisted).await?;
+            spared.add(domain, indexed);
         }
         Ok(())
     }
@@ -183,7 +215,11 @@ impl<'a> Sweep<'a> {
         let own = self.node.id();
         let mut unlisted = Vec::new();
         let mut extras = Vec::new();
-        for Candidate { chunk, listed } in step {
+        for candidate in step {
+            if self.kind == Kind::Drops && candidate.touched >= self.map.generation {
+                continue;
+            }
+            let Candidate { chunk, listed, .. } = candidate;
             let bytes = u64::from(chunk.length);
             if !listed {
                 judged.dead.add(bytes);

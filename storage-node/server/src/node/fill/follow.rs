@@ -46,9 +46,14 @@ pub(in super::super) async fn run(node: Weak<StorageNode>) {
         let states = Arc::clone(&node.parts.machines.states);
         // The task that writes the states every second handles a failure.
         drop(run_blocking(&*runtime.tasks, "write states", move || states.write()).await);
-        while let chunks @ [_, ..] = &manifests.take(CHUNK_BATCH)[..] {
+        loop {
+            let _copying = node.parts.erasures.begin_copy();
+            let chunks = manifests.take(CHUNK_BATCH);
+            if chunks.is_empty() {
+                break;
+            }
             if let Some(map) = node.current_map().filter(|it| it.nodes.len() > 1)
-                && !node.fill_new(&map, chunks).await
+                && !node.fill_new(&map, &chunks).await
             {
                 manifests.needs_scan.notify_one();
             }

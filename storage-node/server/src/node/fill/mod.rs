@@ -174,6 +174,7 @@ impl StorageNode {
             let mut after = Some(Vec::new());
             while let Some(from) = after {
                 let began = clock.monotonic();
+                let _copying = self.parts.erasures.begin_copy();
                 let (page, last) = self.page(group, from, map).await?;
                 self.rest(pace, began, map).await?;
                 for (domain, chunks) in page {

@@ -114,6 +114,17 @@ impl Cold {
         self.shelf().gone.clone()
     }
 
+    /// Whether the store has no object left of a removed volume up to this one, and no orphan. If it has, a round starts soon.
+    pub(in crate::volumes) fn has_deleted(&self, through: VolumeId) -> bool {
+        let shelf = self.shelf();
+        let is_clean =
+            shelf.audited.is_some() && shelf.gone.iter().all(|ticket| ticket.volume > through);
+        if !is_clean {
+            self.suspected.notify_one();
+        }
+        is_clean
+    }
+
     /// The ticket of a volume whose file has gone.
     pub(super) fn away(&self, volume: VolumeId) -> Option<Ticket> {
         let shelf = self.shelf();

@@ -26,6 +26,7 @@ pub const FAMILY: Family = Family::new("chunk_index");
 
 const CHUNK: u8 = b'c';
 const DAMAGE: u8 = b'd';
+const CHUNK_RECORDS: u8 = b'n';
 /// Ends the value of damage whose chunks are all in the index.
 const INDEXED: u8 = 1;
 const CHECKPOINT: &[u8] = b"p";
@@ -94,6 +95,30 @@ impl Index {
     pub(super) fn set_position(&self, position: &Position) -> Result<(), KvError> {
         let mut batch = Batch::new();
         batch.put(FAMILY, POSITION, position.encode());
+        self.store.write(batch, Durability::Buffered)
+    }
+
+    /// Returns the number of chunk records in a sealed volume, live or dead, if they were counted.
+    pub(super) fn chunk_records(&self, volume: VolumeId) -> Result<Option<u64>, KvError> {
+        let value = self.store.get(FAMILY, &chunk_records_of(volume))?;
+        Ok(value.map(|value| number(&value)))
+    }
+
+    /// Stores or deletes that number.
+    pub(super) fn set_chunk_records(
+        &self,
+        volume: VolumeId,
+        count: Option<u64>,
+    ) -> Result<(), KvError> {
+        let mut batch = Batch::new();
+        match count {
+            Some(count) => batch.put(
+                FAMILY,
+                chunk_records_of(volume),
+                count.to_be_bytes().to_vec(),
+            ),
+            None => batch.delete(FAMILY, chunk_records_of(volume)),
+        };
         self.store.write(batch, Durability::Buffered)
     }
 
@@ -186,6 +211,10 @@ fn damage_of(volume: VolumeId) -> Vec<u8> {
     let mut key = vec![DAMAGE];
     key.extend(volume.0.to_be_bytes());
     key
+}
+
+fn chunk_records_of(volume: VolumeId) -> Vec<u8> {
+    [&[CHUNK_RECORDS][..], &volume.0.to_be_bytes()].concat()
 }
 
 fn number(bytes: &[u8]) -> u64 {

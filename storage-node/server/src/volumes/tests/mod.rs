@@ -8,6 +8,7 @@ mod collect;
 mod compression;
 mod corruption;
 mod durability;
+mod erase;
 mod rebuild;
 mod scrub;
 mod watched;

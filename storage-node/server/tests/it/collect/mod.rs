@@ -2,6 +2,7 @@
 
 mod client;
 mod cycles;
+mod erase;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
