@@ -1,7 +1,7 @@
 //! What the layers above ask of a repository's objects: its services.
 //!
-//! Everything is computed from immutable objects, which [`git_pack::Objects`] reads. Nothing here knows
-//! refs, accounts, a protocol or a frontend. Blocking throughout; what may take long takes a flag that
+//! Everything is computed from immutable objects, which [`git_pack::Objects`] reads. Nothing here reads
+//! refs or knows accounts, a protocol or a frontend. Blocking throughout; what may take long takes a flag that
 //! cancels it. Every bound has a name in [`limits`].
 //!
 //! [`Services`] is all of them; [`CachedServices`] remembers results that never change.
@@ -34,9 +34,11 @@ mod services;
 mod signed;
 mod tree;
 
-pub use archive::{ArchiveError, ArchiveOptions, Format, archive};
+pub use archive::{ArchiveError, ArchiveOptions, Format, FormatContext, FormatRef, archive};
 pub use attributes::is_lfs_path;
-pub use blame::{BlameError, BlamedLines, blame};
+pub use blame::{
+    BlameError, BlamedLines, IGNORE_REVS_FILE, IgnoreRevsProblem, IgnoredRevisions, blame,
+};
 pub use cache::Cache;
 pub use change::{
     ApplyError, ChangeError, EditError, FileAction, FileEdit, Integrated, Integration, MergeStyle,
@@ -45,12 +47,12 @@ pub use change::{
 };
 pub use diff::{
     Algorithm, Change, DiffOptions, FileChange, FileDiff, Hunk, HunkLine, LineKind, LineOptions,
-    PatchError, Side, Whitespace, diff_file, diff_text, diff_trees, word_changes,
+    PatchError, Side, Whitespace, diff_file, diff_text, diff_trees, rename_source, word_changes,
     write_binary_patch, write_hunk, write_patch,
 };
 pub use history::{
-    Comparison, LastChange, LogOptions, LogPage, compare, count, last_changes, log, merge_bases,
-    walk_log,
+    Comparison, LastChange, LogOptions, LogPage, PathCommit, PathLogPage, compare, count,
+    last_changes, log, merge_bases, path_log, walk_log,
 };
 pub use languages::{
     ChangedFile, FileClass, LanguageSize, changed_files, is_generated, language_names, languages,

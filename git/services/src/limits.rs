@@ -15,6 +15,21 @@ pub const UNFOLDED_ENTRY_BYTES: usize = 200;
 /// The same for an archive: some two million files. A zip's directory is kept in memory until its end.
 pub const ARCHIVE_BYTES: usize = 512 << 20;
 
+/// The most bytes that `export-subst` may produce in one archive.
+pub const EXPANDED_BYTES: usize = 64 << 20;
+
+/// The bytes that each placeholder is charged there in addition to its value.
+pub const PLACEHOLDER_COST_BYTES: usize = 256;
+
+/// The longest text in the parentheses of a placeholder, in bytes.
+pub const PLACEHOLDER_ARGUMENT_BYTES: usize = 1024;
+
+/// The largest `.mailmap` that is read, in bytes.
+pub const MAILMAP_BYTES: u64 = 1 << 20;
+
+/// The most searches for an earlier name in the history of one file.
+pub const RENAME_SEARCHES: usize = 200;
+
 /// The largest file that is looked at to tell whether it was renamed and changed, in bytes.
 pub const SIMILARITY_BYTES: u64 = 8 << 20;
 
@@ -56,6 +71,13 @@ pub const BLAMED_BYTES: u64 = 4 << 20;
 
 /// Commits that are looked at to trace a file's lines back.
 pub const BLAMED_COMMITS: usize = 100_000;
+
+/// The largest `.git-blame-ignore-revs` that is read, in bytes.
+pub const IGNORE_REVS_BYTES: u64 = 1 << 20;
+
+/// The steps that one blame spends on matching the lines of ignored commits, which take a few
+/// seconds. Further lines stay with those commits.
+pub const LINE_MATCHING_STEPS: usize = 1 << 30;
 
 /// Paths that one merge looks at.
 pub const MERGED_PATHS: usize = 500_000;

@@ -1,3 +1,4 @@
+use std::collections::HashSet;
 use std::io::Write;
 use std::ops::Range;
 use std::sync::Arc;
@@ -161,8 +162,9 @@ pub trait Services {
         commit: &ObjectId,
         path: &[u8],
         lines: Option<Range<u32>>,
+        ignored: &HashSet<ObjectId>,
     ) -> Result<Vec<BlamedLines>, BlameError> {
-        blame(self.objects(), commit, path, lines, self.cancel())
+        blame(self.objects(), commit, path, lines, ignored, self.cancel())
     }
 
     /// See [`search`](fn@search).

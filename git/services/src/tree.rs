@@ -104,3 +104,30 @@ pub(crate) fn expect_tree(objects: &Objects, id: &ObjectId) -> Result<Vec<TreeEn
     };
     objects.tree(id)?.ok_or_else(missing)
 }
+
+/// The result of [`read_root_file`].
+pub(crate) enum RootFile {
+    Absent,
+    TooLarge,
+    Content(Vec<u8>),
+}
+
+/// Reads a regular file of at most `limit` bytes from the root directory of a commit.
+pub(crate) fn read_root_file(
+    objects: &Objects,
+    commit: &ObjectId,
+    name: &[u8],
+    limit: u64,
+) -> Result<RootFile, ReadError> {
+    let missing = |id| ReadError::Missing { id, referrer: None };
+    let tree = objects.commit(commit)?.ok_or(missing(*commit))?.tree;
+    let entry = objects.entry_at_path(&tree, name)?;
+    let Some(entry) = entry.filter(|entry| Mode::of(entry.mode).is_file()) else {
+        return Ok(RootFile::Absent);
+    };
+    if objects.header(&entry.id)?.ok_or(missing(entry.id))?.size > limit {
+        return Ok(RootFile::TooLarge);
+    }
+    let blob = objects.read(&entry.id)?.ok_or(missing(entry.id))?;
+    Ok(RootFile::Content(blob.data))
+}

@@ -3,9 +3,10 @@
 //! A tar is byte for byte git's, for the same commit, prefix and paths. A directory is written
 //! before the first in it that is no directory, so that one of which everything is left out may not appear.
 //!
-//! Not here: `export-subst`, `ident` and `working-tree-encoding`.
+//! Not here: `ident` and `working-tree-encoding`.
 
 mod endings;
+mod subst;
 mod tar;
 mod walk;
 mod zip;
@@ -16,6 +17,7 @@ use std::sync::atomic::AtomicBool;
 use git_id::ObjectId;
 use git_pack::{Kind, Objects, ReadError};
 
+pub use subst::{FormatContext, FormatRef};
 use tar::Tar;
 use walk::Walk;
 use zip::Zip;
@@ -79,6 +81,8 @@ pub struct ArchiveOptions {
     pub level: u32,
     /// The time of everything in it if a tree is archived, not a commit; seconds since the epoch.
     pub tree_time: i64,
+    /// The refs and the time that `export-subst` uses.
+    pub context: FormatContext,
 }
 
 impl ArchiveOptions {
@@ -90,6 +94,7 @@ impl ArchiveOptions {
             paths: Vec::new(),
             level: 6,
             tree_time: 0,
+            context: FormatContext::default(),
         }
     }
 }
@@ -119,6 +124,12 @@ pub enum ArchiveError {
     #[error("directories are nested more than {limit} deep")]
     TooDeep {
         /// The deepest that is followed.
+        limit: usize,
+    },
+    /// The placeholders of `export-subst` produce too much text.
+    #[error("export-subst produces more than {limit} bytes: use fewer placeholders")]
+    ExpansionTooLarge {
+        /// The most bytes.
         limit: usize,
     },
     /// Whoever takes the archive does not.
@@ -160,7 +171,7 @@ pub fn archive(
     cancel: &AtomicBool,
 ) -> Result<(), ArchiveError> {
     let root = Root::find(objects, treeish, options)?;
-    let mut walk = Walk::new(objects, options, cancel);
+    let mut walk = Walk::new(objects, root.commit, options, cancel);
     // Before the first byte is written.
     walk.check_paths(&root.tree)?;
     let mut out = io::BufWriter::with_capacity(1 << 16, out);

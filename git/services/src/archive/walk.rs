@@ -4,6 +4,7 @@ use git_id::ObjectId;
 use git_pack::{Objects, ReadError, TreeEntry};
 
 use super::endings::Endings;
+use super::subst::{Expander, Fields};
 use super::{ARCHIVE_BYTES, ArchiveError, ArchiveOptions, Content, Member, Sink, TREE_DEPTH};
 use crate::attributes::{Attributes, PathAttributes};
 use crate::cancel;
@@ -19,6 +20,10 @@ pub(super) struct Walk<'a> {
     /// Directories that are open, the root first.
     open: Vec<Directory>,
     unfolding: Unfolding,
+    /// The archived commit; `None` for a tree.
+    commit: Option<ObjectId>,
+    /// Created for the first file with `export-subst`.
+    expander: Option<Expander<'a>>,
 }
 
 struct Directory {
@@ -32,6 +37,7 @@ struct Directory {
 impl<'a> Walk<'a> {
     pub(super) fn new(
         objects: &'a Objects,
+        commit: Option<ObjectId>,
         options: &'a ArchiveOptions,
         cancel: &'a AtomicBool,
     ) -> Self {
@@ -42,6 +48,8 @@ impl<'a> Walk<'a> {
             attributes: Attributes::default(),
             open: Vec::new(),
             unfolding: Unfolding::within(ARCHIVE_BYTES),
+            commit,
+            expander: None,
         }
     }
 
@@ -136,7 +144,7 @@ impl<'a> Walk<'a> {
     }
 
     fn write(
-        &self,
+        &mut self,
         entry: &TreeEntry,
         mode: Mode,
         attributes: &PathAttributes,
@@ -158,7 +166,7 @@ impl<'a> Walk<'a> {
             }
         };
         let data = match mode {
-            Mode::File | Mode::Executable => Endings::of(attributes).convert(data),
+            Mode::File | Mode::Executable => self.convert(data, attributes)?,
             Mode::Submodule | Mode::Directory | Mode::Link => data,
         };
         let content = match mode {
@@ -175,6 +183,27 @@ impl<'a> Walk<'a> {
             content,
         };
         Ok(sink.put(&member)?)
+    }
+
+    /// Applies a file's attributes to its content: line endings first, as in git.
+    fn convert(
+        &mut self,
+        data: Vec<u8>,
+        attributes: &PathAttributes,
+    ) -> Result<Vec<u8>, ArchiveError> {
+        let data = Endings::of(attributes).convert(data);
+        let Some(commit) = self.commit.filter(|_| attributes.is_set("export-subst")) else {
+            return Ok(data);
+        };
+        let expander = match &mut self.expander {
+            Some(expander) => expander,
+            empty => {
+                let fields =
+                    Fields::read(self.objects, commit, &self.options.context, self.cancel)?;
+                empty.insert(Expander::new(fields))
+            }
+        };
+        expander.expand(&data)
     }
 
     /// Writes the open directories that are not yet.

@@ -155,8 +155,12 @@ pub fn diff_trees(
     }
 }
 
-/// The file that is gone and became the one at a path, whatever else is new.
-pub(crate) fn rename_source(
+/// Finds the deleted file that became the one at a path, regardless of other new files.
+///
+/// # Errors
+///
+/// An object is missing or damaged, or the work was cancelled.
+pub fn rename_source(
     objects: &Objects,
     before: &ObjectId,
     after: &ObjectId,

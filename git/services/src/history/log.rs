@@ -2,16 +2,17 @@ use std::collections::HashSet;
 use std::sync::atomic::AtomicBool;
 
 use git_id::ObjectId;
-use git_pack::{ChangedPath, History, Links, Objects, ReadError};
+use git_pack::{Objects, ReadError};
 
-use super::ByTime;
-use crate::cancel;
+use super::walk::{LogWalk, Step};
 
 /// Which commits of a history are asked for.
 #[derive(Clone, Debug, Default)]
 pub struct LogOptions {
     /// Only those that changed this path; empty for all.
     pub path: Vec<u8>,
+    /// Whether the history of a file continues under its earlier names.
+    pub follow: bool,
     /// What these reach is left out.
     pub not: Vec<ObjectId>,
     /// Only those whose committer's time is not before this, in seconds since the epoch.
@@ -33,6 +34,29 @@ pub struct LogPage {
     pub more: bool,
 }
 
+/// A commit in the history of a path.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PathCommit {
+    /// The commit.
+    pub commit: ObjectId,
+    /// The path in that commit; `None` if the commit deleted it.
+    pub path: Option<Vec<u8>>,
+    /// The previous path, if the commit renamed the file.
+    pub renamed_from: Option<Vec<u8>>,
+}
+
+/// A page of the history of a path.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PathLogPage {
+    /// Newest first.
+    pub commits: Vec<PathCommit>,
+    /// Whether others follow.
+    pub more: bool,
+    /// Whether earlier names may be missing because of
+    /// [`RENAME_SEARCHES`](crate::limits::RENAME_SEARCHES).
+    pub is_incomplete: bool,
+}
+
 /// The commits that a commit reaches, as `git log` orders and simplifies them: a commit that has the path
 /// as one of its parents has it is followed to that parent only.
 ///
@@ -45,19 +69,10 @@ pub fn log(
     options: &LogOptions,
     cancel: &AtomicBool,
 ) -> Result<LogPage, ReadError> {
-    let mut page = LogPage::default();
-    let mut passed = 0;
-    walk_log(objects, tip, options, cancel, &mut |commit| {
-        if passed < options.skip {
-            passed += 1;
-        } else if page.commits.len() < options.limit {
-            page.commits.push(commit);
-        } else {
-            page.more = true;
-        }
-        !page.more
-    })?;
-    Ok(page)
+    let mut walk = LogWalk::new(objects, tip, options, cancel)?;
+    let (steps, more) = read_page(&mut walk, options)?;
+    let commits = steps.into_iter().map(|step| step.commit).collect();
+    Ok(LogPage { commits, more })
 }
 
 /// How many commits [`log`] gives if there is no limit.
@@ -91,97 +106,53 @@ pub fn walk_log(
     cancel: &AtomicBool,
     visit: &mut dyn FnMut(ObjectId) -> bool,
 ) -> Result<(), ReadError> {
-    let mut history = History::new(objects);
-    let mut seen = super::compare::boundary(&mut history, tip, &options.not, cancel)?;
-    let mut waiting = ByTime::default();
-    let path = Path::new(objects, &options.path);
-    let mut add = |history: &mut History<'_>, waiting: &mut ByTime<_>, commit: ObjectId| {
-        if seen.insert(commit) {
-            let links = history.links(&commit)?;
-            waiting.push(links.time, (commit, links));
-        }
-        Ok::<_, ReadError>(())
-    };
-    add(&mut history, &mut waiting, *tip)?;
-    while let Some((commit, links)) = waiting.pop() {
-        cancel::check(cancel)?;
-        let same = path.same_parent(&mut history, &commit, &links)?;
-        let in_time = options.since.is_none_or(|since| links.time >= since)
-            && options.until.is_none_or(|until| links.time <= until);
-        if matches!(same, Same::None) && in_time && !visit(commit) {
-            return Ok(());
-        }
-        match same {
-            Same::Parent(parent) => add(&mut history, &mut waiting, parent)?,
-            Same::None | Same::Absent => {
-                for parent in links.parents {
-                    add(&mut history, &mut waiting, parent)?;
-                }
-            }
+    let mut walk = LogWalk::new(objects, tip, options, cancel)?;
+    while let Some(step) = walk.next()? {
+        if !visit(step.commit) {
+            break;
         }
     }
     Ok(())
 }
 
-/// Which parent has a path as the commit has it.
-enum Same {
-    /// No parent: the commit changed it.
-    None,
-    /// This one.
-    Parent(ObjectId),
-    /// There is neither a parent nor the path.
-    Absent,
+/// Like [`log`], with the path that each commit has changed.
+///
+/// # Errors
+///
+/// As for [`log`].
+pub fn path_log(
+    objects: &Objects,
+    tip: &ObjectId,
+    options: &LogOptions,
+    cancel: &AtomicBool,
+) -> Result<PathLogPage, ReadError> {
+    let mut walk = LogWalk::new(objects, tip, options, cancel)?;
+    let (steps, more) = read_page(&mut walk, options)?;
+    let commits = steps.into_iter().map(|step| PathCommit {
+        commit: step.commit,
+        path: step.exists.then(|| walk.name(step.name).to_vec()),
+        renamed_from: step.renamed_from.map(|name| walk.name(name).to_vec()),
+    });
+    Ok(PathLogPage {
+        commits: commits.collect(),
+        more,
+        is_incomplete: walk.is_incomplete(),
+    })
 }
 
-/// A path whose history is asked for, or all paths.
-struct Path<'a> {
-    objects: &'a Objects,
-    path: &'a [u8],
-    key: ChangedPath,
-}
-
-impl<'a> Path<'a> {
-    fn new(objects: &'a Objects, path: &'a [u8]) -> Self {
-        Self {
-            objects,
-            path,
-            key: ChangedPath::new(path),
+/// Returns the requested commits of a walk, and whether others follow.
+fn read_page(walk: &mut LogWalk<'_>, options: &LogOptions) -> Result<(Vec<Step>, bool), ReadError> {
+    let (mut steps, mut skipped) = (Vec::new(), 0);
+    while let Some(step) = walk.next()? {
+        if skipped < options.skip {
+            skipped += 1;
+        } else if steps.len() < options.limit {
+            steps.push(step);
+        } else {
+            return Ok((steps, true));
         }
     }
-
-    fn same_parent(
-        &self,
-        history: &mut History<'_>,
-        commit: &ObjectId,
-        links: &Links,
-    ) -> Result<Same, ReadError> {
-        if self.path.is_empty() {
-            // Every commit counts, even one that changed nothing.
-            return Ok(Same::None);
-        }
-        if let Some(parent) = links.parents.first()
-            && let Some(filter) = self.objects.changed_paths(commit)
-            && !filter.may_contain(&self.key)
-        {
-            return Ok(Same::Parent(*parent));
-        }
-        let here = self.at(&links.tree)?;
-        for parent in &links.parents {
-            let tree = history.links(parent)?.tree;
-            if tree == links.tree || self.at(&tree)? == here {
-                return Ok(Same::Parent(*parent));
-            }
-        }
-        Ok(match here {
-            None if links.parents.is_empty() => Same::Absent,
-            _ => Same::None,
-        })
-    }
-
-    fn at(&self, root: &ObjectId) -> Result<Option<(u32, ObjectId)>, ReadError> {
-        let entry = self.objects.entry_at_path(root, self.path)?;
-        Ok(entry.map(|entry| (entry.mode, entry.id)))
-    }
+    Ok((steps, false))
 }
 
 /// Commits that were met.

@@ -6,10 +6,11 @@ mod last;
 mod log;
 mod painted;
 mod queue;
+mod walk;
 
 pub use bases::merge_bases;
 pub(crate) use bases::merge_bases_of;
 pub use compare::{Comparison, compare};
 pub use last::{LastChange, last_changes};
-pub use log::{LogOptions, LogPage, count, log, walk_log};
+pub use log::{LogOptions, LogPage, PathCommit, PathLogPage, count, log, path_log, walk_log};
 pub(crate) use queue::ByTime;

@@ -1,19 +1,16 @@
-use git_services::blame;
+use std::collections::HashSet;
+
+use git_services::{IgnoredRevisions, blame};
 
 use crate::fixture::{NEVER, Repository};
 use crate::histories::random;
 
 /// The commit, line there and path of each line.
-fn ours(repository: &Repository, revision: &str, path: &str) -> Vec<String> {
+pub(crate) fn ours(repository: &Repository, revision: &str, path: &str) -> Vec<String> {
     let commit = repository.id(revision);
-    let found = blame(
-        &repository.objects(),
-        &commit,
-        path.as_bytes(),
-        None,
-        &NEVER,
-    )
-    .unwrap();
+    let objects = repository.objects();
+    let ignored = IgnoredRevisions::read(&objects, &commit).unwrap().commits;
+    let found = blame(&objects, &commit, path.as_bytes(), None, &ignored, &NEVER).unwrap();
     let lines = found.iter().flat_map(|found| {
         let name = String::from_utf8_lossy(&found.path).into_owned();
         let there = (found.line_there..).take(found.lines.len());
@@ -23,7 +20,11 @@ fn ours(repository: &Repository, revision: &str, path: &str) -> Vec<String> {
 }
 
 fn gits(repository: &Repository, revision: &str, path: &str) -> Vec<String> {
-    let output = repository.git(&["blame", "--line-porcelain", revision, "--", path]);
+    gits_with(repository, &[revision, "--", path])
+}
+
+pub(crate) fn gits_with(repository: &Repository, arguments: &[&str]) -> Vec<String> {
+    let output = repository.git(&[&["blame", "--line-porcelain"], arguments].concat());
     let (mut lines, mut head) = (Vec::new(), String::new());
     for line in output.lines() {
         let words: Vec<&str> = line.split(' ').collect();
@@ -71,7 +72,15 @@ fn a_renamed_file_is_followed_and_a_range_is_enough() {
         gits(&repository, "HEAD", "new")
     );
     let objects = repository.objects();
-    let found = blame(&objects, &second, b"new", Some(6..10), &NEVER).unwrap();
+    let found = blame(
+        &objects,
+        &second,
+        b"new",
+        Some(6..10),
+        &HashSet::new(),
+        &NEVER,
+    )
+    .unwrap();
     let found: Vec<_> = found
         .iter()
         .map(|found| (found.lines.clone(), found.commit, found.line_there))
@@ -80,5 +89,5 @@ fn a_renamed_file_is_followed_and_a_range_is_enough() {
         found,
         [(6..7, first, 6), (7..9, second, 7), (9..10, first, 8)]
     );
-    assert!(blame(&objects, &second, b"old", None, &NEVER).is_err());
+    assert!(blame(&objects, &second, b"old", None, &HashSet::new(), &NEVER).is_err());
 }

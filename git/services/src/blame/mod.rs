@@ -1,7 +1,10 @@
 //! Which commit each line of a file is from: what `git blame` says.
 //!
 //! A file that was renamed is followed to its old name; lines that moved within a file or between files are
-//! not.
+//! not. The lines that an ignored commit changed go to the most similar lines of its parents.
+
+mod ignored;
+mod matching;
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
@@ -15,8 +18,10 @@ use crate::diff::{
     Algorithm, Change, Whitespace, is_text, line_changes, rename_source, split_lines,
 };
 use crate::history::ByTime;
-use crate::limits::{BLAMED_BYTES, BLAMED_COMMITS};
+use crate::limits::{BLAMED_BYTES, BLAMED_COMMITS, LINE_MATCHING_STEPS};
 use crate::mode::Mode;
+pub use ignored::{IGNORE_REVS_FILE, IgnoreRevsProblem, IgnoredRevisions};
+use matching::Matcher;
 
 /// Lines that follow each other and are from the same commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,7 +59,8 @@ pub enum BlameError {
     },
 }
 
-/// Says of some lines of a file which commits they are from, in the order of the file.
+/// Says of some lines of a file which commits they are from, in the order of the file. An
+/// `ignored` commit keeps only the lines that resemble no earlier one.
 ///
 /// # Errors
 ///
@@ -64,12 +70,15 @@ pub fn blame(
     commit: &ObjectId,
     path: &[u8],
     lines: Option<Range<u32>>,
+    ignored: &HashSet<ObjectId>,
     cancel: &AtomicBool,
 ) -> Result<Vec<BlamedLines>, BlameError> {
     let mut search = Search {
         objects,
         history: History::new(objects),
         cancel,
+        ignored,
+        matching_steps: LINE_MATCHING_STEPS,
         waiting: ByTime::default(),
         suspects: HashMap::new(),
         found: Vec::new(),
@@ -119,6 +128,9 @@ struct Search<'a> {
     objects: &'a Objects,
     history: History<'a>,
     cancel: &'a AtomicBool,
+    ignored: &'a HashSet<ObjectId>,
+    /// The rest of [`LINE_MATCHING_STEPS`].
+    matching_steps: usize,
     waiting: ByTime<(ObjectId, Vec<u8>)>,
     suspects: HashMap<(ObjectId, Vec<u8>), Suspect>,
     found: Vec<BlamedLines>,
@@ -178,14 +190,29 @@ impl Search<'_> {
         olds.retain(|(_, _, old)| seen.insert(*old));
         if !olds.is_empty() {
             let new = self.content(&suspect.file)?;
-            for (parent, old_path, old) in olds {
-                let before = self.content(&old)?;
-                let (before, after) = (split_lines(&before), split_lines(&new));
-                let changes = line_changes(&before, &after, Whitespace::Exact, Algorithm::Myers);
-                let (kept, passed) = split(&suspect.parts, &changes);
-                suspect.parts = kept;
-                if !passed.is_empty() {
-                    self.add(parent, old_path, old, passed)?;
+            let after = split_lines(&new);
+            // Every parent takes its unchanged lines before any takes similar ones.
+            let passes: &[bool] = match self.ignored.contains(&commit) {
+                true => &[false, true],
+                false => &[false],
+            };
+            for takes_similar in passes {
+                for (parent, old_path, old) in &olds {
+                    if suspect.parts.is_empty() {
+                        break;
+                    }
+                    let before = self.content(old)?;
+                    let before = split_lines(&before);
+                    let changes =
+                        line_changes(&before, &after, Whitespace::Exact, Algorithm::Myers);
+                    let (kept, passed) = match takes_similar {
+                        false => split(&suspect.parts, &changes),
+                        true => self.split_similar(&suspect.parts, &before, &after, &changes)?,
+                    };
+                    suspect.parts = kept;
+                    if !passed.is_empty() {
+                        self.add(*parent, old_path.clone(), *old, passed)?;
+                    }
                 }
             }
         }
@@ -197,6 +224,45 @@ impl Search<'_> {
         });
         self.found.extend(found);
         Ok(())
+    }
+
+    /// Splits changed parts into the lines that resemble no earlier one, and the others at the
+    /// places of those that they resemble.
+    fn split_similar(
+        &mut self,
+        parts: &[Part],
+        before: &[&[u8]],
+        after: &[&[u8]],
+        changes: &[Change],
+    ) -> Result<(Vec<Part>, Vec<Part>), ReadError> {
+        let mut is_wanted = vec![false; after.len()];
+        for part in parts {
+            is_wanted[part.there as usize..][..part.length as usize].fill(true);
+        }
+        let matcher = Matcher::new(before, after, &mut self.matching_steps, self.cancel);
+        let origins = matcher.run(changes, &is_wanted)?;
+        let (mut kept, mut passed) = (Vec::new(), Vec::new());
+        for part in parts {
+            for (here, there) in (part.here..).zip(part.there..part.there + part.length) {
+                let (list, there): (&mut Vec<Part>, _) = match origins[there as usize] {
+                    Some(origin) => (&mut passed, origin),
+                    None => (&mut kept, there),
+                };
+                match list.last_mut() {
+                    Some(last)
+                        if (last.here + last.length, last.there + last.length) == (here, there) =>
+                    {
+                        last.length += 1;
+                    }
+                    _ => list.push(Part {
+                        here,
+                        there,
+                        length: 1,
+                    }),
+                }
+            }
+        }
+        Ok((kept, passed))
     }
 
     /// The file of the same path in a parent.
