@@ -201,6 +201,7 @@ impl ActionsModule {
         let options = ArchiveOptions {
             prefix,
             level: ARCHIVE_LEVEL,
+            context: view.format_context(),
             ..ArchiveOptions::new(Format::TarGz)
         };
         let (sender, mut chunks) = mpsc::channel(ARCHIVE_PIECES);

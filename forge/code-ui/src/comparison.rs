@@ -27,7 +27,7 @@ pub async fn render_comparison(
     } = comparison;
     let total = ahead.len();
     ahead.truncate(MAX_DISPLAYED_COMMITS);
-    let commits = commit_list(page, ahead, "").await?;
+    let commits = commit_list(page, ahead).await?;
     let changes = render_diff(page, Some(start), end).await?;
     Ok(html! {
         @if base.is_none() { (Alert::info("These revisions have no common ancestor, so their files are compared directly.")) }

@@ -28,5 +28,8 @@ pub use rendered::{RenderedKind, rendered_switch};
 pub use severity::{rating_badge, severity_badge, severity_tone};
 pub use status::{status_icon, status_link, status_rows};
 pub use subjects::Subjects;
-pub use summary::{CommitSummary, Person, Summaries, commit_list, commit_list_at, signature_badge};
+pub use summary::{
+    CommitSummary, Person, Summaries, commit_list, commit_list_at, path_commit_list,
+    signature_badge,
+};
 pub use symbols::{has_symbols, outline_button};

@@ -3,13 +3,14 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use frontend_content::{Accounts, Verification, read_decoded_commit, short_id};
+use frontend_content::{Accounts, Verification, decode_path, read_decoded_commit, short_id};
 use frontend_core::time::day;
 use frontend_ui::components::{Avatar, Tone, badge, copy_button, icon, relative_seconds};
 use frontend_ui::error::PageError;
 use frontend_ui::icons;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError, Signature};
+use git_services::PathCommit;
 use maud::{Markup, html};
 
 use crate::context::CodePage;
@@ -132,14 +133,10 @@ pub fn signature_badge(verification: &Verification) -> Markup {
     }
 }
 
-/// Renders commits in groups by day. Each links to `path` as it was then.
+/// Renders commits in groups by day.
 #[boxed::future]
-pub async fn commit_list(
-    page: &CodePage,
-    ids: Vec<ObjectId>,
-    path: &str,
-) -> Result<Markup, PageError> {
-    commit_list_at(page, ids, path, &format!("{}/commit", page.url)).await
+pub async fn commit_list(page: &CodePage, ids: Vec<ObjectId>) -> Result<Markup, PageError> {
+    commit_list_at(page, ids, &format!("{}/commit", page.url)).await
 }
 
 /// Like [`commit_list`], with the page of each commit below `url`.
@@ -147,7 +144,28 @@ pub async fn commit_list(
 pub async fn commit_list_at(
     page: &CodePage,
     ids: Vec<ObjectId>,
-    path: &str,
+    url: &str,
+) -> Result<Markup, PageError> {
+    render_list(page, ids, &HashMap::new(), url).await
+}
+
+/// Like [`commit_list`], for the history of a path. Each commit links to the path as it was then,
+/// and a rename is marked.
+#[boxed::future]
+pub async fn path_commit_list(
+    page: &CodePage,
+    commits: Vec<PathCommit>,
+) -> Result<Markup, PageError> {
+    let ids = commits.iter().map(|it| it.commit).collect();
+    let paths = commits.into_iter().map(|it| (it.commit, it)).collect();
+    render_list(page, ids, &paths, &format!("{}/commit", page.url)).await
+}
+
+#[boxed::future]
+async fn render_list(
+    page: &CodePage,
+    ids: Vec<ObjectId>,
+    paths: &HashMap<ObjectId, PathCommit>,
     url: &str,
 ) -> Result<Markup, PageError> {
     let statuses = &page.visitor.state().forge.statuses;
@@ -179,16 +197,23 @@ pub async fn commit_list_at(
             div.card {
                 ul.list {
                     @for (commit, verification) in group {
+                        @let changed = paths.get(&commit.id);
+                        @let path = changed.and_then(|it| it.path.as_deref()).map(decode_path).unwrap_or_default();
                         li.row.ref-row {
                             div.grow {
                                 strong { (subjects.link_to(commit, &format!("{url}/{}", commit.id))) }
-                                div.meta { span { (commit.author.render(&accounts)) " committed " (relative_seconds(&page.visitor, commit.time)) } }
+                                div.meta {
+                                    span { (commit.author.render(&accounts)) " committed " (relative_seconds(&page.visitor, commit.time)) }
+                                    @if let Some(old) = changed.and_then(|it| it.renamed_from.as_deref()) {
+                                        span { "Renamed from " code { (decode_path(old)) } " to " code { (path) } }
+                                    }
+                                }
                             }
                             (status_link(&page.url, &commit.id, states.get(&commit.id)))
                             (signature_badge(verification))
                             (commit.id_link(page))
                             (copy_button("Copy the commit id", &commit.id.to_string()))
-                            a.button.small.square href=(commit_url(&page.url, "src", &commit.id, path))
+                            a.button.small.square href=(commit_url(&page.url, "src", &commit.id, &path))
                                 title="Browse at this commit" aria-label="Browse at this commit" { (icon(icons::LuCode)) }
                         }
                     }

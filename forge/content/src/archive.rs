@@ -80,6 +80,7 @@ pub async fn stream_archive(
     let directory = request.directory.as_ref().unwrap_or(&repo.name);
     options.prefix = format!("{directory}/").into_bytes();
     options.level = ARCHIVE_LEVEL;
+    options.context = view.format_context();
     let disposition = format!("attachment; filename=\"{}\"", request.file_name(repo));
     options.paths = request.paths;
     let (sender, mut chunks) = mpsc::channel(ARCHIVE_PIECES);

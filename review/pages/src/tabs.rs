@@ -28,7 +28,7 @@ pub(crate) async fn commits(page: PullPage) -> Result<Response, PageError> {
         .rev()
         .skip(offset)
         .take(COMMITS_PER_PAGE as usize);
-    let list = commit_list_at(&code, shown.copied().collect(), "", &page.url("/commits")).await?;
+    let list = commit_list_at(&code, shown.copied().collect(), &page.url("/commits")).await?;
     let content = html! { (list) (pager.links(ids.len() as u64)) };
     Box::pin(page.render(Tab::Commits, content, &Errors::new())).await
 }

@@ -5,23 +5,32 @@ use std::sync::{Arc, LazyLock};
 use axum::extract::Path;
 use axum::response::Response;
 use frontend_code_ui::limits::SMALL_CACHE_BYTES;
-use frontend_code_ui::{CodePage, CommitSummary, Subjects, Summaries, commit_url};
+use frontend_code_ui::{CodePage, CommitSummary, Location, Subjects, Summaries, commit_url};
 use frontend_content::{SizedCache, TreeNode, Weight, decode_path, read_blob, sized_cache};
 use frontend_markup::highlight::{Highlighter, Language, line_number};
 use frontend_markup::text::decode_lossy;
-use frontend_ui::components::{Avatar, Button, icon, relative_seconds};
+use frontend_ui::components::{Alert, Avatar, Button, icon, relative_seconds};
 use frontend_ui::error::PageError;
+use frontend_ui::format::plural;
 use frontend_ui::icons;
 use git_id::ObjectId;
 use git_pack::ReadError;
-use git_services::{BlameError, Mode, Services};
+use git_services::limits::IGNORE_REVS_BYTES;
+use git_services::{
+    BlameError, IGNORE_REVS_FILE, IgnoreRevsProblem, IgnoredRevisions, Mode, Services,
+    rename_source,
+};
 use http::StatusCode;
 use maud::{Markup, Render, html};
 
 use crate::limits::{MAX_DISPLAYED_FILE_BYTES, MAX_DISPLAYED_LINES};
 use crate::pages::toolbar;
 
-static BLAMES: LazyLock<SizedCache<(ObjectId, String), Blame>> =
+/// The query parameter that turns [`IGNORE_REVS_FILE`] off, as in Gitea.
+const BYPASS: &str = "bypass-blame-ignore";
+
+/// Blames by commit, path, and whether [`IGNORE_REVS_FILE`] is bypassed.
+static BLAMES: LazyLock<SizedCache<(ObjectId, String, bool), Blame>> =
     LazyLock::new(|| sized_cache(SMALL_CACHE_BYTES));
 
 /// A file's highlighted lines, in runs that come from one commit.
@@ -29,6 +38,9 @@ struct Blame {
     runs: Vec<Run>,
     /// The number of further lines.
     omitted: usize,
+    /// Whether [`IGNORE_REVS_FILE`] lists any commit.
+    has_ignored: bool,
+    problem: Option<IgnoreRevsProblem>,
 }
 
 struct Run {
@@ -53,15 +65,17 @@ pub(super) async fn show(
     page: CodePage,
 ) -> Result<Response, PageError> {
     let (location, _) = page.follow(&rest).await?;
-    let key = (location.tip, location.path.clone());
+    let is_bypassed = page.query(BYPASS) == "true";
+    let key = (location.tip, location.path.clone(), is_bypassed);
     let load = async {
-        let (tip, path) = key.clone();
-        let read = page
-            .view
-            .run(move |services| match Blame::read(services, &tip, &path) {
-                Err(BlameError::Read(error)) => Err(error),
-                blame => Ok(blame),
-            });
+        let (tip, path, _) = key.clone();
+        let read =
+            page.view.run(
+                move |services| match Blame::read(services, &tip, &path, is_bypassed) {
+                    Err(BlameError::Read(error)) => Err(error),
+                    blame => Ok(blame),
+                },
+            );
         read.await?.map(Arc::new).map_err(|error| match error {
             BlameError::NoSuchFile => PageError::not_found(),
             error => PageError::new(
@@ -76,6 +90,7 @@ pub(super) async fn show(
     let content = html! {
         h1.visually-hidden { (title) }
         div.tools.wide { (toolbar::path_bar(&page, &location, "blame")) div.row.end { (toolbar::go_to_file(&location, "blame")) } }
+        (blame.notices(&location, is_bypassed))
         section.card.file-card aria-label="Blame" {
             header {
                 div.button-group {
@@ -89,7 +104,7 @@ pub(super) async fn show(
                 }
             }
             div.code-view tabindex="0" role="group" aria-label="Source" {
-                table.code-lines.blame-lines { @for run in &blame.runs { (run.render(&page, &subjects)) } }
+                table.code-lines.blame-lines { @for run in &blame.runs { (run.render(&page, &subjects, is_bypassed)) } }
             }
             @if blame.omitted > 0 { footer.faint { (blame.omitted) " more lines are not shown." } }
         }
@@ -98,7 +113,12 @@ pub(super) async fn show(
 }
 
 impl Blame {
-    fn read(services: &dyn Services, tip: &ObjectId, path: &str) -> Result<Self, BlameError> {
+    fn read(
+        services: &dyn Services,
+        tip: &ObjectId,
+        path: &str,
+        is_bypassed: bool,
+    ) -> Result<Self, BlameError> {
         let objects = services.objects();
         let file = TreeNode::find(objects, tip, path)?;
         let file = file.filter(|file| file.mode.is_file() || file.mode == Mode::Link);
@@ -108,10 +128,16 @@ impl Blame {
         let text = decode_lossy(&content);
         let total = text.lines().count();
         let shown = total.min(MAX_DISPLAYED_LINES);
+        let mut ignored = IgnoredRevisions::read(objects, tip)?;
+        let has_ignored = !ignored.commits.is_empty();
+        if is_bypassed {
+            ignored.commits.clear();
+        }
         let parts = services.blame(
             tip,
             &file.path,
             Some(0..u32::try_from(shown).unwrap_or(u32::MAX)),
+            &ignored.commits,
         )?;
         let lines =
             Highlighter::new().highlight(Language::detect(path, &text), text.lines().take(shown));
@@ -120,11 +146,7 @@ impl Blame {
         for part in parts {
             let commit = summaries.get(objects, &part.commit)?;
             if let Entry::Vacant(entry) = earlier.entry(part.commit) {
-                entry.insert(previous_version(
-                    services,
-                    &commit,
-                    decode_path(&part.path),
-                )?);
+                entry.insert(previous_version(services, &commit, &part.path)?);
             }
             let range = part.lines.start as usize..part.lines.end as usize;
             runs.push(Run {
@@ -139,27 +161,67 @@ impl Blame {
                     .collect(),
             });
         }
-        let omitted = total - shown;
-        Ok(Self { runs, omitted })
+        Ok(Self {
+            runs,
+            omitted: total - shown,
+            has_ignored,
+            problem: ignored.problem,
+        })
+    }
+
+    /// Renders whether commits are ignored, and any fault of the file that lists them.
+    fn notices(&self, location: &Location, is_bypassed: bool) -> Markup {
+        let (list, blame) = (
+            location.url("src", IGNORE_REVS_FILE),
+            location.url_of("blame"),
+        );
+        let file = html! { a href=(list) { (IGNORE_REVS_FILE) } };
+        html! {
+            @if self.has_ignored && is_bypassed {
+                (Alert::info(html! { "Showing the commits listed in " (file) " too. " a href=(blame) { "Ignore them" } }))
+            } @else if self.has_ignored {
+                (Alert::info(html! { "Ignoring the commits listed in " (file) ". " a href={ (blame) "?" (BYPASS) "=true" } { "Show them" } }))
+            }
+            @match self.problem {
+                Some(IgnoreRevsProblem::TooLarge) => {
+                    (Alert::warning(html! { (file) " has no effect, because it is larger than " (IGNORE_REVS_BYTES >> 20) " MiB." }))
+                }
+                Some(IgnoreRevsProblem::InvalidLines { first, count }) => {
+                    (Alert::warning(html! {
+                        "Skipped " (plural(count as u64, "invalid line", "invalid lines")) " of " (file) ", starting at "
+                        a href={ (list) "#L" (first) } { "line " (first) }
+                        ". Each line takes one full commit id, and " code { "#" } " starts a comment."
+                    }))
+                }
+                None => {}
+            }
+        }
     }
 }
 
+/// Returns a commit's first parent and the file's path there, which differs after a rename.
 fn previous_version(
     services: &dyn Services,
     commit: &CommitSummary,
-    path: String,
+    path: &[u8],
 ) -> Result<Option<(ObjectId, String)>, ReadError> {
     let Some(parent) = commit.first_parent else {
         return Ok(None);
     };
-    let file = TreeNode::find(services.objects(), &parent, &path)?;
-    Ok(file
-        .filter(|file| file.mode.is_file())
-        .map(|_| (parent, path)))
+    let objects = services.objects();
+    let Some((old, new)) = objects.commit(&parent)?.zip(objects.commit(&commit.id)?) else {
+        return Ok(None);
+    };
+    let old_path = match objects.entry_at_path(&old.tree, path)? {
+        Some(entry) => Mode::of(entry.mode).is_file().then(|| path.to_vec()),
+        None => rename_source(objects, &old.tree, &new.tree, path, services.cancel())?
+            .map(|source| source.path),
+    };
+    Ok(old_path.map(|path| (parent, decode_path(&path))))
 }
 
 impl Run {
-    fn render(&self, page: &CodePage, subjects: &Subjects) -> Markup {
+    fn render(&self, page: &CodePage, subjects: &Subjects, is_bypassed: bool) -> Markup {
         const LABEL: &str = "Blame before this change";
         let commit = &self.commit;
         html! {
@@ -174,7 +236,7 @@ impl Run {
                                     span title=(commit.author.name) { (Avatar::named(&commit.author.name)) }
                                     span.truncate { (subjects.link(page, commit)) }
                                     @if let Some((parent, path)) = &self.previous {
-                                        a.end href=(commit_url(&page.url, "blame", parent, path)) title=(LABEL) aria-label=(LABEL) {
+                                        a.end href={ (commit_url(&page.url, "blame", parent, path)) @if is_bypassed { "?" (BYPASS) "=true" } } title=(LABEL) aria-label=(LABEL) {
                                             (icon(icons::LuLayers))
                                         }
                                     }

@@ -34,6 +34,9 @@ pub(super) struct CommitQuery {
     sha: String,
     /// Only commits that changed this path.
     path: Option<String>,
+    /// Whether the history of a file continues under its earlier names.
+    #[serde(default)]
+    follow: bool,
     /// Excludes the commits that this revision reaches.
     not: Option<String>,
     /// Only commits after this date or RFC 3339 time.
@@ -79,6 +82,7 @@ pub(super) async fn list(
     let slice = paging.slice();
     let mut options = LogOptions {
         path: path.trim_matches('/').into(),
+        follow: query.follow,
         not,
         skip: usize::try_from(slice.offset).unwrap_or(usize::MAX),
         limit: slice.limit as usize,
@@ -92,7 +96,7 @@ pub(super) async fn list(
         }
         let page = services.log(&tip, &options)?;
         let is_unfiltered =
-            options.not.is_empty() && (options.since, options.until) == (None, None);
+            !options.follow && options.not.is_empty() && options.since.or(options.until).is_none();
         let total = match is_unfiltered {
             true => services.count(&tip, &options.path)?,
             false => count(services.objects, &tip, &options, services.cancel)?,

@@ -1,6 +1,7 @@
 //! Reading and editing code in a browser without scripts.
 
 mod concurrent_edits;
+mod conventions;
 mod diffs;
 mod editing;
 mod files;

@@ -11,6 +11,10 @@ async fn a_remote_archive_is_the_local_one() {
     let ssh = key.git(&forge);
     let source = forge.path("source");
     sample(&source).await;
+    std::fs::write(source.join(".gitattributes"), "VERSION export-subst\n").unwrap();
+    std::fs::write(source.join("VERSION"), "$Format:%H%d %(describe:tags)$").unwrap();
+    git(&source, &["add", ".gitattributes", "VERSION"]).await;
+    git(&source, &["commit", "-q", "-m", "Record the version"]).await;
     let address = url(&forge, "alice/project.git");
     git(&source, &["-c", &ssh, "push", "-q", "--mirror", &address]).await;
     let remote = format!("--remote={address}");

@@ -285,7 +285,8 @@ fn line_times(
     lines: &[usize],
 ) -> Result<HashMap<usize, u64>, ReadError> {
     let (path, mut times) = (location.content_path.clone(), HashMap::new());
-    let blamed = match services.blame(&location.commit, &path, None) {
+    // No commit is ignored: a rewritten line must not pass for an older one.
+    let blamed = match services.blame(&location.commit, &path, None, &HashSet::new()) {
         Ok(blamed) => blamed,
         Err(BlameError::NotText { .. }) => Vec::new(),
         Err(BlameError::Read(error)) => return Err(error),

@@ -159,8 +159,11 @@ async fn send<W: AsyncWrite + Unpin>(
     let (sender, mut pieces) = mpsc::channel(ARCHIVE_PIECES);
     let (done, end) = oneshot::channel();
     let Arguments {
-        directory, options, ..
+        directory,
+        mut options,
+        ..
     } = arguments;
+    options.context = view.format_context();
     let generate = move || {
         let result = (|| {
             let root = archive_root(&objects, tip, directory.as_deref())?;

@@ -8,7 +8,7 @@ use frontend_content::{parent_tree, read_decoded_commit, truncate_lossy};
 use frontend_core::time::rfc3339_at;
 use git_id::ObjectId;
 use git_pack::{Commit, Kind};
-use git_services::{DiffOptions, LineOptions, Services};
+use git_services::{BlameError, DiffOptions, IgnoredRevisions, LineOptions, Services};
 
 use super::actor::GitActor;
 use super::batch::{Repo, RepositoryObject, Weighed, read_each};
@@ -74,7 +74,8 @@ fn blame(services: &dyn Services, repo: &Repo, id: &ObjectId, path: &str) -> (Va
             .with("endingLine", it.lines.end)
             .with("commit", commit(repo, it.commit))
     };
-    match services.blame(id, path.as_bytes(), None) {
+    let ignored = IgnoredRevisions::read(services.objects(), id).map_err(BlameError::from);
+    match ignored.and_then(|it| services.blame(id, path.as_bytes(), None, &it.commits)) {
         Ok(ranges) => (
             Record::new()
                 .with("ranges", Value::list(ranges.iter().map(range)))

@@ -53,6 +53,19 @@ async fn objects_and_history_agree_with_git() {
 }
 
 #[tokio::test]
+async fn blame_skips_ignored_revisions() {
+    let fixture = Fixture::new().await;
+    let (project, mut script) = (&fixture.project, Script::new(&fixture).await);
+    script.set("written", &project.commit_here(&[("a", "x=1\n")]).await);
+    let format = project.commit_here(&[("a", "x = 1\n")]).await;
+    let list = [(".git-blame-ignore-revs", format.as_str())];
+    project.commit_here(&list).await;
+    project.push("main").await;
+    let line = r#"carol ? object(expression: "main") { ... on Commit { blame(path: "a") { ranges { commit { oid } } } } } => $written"#;
+    script.run(line).await;
+}
+
+#[tokio::test]
 async fn commits_know_their_pull_requests_after_each_kind_of_merge() {
     let fixture = Fixture::new().await;
     let (project, mut script) = (&fixture.project, Script::new(&fixture).await);

@@ -17,6 +17,8 @@ use crate::request::{find_commit, open_nonempty};
 pub(super) struct CommitQuery {
     sha: String,
     path: String,
+    /// Whether the history of a file continues under its earlier names. GitHub lacks this.
+    follow: bool,
     author: String,
     committer: String,
     since: Option<Time>,
@@ -82,6 +84,7 @@ pub(super) async fn list(
         let node = TreeNode::find(services.objects, &tip, &query.path)?;
         let options = LogOptions {
             path: node.map_or_else(|| query.path.trim_matches('/').into(), |node| node.path),
+            follow: query.follow,
             not: Vec::new(),
             since: query.since.map(|time| time.0),
             until: query.until.map(|time| time.0),
@@ -95,8 +98,8 @@ pub(super) async fn list(
             });
         }
         let total = match options.since.or(options.until) {
-            None => services.count(&tip, &options.path)?,
-            Some(_) => count(services.objects, &tip, &options, services.cancel)?,
+            None if !options.follow => services.count(&tip, &options.path)?,
+            _ => count(services.objects, &tip, &options, services.cancel)?,
         };
         Ok((services.log(&tip, &options)?.commits, total))
     });

@@ -99,3 +99,35 @@ bob PUT $empty/contents/a {"message":"First","content":""} => 201; /commit/paren
 "#;
     fixture.run(requests).await;
 }
+
+#[tokio::test]
+async fn a_history_crosses_renames_on_request_and_archives_expand_placeholders() {
+    let fixture = Fixture::new().await;
+    let project = &fixture.project;
+    let work = &project.work;
+    std::fs::rename(work.join("README.md"), work.join("INDEX.md")).unwrap();
+    let files = [
+        (".gitattributes", "VERSION export-subst\n"),
+        ("VERSION", "$Format:%H%d$"),
+    ];
+    let tip = project.commit_here(&files).await;
+    project.push("main").await;
+    let alice = fixture.alice();
+    for (query, count) in [("", 1), ("&follow=true", 2)] {
+        let path = fixture.expand(&format!("~/commits?path=INDEX.md{query}"));
+        assert_eq!(alice.get(&path).await.as_array().unwrap().len(), count);
+    }
+    let redirect = alice.call("GET ~/tarball", 302).await;
+    let location = redirect.header("location").unwrap();
+    let archive = work.join("archive.tar.gz");
+    let response = alice.call(&format!("GET {location}"), 200).await;
+    std::fs::write(&archive, response.body).unwrap();
+    let mut tar = std::process::Command::new("tar");
+    tar.arg("-xzOf").arg(&archive);
+    let version = tar
+        .args(["--wildcards", "*VERSION"])
+        .output()
+        .unwrap()
+        .stdout;
+    assert_eq!(version, format!("{tip} (HEAD -> main)").into_bytes());
+}
