@@ -17,9 +17,9 @@ use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use git_id::{HashKind, ObjectId};
 use git_pack::{
-    ChangedPath, Consolidate, DeltaOptions, Depth, Glob, Islands, MaintainOptions, Maintenance,
-    NoProgress, Objects, PackOptions, ReceiveError, ReceiveOptions, ReceivedPack, Selection,
-    SparsePatterns, all_wants_reach_common, plan, receive, shallow_boundary,
+    ChangedPath, Depth, Glob, MaintainOptions, Maintenance, NoProgress, Objects, PackOptions,
+    ReceiveError, ReceiveOptions, ReceivedPack, Selection, SparsePatterns, all_wants_reach_common,
+    plan, receive, shallow_boundary,
 };
 use git_wire::advertisement::V2Offer;
 use git_wire::pkt::{Decoder, Packet, put_data, put_delimiter, put_flush, put_response_end};
@@ -375,14 +375,7 @@ impl Repository {
     }
 
     fn maintain(&self) {
-        let options = MaintainOptions {
-            consolidate: Consolidate::Nothing,
-            commit_graph: true,
-            bitmaps: true,
-            deltas: DeltaOptions::default(),
-            islands: Islands::default(),
-            threads: 1,
-        };
+        let options = MaintainOptions::default();
         let maintenance = Maintenance {
             hash: HashKind::Sha1,
             directory: &self.objects(),

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use git_pack::{Consolidate, DeltaOptions, Islands, MaintainOptions, NoProgress};
+use git_pack::{Consolidate, DeltaOptions, MaintainOptions, NoProgress};
 use git_serve::bare::{BareRepository, Caller, find};
 use git_serve::cgi::{CgiEnvironment, http_backend};
 use git_serve::stdio::{Arguments, receive_pack_command, upload_pack_command};
@@ -96,16 +96,14 @@ fn maintain(arguments: &MaintainArguments) -> Result<(), Box<dyn Error + Send + 
                 factor: arguments.geometric,
             },
         },
-        commit_graph: true,
-        bitmaps: true,
         deltas: DeltaOptions {
             window: arguments.window,
             depth: arguments.depth,
             threads,
             ..DeltaOptions::default()
         },
-        islands: Islands::default(),
         threads,
+        ..MaintainOptions::default()
     };
     let directory = find(&arguments.directory, false)?;
     let repository = BareRepository::open(&directory, &Caller::default())?;
@@ -127,8 +125,8 @@ fn maintain(arguments: &MaintainArguments) -> Result<(), Box<dyn Error + Send + 
         let path = cruft.pack.display();
         println!("{} objects that no ref reaches: {path}", cruft.objects);
     }
-    if done.dropped > 0 {
-        println!("{} objects dropped", done.dropped);
+    if !done.dropped.is_empty() {
+        println!("{} objects dropped", done.dropped.len());
     }
     if let Some(commits) = done.commit_graph {
         println!("commit-graph: {commits} commits");

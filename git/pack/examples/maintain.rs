@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use git_id::HashKind;
-use git_pack::{Consolidate, DeltaOptions, Islands, MaintainOptions, Maintenance, Progress};
+use git_pack::{Consolidate, DeltaOptions, MaintainOptions, Maintenance, Progress};
 
 /// Says how long each stage takes.
 struct Stages(Mutex<Option<(String, Instant)>>);
@@ -58,13 +58,12 @@ fn main() {
         commit_graph: !arguments
             .iter()
             .any(|argument| argument == "no-commit-graph"),
-        bitmaps: true,
         deltas: DeltaOptions {
             threads,
             ..DeltaOptions::default()
         },
-        islands: Islands::default(),
         threads,
+        ..MaintainOptions::default()
     };
     let started = Instant::now();
     let maintenance = Maintenance {

@@ -111,6 +111,16 @@ impl Bitmap {
     }
 }
 
+impl FromIterator<u32> for Bitmap {
+    fn from_iter<I: IntoIterator<Item = u32>>(numbers: I) -> Self {
+        let mut bitmap = Self::default();
+        for number in numbers {
+            bitmap.insert(number);
+        }
+        bitmap
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;

@@ -56,6 +56,11 @@ impl Filter {
         *self == Self::default()
     }
 
+    /// Returns whether it omits nothing but blobs, and those only by their size.
+    pub(crate) fn is_at_most_size_limit(&self) -> bool {
+        self.depth.is_none() && self.only.is_none() && self.sparse.is_empty()
+    }
+
     /// Whether an object's place in a tree decides about it, so that a walk is needed.
     pub(crate) fn depends_on_place(&self) -> bool {
         self.depth.is_some_and(|depth| depth > 0) || !self.patterns().is_empty()

@@ -11,6 +11,7 @@
 //! * [`receive`] takes a pack in, as `git index-pack --stdin --fix-thin --strict` does.
 //! * [`check_connected`] says whether new refs lead only to what is there.
 //! * [`plan`] and [`Plan::write`] answer a fetch, as `git pack-objects --stdout` does.
+//! * [`Holders`] finds everything that holds an object, reachable or not.
 //! * [`recover`] collects the objects that a repository has lost.
 //! * [`Draft`] makes new objects: what merges and edits store, by way of a push.
 //! * [`all_wants_reach_common`] and [`shallow_boundary`] answer what a negotiation asks of
@@ -31,6 +32,7 @@ mod filter;
 mod fsck;
 mod hashing;
 mod history;
+mod holders;
 mod id_map;
 mod kind;
 mod maintain;
@@ -60,6 +62,7 @@ pub use fsck::{FsckPolicy, FsckProblem, FsckWarning, Severity, UnknownCheck};
 pub use history::{
     Depth, History, Links, ShallowChange, ShallowError, all_wants_reach_common, shallow_boundary,
 };
+pub use holders::{Holders, blobs_at_path, read_small_blobs};
 pub use kind::Kind;
 pub use maintain::{
     Consolidate, MaintainError, MaintainOptions, Maintained, Maintenance, NoBitmaps,
@@ -68,8 +71,8 @@ pub use objects::{Arrival, ArrivingPack, Header, Object, Objects, OpenError, Rea
 pub use parse::{Commit, MalformedTree, RawEntries, RawEntry, Signature, Tag, TreeEntry};
 pub use patterns::{Glob, SparsePatterns};
 pub use plan::{
-    PackOptions, Plan, PlanError, Selection, StoredPack, WriteError, Written, answered_by_pack,
-    answering, bundle_header, not_reached, plan,
+    PackOptions, Plan, PlanError, Selection, StoredPack, WriteError, Written, answering,
+    bundle_header, not_reached, offloadable_packs, plan,
 };
 pub use progress::{NoProgress, Progress};
 pub use reachability::Reachability;

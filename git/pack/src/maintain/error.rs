@@ -23,6 +23,18 @@ pub enum MaintainError {
         /// The commit.
         commit: ObjectId,
     },
+    /// An object that is to be purged is reachable. No pack was changed.
+    #[error("cannot drop {id}: a ref reaches it")]
+    Reachable {
+        /// The object.
+        id: ObjectId,
+    },
+    /// An object that is to be purged is in a pack that the run may not replace.
+    #[error("cannot drop {id}: it is in a pack that stays")]
+    Kept {
+        /// The object.
+        id: ObjectId,
+    },
     /// A file or directory could not be read, written or deleted.
     #[error("cannot {action} {path}", path = path.display())]
     Files {

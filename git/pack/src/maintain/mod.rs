@@ -9,6 +9,7 @@
 mod artefacts;
 mod cruft;
 mod error;
+mod main_line;
 mod run;
 mod sources;
 
@@ -38,6 +39,32 @@ pub struct MaintainOptions {
     pub islands: Islands,
     /// Threads for everything.
     pub threads: usize,
+    /// The size of a repository from which the main line of history gets a pack of its own, whenever
+    /// all packs are consolidated. `None` never splits it off.
+    pub split_from_bytes: Option<u64>,
+    /// Objects and the times until which a ref pointed to them, in seconds since the epoch. They count
+    /// as last used then, unless their files give a later time.
+    pub former_tips: Vec<(ObjectId, u32)>,
+    /// Objects that [`Consolidate::All`] drops whatever their age, together with everything that reaches
+    /// them and the trees and blobs that only those have. The run fails if one would stay.
+    pub purged: Vec<ObjectId>,
+}
+
+impl Default for MaintainOptions {
+    /// Rebuilds all derived files on one thread, and leaves the packs as they are.
+    fn default() -> Self {
+        Self {
+            consolidate: Consolidate::Nothing,
+            commit_graph: true,
+            bitmaps: true,
+            deltas: DeltaOptions::default(),
+            islands: Islands::default(),
+            threads: 1,
+            split_from_bytes: None,
+            former_tips: Vec::new(),
+            purged: Vec::new(),
+        }
+    }
 }
 
 /// Which packs to make one of. In a repository that borrows from others, nothing is.
@@ -79,14 +106,16 @@ pub struct Maintenance<'a> {
 /// What was done.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Maintained {
-    /// The pack that was made.
+    /// The pack of the main line of history, if that was split off.
+    pub main_line: Option<Repacked>,
+    /// The pack that was made, without the main line if that was split off.
     pub repacked: Option<Repacked>,
     /// The pack of what nothing reaches.
     pub cruft: Option<Repacked>,
     /// When the first of those in it was last of use, in seconds since the epoch.
     pub unreached_since: Option<u32>,
-    /// Objects that are dropped.
-    pub dropped: u32,
+    /// The objects that are dropped.
+    pub dropped: Vec<ObjectId>,
     /// The packs that it replaces, and that are deleted.
     pub replaced: Vec<PathBuf>,
     /// Loose objects that are deleted because they are in a pack.
@@ -100,10 +129,14 @@ pub struct Maintained {
 }
 
 impl Maintained {
-    /// The packs that were made.
+    /// Returns the packs that were made.
+    pub fn new_packs(&self) -> impl Iterator<Item = &Repacked> {
+        let packs = [&self.main_line, &self.repacked, &self.cruft];
+        packs.into_iter().flatten()
+    }
+
     fn made(&self) -> Vec<&Path> {
-        let made = self.repacked.iter().chain(&self.cruft);
-        made.map(|repacked| repacked.pack.as_path()).collect()
+        self.new_packs().map(|new| new.pack.as_path()).collect()
     }
 }
 

@@ -8,11 +8,15 @@ use super::artefacts::{
     failed, remove, remove_midx, remove_updates, write_bitmaps, write_commit_graph,
     write_known_changes, write_updates,
 };
-use super::cruft::{Divided, divide};
-use super::sources::Sources;
+use super::cruft::Cruft;
+use super::main_line::{MainLine, reached_from};
+use super::sources::{Choice, Sources};
 use super::{Consolidate, MaintainError, MaintainOptions, Maintained, Maintenance};
+use crate::bitmap::Bitmap;
 use crate::derived::{Changes, Commits, FilterVersion, KnownChanges};
 use crate::history::Graph;
+use crate::holders::ObjectGraph;
+use crate::id_map::IdSet;
 use crate::objects::{LooseObjects, Objects};
 use crate::repack::{Job, Names, repack};
 
@@ -53,8 +57,11 @@ impl Maintenance<'_> {
             graph = write_commit_graph(self, &commits, &changes)?;
             maintained.commit_graph = graph.map(|_| commits.len());
         }
-        let dropped = self.consolidate(options, &sources, &commits, &changes, &mut maintained)?;
+        self.consolidate(options, &sources, &commits, &changes, &mut maintained)?;
         let objects = self.visible(&sources, &maintained)?;
+        if let Some(id) = options.purged.iter().find(|id| objects.contains(id)) {
+            return Err(MaintainError::Kept { id: *id });
+        }
         let has_midx = options.bitmaps && sources.all_own() && commits.len() > 0;
         if has_midx {
             changes.renumber(&sources.objects, &sources.loose, &objects);
@@ -72,11 +79,11 @@ impl Maintenance<'_> {
         if !has_midx && !maintained.replaced.is_empty() {
             remove_midx(&self.directory.join("pack"), None)?;
         }
-        self.delete_replaced(&objects, &sources, &dropped, &mut maintained)?;
+        self.delete_replaced(&objects, &sources, &mut maintained)?;
         Ok(maintained)
     }
 
-    /// Makes the new packs; gives the loose objects that go into none.
+    /// Makes the new packs.
     fn consolidate(
         &self,
         options: &MaintainOptions,
@@ -84,20 +91,41 @@ impl Maintenance<'_> {
         commits: &Commits,
         changes: &Changes,
         maintained: &mut Maintained,
-    ) -> Result<Vec<ObjectId>, MaintainError> {
-        let Some(taken) = sources.choose(options.consolidate) else {
-            return Ok(Vec::new());
-        };
+    ) -> Result<(), MaintainError> {
+        if options.consolidate == Consolidate::Nothing {
+            return Ok(());
+        }
         let Sources { objects, loose, .. } = sources;
-        let divided = match options.consolidate {
-            Consolidate::All { expire_before } if !changes.is_partial => {
-                Some(divide(self, sources, commits, changes, expire_before)?)
-            }
-            _ => None,
+        let mut graph = ObjectGraph::new(objects, loose, self.cancel);
+        let min_bytes = options.split_from_bytes;
+        let min_bytes = min_bytes.filter(|bytes| objects.stored_bytes() >= *bytes);
+        let main_line = match min_bytes.zip(self.tips.first()) {
+            Some((min_pack_bytes, tip)) => Some(MainLine {
+                objects: reached_from(&mut graph, commits, changes, &[*tip])?,
+                min_pack_bytes,
+            }),
+            None => None,
         };
+        let Some(Choice { taken, is_all }) = sources.choose(options, main_line.as_ref()) else {
+            return Ok(());
+        };
+        let (mut kept, mut cruft): (Bitmap, _) = (graph.numbers().collect(), None);
+        if let Consolidate::All { expire_before } = options.consolidate {
+            kept = reached_from(&mut graph, commits, changes, self.tips)?;
+            let selected = Cruft::select(self, sources, &mut graph, &kept, options, expire_before)?;
+            let is_dropped = |number: &u32| {
+                let pack = objects.place_of_number(*number);
+                !kept.contains(*number)
+                    && !selected.objects.contains(*number)
+                    && pack.is_none_or(|(pack, _)| taken[pack])
+            };
+            let dropped = graph.numbers().filter(is_dropped);
+            maintained.dropped = dropped.map(|number| graph.id(number)).collect();
+            cruft = Some(selected);
+        }
         let names = Names::new(objects, loose, commits, changes)?;
         let directory = self.directory.join("pack");
-        let pack = |only, times| {
+        let pack = |only: &Bitmap, times: Option<&[u32]>| {
             let job = Job {
                 objects,
                 taken: &taken,
@@ -110,23 +138,20 @@ impl Maintenance<'_> {
             };
             repack(&job, &directory, self.progress, self.cancel)
         };
-        maintained.repacked = pack(divided.as_ref().map(|divided| &divided.reached), None)?;
-        if let Some(divided) = &divided {
-            maintained.cruft = pack(Some(&divided.cruft), Some(&divided.times))?;
-            maintained.unreached_since = divided.unreached_since();
-            maintained.dropped = divided.dropped(sources, &taken);
+        if let Some(main_line) = main_line.filter(|_| is_all) {
+            maintained.main_line = pack(&main_line.objects, None)?;
+            kept.subtract(&main_line.objects);
+        }
+        maintained.repacked = pack(&kept, None)?;
+        if let Some(cruft) = &cruft {
+            maintained.cruft = pack(&cruft.objects, Some(&cruft.times))?;
+            maintained.unreached_since = cruft.oldest_time();
         }
         let made = maintained.made();
         let packs = objects.pack_list().iter().zip(&taken);
         let packs = packs.filter(|(pack, taken)| **taken && !made.contains(&pack.path()));
         maintained.replaced = packs.map(|(pack, _)| pack.path().to_owned()).collect();
-        let numbered = (loose.iter()).zip(objects.packed_objects()..);
-        let is_dropped = |number: u32| {
-            let keeps = |divided: &Divided| divided.keeps(number);
-            divided.as_ref().is_some_and(|divided| !keeps(divided))
-        };
-        let dropped = numbered.filter(|(_, number)| is_dropped(*number));
-        Ok(dropped.map(|(id, _)| *id).collect())
+        Ok(())
     }
 
     /// The packs that stay.
@@ -151,7 +176,6 @@ impl Maintenance<'_> {
         &self,
         objects: &Objects,
         sources: &Sources,
-        dropped: &[ObjectId],
         maintained: &mut Maintained,
     ) -> Result<(), MaintainError> {
         for pack in &maintained.replaced {
@@ -159,7 +183,7 @@ impl Maintenance<'_> {
                 .iter()
                 .try_for_each(|extension| remove(&pack.with_extension(extension)))?;
         }
-        if maintained.made().is_empty() {
+        if maintained.made().is_empty() && maintained.dropped.is_empty() {
             return Ok(());
         }
         let own = LooseObjects::new(self.directory);
@@ -167,9 +191,11 @@ impl Maintenance<'_> {
             let removed = own.remove(id);
             removed.map_err(|source| failed("delete loose objects in", self.directory, source))
         };
-        dropped.iter().try_for_each(delete)?;
+        let dropped: IdSet = maintained.dropped.iter().copied().collect();
         for id in sources.loose.iter().chain(&sources.packed_loose) {
-            if objects.find_packed(id.as_bytes()).is_some() {
+            if dropped.contains(id) {
+                delete(id)?;
+            } else if objects.find_packed(id.as_bytes()).is_some() {
                 delete(id)?;
                 maintained.pruned += 1;
             }

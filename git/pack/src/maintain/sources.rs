@@ -2,7 +2,8 @@ use std::io;
 
 use git_id::ObjectId;
 
-use super::{Consolidate, MaintainError, Maintenance};
+use super::main_line::MainLine;
+use super::{Consolidate, MaintainError, MaintainOptions, Maintenance};
 use crate::objects::{LooseObjects, Objects};
 use crate::repack::geometric_split;
 
@@ -21,6 +22,14 @@ pub(super) struct Sources {
     pub(super) packed_loose: Vec<ObjectId>,
     /// For each pack, whether it is the repository's own.
     pub(super) own: Vec<bool>,
+}
+
+/// The packs that a run consolidates.
+pub(super) struct Choice {
+    /// For each pack, whether it is taken.
+    pub(super) taken: Vec<bool>,
+    /// Whether every eligible pack is.
+    pub(super) is_all: bool,
 }
 
 impl Sources {
@@ -56,9 +65,13 @@ impl Sources {
         self.own.iter().all(|own| *own)
     }
 
-    /// For each pack, whether it is to be consolidated; nothing if there is nothing to do.
-    pub(super) fn choose(&self, consolidate: Consolidate) -> Option<Vec<bool>> {
-        let packs = self.objects.pack_list();
+    /// Chooses the packs to consolidate; `None` if there is nothing to do.
+    pub(super) fn choose(
+        &self,
+        options: &MaintainOptions,
+        main_line: Option<&MainLine>,
+    ) -> Option<Choice> {
+        let (packs, consolidate) = (self.objects.pack_list(), options.consolidate);
         let stays = |at: usize| {
             let path = packs[at].path();
             let is_cruft = path.with_extension(CRUFT).exists();
@@ -70,52 +83,48 @@ impl Sources {
         };
         // The list has the largest first.
         let eligible: Vec<usize> = (0..packs.len()).rev().filter(|at| !stays(*at)).collect();
-        let count = match consolidate {
+        // A single pack is rewritten only if that may drop or move objects.
+        let (chosen, min_packs) = match consolidate {
             Consolidate::Nothing => return None,
             // What others have may go there at any time.
             _ if !self.all_own() => return None,
-            Consolidate::All { .. } => eligible.len(),
+            Consolidate::All { expire_before } => {
+                let may_drop = expire_before.is_some() || !options.purged.is_empty();
+                let min_packs = if may_drop || main_line.is_some() {
+                    1
+                } else {
+                    2
+                };
+                (eligible.clone(), min_packs)
+            }
             Consolidate::Geometric { factor } => {
-                let counts: Vec<u32> = eligible.iter().map(|at| packs[*at].count()).collect();
-                geometric_split(&counts, factor)
+                let apart = main_line.and_then(|main| main.choose(self, &eligible, factor));
+                let smallest = || eligible[..self.geometric_count(&eligible, factor)].to_vec();
+                (apart.unwrap_or_else(smallest), 2)
             }
         };
-        let count = if self.loose.is_empty() {
-            count
-        } else {
-            self.with_loose(&eligible, count, consolidate)
-        };
-        let may_drop = matches!(
-            consolidate,
-            Consolidate::All {
-                expire_before: Some(_)
-            }
-        );
-        if count < 2 && self.loose.is_empty() && !(may_drop && count > 0) {
+        if chosen.len() < min_packs && self.loose.is_empty() {
             return None;
         }
         let mut taken = vec![false; packs.len()];
-        eligible[..count].iter().for_each(|at| taken[*at] = true);
-        Some(taken)
+        chosen.iter().for_each(|at| taken[*at] = true);
+        let is_all = chosen.len() == eligible.len();
+        Some(Choice { taken, is_all })
     }
 
-    /// How many packs to take where loose objects make the new pack larger.
-    fn with_loose(&self, eligible: &[usize], count: usize, consolidate: Consolidate) -> usize {
-        let Consolidate::Geometric { factor } = consolidate else {
-            return count;
-        };
+    /// Returns how many of the smallest packs to merge. Loose objects make the new pack larger.
+    fn geometric_count(&self, eligible: &[usize], factor: u32) -> usize {
         let packs = self.objects.pack_list();
+        let counts: Vec<u32> = eligible.iter().map(|at| packs[*at].count()).collect();
+        let count = geometric_split(&counts, factor);
+        if self.loose.is_empty() {
+            return count;
+        }
         let loose = self.loose.len().min(u32::MAX as usize) as u32;
-        let taken: u64 = eligible[..count]
-            .iter()
-            .map(|at| u64::from(packs[*at].count()))
-            .sum();
-        let combined = u32::try_from(taken + u64::from(loose)).unwrap_or(u32::MAX);
-        let mut counts = vec![combined];
-        counts.extend(eligible[count..].iter().map(|at| packs[*at].count()));
+        let taken: u64 = counts[..count].iter().copied().map(u64::from).sum();
         let mut further = 0;
-        let mut sum = u64::from(combined);
-        for next in &counts[1..] {
+        let mut sum = taken + u64::from(loose);
+        for next in &counts[count..] {
             if u64::from(*next) >= sum * u64::from(factor) {
                 break;
             }

@@ -23,7 +23,7 @@ mod read;
 mod reader;
 
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use git_id::{HashKind, ObjectId};
 
@@ -36,7 +36,8 @@ pub(crate) use pack::{PACK_HEADER_BYTES, Pack};
 pub(crate) use reader::{Loaded, Reader};
 
 use crate::Kind;
-use crate::derived::{Bitmaps, ChangedPath, ChangedPaths, CommitGraph, Updates};
+use crate::bitmap::Bitmap;
+use crate::derived::{Bitmaps, ChangedPath, ChangedPaths, CommitGraph, Updates, canonical};
 use crate::reachability::Reachability;
 
 /// The longest delta chain that is received or followed. Git writes at most 4095.
@@ -76,6 +77,8 @@ struct Inner {
     beside: Arc<BesidePacks>,
     bitmaps: OnceLock<Option<Arc<Bitmaps>>>,
     commit_numbers: OnceLock<Arc<CommitNumbers>>,
+    /// The packs that the last response of whole packs joined, and its checksum.
+    joined: Mutex<Option<(Vec<usize>, ObjectId)>>,
 }
 
 /// What a repository directory has beside its packs that is not of certain packs, read when it first pays.
@@ -235,6 +238,29 @@ impl Objects {
             Some((pack, position)) => self.pack_list()[pack].id(position),
             None => loose[(number - self.packed_objects()) as usize],
         }
+    }
+
+    /// Returns whether every object of a pack is in a set, which has the number of its first copy.
+    pub(crate) fn is_pack_within(&self, pack: usize, set: &Bitmap) -> bool {
+        let (first, count) = (self.number(pack, 0), self.pack_list()[pack].count());
+        let is_within = |position: u32| {
+            set.contains(first + position) || set.contains(canonical(self, pack, position))
+        };
+        set.count_range(first..first + count) == count || (0..count).all(is_within)
+    }
+
+    /// Returns the checksum of the pack that joins these stored packs, if it is known.
+    pub(crate) fn joined_checksum(&self, packs: &[usize]) -> Option<ObjectId> {
+        let joined = self.inner.joined.lock();
+        let joined = joined.unwrap_or_else(PoisonError::into_inner);
+        let known = joined.as_ref().filter(|(known, _)| known == packs);
+        known.map(|(_, checksum)| *checksum)
+    }
+
+    /// Records the checksum for [`Objects::joined_checksum`], in place of the previous one.
+    pub(crate) fn set_joined_checksum(&self, packs: Vec<usize>, checksum: ObjectId) {
+        let joined = self.inner.joined.lock();
+        *joined.unwrap_or_else(PoisonError::into_inner) = Some((packs, checksum));
     }
 
     pub(crate) fn pack_list(&self) -> &[Arc<Pack>] {

@@ -280,6 +280,7 @@ impl Inner {
             beside: Arc::default(),
             bitmaps: OnceLock::new(),
             commit_numbers: OnceLock::new(),
+            joined: Mutex::default(),
         })
     }
 

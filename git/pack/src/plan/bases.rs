@@ -1,7 +1,35 @@
 use git_id::ObjectId;
 
 use super::{Plan, Span};
-use crate::objects::{PACK_HEADER_BYTES, Pack};
+use crate::Kind;
+use crate::bitmap::Bitmap;
+use crate::filter::Filter;
+use crate::objects::{Objects, PACK_HEADER_BYTES, Pack};
+
+/// The objects that a client has, as bases for the deltas of a thin pack.
+#[derive(Debug)]
+pub(super) struct ClientObjects {
+    /// Objects that its commits reach. Empty unless the pack is thin.
+    pub(super) reached: Bitmap,
+    /// Its filter, which may have omitted some of those blobs.
+    pub(super) filter: Filter,
+}
+
+impl ClientObjects {
+    /// Returns whether the client has a packed object. An unreadable one counts as absent.
+    pub(super) fn contains(&self, objects: &Objects, pack: usize, position: u32) -> bool {
+        let passes_filter = || {
+            let offset = objects.pack_list()[pack].offset(position);
+            let header = objects.with_reader(|reader| reader.header_packed(objects, pack, offset));
+            header.is_ok_and(|header| {
+                let passes = self.filter.passes_size(|| Ok::<_, ()>(header.size));
+                header.kind != Kind::Blob || passes == Ok(true)
+            })
+        };
+        self.reached.contains(objects.number(pack, position))
+            && (self.filter.is_empty() || passes_filter())
+    }
+}
 
 /// Where the base of a delta is for the receiver.
 pub(super) enum Base {
@@ -126,8 +154,10 @@ impl<'a> Placements<'a> {
 
     /// Whether deltas may build on an object because the client has it.
     fn client_has(&self, pack: usize, position: u32) -> bool {
-        let number = self.plan.objects.number(pack, position);
-        self.plan.options.thin && self.plan.known.contains(number)
+        let Plan {
+            client, objects, ..
+        } = self.plan;
+        client.contains(objects, pack, position)
     }
 
     /// Where the entry at an offset of a pack went, if it was written already.

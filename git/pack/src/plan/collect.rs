@@ -283,9 +283,8 @@ struct Walk<'a> {
 
 impl Walk<'_> {
     fn run(mut self, selection: &Selection) -> Result<Found, ReadError> {
-        // Who does without some objects may lack the bases of deltas too.
         let filter = &selection.filter;
-        self.trees.keep_versions = match filter.is_empty() {
+        self.trees.keep_versions = match filter.is_at_most_size_limit() {
             true => !selection.haves.is_empty(),
             // Many stored deltas build on what is left out.
             false => !filter.patterns().is_empty(),
@@ -326,7 +325,8 @@ impl Walk<'_> {
             self.trees.known = known;
         }
         let known_trees = self.known_trees()?;
-        if selection.filter.is_empty() {
+        // A partial clone may want a tree in order to get the blobs that it lacks.
+        if filter.is_empty() || filter.is_at_most_size_limit() && self.wanted_trees.is_empty() {
             self.know_boundary(&commits)?;
         }
         for commit in &commits {

@@ -1,8 +1,7 @@
-use git_id::ObjectId;
-
+use super::bases::ClientObjects;
 use super::collect::Found;
 use super::versions::Versions;
-use super::{Content, PackOptions, Part, Plan, PlanError, Source, Span};
+use super::{Content, PackOptions, Part, Plan, PlanError, Selection, Source, Span};
 use crate::bitmap::Bitmap;
 use crate::objects::{Objects, Pack};
 use crate::reachability::Reachable;
@@ -11,12 +10,12 @@ use crate::reachability::Reachable;
 ///
 /// Packs are in the order of [`Objects::packs`]: an object that is in several is taken from
 /// the first. So a delta whose base is taken from another pack finds it in an earlier one,
-/// and no delta can come to build on itself. The pack `apart` is left out.
+/// and no delta can come to build on itself. The pack [`Selection::apart`] is left out.
 pub(super) fn compose(
     objects: &Objects,
     options: PackOptions,
     found: Found,
-    apart: Option<ObjectId>,
+    selection: &Selection,
 ) -> Result<Plan, PlanError> {
     let Found {
         reachable,
@@ -35,7 +34,7 @@ pub(super) fn compose(
         let first = objects.number(at, 0);
         let range = first..first + pack.count();
         let taken = numbers.count_range(range.clone());
-        if taken == 0 || apart == Some(pack.checksum()) {
+        if taken == 0 || selection.apart == Some(pack.checksum()) {
             continue;
         }
         count += taken as usize;
@@ -49,7 +48,15 @@ pub(super) fn compose(
     }
     let count = u32::try_from(count).map_err(|_| PlanError::TooManyObjects)?;
     let packed = objects.packed_objects();
-    let versions = Versions::new(objects, &numbers, &versions, options.thin);
+    let client = ClientObjects {
+        reached: if options.thin {
+            known
+        } else {
+            Bitmap::default()
+        },
+        filter: selection.filter.clone(),
+    };
+    let versions = Versions::new(objects, &numbers, &versions, &client);
     let loose = numbers
         .range(packed..u32::MAX)
         .map(Source::Loose)
@@ -62,7 +69,7 @@ pub(super) fn compose(
         updates,
         parts,
         loose,
-        known,
+        client,
         versions,
     })
 }

@@ -32,8 +32,9 @@ pub use collect::not_reached;
 pub(crate) use collect::walk_new_objects;
 pub use error::{PlanError, WriteError};
 pub(crate) use output::Output;
-pub use stored::{StoredPack, answered_by_pack, answering, bundle_header};
+pub use stored::{StoredPack, answering, bundle_header, offloadable_packs};
 
+use bases::ClientObjects;
 use versions::Versions;
 
 use crate::Progress;
@@ -63,7 +64,7 @@ pub struct Selection {
     /// What of all that the client does without.
     pub filter: Filter,
     /// The checksum of a stored pack that the client gets in another way: what is in it is not sent.
-    /// [`answered_by_pack`] says which it may be.
+    /// [`offloadable_packs`] says which it may be.
     pub apart: Option<ObjectId>,
     /// Single objects that the client gets in another way.
     pub without: Vec<ObjectId>,
@@ -92,8 +93,8 @@ pub struct Plan {
     updates: Vec<updates::Taken>,
     parts: Vec<Part>,
     loose: Vec<(Source, ObjectId)>,
-    /// Objects that the client has, for thin packs.
-    known: Bitmap,
+    /// The objects that the deltas of a thin pack may build on.
+    client: ClientObjects,
     /// What may be sent as a delta that is not stored as one.
     versions: Versions,
 }
@@ -162,10 +163,10 @@ pub fn plan(
     cancel: &AtomicBool,
 ) -> Result<Plan, PlanError> {
     let options = PackOptions {
-        // Who does without some objects may lack the bases of deltas, and so may who has to get them
-        // yet.
+        // Only a size limit tells which bases a partial clone has. A client that gets some objects in
+        // another way may not have them yet.
         thin: options.thin
-            && selection.filter.is_empty()
+            && selection.filter.is_at_most_size_limit()
             && selection.apart.is_none()
             && selection.without.is_empty(),
         ..*options
@@ -175,7 +176,7 @@ pub fn plan(
     if !options.thin && selection.filter.is_empty() {
         found.versions.clear();
     }
-    let plan = compose::compose(objects, options, found, selection.apart)?;
+    let plan = compose::compose(objects, options, found, selection)?;
     progress.stage("Counting objects", Some(u64::from(plan.count)));
     progress.advance(u64::from(plan.count));
     progress.done();
@@ -196,7 +197,7 @@ pub(crate) fn plan_exactly(objects: &Objects, numbers: Bitmap) -> Result<Plan, P
         ofs_delta: true,
         threads: 1,
     };
-    compose::compose(objects, options, found, None)
+    compose::compose(objects, options, found, &Selection::default())
 }
 
 impl Plan {
@@ -210,17 +211,23 @@ impl Plan {
         self.verbatim_pack().is_some()
     }
 
+    /// Returns whether the pack is written by copying stored packs, with nothing to compute.
+    pub fn is_copy(&self) -> bool {
+        let is_known = |packs: Vec<usize>| self.objects.joined_checksum(&packs).is_some();
+        self.is_stored_pack() || self.whole_packs().is_some_and(is_known)
+    }
+
+    /// Returns the stored packs that make up the response, if it has nothing but whole packs.
+    fn whole_packs(&self) -> Option<Vec<usize>> {
+        let whole = |part: &Part| matches!(part.content, Content::Whole).then_some(part.pack);
+        let has_only_parts =
+            self.loose.is_empty() && self.updates.is_empty() && !self.parts.is_empty();
+        has_only_parts.then(|| self.parts.iter().map(whole).collect::<Option<_>>())?
+    }
+
     fn verbatim_pack(&self) -> Option<usize> {
-        match self.parts.as_slice() {
-            [
-                Part {
-                    pack,
-                    content: Content::Whole,
-                },
-            ] if self.loose.is_empty() && self.updates.is_empty() => self.objects.pack_list()
-                [*pack]
-                .is_version_2()
-                .then_some(*pack),
+        match self.whole_packs()?[..] {
+            [pack] if self.objects.pack_list()[pack].is_version_2() => Some(pack),
             _ => None,
         }
     }

@@ -13,6 +13,8 @@ const PIECE_BYTES: usize = 128 << 10;
 pub(crate) struct Output<'a> {
     out: &'a mut dyn Write,
     checksum: Checksum,
+    /// The checksum, if it is known in advance and need not be computed.
+    assumed: Option<ObjectId>,
     offset: u64,
     /// Small writes, gathered.
     pending: Vec<u8>,
@@ -24,10 +26,16 @@ impl<'a> Output<'a> {
         Self {
             out,
             checksum: Checksum::new(hash),
+            assumed: None,
             offset: 0,
             pending: Vec::with_capacity(PIECE_BYTES),
             cancel,
         }
+    }
+
+    /// Sets the checksum that an earlier output of the same bytes had.
+    pub(super) fn assume_checksum(&mut self, checksum: ObjectId) {
+        self.assumed = Some(checksum);
     }
 
     /// Where in the pack the next byte goes.
@@ -43,7 +51,9 @@ impl<'a> Output<'a> {
         }
         self.flush()?;
         for piece in bytes.chunks(PIECE_BYTES) {
-            self.checksum.update(piece);
+            if self.assumed.is_none() {
+                self.checksum.update(piece);
+            }
             send(self.out, piece, self.cancel)?;
         }
         Ok(())
@@ -59,7 +69,7 @@ impl<'a> Output<'a> {
     /// Writes the checksum; gives it and the length of the whole pack.
     pub(crate) fn finish(mut self) -> Result<(ObjectId, u64), WriteError> {
         self.flush()?;
-        let checksum = self.checksum.finish();
+        let checksum = self.assumed.unwrap_or(self.checksum.finish());
         send(self.out, checksum.as_bytes(), self.cancel)?;
         self.out.flush().map_err(WriteError::Output)?;
         Ok((checksum, self.offset + checksum.as_bytes().len() as u64))

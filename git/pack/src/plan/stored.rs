@@ -132,33 +132,36 @@ impl StoredPack {
     }
 }
 
-/// The largest stored pack, if all of it answers a clone, so that the client can get it by itself
-/// ([`Selection::apart`]). None for a fetch of less.
+/// Returns the stored packs of at least `min_bytes` of which a clone needs every object, largest
+/// first. The client can download one of them separately ([`Selection::apart`]). There are none for a
+/// fetch that is not a full clone.
 ///
 /// # Errors
 ///
 /// As [`super::plan`].
-pub fn answered_by_pack(
+pub fn offloadable_packs(
     objects: &Objects,
     selection: &Selection,
+    min_bytes: u64,
     options: &PackOptions,
     cancel: &AtomicBool,
-) -> Result<Option<StoredPack>, PlanError> {
-    let Some(pack) = objects.pack_list().first() else {
-        return Ok(None);
-    };
-    if !selection.filter.is_empty() || !pack.is_version_2() || !is_clone(objects, selection)? {
-        return Ok(None);
+) -> Result<Vec<StoredPack>, PlanError> {
+    let packs = objects.pack_list();
+    let is_candidate = |at: &usize| packs[*at].is_version_2() && packs[*at].len() >= min_bytes;
+    let mut candidates: Vec<usize> = (0..packs.len()).filter(is_candidate).collect();
+    if candidates.is_empty() || !selection.filter.is_empty() || !is_clone(objects, selection)? {
+        return Ok(Vec::new());
     }
     let found = collect(objects, selection, options, &NoProgress, cancel)?;
-    let is_whole = match &found.reachable {
-        Reachable::Everything => true,
-        Reachable::Some(numbers) => numbers.count_range(0..pack.count()) == pack.count(),
-    };
-    Ok(is_whole.then(|| StoredPack {
+    if let Reachable::Some(numbers) = &found.reachable {
+        candidates.retain(|at| objects.is_pack_within(*at, numbers));
+    }
+    candidates.sort_by_key(|at| std::cmp::Reverse(packs[*at].len()));
+    let stored = |at| StoredPack {
         objects: objects.clone(),
-        at: 0,
-    }))
+        at,
+    };
+    Ok(candidates.into_iter().map(stored).collect())
 }
 
 /// Those of some objects that answer a fetch.

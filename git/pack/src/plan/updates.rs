@@ -37,7 +37,9 @@ pub(super) fn collect_updates(
     options: &PackOptions,
     cancel: &AtomicBool,
 ) -> Result<Option<Found>, ReadError> {
+    // Under a filter, a walk skips the omitted blobs and finds the client's versions of the rest.
     let applies = options.thin
+        && selection.filter.is_empty()
         && options.ofs_delta
         && !selection.haves.is_empty()
         && !selection.may_lack

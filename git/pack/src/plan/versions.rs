@@ -1,6 +1,7 @@
 use git_id::ObjectId;
 
 use super::Source;
+use super::bases::ClientObjects;
 use crate::bitmap::Bitmap;
 use crate::history::NumberMap;
 use crate::objects::Objects;
@@ -26,12 +27,12 @@ pub(super) enum Version {
 
 impl Versions {
     /// From what the walk over trees saw: for some objects, an older version. Those that are not sent
-    /// count only for `thin` packs.
+    /// count only if the client has them.
     pub(super) fn new(
         objects: &Objects,
         selected: &Bitmap,
         seen: &NumberMap<u32>,
-        thin: bool,
+        client: &ClientObjects,
     ) -> Self {
         let mut pairs = Vec::new();
         let is_sent = |number: &u32| selected.contains(*number);
@@ -41,12 +42,13 @@ impl Versions {
                 let older = source(objects, *older);
                 pairs.extend([(sent, Version::Sent(older)), (older, Version::Sent(sent))]);
             }
-            if !thin {
+            if client.reached.count() == 0 {
                 continue;
             }
             let steps = std::iter::successors(Some(*older), |older| seen.get(older).copied());
             if let Some(older) = steps.take(MAX_STEPS).find(|older| !is_sent(older))
                 && let Some((pack, position)) = objects.place_of_number(older)
+                && client.contains(objects, pack, position)
             {
                 let id = objects.pack_list()[pack].id(position);
                 pairs.push((sent, Version::Had(id)));

@@ -89,6 +89,11 @@ impl<'a> Writer<'a> {
     fn run(mut self) -> Result<Written, WriteError> {
         let mut header = *b"PACK\0\0\0\x02\0\0\0\0";
         header[8..].copy_from_slice(&self.plan.count.to_be_bytes());
+        let whole_packs = self.plan.whole_packs();
+        let known = |packs: &[usize]| self.plan.objects.joined_checksum(packs);
+        if let Some(checksum) = whole_packs.as_deref().and_then(known) {
+            self.out.assume_checksum(checksum);
+        }
         self.out.put(&header)?;
         if let Some(updates) = self.plan.objects.updates()
             && !self.plan.updates.is_empty()
@@ -115,7 +120,10 @@ impl<'a> Writer<'a> {
             self.report(1);
         }
         self.progress.advance(self.unreported);
-        let (_, bytes) = self.out.finish()?;
+        let (checksum, bytes) = self.out.finish()?;
+        if let Some(packs) = whole_packs {
+            self.plan.objects.set_joined_checksum(packs, checksum);
+        }
         Ok(Written {
             objects: self.plan.count,
             bytes,

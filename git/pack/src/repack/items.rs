@@ -75,7 +75,7 @@ pub(super) fn gather(job: &Job<'_>, cancel: &AtomicBool) -> Result<Vec<Item>, Re
         for (rank, position) in pack.by_offset().iter().enumerate() {
             let number = objects.number(at, *position);
             let elsewhere = canonical(objects, at, *position) != number;
-            if elsewhere || job.only.is_some_and(|only| !only.contains(number)) {
+            if elsewhere || !job.only.contains(number) {
                 continue;
             }
             item_of[number as usize] = items.len() as u32;
@@ -101,7 +101,7 @@ pub(super) fn gather(job: &Job<'_>, cancel: &AtomicBool) -> Result<Vec<Item>, Re
     limit_depth(&mut items, job.options.depth);
     for (at, id) in job.loose.iter().enumerate() {
         let number = objects.packed_objects() + at as u32;
-        if job.only.is_some_and(|only| !only.contains(number)) {
+        if !job.only.contains(number) {
             continue;
         }
         let header = objects.header(id)?;

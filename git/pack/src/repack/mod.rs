@@ -66,8 +66,8 @@ pub(crate) struct Job<'a> {
     pub(crate) taken: &'a [bool],
     /// Loose objects that are taken too, sorted; numbered after the packed ones.
     pub(crate) loose: &'a [ObjectId],
-    /// Which of them all go into the pack, by number; `None` for all.
-    pub(crate) only: Option<&'a Bitmap>,
+    /// Which of them all go into the pack, by number.
+    pub(crate) only: &'a Bitmap,
     pub(crate) names: &'a Names,
     pub(crate) islands: &'a Islands,
     /// For a pack of what nothing reaches, when each object was last of use, in seconds since the epoch,

@@ -1,5 +1,5 @@
-use std::fs::File;
-use std::io::BufWriter;
+use std::fs::{self, File};
+use std::io::{BufWriter, ErrorKind};
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
@@ -73,6 +73,13 @@ pub(super) fn store(
     repacked.pack = directory.join(format!("pack-{checksum}.pack"));
     if !repacked.pack.with_extension("idx").exists() {
         staging.publish(&extensions, &repacked.pack)?;
+    } else if job.times.is_some() {
+        // The same pack exists, but may have held reachable objects until now, or have older times.
+        staging.publish(&["mtimes"], &repacked.pack)?;
+    } else if let Err(error) = fs::remove_file(repacked.pack.with_extension("mtimes"))
+        && error.kind() != ErrorKind::NotFound
+    {
+        return Err(failed(error));
     }
     let synced = File::open(directory).and_then(|directory| directory.sync_all());
     synced.map_err(failed)?;

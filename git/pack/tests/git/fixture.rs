@@ -9,8 +9,8 @@ use std::sync::atomic::AtomicBool;
 
 use git_id::{HashKind, ObjectId};
 use git_pack::{
-    Consolidate, DeltaOptions, Islands, MaintainOptions, Maintained, Maintenance, NoProgress,
-    Objects, ReceiveError, ReceiveOptions, ReceivedPack, receive,
+    Consolidate, MaintainError, MaintainOptions, Maintained, Maintenance, NoProgress, Objects,
+    ReceiveError, ReceiveOptions, ReceivedPack, receive,
 };
 use tempfile::TempDir;
 
@@ -297,13 +297,18 @@ pub(crate) fn maintain(
     repository: &Repository,
     change: impl FnOnce(&mut MaintainOptions),
 ) -> Maintained {
+    try_maintain(repository, change).unwrap()
+}
+
+/// Like [`maintain`], for a run that may fail.
+pub(crate) fn try_maintain(
+    repository: &Repository,
+    change: impl FnOnce(&mut MaintainOptions),
+) -> Result<Maintained, MaintainError> {
     let mut options = MaintainOptions {
         consolidate: Consolidate::Geometric { factor: 2 },
-        commit_graph: true,
-        bitmaps: true,
-        deltas: DeltaOptions::default(),
-        islands: Islands::default(),
         threads: 2,
+        ..MaintainOptions::default()
     };
     change(&mut options);
     let maintenance = Maintenance {
@@ -313,5 +318,5 @@ pub(crate) fn maintain(
         progress: &NoProgress,
         cancel: &NEVER,
     };
-    maintenance.run(&options).unwrap()
+    maintenance.run(&options)
 }

@@ -446,7 +446,7 @@ fn what_nothing_reaches_goes_into_a_cruft_pack_until_it_expires() {
     let (done, objects) = kept(None);
     assert_eq!(objects, &reached | &strays);
     let cruft = done.cruft.unwrap();
-    assert_eq!((cruft.objects, done.dropped), (2, 0));
+    assert_eq!((cruft.objects, done.dropped.len()), (2, 0));
     assert!(cruft.pack.with_extension("mtimes").exists());
     // Git keeps what is young by the times that the pack gives.
     repository.git(&[
@@ -460,7 +460,10 @@ fn what_nothing_reaches_goes_into_a_cruft_pack_until_it_expires() {
     let (_, objects) = kept(Some(1));
     assert_eq!(objects, &reached | &strays, "all are younger");
     let (done, objects) = kept(Some(u32::MAX));
-    assert_eq!((objects, done.dropped, done.cruft), (reached, 2, None));
+    assert_eq!(
+        (objects, done.dropped.len(), done.cruft),
+        (reached, 2, None)
+    );
 }
 
 #[test]

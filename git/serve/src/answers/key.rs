@@ -7,7 +7,10 @@ use git_pack::{PackOptions, Selection};
 /// A pack is a function of what was asked, because objects never change: refs, users and the
 /// repository's version are not in it, and whoever may not have a want is refused before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Key([u8; 32]);
+pub(super) struct Key {
+    scope: blake3::Hash,
+    request: blake3::Hash,
+}
 
 impl Key {
     pub(super) fn of(scope: &[u8], selection: &Selection, options: &PackOptions) -> Self {
@@ -18,10 +21,17 @@ impl Key {
             threads: _,
         } = options;
         let mut fingerprint = Fingerprint(blake3::Hasher::new());
-        scope.hash(&mut fingerprint);
         selection.hash(&mut fingerprint);
         (thin, ofs_delta).hash(&mut fingerprint);
-        Self(*fingerprint.0.finalize().as_bytes())
+        Self {
+            scope: blake3::hash(scope),
+            request: fingerprint.0.finalize(),
+        }
+    }
+
+    /// Returns whether the request was for the repository with that scope.
+    pub(super) fn is_in(&self, scope: &[u8]) -> bool {
+        self.scope == blake3::hash(scope)
     }
 }
 

@@ -4,8 +4,8 @@
 //! Who asks first has the pack made on another thread, into memory or a file, and reads it as
 //! it grows like all who come later; none holds up another, and the pack waits for the fastest of
 //! them. A pack that was asked for once is forgotten when it was sent, unless it is a shallow clone; of the
-//! others, the ones used last are kept up to a limit. Where the answer turns out to be a stored
-//! pack, all are sent that.
+//! others, the ones used last are kept up to a limit. Where the answer turns out to be a copy of stored
+//! packs, all are sent those.
 
 mod flight;
 mod key;
@@ -94,6 +94,13 @@ impl Answers {
             table: Mutex::new(Table::new(limit)),
             counts,
         }
+    }
+
+    /// Deletes the packs of the repository with that [`Shared::scope`].
+    pub fn forget(&self, scope: &[u8]) {
+        self.table().discard_scope(scope);
+        let kept = self.bytes();
+        self.counts.kept_bytes.store(kept, Ordering::Relaxed);
     }
 
     fn table(&self) -> MutexGuard<'_, Table> {
@@ -220,7 +227,7 @@ impl Maker {
             options,
         } = order;
         let plan = git_pack::plan(objects, selection, options, flight, cancel)?;
-        if plan.is_stored_pack() {
+        if plan.is_copy() {
             return Ok(Outcome::Stored(Arc::new(plan)));
         }
         let written = plan.write(&mut Writing(flight), flight, cancel)?;

@@ -148,6 +148,15 @@ impl Table {
         }
     }
 
+    /// Forgets all packs of one repository. Those that are still being made fail.
+    pub(super) fn discard_scope(&mut self, scope: &[u8]) {
+        for (_, slot) in self.flights.extract_if(|key, _| key.is_in(scope)) {
+            self.promised -= slot.promised;
+            // No later reader can be counted, so nothing else would stop an abandoned pack.
+            slot.flight.cancel.store(true, Ordering::Relaxed);
+        }
+    }
+
     /// The slot, unless another pack has taken its place.
     fn slot(&mut self, key: Key, flight: &Arc<Flight>) -> Option<&mut Slot> {
         let slot = self.flights.get_mut(&key)?;

@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use git_id::ObjectId;
-use git_pack::{PackOptions, Selection, answered_by_pack, answering};
+use git_pack::{PackOptions, Selection, answering, offloadable_packs};
 use git_wire::v2::Fetch;
 
 use super::view::View;
@@ -9,6 +9,9 @@ use crate::{BlobPack, ServeError};
 
 /// The most commits that a bundle names: of those that it has all of, the newest.
 const MAX_ENDS: usize = 16;
+
+/// The most packs that are tried as a bundle, which must have all that its commits reach.
+const MAX_BUNDLE_CANDIDATES: usize = 4;
 
 /// The packs that a client is to get by themselves, by checksum and address, if it can do that: what
 /// is in them is taken out of the selection. Blocks.
@@ -39,8 +42,9 @@ pub(super) fn packs_apart(
     if fetch.uri_protocols.is_empty() || !fetch.features.ofs_delta {
         return Ok(Vec::new());
     }
-    let found = answered_by_pack(&view.objects, selection, &options, cancel)?;
-    let Some(pack) = found.filter(|pack| pack.bytes() >= links.least_bytes()) else {
+    let min_bytes = links.least_bytes();
+    let packs = offloadable_packs(&view.objects, selection, min_bytes, &options, cancel)?;
+    let Some(pack) = packs.into_iter().next() else {
         return Ok(Vec::new());
     };
     let uri = links.pack(&pack);
@@ -64,18 +68,19 @@ pub(super) fn bundles(view: &View) -> Result<Vec<String>, ServeError> {
         ..Selection::default()
     };
     let (options, cancel) = (options(view), view.pulse.cancelled());
-    let found = answered_by_pack(&view.objects, &selection, &options, cancel)?;
-    let Some(pack) = found.filter(|pack| pack.bytes() >= links.least_bytes()) else {
-        return Ok(Vec::new());
-    };
-    let ends = pack.ends(&tips, MAX_ENDS, options.threads, cancel)?;
-    if ends.is_empty() {
-        return Ok(Vec::new());
+    let min_bytes = links.least_bytes();
+    let packs = offloadable_packs(&view.objects, &selection, min_bytes, &options, cancel)?;
+    for pack in packs.iter().take(MAX_BUNDLE_CANDIDATES) {
+        let ends = pack.ends(&tips, MAX_ENDS, options.threads, cancel)?;
+        if ends.is_empty() {
+            continue;
+        }
+        view.report_transfer(&[]);
+        let uri = links.bundle(pack, &ends);
+        let list = ["version=1", "mode=all", &format!("stored.uri={uri}")];
+        return Ok(list.map(|line| format!("bundle.{line}")).to_vec());
     }
-    view.report_transfer(&[]);
-    let uri = links.bundle(&pack, &ends);
-    let list = ["version=1", "mode=all", &format!("stored.uri={uri}")];
-    Ok(list.map(|line| format!("bundle.{line}")).to_vec())
+    Ok(Vec::new())
 }
 
 fn options(view: &View) -> PackOptions {

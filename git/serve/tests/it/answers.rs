@@ -190,6 +190,18 @@ fn what_is_asked_for_again_is_kept_and_others_ask_for_something_else() {
 }
 
 #[test]
+fn forgetting_a_repository_deletes_its_packs_and_no_others() {
+    let world = World::new(ROOM);
+    let shallow = |scope| world.read(world.ask(scope, world.request(&["deepen 1"])));
+    assert_eq!(shallow("one"), shallow("two"));
+    world.answers.forget(b"one");
+    shallow("two");
+    assert_eq!(world.made_and_shared(), (2, 1));
+    shallow("one");
+    assert_eq!(world.made_and_shared(), (3, 1));
+}
+
+#[test]
 fn without_room_each_client_has_its_own() {
     let world = World::new(10);
     let first = world.clone("one");

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
-use git_pack::{Consolidate, DeltaOptions, Islands, MaintainOptions, Maintained, NoProgress};
+use git_pack::{Consolidate, MaintainOptions, Maintained, NoProgress};
 use git_serve::bare::{BareRepository, Caller, MaintainDirectoryError};
 
 use crate::sandbox::{FETCH_WAYS, Sandbox};
@@ -12,11 +12,8 @@ use crate::sandbox::{FETCH_WAYS, Sandbox};
 fn maintain(directory: &Path) -> Result<Maintained, MaintainDirectoryError> {
     let options = MaintainOptions {
         consolidate: Consolidate::Geometric { factor: 2 },
-        commit_graph: true,
-        bitmaps: true,
-        deltas: DeltaOptions::default(),
-        islands: Islands::default(),
         threads: 2,
+        ..MaintainOptions::default()
     };
     let repository = BareRepository::open(directory, &Caller::default()).unwrap();
     repository.maintain(&options, &NoProgress, &AtomicBool::new(false))
