@@ -4,6 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use domain::repositories::Edit;
+use git_id::ObjectId;
+use storage_node_api::repository::Pack;
 
 use crate::clone_and_push::{create, filled};
 use crate::forge::{PASSWORD, TestForge};
@@ -36,6 +38,10 @@ async fn bundle(forge: &TestForge, request: Request) -> String {
     assert_eq!(lines[..2], ["bundle.version=1", "bundle.mode=all"]);
     let uri = lines[2].strip_prefix("bundle.stored.uri=").unwrap();
     uri.replace("forge.example", &forge.address.to_string())
+}
+
+fn largest(packs: &[Pack]) -> ObjectId {
+    packs.iter().max_by_key(|pack| pack.bytes).unwrap().checksum
 }
 
 fn path_of(forge: &TestForge, address: &str) -> String {
@@ -209,11 +215,42 @@ async fn a_pack_that_is_replaced_is_still_there_for_those_who_were_sent_to_it() 
     let address = path_of(&forge, &bundle(&forge, Request::new("POST", SERVICE)).await);
     let before = forge.get(&address).await;
     let packs = maintain(&forge, "full").await;
-    assert_eq!(packs.len(), 1);
+    assert_eq!(packs.len(), 2, "the default branch, and the annotated tag");
     let after = forge.get(&address).await;
     assert_eq!((after.status, after.body), (200, before.body));
     let other = bundle(&forge, Request::new("POST", SERVICE)).await;
-    assert!(other.contains(&packs[0].checksum.to_string()), "{other}");
+    assert!(other.contains(&largest(&packs).to_string()), "{other}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn clones_are_offloaded_although_other_refs_have_objects_of_their_own() {
+    let forge = filled().await;
+    let (work, url) = (forge.path("work"), forge.anonymous_url("alice/project.git"));
+    for name in ["refs/heads/topic", "refs/changes/1"] {
+        commit(&work, "change.txt", name).await;
+        git(&work, &["push", "-q", "origin", &format!("HEAD:{name}")]).await;
+    }
+    let main_line = largest(&maintain(&forge, "full").await);
+    for option in ["--no-single-branch", "--single-branch"] {
+        let to = format!("clone{option}");
+        let arguments = [
+            "-c",
+            "fetch.uriprotocols=http",
+            "clone",
+            "-q",
+            "--bare",
+            option,
+            &url,
+            &to,
+        ];
+        git(forge.scratch.path(), &arguments).await;
+        let (clone, pack) = (
+            forge.path(&to),
+            format!("objects/pack/pack-{main_line}.pack"),
+        );
+        assert!(clone.join(pack).exists(), "{option}");
+        git(&clone, &["fsck", "--strict"]).await;
+    }
 }
 
 fn assert_refused(answer: &Response, why: &str) {

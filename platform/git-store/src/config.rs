@@ -36,6 +36,8 @@ pub struct Config {
     pub maintenance_threads: usize,
     /// How long unreachable objects are kept; `None` keeps them forever.
     pub unreachable_kept: Option<Duration>,
+    /// The size from which clones can download a stored pack separately; `None` if they cannot.
+    pub offloaded_pack_bytes: Option<u64>,
 }
 
 impl Config {

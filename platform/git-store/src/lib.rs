@@ -20,6 +20,7 @@ mod maintenance;
 mod metrics;
 mod name_cache;
 mod pack_store;
+mod purge;
 mod push;
 mod refs;
 mod refs_prefetch;
@@ -40,12 +41,13 @@ pub use config::Config;
 pub use edited_files::{EditedFiles, LfsFile};
 pub use empty::EmptyRepository;
 pub use error_chain::error_chain;
-pub use maintenance::{Extent, MaintenanceRequest};
+pub use maintenance::{Extent, MaintenanceRequest, RefLog};
 pub use metrics::Metrics;
 pub use name_cache::{CachedName, NameCache};
+pub use purge::{DropError, Reach, Selection};
 pub use push::{
     Authorization, BranchDelegation, CheckError, Confirmation, FirstPush, IncomingPush, PushCheck,
-    PushOrigin, Verdict, decline,
+    PushMethod, PushOrigin, PushSummary, Verdict, decline, is_fast_forward,
 };
 pub use refs_prefetch::RefsPrefetch;
 pub use site_signer::SiteSigner;

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use storage_node_api::limits::MAX_PACKS;
+
 /// The number of repositories whose refs and open packs are kept in memory.
 pub const OPEN_REPOSITORIES: usize = 256;
 
@@ -86,6 +88,15 @@ pub const MAINTENANCE_LEASE: Duration = Duration::from_secs(600);
 
 /// The maximum number of packs that one Raft entry replaces.
 pub const MAX_REPLACED_PACKS: usize = 512;
+
+/// The most repacks of one purge: enough to merge the longest pack list, and to retry.
+pub const DROP_ROUNDS: usize = 2 * MAX_PACKS as usize / MAX_REPLACED_PACKS;
+
+/// The number of attempts to commit one repack of a purge between pushes.
+pub const DROP_COMMIT_ATTEMPTS: u32 = 16;
+
+/// The time limit for a purge's search through all objects of a repository.
+pub const PURGE_SCAN_TIMEOUT: Duration = Duration::from_hours(6);
 
 /// After a geometric repack, each pack has this many times the objects of all smaller packs
 /// together.

@@ -111,7 +111,7 @@ impl StorageRepository {
     }
 
     /// Returns the context of a repair, which needs write access to the whole repository.
-    fn repair_context(&self) -> Option<PushContext> {
+    pub(crate) fn repair_context(&self) -> Option<PushContext> {
         Some(PushContext {
             pusher: self.pusher.clone().filter(|it| it.delegated.is_none())?,
             cache: Arc::clone(&self.cache),
@@ -306,7 +306,7 @@ impl git_serve::Repository for StorageRepository {
     fn shared(&self) -> Option<Shared> {
         Some(Shared {
             answers: Arc::clone(&self.cache.answers),
-            scope: self.entry.id.to_string().into_bytes(),
+            scope: self.entry.answer_scope(),
         })
     }
 

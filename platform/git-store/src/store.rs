@@ -1,5 +1,5 @@
 use std::collections::HashSet;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use domain::{Commits, Forge, Repository};
 use runtime::Runtime;
@@ -8,7 +8,7 @@ use storage_node_api::{RepositoryId, Storage};
 use crate::storage_repository::Pusher;
 use crate::{
     Authorization, BranchDelegation, CacheError, Config, MaintenanceRequest, Metrics, NameCache,
-    PackCache, PushCheck, PushOrigin, StorageRepository,
+    PackCache, PushCheck, PushOrigin, RefLog, StorageRepository,
 };
 
 /// One process's access to all git repositories.
@@ -21,13 +21,14 @@ pub struct GitStore {
     /// Cached resolutions of repository names.
     pub names: NameCache,
     /// Cached results of computations over objects.
-    pub(crate) results: git_services::Cache,
+    results: Mutex<git_services::Cache>,
     pub(crate) forge: Forge,
     pub(crate) commits: Commits,
     pub(crate) metrics: Metrics,
     /// Repositories whose HEAD needs no repair.
     pub(crate) checked_heads: Mutex<HashSet<RepositoryId>>,
     pub(crate) delegation: OnceLock<Arc<dyn BranchDelegation>>,
+    pub(crate) ref_log: Arc<OnceLock<Arc<dyn RefLog>>>,
     push_checks: OnceLock<Arc<[Arc<dyn PushCheck>]>>,
 }
 
@@ -54,12 +55,13 @@ impl GitStore {
             config,
             cache,
             names: NameCache::default(),
-            results: git_services::Cache::default(),
+            results: Mutex::default(),
             forge,
             commits,
             metrics,
             checked_heads: Mutex::default(),
             delegation: OnceLock::new(),
+            ref_log: Arc::default(),
             push_checks: OnceLock::new(),
         })
     }
@@ -72,6 +74,10 @@ impl GitStore {
     pub fn set_push_checks(&self, checks: Vec<Arc<dyn PushCheck>>) {
         let result = self.push_checks.set(checks.into());
         result.expect("push checks are installed once");
+    }
+
+    pub(crate) fn results(&self) -> MutexGuard<'_, git_services::Cache> {
+        self.results.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn push_checks(&self) -> Arc<[Arc<dyn PushCheck>]> {

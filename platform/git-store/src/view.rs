@@ -7,7 +7,7 @@ use domain::{Failure, Repository};
 use futures_util::future::{Either, select};
 use git_pack::{Objects, ReadError};
 use git_serve::RefSnapshot;
-use git_services::{ArchiveError, CachedServices};
+use git_services::{ArchiveError, CachedServices, FormatContext, FormatRef};
 use runtime::{AnyValue, run_blocking};
 
 use crate::cache::{CacheError, Entry};
@@ -52,7 +52,9 @@ impl ViewError {
                 ArchiveError::NotATree { .. } | ArchiveError::NoSuchPath { .. } => {
                     Failure::NotFound
                 }
-                ArchiveError::TooManyEntries | ArchiveError::TooDeep { .. } => Failure::Invalid,
+                ArchiveError::TooManyEntries
+                | ArchiveError::TooDeep { .. }
+                | ArchiveError::ExpansionTooLarge { .. } => Failure::Invalid,
                 ArchiveError::Read(_) | ArchiveError::Write(_) => Failure::Internal,
             },
         }
@@ -65,12 +67,13 @@ impl View {
     pub async fn open(store: &GitStore, repository: &Repository) -> Result<Self, ViewError> {
         let entry = store.cache.entry(repository.storage, repository.hash);
         let refs = store.cache.refs(&entry).await?;
+        let results = store.results().clone();
         Ok(Self {
             refs: Arc::clone(&refs.snapshot),
             version: refs.version,
             entry,
             cache: Arc::clone(&store.cache),
-            results: store.results.clone(),
+            results,
         })
     }
 
@@ -82,6 +85,17 @@ impl View {
     /// Returns a shared handle to the refs.
     pub fn snapshot(&self) -> Arc<RefSnapshot> {
         Arc::clone(&self.refs)
+    }
+
+    /// Returns the refs and the time for the `export-subst` placeholders of an archive.
+    pub fn format_context(&self) -> FormatContext {
+        let refs = self.refs.refs().iter().map(|reference| FormatRef {
+            name: reference.name.clone(),
+            id: reference.id,
+            peeled: reference.peeled,
+        });
+        let now = self.cache.runtime.clock.now().seconds().cast_signed();
+        FormatContext::new(refs, self.refs.head_target().cloned(), now)
     }
 
     /// Returns the objects, once all packs are cached.

@@ -93,7 +93,8 @@ pub struct Config {
     pub maintenance_packs: u32,
     /// Threads for maintenance, which handles one repository at a time.
     pub maintenance_threads: usize,
-    /// Hours for which unreachable objects are kept after maintenance finds them; 0 for ever.
+    /// Hours for which unreachable objects are kept after maintenance finds them, and entries of the
+    /// ref history after their change; 0 for ever.
     pub unreachable_hours: u32,
     /// Whether a push to a repository that does not exist in one's own
     /// namespace makes it.
@@ -186,7 +187,7 @@ impl Default for Config {
             lfs_max_object_bytes: 64 << 30,
             maintenance_packs: 50,
             maintenance_threads: 1,
-            unreachable_hours: 14 * 24,
+            unreachable_hours: 90 * 24,
             push_to_create: true,
             push_to_create_private: true,
             undelete_hours: 7 * 24,
@@ -413,6 +414,7 @@ impl CheckedConfig {
             maintenance_packs: self.maintenance_packs,
             maintenance_threads: self.maintenance_threads,
             unreachable_kept: (hours > 0).then(|| Duration::from_secs(hours * 3600)),
+            offloaded_pack_bytes: Some(self.linked_pack_bytes).filter(|bytes| *bytes > 0),
         }
     }
 

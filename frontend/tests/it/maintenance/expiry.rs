@@ -3,8 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
+use domain::DbError;
+use git_id::ObjectId;
+use git_store::RefLog;
 use runtime::ManualClock;
 use storage_node_api::order::Refusal;
+use storage_node_api::{RepositoryId, Timestamp};
 
 use super::held::{Call, HeldStorage};
 use super::races::leave_unreached;
@@ -24,7 +29,8 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 async fn with_cruft(automatic: u32) -> (TestForge, Arc<HeldStorage>, ManualClock, String) {
     let storage = HeldStorage::new();
     let (forge, clock) = TestForge::start_on_with_manual_clock(storage.clone(), |config| {
-        config.maintenance_packs = automatic
+        config.maintenance_packs = automatic;
+        config.unreachable_hours = 14 * 24;
     })
     .await;
     begun(&forge).await;
@@ -130,4 +136,59 @@ async fn a_push_that_leans_on_what_expires_is_refused_whole_or_keeps_it() {
         assert_eq!(objects.contains(&left), !push_is_late);
         git(&forge.path("after"), &["fsck", "--strict"]).await;
     }
+}
+
+/// Pushes a commit, runs full maintenance, and waits until it has ended.
+async fn maintain_fully(forge: &TestForge) {
+    push_often(forge, 3..4).await;
+    maintain(forge, "full").await;
+    wait_for_artefacts(forge).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_commit_that_was_restored_and_deleted_again_is_kept_from_the_second_time() {
+    let (forge, _storage, clock, left) = with_cruft(0).await;
+    let retention = forge
+        .frontend()
+        .state()
+        .git
+        .config
+        .unreachable_kept
+        .unwrap();
+    clock.advance(retention / 2);
+    for source in [left.as_str(), ""] {
+        let refspec = format!("{source}:refs/heads/again");
+        git(&forge.path("work"), &["push", "-q", "origin", &refspec]).await;
+    }
+    clock.advance(retention / 2 + DAY);
+    maintain_fully(&forge).await;
+    assert_eq!(objects(&packs(&forge).await), 15);
+    clock.advance(retention / 2);
+    ask(&forge, "full").await;
+    wait_for_objects(&forge, 12).await;
+}
+
+/// A log in which a ref left one object at the start of any period.
+#[derive(Debug)]
+struct OneTip(ObjectId);
+
+#[async_trait]
+impl RefLog for OneTip {
+    async fn former_tips(
+        &self,
+        _: RepositoryId,
+        since: Timestamp,
+    ) -> Result<Vec<(ObjectId, Timestamp)>, DbError> {
+        Ok(vec![(self.0, since)])
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_commit_that_the_log_of_refs_names_is_kept() {
+    let (forge, _storage, clock, left) = with_cruft(0).await;
+    let store = &forge.frontend().state().git;
+    store.set_ref_log(Arc::new(OneTip(left.parse().unwrap())));
+    clock.advance(store.config.unreachable_kept.unwrap() + DAY);
+    maintain_fully(&forge).await;
+    assert_eq!(objects(&packs(&forge).await), 15);
 }

@@ -28,6 +28,8 @@ pub(super) enum Call {
     Replace,
     /// The question after a manifest.
     Manifest,
+    /// The upload of chunks.
+    Upload,
 }
 
 /// A call that will be held.
@@ -140,6 +142,7 @@ impl Content for HeldStorage {
     }
 
     async fn put(&self, session: &Session, chunks: Vec<Chunk>) -> Result<Vec<Holders>, PutError> {
+        self.pass(Call::Upload).await;
         self.inner.put(session, chunks).await
     }
 

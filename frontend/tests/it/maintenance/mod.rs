@@ -5,6 +5,7 @@ mod cold;
 mod expiry;
 mod held;
 mod lost;
+mod purge;
 mod races;
 
 use std::ops::Range;
@@ -233,7 +234,7 @@ async fn only_who_administers_a_repository_asks_for_its_maintenance() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_nothing_reaches_is_dropped_for_good_when_asked() {
-    let mut forge = site::start().await;
+    let mut forge = site::start_with_purges(held::HeldStorage::new()).await;
     begun(&forge).await;
     push_often(&forge, 0..3).await;
     let work = forge.path("work");
@@ -244,9 +245,9 @@ async fn what_nothing_reaches_is_dropped_for_good_when_asked() {
     git(&work, &["push", "-q", "--force", "origin", "main"]).await;
     let before = clone(&forge, "alice", "before").await;
     // Every object is kept unless somebody asks for it to go.
-    assert_eq!(maintain(&forge, "geometric").await.len(), 1);
+    maintain(&forge, "geometric").await;
     assert_eq!(objects(&packs(&forge).await), 12);
-    assert_eq!(maintain(&forge, "drop").await.len(), 1);
+    purge::drop_unreachable(&forge).await.unwrap();
     assert_eq!(objects(&packs(&forge).await), 9);
     push_often(&forge, 3..4).await;
     let later = clone(&forge, "alice", "later").await;

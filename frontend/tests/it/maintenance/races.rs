@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
+use git_store::DropError;
 use storage_node_api::order::Refusal;
 
 use super::held::{Call, HeldStorage};
+use super::purge::drop_unreachable;
 use super::{ask, begun, clone, maintain, packs, push_often, wait_for_other};
 use crate::clone_and_push::{NULL, push_request};
 use crate::forge::TestForge;
@@ -12,9 +14,9 @@ use crate::git::{commit, git};
 use crate::site;
 
 /// A forge over a storage that holds calls; alice has pushed so often.
-async fn pushed(times: usize) -> (TestForge, Arc<HeldStorage>) {
+pub(super) async fn pushed(times: usize) -> (TestForge, Arc<HeldStorage>) {
     let storage = HeldStorage::new();
-    let forge = site::start_on(storage.clone(), |_| {}).await;
+    let forge = site::start_with_purges(storage.clone()).await;
     begun(&forge).await;
     push_often(&forge, 0..times).await;
     (forge, storage)
@@ -43,7 +45,7 @@ async fn a_push_that_leans_on_what_is_being_dropped_is_refused_whole() {
     let push = forge.send(late);
     let drop = async {
         held.reached.await.unwrap();
-        maintain(&forge, "drop").await;
+        drop_unreachable(&forge).await.unwrap();
         held.go.send(()).unwrap();
     };
     let (answer, ()) = tokio::join!(push, drop);
@@ -70,7 +72,7 @@ async fn a_push_that_leans_on_nothing_dropped_is_checked_again_and_passes() {
     let push = git(&work, &["push", "-q", "origin", "main"]);
     let drop = async {
         held.reached.await.unwrap();
-        maintain(&forge, "drop").await;
+        drop_unreachable(&forge).await.unwrap();
         held.go.send(()).unwrap();
     };
     tokio::join!(push, drop);
@@ -88,19 +90,20 @@ async fn a_push_that_leans_on_nothing_dropped_is_checked_again_and_passes() {
 async fn what_a_push_takes_up_meanwhile_is_not_dropped() {
     let (forge, storage) = pushed(3).await;
     let left = leave_unreached(&forge).await;
-    let before = packs(&forge).await;
     let held = storage.hold(Call::Replace);
-    ask(&forge, "drop").await;
-    held.reached.await.unwrap();
-    let command = [format!("{NULL} {left} refs/heads/again")];
-    let answer = forge.send(push_request(&command, "report-status")).await;
-    assert!(
-        answer.text().contains("ok refs/heads/again"),
-        "{}",
+    let push = async {
+        held.reached.await.unwrap();
+        let command = [format!("{NULL} {left} refs/heads/again")];
+        let answer = forge.send(push_request(&command, "report-status")).await;
+        held.go.send(()).unwrap();
         answer.text()
+    };
+    let (dropped, answer) = tokio::join!(drop_unreachable(&forge), push);
+    assert!(answer.contains("ok refs/heads/again"), "{answer}");
+    assert!(
+        matches!(dropped, Err(DropError::Reachable { .. })),
+        "{dropped:?}"
     );
-    held.go.send(()).unwrap();
-    wait_for_other(&forge, &before).await;
     let refusals = storage.refusals();
     assert!(
         matches!(refusals[..], [Refusal::VersionChanged { .. }]),

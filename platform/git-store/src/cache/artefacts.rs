@@ -42,6 +42,14 @@ impl CachedArtefacts {
     }
 }
 
+impl Entry {
+    /// Returns the list of derived files that the open packs use, if they are open.
+    async fn open_artefacts(&self) -> Option<CachedArtefacts> {
+        let open = self.open.lock().await;
+        open.as_ref().map(|open| open.artefacts.clone())
+    }
+}
+
 impl PackCache {
     /// Queries the list of derived files and downloads them if it differs from `cached`. The files
     /// are optional, so any failure keeps the previous state.
@@ -158,8 +166,12 @@ impl PackCache {
         };
         let verifies = cached.verified_at.take_if(is_due).is_some();
         cached.verified_at.get_or_insert(now);
-        let (cache, entry, previous) = (Arc::clone(self), Arc::clone(entry), cached.clone());
+        let (cache, entry) = (Arc::clone(self), Arc::clone(entry));
         let refresh = async move {
+            let _exclusive = entry.maintenance.lock().await;
+            let Some(previous) = entry.open_artefacts().await else {
+                return;
+            };
             let cached = cache
                 .fetch_artefacts(&entry, &previous, ReadPoint::Stale)
                 .await;
@@ -193,13 +205,17 @@ impl PackCache {
         });
         let bytes = moved.await??;
         self.update_disk_usage(entry, bytes, 0);
-        let current = entry.open.lock().await.clone();
-        let previous = current.map_or_else(CachedArtefacts::default, |current| current.artefacts);
+        self.sync_latest_artefacts(entry).await;
+        Ok(())
+    }
+
+    /// Downloads the derived files that are listed now, if it can, and starts using them.
+    pub(crate) async fn sync_latest_artefacts(&self, entry: &Entry) {
+        let previous = entry.open_artefacts().await.unwrap_or_default();
         let cached = self
             .fetch_artefacts(entry, &previous, ReadPoint::Linearizable)
             .await;
         self.set_artefacts(entry, cached).await;
-        Ok(())
     }
 
     /// Makes the open packs use the derived files that are now on disk.

@@ -26,6 +26,9 @@ pub(crate) struct Entry {
     /// The open packs. The lock is held during loading, so concurrent requests download each pack
     /// only once.
     pub(crate) open: tokio::sync::Mutex<Option<OpenPacks>>,
+    /// Held, before `open`, by maintenance and by downloads of derived files, so that an eviction for
+    /// a purge can wait until they have stopped writing files.
+    pub(crate) maintenance: tokio::sync::Mutex<()>,
     /// A copy of `open` as of its last change, readable without waiting for that lock.
     published: Mutex<Option<OpenPacks>>,
     refs: Mutex<Option<Arc<VersionedRefs>>>,
@@ -93,6 +96,7 @@ impl Entry {
             id,
             hash,
             open: tokio::sync::Mutex::new(None),
+            maintenance: tokio::sync::Mutex::new(()),
             published: Mutex::new(None),
             refs: Mutex::new(None),
             pushes: Mutex::default(),
@@ -101,6 +105,11 @@ impl Entry {
             needs_verification: AtomicBool::new(false),
             losses: Mutex::default(),
         }
+    }
+
+    /// Returns the name under which the repository's generated packs are shared.
+    pub(crate) fn answer_scope(&self) -> Vec<u8> {
+        self.id.to_string().into_bytes()
     }
 
     /// Returns the cached refs and objects without waiting, and the older of their two versions.

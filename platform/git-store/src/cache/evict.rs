@@ -1,7 +1,9 @@
 use std::fs;
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use git_id::HashKind;
 use platform_resources::{LocalStore, Purpose};
 use storage_node_api::{RepositoryId, UploadId};
 
@@ -18,6 +20,39 @@ impl PackCache {
         let removal = self.blocking("evict repositories", move || delete(evicted_paths));
         // During shutdown, the deletion is left to the next start.
         let _ = removal.await;
+    }
+
+    /// Deletes everything that is cached of one repository, also if it is in use. Running requests keep
+    /// their memory maps.
+    pub(crate) async fn evict_repository(
+        &self,
+        id: RepositoryId,
+        hash: HashKind,
+    ) -> Result<(), CacheError> {
+        let entry = self.entry(id, hash);
+        let _exclusive = entry.maintenance.lock().await;
+        let mut open = entry.open.lock().await;
+        for download in open.iter_mut().flat_map(|open| &mut open.downloads) {
+            download.wait().await;
+        }
+        *open = None;
+        entry.publish(None);
+        entry.forget_refs();
+        self.answers.forget(&entry.answer_scope());
+        {
+            let mut state = self.state();
+            state.disk.remove(&id);
+            self.update_gauges(&state);
+        }
+        // Deleted in place, so that a repeated call finds what a failed one has left.
+        let directory = self.layout.repository(id);
+        let removal = self.blocking("evict a repository", move || {
+            match fs::remove_dir_all(&directory) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+                result => result.map_err(CacheError::io(&directory)),
+            }
+        });
+        removal.await?
     }
 
     /// Shrinks the frontend's caches if the disk lacks room for `bytes` more.

@@ -6,8 +6,8 @@
 //! list. Files left by an earlier process are verified before their first use, and all files of
 //! a repository again after a read has found damage.
 //!
-//! The whole directory can be deleted while no frontend runs. A running frontend evicts only
-//! repositories that are not in use.
+//! The whole directory can be deleted while no frontend runs. To make room, a running frontend
+//! evicts only repositories that are not in use.
 
 mod artefacts;
 mod download;
@@ -28,7 +28,7 @@ mod verify;
 pub(crate) use artefacts::{
     CachedArtefacts, DerivedFile, INFO_FILES, MULTI_PACK_INDEX, PACK_SIDECAR_SUFFIXES,
 };
-pub(crate) use entry::Entry;
+pub(crate) use entry::{Entry, OpenPacks};
 pub use error::CacheError;
 pub(crate) use layout::Quarantine;
 pub(crate) use lost::Survey;

@@ -1,6 +1,7 @@
 use std::io;
 use std::path::PathBuf;
 
+use domain::Failure;
 use git_pack::MaintainError;
 use storage_node_api::Retry;
 use storage_node_api::blob::UploadError;
@@ -33,7 +34,38 @@ pub(super) enum MaintenanceError {
     Name(PathBuf),
 }
 
+impl From<Refusal> for MaintenanceError {
+    fn from(refusal: Refusal) -> Self {
+        Self::Commit(refusal.into())
+    }
+}
+
 impl MaintenanceError {
+    /// Classifies the error.
+    pub(super) fn failure(&self) -> Failure {
+        match self {
+            Self::Cache(error) | Self::Store(StoreError::Cache(error)) => error.failure(),
+            // A backup is running.
+            Self::Commit(domain::CommitError::Refused(Refusal::Held { .. })) => {
+                Failure::Unavailable
+            }
+            Self::Commit(error) => error.failure(),
+            Self::Db(error) => error.failure(),
+            Self::Store(error) if !error.is_permanent() => Failure::Unavailable,
+            Self::Store(_) | Self::Maintain(_) | Self::Copy { .. } | Self::Name(_) => {
+                Failure::Internal
+            }
+        }
+    }
+
+    /// Returns whether a replacement was refused because the repository has a newer version.
+    pub(super) const fn is_version_change(&self) -> bool {
+        matches!(
+            self,
+            Self::Commit(domain::CommitError::Refused(Refusal::VersionChanged { .. }))
+        )
+    }
+
     /// Returns whether a retry on the current state may succeed.
     pub(super) fn is_retryable(&self) -> bool {
         match self {

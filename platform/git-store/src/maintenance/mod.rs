@@ -8,14 +8,16 @@
 //! Each run rebuilds the derived files (commit-graph, bitmaps) and publishes them for all
 //! frontends. They are also rebuilt without repacking when they cover too few objects.
 //!
-//! A lease prevents duplicate work, except for requests to prune objects. Safety does not depend on
+//! A lease prevents duplicate work, except for a purge. Safety does not depend on
 //! it but on the entry's own precondition. Objects are pruned once they have been unreachable for
-//! the configured time, or immediately on request.
+//! the configured time, or immediately by a purge.
 //!
 //! Pack selection and repacking are in `git-pack`; the precondition is in `storage-node-machine`.
 
 mod derived;
+mod drop;
 mod error;
+mod former_tips;
 mod maintainer;
 mod publish;
 mod queue;
@@ -23,5 +25,6 @@ mod replace;
 mod scratch;
 mod task;
 
+pub use former_tips::RefLog;
 pub(crate) use queue::MaintenanceQueue;
 pub use queue::{Extent, MaintenanceRequest};

@@ -1,9 +1,10 @@
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use storage_node_api::artefacts::{NewArtefact, NewArtefacts};
 use storage_node_api::blob::StoredBlob;
-use storage_node_api::order::Command;
+use storage_node_api::order::{Command, Refusal};
 use storage_node_api::{Timestamp, UploadId};
 
 use super::Extent;
@@ -15,12 +16,14 @@ use crate::pack_store::PackStore;
 use crate::stage::stage;
 
 impl Maintainer {
-    /// Stores the derived files and publishes their list for all frontends. They are optional.
+    /// Stores the derived files and publishes their list for all frontends. `previous` is the list
+    /// from before the run.
     pub(super) async fn publish_derived(
         &self,
         entry: &Arc<Entry>,
+        extent: Extent,
         outcome: &Outcome,
-        due: Timestamp,
+        previous: &CachedArtefacts,
     ) -> Result<(), MaintenanceError> {
         let store = PackStore {
             cache: Arc::clone(&self.cache),
@@ -40,11 +43,17 @@ impl Maintainer {
         }
         // Use the latest pack list; readers walk any objects pushed in the meantime.
         let packs = self.cache.latest_pack_list(entry).await?;
+        // After another replacement the files may hold objects that it dropped. The version guards
+        // against a later one.
+        let listed: HashSet<_> = packs.packs.iter().map(|pack| pack.checksum).collect();
+        if !outcome.packs.iter().all(|pack| listed.contains(pack)) {
+            return Err(Refusal::PacksChanged(entry.id).into());
+        }
         let new = NewArtefacts {
             repository: entry.id,
             version: packs.version,
             objects: packs.packs.iter().map(|pack| u64::from(pack.objects)).sum(),
-            due,
+            due: self.next_full_run(extent, outcome, previous),
             files,
         };
         let slot = entry.id.slot();
@@ -58,23 +67,22 @@ impl Maintainer {
     }
 
     /// Returns the time from which another full run is worthwhile.
-    pub(super) fn next_full_run(
+    fn next_full_run(
         &self,
         extent: Extent,
         outcome: &Outcome,
         cached: &CachedArtefacts,
-        now: Timestamp,
     ) -> Timestamp {
         let Some(retention) = self.unreachable_kept else {
             return Timestamp(u64::MAX);
         };
         let scheduled = match extent {
             // This run has just determined reachability.
-            Extent::Full | Extent::Drop => None,
+            Extent::Full => None,
             Extent::Derive | Extent::Geometric => cached.listed.as_ref().map(|listed| listed.due),
         };
         // Add a second, so that the objects have expired by the time of the next run.
-        let since = outcome.unreached_since.unwrap_or(now);
+        let since = outcome.unreached_since.unwrap_or(outcome.started);
         scheduled.unwrap_or_else(|| since.plus(retention + Duration::from_secs(1)))
     }
 }

@@ -17,8 +17,6 @@ pub enum Extent {
     /// Repacks everything. Unreachable objects go into a cruft pack and are pruned after the
     /// configured time.
     Full,
-    /// Repacks everything and prunes unreachable objects immediately.
-    Drop,
 }
 
 /// A request to maintain one repository.
@@ -97,9 +95,9 @@ mod tests {
             assert!(queue.enqueue(request(number, Extent::Geometric)));
         }
         assert!(!queue.enqueue(request(MAINTENANCE_QUEUE_LENGTH, Extent::Geometric)));
-        assert!(queue.enqueue(request(0, Extent::Drop)));
         assert!(queue.enqueue(request(0, Extent::Full)));
-        assert_eq!(queue.next().await, request(0, Extent::Drop));
+        assert!(queue.enqueue(request(0, Extent::Derive)));
+        assert_eq!(queue.next().await, request(0, Extent::Full));
         assert_eq!(queue.next().await, request(1, Extent::Geometric));
     }
 }

@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use storage_node_api::UploadId;
 use storage_node_api::order::Command;
-use storage_node_api::repository::Replacement;
+use storage_node_api::repository::{NewPack, Pack, Replacement};
 
 use super::error::MaintenanceError;
 use super::maintainer::Maintainer;
@@ -12,15 +12,30 @@ use crate::error_chain;
 use crate::pack_store::PackStore;
 use crate::stage::stage;
 
+/// The new packs of a run, which are durable but not listed yet.
+pub(super) struct StoredPacks {
+    new: Vec<NewPack>,
+    listed: Vec<Pack>,
+}
+
 impl Maintainer {
-    /// Makes the new packs durable, commits them in place of the packs that they replace in the
-    /// list at `seen`, and moves them into the cache.
+    /// Stores the new packs and commits them.
     pub(super) async fn replace(
         &self,
         entry: &Arc<Entry>,
         seen: u64,
         outcome: &Outcome,
     ) -> Result<(), MaintenanceError> {
+        let stored = self.store_packs(entry, outcome).await?;
+        self.commit_packs(entry, seen, outcome, &stored).await
+    }
+
+    /// Makes the new packs durable.
+    pub(super) async fn store_packs(
+        &self,
+        entry: &Arc<Entry>,
+        outcome: &Outcome,
+    ) -> Result<StoredPacks, MaintenanceError> {
         let store = PackStore {
             cache: Arc::clone(&self.cache),
             entry: Arc::clone(entry),
@@ -36,18 +51,29 @@ impl Maintainer {
             new.push(pack);
             staged.extend(parts);
         }
+        stage(&self.commits, entry.id.slot(), staged).await?;
+        Ok(StoredPacks { new, listed })
+    }
+
+    /// Commits the new packs in place of those that they replace in the list at `seen`, and moves them
+    /// into the cache.
+    pub(super) async fn commit_packs(
+        &self,
+        entry: &Entry,
+        seen: u64,
+        outcome: &Outcome,
+        stored: &StoredPacks,
+    ) -> Result<(), MaintenanceError> {
         let replacement = Replacement {
             repository: entry.id,
             old: outcome.replaced.clone(),
-            new,
+            new: stored.new.clone(),
             seen,
-            drops: outcome.dropped > 0,
+            drops: !outcome.dropped.is_empty(),
         };
-        let slot = entry.id.slot();
-        stage(&self.commits, slot, staged).await?;
         let replace = Command::ReplacePacks(replacement);
-        self.commits.commit(slot, replace).await?;
-        for (output, pack) in outcome.new_packs.iter().zip(&listed) {
+        self.commits.commit(entry.id.slot(), replace).await?;
+        for (output, pack) in outcome.new_packs.iter().zip(&stored.listed) {
             if let Err(error) = self.cache.install_pack(entry, &output.path, pack).await {
                 tracing::warn!(
                     repo.id = %entry.id,

@@ -1,6 +1,8 @@
+use std::collections::HashSet;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -27,6 +29,12 @@ pub(super) struct Source {
     pub(super) now: Timestamp,
     /// Objects that became unreachable before this time are pruned.
     pub(super) expire_before: Option<Timestamp>,
+    /// The objects that refs have left since that time, and when.
+    pub(super) former_tips: Vec<(ObjectId, Timestamp)>,
+    /// The objects that are dropped whatever their age, with everything that holds them.
+    pub(super) purged: Vec<ObjectId>,
+    /// The repository size from which the default branch's history gets its own pack.
+    pub(super) split_from_bytes: Option<u64>,
 }
 
 /// A pack that the run produced.
@@ -42,8 +50,11 @@ pub(super) struct OutputPack {
 pub(super) struct Outcome {
     pub(super) new_packs: Vec<OutputPack>,
     pub(super) replaced: Vec<ObjectId>,
-    /// The number of pruned objects.
-    pub(super) dropped: u32,
+    /// All packs that the derived files describe: the new ones and those that stay.
+    pub(super) packs: Vec<ObjectId>,
+    /// The pruned objects.
+    pub(super) dropped: Arc<[ObjectId]>,
+    pub(super) started: Timestamp,
     /// When the oldest remaining unreachable object became unreachable.
     pub(super) unreached_since: Option<Timestamp>,
     /// The derived files, in publication order.
@@ -78,14 +89,22 @@ pub(super) fn run(
         })?,
         result => result?,
     };
-    let new_packs = maintained.repacked.iter().chain(&maintained.cruft);
-    let new_packs: Result<Vec<OutputPack>, _> = new_packs.map(output_pack).collect();
-    let replaced = maintained.replaced.iter().map(|path| checksum(path));
+    let new_packs = maintained.new_packs().map(output_pack);
+    let new_packs: Vec<OutputPack> = new_packs.collect::<Result<_, _>>()?;
+    let replaced = checksums(&maintained.replaced)?;
+    let (mut packs, gone) = (
+        checksums(&source.packs)?,
+        HashSet::<_>::from_iter(&replaced),
+    );
+    packs.retain(|pack| !gone.contains(pack));
+    packs.extend(new_packs.iter().map(|pack| pack.checksum));
     let since = maintained.unreached_since;
     Ok(Outcome {
-        new_packs: new_packs?,
-        replaced: replaced.collect::<Result<_, _>>()?,
-        dropped: maintained.dropped,
+        new_packs,
+        replaced,
+        packs,
+        dropped: maintained.dropped.into(),
+        started: source.now,
         unreached_since: since.map(|seconds| Timestamp(u64::from(seconds) * 1000)),
         derived: derived::select_files(scratch.path()).map_err(copy_error(scratch.path()))?,
         _scratch: scratch,
@@ -102,9 +121,6 @@ fn options(source: &Source, extent: Extent, threads: usize) -> MaintainOptions {
         Extent::Full => Consolidate::All {
             expire_before: source.expire_before.map(seconds),
         },
-        Extent::Drop => Consolidate::All {
-            expire_before: Some(u32::MAX),
-        },
     };
     MaintainOptions {
         consolidate,
@@ -118,6 +134,11 @@ fn options(source: &Source, extent: Extent, threads: usize) -> MaintainOptions {
         // are in its own packs.
         islands: Islands::default(),
         threads,
+        split_from_bytes: source.split_from_bytes,
+        former_tips: (source.former_tips.iter())
+            .map(|(id, time)| (*id, seconds(*time)))
+            .collect(),
+        purged: source.purged.clone(),
     }
 }
 
@@ -183,6 +204,10 @@ fn output_pack(repacked: &Repacked) -> Result<OutputPack, MaintenanceError> {
         checksum: checksum(&repacked.pack)?,
         objects: repacked.objects,
     })
+}
+
+fn checksums(packs: &[PathBuf]) -> Result<Vec<ObjectId>, MaintenanceError> {
+    packs.iter().map(|path| checksum(path)).collect()
 }
 
 /// Parses a pack's checksum from its file name.

@@ -4,16 +4,22 @@ use super::maintainer::{Maintainer, MaintenanceStatus};
 use crate::{GitStore, error_chain};
 
 impl GitStore {
-    /// Maintains queued repositories one at a time, until the future is dropped.
-    #[boxed::future]
-    pub async fn run_maintenance(&self) {
-        let maintainer = Maintainer {
+    pub(crate) fn maintainer(&self) -> Maintainer {
+        Maintainer {
             cache: Arc::clone(&self.cache),
             commits: self.commits.clone(),
             leases: self.forge.leases.clone(),
+            ref_log: Arc::clone(&self.ref_log),
             threads: self.config.maintenance_threads,
             unreachable_kept: self.config.unreachable_kept,
-        };
+            offloaded_pack_bytes: self.config.offloaded_pack_bytes,
+        }
+    }
+
+    /// Maintains queued repositories one at a time, until the future is dropped.
+    #[boxed::future]
+    pub async fn run_maintenance(&self) {
+        let maintainer = self.maintainer();
         loop {
             let request = self.cache.maintenance_queue.next().await;
             let outcome = match maintainer.maintain(request).await {
