@@ -2,7 +2,7 @@ use platform_db::{Batch, Db, DbError, Guard, Page, Slice, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
 
-use crate::{JobId, TOPIC};
+use crate::{Event, JobId, TOPIC};
 
 /// A job that has used all its attempts.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -23,7 +23,7 @@ pub struct DeadJob {
     pub failed: Timestamp,
 }
 
-/// The dead-letter queue. Its jobs stay until an administrator retries or deletes them.
+/// The dead-letter queue. Its jobs stay until an administrator retries or deletes them, or they [expire](Self::expire).
 #[derive(Clone, Copy, Debug)]
 pub struct DeadJobs<'a>(pub &'a Db);
 
@@ -54,6 +54,18 @@ impl DeadJobs<'_> {
     pub async fn delete(self, id: JobId, batch: impl Into<Batch>) -> Result<bool, DbError> {
         let delete = sql!("DELETE FROM jobs WHERE id = $1 AND state = 'dead'", id);
         execute_if_found(self.0, delete, batch.into()).await
+    }
+
+    /// Returns a statement that deletes at most `limit` jobs of an event's subscribers that died before a time. It suits
+    /// events that quote text which users can delete.
+    pub fn expire<E: Event>(before: Timestamp, limit: u64) -> Statement {
+        sql!(
+            "DELETE FROM jobs WHERE id IN (SELECT id FROM jobs \
+             WHERE state = 'dead' AND name LIKE $1 AND failed < $2 LIMIT $3)",
+            format!("{}/%", E::NAME),
+            before,
+            limit
+        )
     }
 }
 

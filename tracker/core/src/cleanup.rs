@@ -7,16 +7,16 @@ use domain::repositories::PurgeStep;
 use domain::{DbError, Repository};
 use platform_blobs::Blobs;
 use platform_db::{Batch, Db, Statement, sql};
-use platform_jobs::{Job, JobError, Progress};
+use platform_jobs::{DeadJobs, Job, JobError, Progress};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::attachments::delete_attachments;
 use crate::issues::numbers;
-use crate::limits::{PURGED_ISSUES, UPLOAD_LIFETIME};
+use crate::limits::{DEAD_EVENT_LIFETIME, PURGED_ISSUES, UPLOAD_LIFETIME};
 use crate::query::{concat, is_in};
 use crate::search::reindex_selected;
-use crate::{EntryId, IssueId, LabelId, MilestoneId, Tracker};
+use crate::{EntryId, IssueChanged, IssueId, LabelId, MilestoneId, Tracker};
 
 const REACTION_KEY: &str = "issue_id, post_id, content, account_id";
 const RELATION_KEY: &str = "issue_id, relation, other_id";
@@ -169,6 +169,8 @@ pub(crate) async fn sweep(tracker: Tracker, _: Sweep) -> Result<Progress, JobErr
         "DELETE FROM labels WHERE id IN (SELECT id FROM labels WHERE {is_unused} ORDER BY id + 0 LIMIT $1)"
     );
     batch.push(sql!(delete, DELETE_BATCH));
+    let died = Timestamp(now.saturating_sub(DEAD_EVENT_LIFETIME.as_secs() * 1000));
+    batch.push(DeadJobs::expire::<IssueChanged>(died, DELETE_BATCH));
     Ok(run_round(&tracker.db, batch).await?)
 }
 

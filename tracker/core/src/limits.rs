@@ -34,6 +34,10 @@ pub const ATTACHMENT_BYTES: u64 = 100 << 20;
 pub const ATTACHMENTS: usize = 100;
 /// The time after which an unattached upload is deleted.
 pub const UPLOAD_LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
+/// The time after which a dead job of an issue's event is deleted, because the event may quote deleted text.
+pub const DEAD_EVENT_LIFETIME: Duration = Duration::from_secs(7 * 24 * 3600);
+/// The least time between two erasures of removed words from a frontend's search index.
+pub const INDEX_ERASURE_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// The most names that one text mentions. Further ones are ignored.
 pub const MENTIONS: usize = 50;
 /// The most accounts that one text mentions, with the members of teams.

@@ -7,6 +7,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use domain::{DbError, Repository};
 use frontend_core::error::error_chain;
@@ -18,7 +19,7 @@ use runtime::run_blocking;
 use crate::error::Result;
 use crate::limits::{
     BACKGROUND_BATCHES, INDEX_BATCH, INDEX_BATCH_BYTES, INDEX_BATCH_COMMENTS,
-    INDEXED_COMMENT_BYTES, QUERY_CHARS, SEARCH_BATCHES, UNNUMBERED_CHANGES,
+    INDEX_ERASURE_INTERVAL, INDEXED_COMMENT_BYTES, QUERY_CHARS, SEARCH_BATCHES, UNNUMBERED_CHANGES,
 };
 use crate::query::{concat, exists, fetch_in, is_in};
 use crate::{IssueId, Tracker, TrackerError, input};
@@ -47,6 +48,8 @@ pub(crate) struct SearchIndex {
     path: std::path::PathBuf,
     /// Held while catching up, so that concurrent searches do not repeat the work.
     updating: tokio::sync::Mutex<()>,
+    /// The monotonic time before which removed words are not erased again.
+    next_erasure: tokio::sync::Mutex<Duration>,
 }
 
 impl platform_resources::LocalStore for SearchIndex {
@@ -76,6 +79,7 @@ impl SearchIndex {
             index: Index::new(path.clone()),
             path,
             updating: tokio::sync::Mutex::default(),
+            next_erasure: tokio::sync::Mutex::default(),
         }
     }
 }
@@ -120,8 +124,10 @@ impl Tracker {
     pub(crate) async fn index_in_background(&self) {
         let work = async {
             self.copy_revisions().await?;
-            if exists(&self.db, sql!("SELECT id FROM issues")).await? {
+            // An index that exists must also follow the deletion of the last issue.
+            if self.search.path.exists() || exists(&self.db, sql!("SELECT id FROM issues")).await? {
                 self.catch_up(BACKGROUND_BATCHES).await?;
+                self.erase_removed_words().await?;
             }
             Ok::<(), TrackerError>(())
         };
@@ -131,6 +137,31 @@ impl Tracker {
                 tracing::warn!(error = %error_chain(&error), "cannot update the search index, retrying later")
             }
         }
+    }
+
+    /// Leaves no trace of replaced texts in the index. One that is far behind starts again.
+    pub(crate) async fn erase_from_index(&self) -> Result<()> {
+        match self.catch_up(BACKGROUND_BATCHES).await {
+            Ok(_) => self.with_index(Index::erase_removed).await.map(drop),
+            Err(TrackerError::Indexing) => {
+                self.with_index(|index| {
+                    index.clear();
+                    Ok(())
+                })
+                .await
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Erases the words of deleted and edited texts from the index's files, at most once in [`INDEX_ERASURE_INTERVAL`].
+    async fn erase_removed_words(&self) -> Result<()> {
+        let mut next = self.search.next_erasure.lock().await;
+        let now = self.state.runtime.clock.monotonic();
+        if now >= *next && self.with_index(Index::erase_removed).await? {
+            *next = now + INDEX_ERASURE_INTERVAL;
+        }
+        Ok(())
     }
 
     async fn with_index<T: Send + 'static>(

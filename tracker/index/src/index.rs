@@ -23,6 +23,12 @@ CREATE TABLE IF NOT EXISTS position (one INTEGER PRIMARY KEY, revision INTEGER, 
 INSERT OR IGNORE INTO position VALUES (1, 0, 0);
 ";
 
+/// The `user_version` of a file that holds no word of a removed document. Earlier releases leave it at 0.
+const ERASED: i64 = 1;
+
+/// Merges all segments, which drops the removed words, and rewrites the file without its unused space.
+const ERASE: &str = "INSERT INTO documents (documents) VALUES ('optimize'); VACUUM;";
+
 /// A failure of the index. Its file was discarded.
 #[derive(Debug, thiserror::Error)]
 pub enum SearchError {
@@ -110,8 +116,12 @@ impl Index {
                 return Ok(());
             }
             let mut delete = transaction.prepare("DELETE FROM documents WHERE rowid = ?1")?;
+            let mut removed = 0;
             for document in &documents {
-                delete.execute([document.id])?;
+                removed += delete.execute([document.id])?;
+            }
+            if removed > 0 {
+                transaction.pragma_update(None, "user_version", 0)?;
             }
             let mut insert =
                 transaction.prepare("INSERT INTO documents (rowid, words) VALUES (?1, ?2)")?;
@@ -142,6 +152,23 @@ impl Index {
                 ids = rows.collect::<Result<_, _>>()?;
             }
             Ok(Matches { ids, position })
+        })
+    }
+
+    /// Erases the words of removed and replaced documents from the files. Returns `false` if there were none.
+    ///
+    /// It rewrites the whole index, and searches wait meanwhile.
+    pub fn erase_removed(&self) -> Result<bool, SearchError> {
+        self.with_connection(|connection| {
+            let version: i64 =
+                connection.pragma_query_value(None, "user_version", |row| row.get(0))?;
+            if version == ERASED {
+                return Ok(false);
+            }
+            connection.execute_batch(ERASE)?;
+            connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()))?;
+            connection.pragma_update(None, "user_version", ERASED)?;
+            Ok(true)
         })
     }
 
@@ -182,8 +209,12 @@ impl Index {
         if let Some(directory) = self.path.parent() {
             fs::create_dir_all(directory)?;
         }
+        let is_new = !self.path.exists();
         let connection = open_with_checksums(&self.path, OpenFlags::default())?;
         connection.execute_batch(SETUP)?;
+        if is_new {
+            connection.pragma_update(None, "user_version", ERASED)?;
+        }
         Ok(connection)
     }
 

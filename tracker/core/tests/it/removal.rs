@@ -6,7 +6,7 @@ use platform_db::sql;
 use platform_testkit::Request;
 use platform_testkit::api::{call, send};
 use serde_json::json;
-use tracker_core::limits::UPLOAD_LIFETIME;
+use tracker_core::limits::{DEAD_EVENT_LIFETIME, UPLOAD_LIFETIME};
 use tracker_core::{Issue, LabelOwner, MilestoneEdit, NewIssue, Post, Relation};
 
 use crate::tracker_core::{ALL, Client, World, new_issue};
@@ -253,4 +253,22 @@ async fn issues_outlive_their_authors_and_their_organization() {
         ],
     )
     .await;
+}
+
+#[tokio::test]
+async fn dead_jobs_that_may_quote_a_deleted_comment_expire() {
+    let world = World::start().await;
+    let db = &world.forge.forge.db;
+    let insert = "INSERT INTO jobs (id, name, state, created, failed, last_error, payload) \
+         VALUES ($1, $2, 'dead', $3, $3, '', 'quoted')";
+    for (id, name) in [(1_i64, "issue.changed/webhooks"), (2, "another.job")] {
+        db.execute(sql!(insert, id, name, db.now())).await.unwrap();
+    }
+    let two_hours = Duration::from_secs(2 * 3600);
+    for (wait, left) in [(two_hours, 2), (DEAD_EVENT_LIFETIME, 1)] {
+        world.clock.advance(wait);
+        world.forge.run_jobs().await;
+        assert_eq!(world.count("jobs WHERE payload = 'quoted'").await, left);
+    }
+    assert_eq!(world.count("jobs WHERE name = 'another.job'").await, 1);
 }

@@ -154,3 +154,35 @@ fn a_flipped_bit_in_a_value_of_many_pages_is_reported() {
         Some(ErrorCode::DatabaseCorrupt)
     );
 }
+
+#[test]
+fn the_words_of_removed_and_replaced_documents_are_erased_from_the_files() {
+    let directory = TempDir::new().unwrap();
+    let index = filled(&directory);
+    // A word is stored without the start that it shares with the one before.
+    let holds = |word: &str| {
+        let mut files = std::fs::read_dir(directory.path().join("search")).unwrap();
+        files.any(|file| {
+            let bytes = std::fs::read(file.unwrap().path()).unwrap();
+            String::from_utf8_lossy(&bytes).contains(&word[1..])
+        })
+    };
+    assert!(!index.erase_removed().unwrap(), "nothing was removed");
+    let changes = [
+        ("monday", document(2, 10, &["Start on Friday"])),
+        ("closed", document(1, 10, &[])),
+    ];
+    for (revision, (word, change)) in (1..).zip(changes) {
+        index
+            .apply(at(revision), at(revision + 1), vec![change])
+            .unwrap();
+        assert!(holds(word));
+        assert!(index.erase_removed().unwrap());
+        assert!(!holds(word), "{word}");
+        assert!(!index.erase_removed().unwrap());
+    }
+    drop(index);
+    let index = Index::new(directory.path().join("search/test.db"));
+    assert_eq!(find(&index, "friday", None), [2]);
+    assert_eq!(index.position().unwrap(), at(3));
+}
