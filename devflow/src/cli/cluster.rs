@@ -201,6 +201,9 @@ pub(crate) struct CollectArguments {
     /// Only count what would be deleted
     #[arg(long, conflicts_with = "status")]
     pub(crate) dry_run: bool,
+    /// Also erase all deleted data from every node's files, and wait until that is done
+    #[arg(long, conflicts_with_all = ["status", "dry_run"])]
+    pub(crate) erase: bool,
     /// Ignore node.collect_bytes_per_second
     #[arg(long, conflicts_with = "status")]
     pub(crate) fast: bool,

@@ -77,6 +77,9 @@ pub(crate) fn run(command: &ClusterCommand) -> anyhow::Result<()> {
             let order = match (arguments.status, arguments.dry_run) {
                 (true, _) => collect::Order::Status,
                 (_, true) => collect::Order::DryRun,
+                _ if arguments.erase => collect::Order::Erase {
+                    fast: arguments.fast,
+                },
                 _ => collect::Order::Cycle {
                     fast: arguments.fast,
                 },

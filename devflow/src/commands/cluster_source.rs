@@ -6,14 +6,14 @@ use std::time::Duration;
 use async_trait::async_trait;
 use frontend::AppState;
 use frontend_core::cluster::{
-    ClusterError, ClusterReport, ClusterSource, Group, Health, Node, NodeUsage,
+    ClusterError, ClusterReport, ClusterSource, Erasure, Group, Health, Node, NodeUsage,
 };
 use futures_util::future::join_all;
 use runtime::Runtime;
-use storage_node_api::Storage;
 use storage_node_api::map::{self, CLUSTER_GROUP, ClusterMap, Copies, METADATA_GROUP};
 use storage_node_api::node::NodeStatus;
-use storage_node_client::tier::Links;
+use storage_node_api::{Storage, Timestamp};
+use storage_node_client::tier::{Links, poll_erasure};
 
 use super::collect;
 use super::status::NodeReport;
@@ -76,6 +76,15 @@ impl ClusterSource for LinkedCluster {
             &Logged,
         )
         .await?)
+    }
+
+    async fn erase(&self, since: Timestamp) -> Result<Erasure, ClusterError> {
+        let map = self.storage.map().await?;
+        let unfinished = poll_erasure(&*self.links, &map, &*self.runtime.clock, since).await;
+        Ok(Erasure {
+            is_done: unfinished.is_empty(),
+            waiting_for: unfinished.into_keys().map(|node| node.0).collect(),
+        })
     }
 
     async fn report(&self) -> Result<ClusterReport, ClusterError> {

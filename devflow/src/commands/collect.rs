@@ -13,7 +13,7 @@ use storage_node_api::collect::{Amount, CollectOrder, CollectReport, Cycle, Phas
 use storage_node_api::map::{CLUSTER_GROUP, ClusterMap};
 use storage_node_api::order::{Answer, Command, Query, Refusal, Reply, Request};
 use storage_node_api::{Generation, NodeId, ReadPoint, RequestId};
-use storage_node_client::tier::Links;
+use storage_node_client::tier::{Links, UnfinishedErasures, poll_erasure};
 
 use super::policy::propose;
 use super::status::newest_map;
@@ -36,6 +36,8 @@ pub(crate) enum Order {
     DryRun,
     /// Shows the state of the last collection.
     Status,
+    /// Erases all deleted data, without pauses if `fast`.
+    Erase { fast: bool },
 }
 
 type Reports = BTreeMap<NodeId, CollectReport>;
@@ -54,6 +56,41 @@ pub(super) async fn execute(
         Order::Status => status(links, &map, out).await,
         Order::DryRun => dry_run(links, &map, runtime, out).await,
         Order::Cycle { fast } => cycle(links, &map, runtime, fast, out).await,
+        Order::Erase { fast } => {
+            erase(links, &map, runtime, fast, out).await;
+            Ok(())
+        }
+    }
+}
+
+/// Polls an erasure until every node has finished, however long one is absent.
+async fn erase(
+    links: &dyn Links,
+    map: &ClusterMap,
+    runtime: &Runtime,
+    fast: bool,
+    out: Output<'_>,
+) {
+    let (key, mut shown) = (runtime.clock.now(), UnfinishedErasures::new());
+    loop {
+        let unfinished = poll_erasure(links, map, &*runtime.clock, key).await;
+        if unfinished.is_empty() {
+            return out.say("all nodes: deleted data is erased");
+        }
+        for (id, step) in &unfinished {
+            if shown.get(id) != Some(step) {
+                out.say(&match step {
+                    Some(step) => format!("node {id}: {step}"),
+                    None => format!("node {id}: absent or not upgraded; waiting for it"),
+                });
+            }
+            if let Some(node) = map.node(*id).filter(|_| fast && step.is_some()) {
+                // The next poll reports a node that does not respond.
+                let _ = links.node(node).collect(CollectOrder::Hurry).await;
+            }
+        }
+        shown = unfinished;
+        runtime.clock.sleep(LOOK).await;
     }
 }
 
