@@ -12,6 +12,7 @@ pub mod limits;
 mod annotation;
 mod change;
 mod cleanup;
+mod content_purge;
 mod edit;
 mod error;
 mod page;
@@ -25,6 +26,8 @@ use std::sync::Arc;
 use axum::Router;
 use ci_engine::Engine;
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::routing::{extension, get};
 use frontend_core::{AppState, Asset, Module};
 use platform_db::{Db, Schema};
@@ -79,6 +82,10 @@ impl Module for Checks {
 
     fn register_jobs(&self, registry: &mut Registry) {
         cleanup::register(self, registry);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![rows_step(&self.engine.state.forge, content_purge::COPIES)]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

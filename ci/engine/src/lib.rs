@@ -26,6 +26,7 @@ mod availability;
 mod cleanup;
 mod concurrency;
 mod config;
+mod content_purge;
 mod contexts;
 mod control;
 mod definition;

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::{AppState, Module};
 use platform_db::{Batch, Db, DbError, Schema};
 use platform_jobs::{Registry, Schedule};
@@ -76,6 +78,10 @@ impl Module for Engine {
         registry.schedule(sweeps, self.clone(), cleanup::sweep);
         let checks = Schedule::every(crate::limits::QUEUE_CHECK_INTERVAL);
         registry.schedule(checks, self.clone(), crate::queue_check::check);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![rows_step(&self.state.forge, crate::content_purge::COPIES)]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

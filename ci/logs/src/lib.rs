@@ -9,6 +9,7 @@ pub mod limits;
 
 mod append;
 mod cleanup;
+mod content_purge;
 mod loki;
 mod read;
 mod reports;
@@ -21,7 +22,9 @@ use ci_engine::Engine;
 use domain::repositories::PurgeStep;
 use domain::{DbError, Failure};
 use frontend_core::Module;
+use frontend_core::content_purge::ContentPurgeStep;
 use frontend_core::error::ToFailure;
+use frontend_core::purge_steps::rows_step;
 use platform_blobs::{BlobError, Blobs};
 use platform_db::{Db, Schema};
 use platform_outbound::HttpClient;
@@ -97,6 +100,10 @@ impl Module for Logs {
 
     fn register_jobs(&self, registry: &mut platform_jobs::Registry) {
         cleanup::register(self, registry);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![rows_step(&self.engine.state.forge, content_purge::COPIES)]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

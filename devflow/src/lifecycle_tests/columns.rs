@@ -33,6 +33,12 @@ pub(super) struct Classification {
 
 /// Returns each `table.column` that some SQL creates.
 pub(super) fn declared_in(migration: &str) -> Vec<String> {
+    let columns = with_types(migration).into_iter();
+    columns.map(|(column, _)| column).collect()
+}
+
+/// Like [`declared_in`], with each column's type in lower case.
+pub(super) fn with_types(migration: &str) -> Vec<(String, String)> {
     const TYPES: [&str; 4] = ["bigint", "integer", "text", "bytea"];
     let code: Vec<_> = migration
         .lines()
@@ -46,7 +52,7 @@ pub(super) fn declared_in(migration: &str) -> Vec<String> {
         if pair[0] == "table" {
             table = pair[1];
         } else if TYPES.contains(&pair[1]) && pair[0] != "as" {
-            columns.push(format!("{table}.{}", pair[0]));
+            columns.push((format!("{table}.{}", pair[0]), pair[1].to_owned()));
         }
     }
     columns
@@ -54,13 +60,18 @@ pub(super) fn declared_in(migration: &str) -> Vec<String> {
 
 /// Returns the columns of all migrations that a forge has applied.
 pub(super) fn of_forge(forge: &TestForge) -> BTreeSet<String> {
+    types_of_forge(forge).into_keys().collect()
+}
+
+/// Like [`of_forge`], with each column's type.
+pub(super) fn types_of_forge(forge: &TestForge) -> BTreeMap<String, String> {
     let mut migrations = domain::migrations();
     for schema in forge.frontend().schemas() {
         migrations.extend(schema.numbered());
     }
     migrations
         .iter()
-        .flat_map(|it| declared_in(&it.sql))
+        .flat_map(|it| with_types(&it.sql))
         .collect()
 }
 

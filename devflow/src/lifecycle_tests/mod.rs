@@ -5,6 +5,7 @@
 //! that has not arrived never will.
 
 mod columns;
+mod content;
 mod defaults;
 mod failed_queries;
 mod forms;
@@ -152,14 +153,15 @@ async fn the_table_holds_on_postgres() {
     let Some(server) = TestServer::shared() else {
         return;
     };
-    check_table(async || {
-        let url = server.url(&server.create_database("")).parse().unwrap();
-        let database = Postgres::connect(&url, Connections::default(), Runtime::real())
-            .await
-            .unwrap();
-        TestForge::builder().storage(Arc::new(MemoryStorage::with_metadata(Arc::new(database))))
-    })
-    .await;
+    check_table(async || on_postgres(&server.url(&server.create_database(""))).await).await;
+}
+
+async fn on_postgres(url: &str) -> Builder {
+    let url = url.parse().unwrap();
+    let database = Postgres::connect(&url, Connections::default(), Runtime::real())
+        .await
+        .unwrap();
+    TestForge::builder().storage(Arc::new(MemoryStorage::with_metadata(Arc::new(database))))
 }
 
 #[tokio::test]

@@ -7,7 +7,8 @@ use async_trait::async_trait;
 use domain::repositories::PurgeStep;
 use figment::Figment;
 use figment::providers::{Format, Toml};
-use frontend_core::cluster::{ClusterError, ClusterReport, ClusterSource};
+use frontend_core::cluster::{ClusterError, ClusterReport, ClusterSource, Erasure};
+use frontend_core::content_purge::ContentPurgeStep;
 use platform_db::sql;
 use platform_outbound::{Encryption, MailConfig};
 use platform_testkit::forge::Builder;
@@ -26,6 +27,13 @@ impl ClusterSource for NoCluster {
     async fn report(&self) -> Result<ClusterReport, ClusterError> {
         Err("the storage is in memory".into())
     }
+
+    async fn erase(&self, _: runtime::Timestamp) -> Result<Erasure, ClusterError> {
+        Ok(Erasure {
+            waiting_for: Vec::new(),
+            is_done: true,
+        })
+    }
 }
 
 pub(super) struct Site {
@@ -34,6 +42,8 @@ pub(super) struct Site {
     pub(super) clock: ManualClock,
     /// The steps by which the modules erase a repository.
     pub(super) purge_steps: Arc<OnceLock<Vec<Arc<dyn PurgeStep>>>>,
+    /// The steps by which they remove purged content.
+    pub(super) content_steps: Arc<OnceLock<Vec<Arc<dyn ContentPurgeStep>>>>,
 }
 
 impl Site {
@@ -44,11 +54,18 @@ impl Site {
         let settings = Toml::string(&settings.replace("$outside", &outside.url));
         let config: Config = Figment::from(settings).extract().unwrap();
         let purge_steps = Arc::<OnceLock<Vec<_>>>::default();
-        let steps = Arc::clone(&purge_steps);
+        let content_steps = Arc::<OnceLock<Vec<_>>>::default();
+        let (steps, of_content) = (Arc::clone(&purge_steps), Arc::clone(&content_steps));
         let builder = builder.runtime(runtime).modules(move |state| {
             let (modules, _) =
-                crate::modules::features(state, &config, (Arc::new(NoCluster), None)).unwrap();
+                crate::modules::features(state, &config, (Arc::new(NoCluster), None), &[]).unwrap();
             steps.get_or_init(|| modules.iter().flat_map(|it| it.purge_steps()).collect());
+            of_content.get_or_init(|| {
+                modules
+                    .iter()
+                    .flat_map(|it| it.content_purge_steps())
+                    .collect()
+            });
             modules
         });
         let start = builder.start_with(|config| {
@@ -68,6 +85,7 @@ impl Site {
             outside,
             clock,
             purge_steps,
+            content_steps,
         }
     }
 

@@ -8,6 +8,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use domain::Unit;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::CacheStep;
 use frontend_core::routing::extension;
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_documents::Documents;
@@ -18,6 +20,10 @@ use frontend_ui::{CrossLinks, icons};
 pub struct CodeModule;
 
 impl Module for CodeModule {
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![Arc::new(CacheStep(frontend_content::clear_caches))]
+    }
+
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes()
             .merge(manage::routes())
@@ -61,6 +67,10 @@ impl CodeModule {
 struct Connected(CodeModule, CrossLinks, Option<Documents>);
 
 impl Module for Connected {
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        self.0.content_purge_steps()
+    }
+
     fn page_routes(&self) -> Router<Arc<AppState>> {
         let routes = self.0.page_routes().layer(extension(self.1.clone()));
         match &self.2 {

@@ -4,7 +4,7 @@
 //! a repository that the viewer may read.
 
 use std::hash::Hash;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use quick_cache::sync::{Cache, DefaultLifecycle};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
@@ -35,10 +35,36 @@ impl<K, V: Weight> Weighter<K, Arc<V>> for ByWeight {
 }
 
 /// A cache that is limited by the total size of its values.
-pub type SizedCache<K, V> = Cache<K, Arc<V>, ByWeight>;
+pub type SizedCache<K, V> = Arc<Cache<K, Arc<V>, ByWeight>>;
+
+/// A cache of any types.
+trait Clear: Send + Sync {
+    fn clear_all(&self);
+}
+
+impl<K: Eq + Hash + Send + Sync, V: Weight + Send + Sync> Clear for Cache<K, Arc<V>, ByWeight> {
+    fn clear_all(&self) {
+        self.clear();
+    }
+}
+
+/// The caches that this process has created.
+static CACHES: Mutex<Vec<Weak<dyn Clear>>> = Mutex::new(Vec::new());
+
+/// Empties every [`SizedCache`] of the process. Their entries name no repository, so a purge needs that.
+pub fn clear_caches() {
+    let caches = CACHES.lock().unwrap_or_else(PoisonError::into_inner);
+    for cache in caches.iter().filter_map(Weak::upgrade) {
+        cache.clear_all();
+    }
+}
 
 /// Creates a cache that holds about `bytes`.
-pub fn sized_cache<K: Eq + Hash, V: Weight>(bytes: u64) -> SizedCache<K, V> {
+pub fn sized_cache<K, V>(bytes: u64) -> SizedCache<K, V>
+where
+    K: Eq + Hash + Send + Sync + 'static,
+    V: Weight + Send + Sync + 'static,
+{
     let options = OptionsBuilder::new()
         .shards(SHARDS)
         .estimated_items_capacity(usize::try_from(bytes / TYPICAL_BYTES).unwrap_or(usize::MAX))
@@ -46,5 +72,11 @@ pub fn sized_cache<K: Eq + Hash, V: Weight>(bytes: u64) -> SizedCache<K, V> {
         .build()
         .expect("the capacity is set");
     let (hasher, lifecycle) = (DefaultHashBuilder::default(), DefaultLifecycle::default());
-    Cache::with_options(options, ByWeight, hasher, lifecycle)
+    let cache: SizedCache<K, V> =
+        Arc::new(Cache::with_options(options, ByWeight, hasher, lifecycle));
+    let shared: Arc<dyn Clear> = cache.clone();
+    let mut caches = CACHES.lock().unwrap_or_else(PoisonError::into_inner);
+    caches.retain(|it| it.strong_count() > 0);
+    caches.push(Arc::downgrade(&shared));
+    cache
 }

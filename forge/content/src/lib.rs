@@ -21,7 +21,7 @@ mod tree;
 pub use archive::{ArchiveError, ArchiveRequest, stream_archive};
 pub use attribution::{Accounts, attribute_commits, attribute_tips};
 pub use branches::{create_branch, delete_branch};
-pub use cache::{ByWeight, SizedCache, Weight, sized_cache};
+pub use cache::{ByWeight, SizedCache, Weight, clear_caches, sized_cache};
 pub use changes::{format_diff, format_diff_as, parent_tree};
 pub use config_files::CONFIG_DIRECTORIES;
 pub use model::branch::BranchCommit;

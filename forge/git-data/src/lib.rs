@@ -5,6 +5,7 @@
 //! the repository's packs. A ref update sends those that it reaches as one push, so they pass every
 //! push check, and git never serves an object that has not.
 
+mod content_purge;
 mod create;
 mod error;
 pub mod limits;
@@ -15,6 +16,7 @@ mod store;
 use std::sync::Arc;
 
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
 use frontend_core::{AppState, Module};
 use platform_db::Schema;
 use platform_jobs::Registry;
@@ -52,6 +54,10 @@ impl Module for GitData {
 
     fn register_jobs(&self, registry: &mut Registry) {
         self.store.schedule_expiry(registry);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![Arc::new(self.clone())]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

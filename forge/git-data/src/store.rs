@@ -42,7 +42,7 @@ CREATE INDEX pending_objects_expiry ON pending_objects (expires, group_id)
 };
 
 /// The kind of blob reference whose holder is a group.
-const REFERENCE: &str = "pending_objects";
+pub(crate) const REFERENCE: &str = "pending_objects";
 
 /// The most objects that one statement names.
 const ROWS_PER_STATEMENT: usize = 100;

@@ -2,14 +2,18 @@
 
 use std::sync::Arc;
 
+use domain::commit_copies::{PUSH_ACTIVITIES, STATUSES};
 use domain::social::{ActivityKind, Details, NewActivity, PushedCommit, ReleasePublished};
 use domain::{AccountId, Failure, Repository};
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::{Copies, rows_step};
 use frontend_core::{AppState, Module};
 use git_id::ObjectId;
 use git_pack::ReadError;
 use git_services::{LogOptions, Services};
 use git_store::{View, ViewError};
 use platform_db::Batch;
+use platform_jobs::payloads::DEAD_JOBS;
 use platform_jobs::{Job, JobError, RefUpdate, RefsPushed, Registry, Schedule};
 use serde::{Deserialize, Serialize};
 
@@ -34,7 +38,18 @@ impl Job for SweepActivity {
     const NAME: &'static str = "activity.sweep";
 }
 
+/// The rows of the platform's tables that a purge of content removes.
+const COPIES: &[Copies] = &[
+    Copies::new("activity", "Entries of activity feeds", PUSH_ACTIVITIES),
+    Copies::new("commit_status", "Commit statuses", STATUSES),
+    Copies::new("dead_job", "Failed background jobs", DEAD_JOBS).named("%"),
+];
+
 impl Module for ActivityModule {
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![rows_step(&self.0.forge, COPIES)]
+    }
+
     fn register_jobs(&self, registry: &mut Registry) {
         registry
             .consume("activity", Arc::clone(&self.0), record_push)

@@ -8,6 +8,7 @@ mod api;
 mod cache;
 mod charts;
 mod code;
+mod content_purge;
 mod day;
 mod downloads;
 mod index;
@@ -22,6 +23,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use platform_db::Schema;
@@ -73,6 +75,10 @@ impl Module for InsightsModule {
         let schedule = Schedule::every(limits::SWEEP_INTERVAL);
         registry.register(Arc::clone(&self.state), index::update);
         registry.schedule(schedule, Arc::clone(&self.state), index::sweep);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![Arc::new(self.clone())]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

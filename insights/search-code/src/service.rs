@@ -5,6 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use domain::{RepositoryKey, Slice, Viewer};
 use frontend_core::admission::Admission;
+use frontend_core::content_purge::ContentPurgeStep;
 use frontend_core::routing::ApiRouter;
 use frontend_core::{AppState, Module};
 use git_id::ObjectId;
@@ -36,6 +37,10 @@ type Search<T> = fn(&Index, Request<'_>) -> Result<Hits<T>, IndexError>;
 impl Module for CodeSearch {
     fn api_routes(&self) -> ApiRouter {
         api::routes(self)
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![self.indexer.clone()]
     }
 
     fn register_metrics(&self, registry: &mut Registry) {

@@ -8,6 +8,7 @@ mod analytics;
 mod api;
 mod client;
 mod config;
+mod content_purge;
 mod deploy;
 mod error;
 mod hub;

@@ -7,6 +7,8 @@ use axum::Router;
 use domain::repositories::PurgeStep;
 use domain::secrets::Secrets;
 use domain::{Forge, Repository};
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use platform_db::{Batch, Schema, sql};
@@ -102,6 +104,10 @@ impl Module for Platform {
         if !self.services.enabled().is_empty() {
             registry.schedule(Schedule::every(TICK_INTERVAL), self.clone(), tick);
         }
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![rows_step(&self.state.forge, crate::content_purge::COPIES)]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

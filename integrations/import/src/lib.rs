@@ -37,6 +37,8 @@ use std::sync::Arc;
 use axum::Router;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::RefsStep;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use git_client::GitClient;
@@ -129,6 +131,15 @@ impl Module for ImportModule {
         registry.register(self.clone(), job::run_updates);
         registry.register(self.clone(), registries::job::run);
         registry.register(self.db.clone(), authors::reassign);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![Arc::new(RefsStep {
+            state: Arc::clone(&self.state),
+            kind: "imported_ref",
+            label: "Refs that an import keeps",
+            prefixes: &["refs/import/"],
+        })]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

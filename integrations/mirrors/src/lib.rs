@@ -30,6 +30,8 @@ use axum::Router;
 use domain::automations::Source;
 use domain::repositories::PurgeStep;
 use frontend_core::admission::Slots;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::RefsStep;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
 use git_client::GitClient;
@@ -103,6 +105,15 @@ impl Module for MirrorsModule {
         registry.register(self.clone(), run::dispatch);
         let ticks = Schedule::every(SCHEDULE_INTERVAL);
         registry.schedule(ticks, self.db.clone(), queue::schedule);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![Arc::new(RefsStep {
+            state: Arc::clone(&self.state),
+            kind: "replaced_tip",
+            label: "Replaced tips that a mirror keeps",
+            prefixes: &["refs/replaced/", "refs/replacing/"],
+        })]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -9,6 +9,7 @@
 mod api;
 mod cleanup;
 mod clearing;
+mod content_purge;
 mod credentials;
 mod delivery;
 mod findings;
@@ -28,6 +29,8 @@ use std::sync::Arc;
 use axum::Router;
 use ci_engine::Engine;
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
@@ -96,6 +99,11 @@ impl Module for NotificationsModule {
         if mail::is_enabled(&tracker.state) {
             registry.register(tracker.clone(), mail::send);
         }
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        let step = rows_step(&self.tracker.state.forge, content_purge::COPIES);
+        Vec::from_iter(self.engine.is_some().then_some(step))
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -8,6 +8,7 @@ mod api;
 mod apps;
 mod change;
 mod cleanup;
+mod content_purge;
 mod context;
 mod delivery;
 mod error;
@@ -30,6 +31,8 @@ use domain::accounts::OwnedData;
 use domain::automations::Source;
 use domain::repositories::PurgeStep;
 use frontend_core::admission::Slots;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
@@ -106,6 +109,13 @@ impl Module for WebhooksModule {
 
     fn repository_setup(&self) -> Option<Arc<dyn RepositorySetup>> {
         Some(Arc::new(self.clone()))
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![
+            rows_step(&self.state.forge, content_purge::COPIES),
+            self.reviews.pulls.rows_step(content_purge::OF_PULLS),
+        ]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

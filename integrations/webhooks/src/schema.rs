@@ -17,6 +17,10 @@ pub const SCHEMA: Schema = Schema {
         ),
         ("quotas unless turned off", DEFAULT_QUOTAS),
         ("order within an issue", ORDER),
+        (
+            "deliveries by repository",
+            "CREATE INDEX webhook_deliveries_repository ON webhook_deliveries (repository_id, id)",
+        ),
     ],
 };
 

@@ -25,6 +25,7 @@ mod cache;
 mod collect;
 mod config;
 mod convert;
+mod discard;
 mod error;
 mod hasher;
 mod lost;
@@ -43,7 +44,7 @@ mod writer;
 mod written;
 
 pub use blob::Blob;
-pub use collect::Collected;
+pub use collect::{Collected, Removal};
 pub use config::Config;
 pub use convert::Savings;
 pub use error::BlobError;

@@ -18,6 +18,7 @@ pub mod apps;
 pub mod audit;
 pub mod automations;
 pub mod avatars;
+pub mod commit_copies;
 mod forge;
 pub mod gpg_keys;
 mod guarded;

@@ -12,6 +12,7 @@ mod events;
 mod job;
 pub mod limits;
 mod metrics;
+pub mod payloads;
 mod registry;
 mod relay;
 mod schedule;

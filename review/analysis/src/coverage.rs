@@ -21,7 +21,7 @@ use crate::limits::{
 use crate::{Analyzer, files};
 
 /// The kind of the references to the blobs. A holder is the id of a row.
-const KIND: &str = "coverage";
+pub(crate) const KIND: &str = "coverage";
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct ExpireCoverage {}

@@ -10,6 +10,7 @@ mod analyze;
 mod api;
 mod base_settings;
 mod comments;
+mod content_purge;
 mod coverage;
 mod evaluate;
 mod files;
@@ -28,6 +29,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use platform_db::{Db, Schema};
@@ -113,8 +116,22 @@ impl Module for Analyzer {
         registry
             .subscribe("analysis", self.clone(), Self::findings_changed)
             .when(review_findings::FindingsChanged::is_of_pull);
+        registry
+            .subscribe(
+                "analysis_cleanup",
+                self.db.clone(),
+                content_purge::delete_of_pull,
+            )
+            .when(|it| it.deleted_pull().is_some());
         let daily = Schedule::every(Duration::from_secs(24 * 3600));
         registry.schedule(daily, self.clone(), Self::expire_coverage);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![
+            rows_step(&self.state().forge, content_purge::COPIES),
+            self.reviews.pulls.rows_step(content_purge::OF_PULLS),
+        ]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

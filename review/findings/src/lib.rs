@@ -12,6 +12,7 @@ mod access;
 mod alerts;
 mod announce;
 mod config;
+mod content_purge;
 mod files;
 mod gate;
 mod identity;

@@ -9,6 +9,8 @@ use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use domain::{DbError, RepositoryKey};
 use frontend_core::Module;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use git_store::View;
 use platform_db::{Batch, Schema, SqlBuilder, sql};
 use platform_jobs::{Job, JobError, Progress, RefsPushed, Registry, RepositoryChanged, Schedule};
@@ -348,6 +350,13 @@ impl Module for ScanModule {
             module.scan_scope(job)
         });
         registry.register(self.clone(), Self::sweep);
+        registry
+            .subscribe(
+                "findings_cleanup",
+                self.findings.db.clone(),
+                crate::content_purge::delete_of_pull,
+            )
+            .when(|it| it.deleted_pull().is_some());
         registry.register(self.findings.clone(), Findings::announce);
         let daily = Schedule::every(Duration::from_secs(24 * 3600));
         registry.schedule(daily, self.clone(), |module, _: DailySweep| {
@@ -371,6 +380,13 @@ impl Module for ScanModule {
                 |module, event: RepositoryChanged| module.after_push(event.repository),
             )
             .when(RepositoryChanged::moves_head);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![
+            Arc::new(self.findings.clone()),
+            rows_step(&self.findings.state.forge, crate::content_purge::SCANS),
+        ]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -15,6 +15,7 @@ mod approvals;
 mod auto;
 mod commit;
 pub mod conditions;
+mod content_purge;
 mod credentials;
 mod error;
 mod events;
@@ -45,6 +46,8 @@ use std::sync::Arc;
 
 use domain::repositories::PurgeStep;
 use domain::{AccountId, Repository, RepositoryKey, Viewer};
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::RefsStep;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use git_store::{PushCheck, View};
@@ -180,6 +183,16 @@ impl Module for Merger {
         registry
             .subscribe("merge", self.clone(), events::refs_pushed)
             .when(|it| it.updates_below("refs/heads/").any(|it| it.old.is_some()));
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        let branches = RefsStep {
+            state: Arc::clone(&self.tracker().state),
+            kind: "merge_queue",
+            label: "Branches of merge queues",
+            prefixes: &["refs/heads/gh-readonly-queue/"],
+        };
+        vec![Arc::new(self.clone()), Arc::new(branches)]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -126,6 +126,9 @@ impl Merger {
                 }
             };
             for pull in &pulls {
+                if pull.is_purged() {
+                    continue;
+                }
                 // The row lags behind a push that moves the head and the base at once.
                 let head = tip(&view, &pull.head_branch).filter(|_| !pull.is_from_fork());
                 if commits.contains(&head.unwrap_or(pull.head())) {

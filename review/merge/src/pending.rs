@@ -441,8 +441,15 @@ impl Merger {
         if !error.is_final() {
             return Err(error);
         }
-        let pull = self.pulls().find(repository, row.number).await?;
-        let pull = pull.ok_or(MergeError::NotFound)?;
+        let Some(pull) = self.pulls().find(repository, row.number).await? else {
+            // The pull request was deleted.
+            let mut batch = Batch::from(Vec::from(row.delete()));
+            if row.is_queued() {
+                row.wake_queue(self.db(), &mut batch)?;
+            }
+            let result = self.db().execute(batch).await;
+            return result.map(drop).map_err(busy_if_guarded);
+        };
         let reason = match error {
             MergeError::Closed => "the pull request was closed".to_owned(),
             error => error.to_string(),

@@ -340,6 +340,7 @@ pub(crate) fn state_items(pull: &Pull) -> Vec<Requirement> {
     let ended = match () {
         () if pull.merge.is_some() => Some("The pull request is merged."),
         () if !pull.is_open() => Some("The pull request is closed."),
+        () if pull.is_purged() => Some(review_pulls::PURGED_NOTICE),
         () if !pull.has_base_branch => Some("The base branch was deleted; choose another one."),
         () => pull.refusal.as_ref().map(|it| it.reason.as_str()),
     };

@@ -10,7 +10,7 @@ use frontend_code_ui::CodePage;
 use frontend_core::AppState;
 use frontend_core::permission::path_parameters;
 use frontend_core::request::encode_path;
-use frontend_ui::components::{Link, copy_button, relative_time, tabs};
+use frontend_ui::components::{Alert, Link, copy_button, relative_time, tabs};
 use frontend_ui::error::PageError;
 use frontend_ui::form::{Errors, Form};
 use frontend_ui::format::plural;
@@ -247,7 +247,9 @@ impl Frame {
         });
         let pending = crate::files::pending_notice(page).await?;
         let header = self.conversation.header(self.summary(page).await?);
-        let content = html! { (header) (self.progress(page)) (tabs("Pull request", links)) (pending) (content) (page.follow(tab)) };
+        let purged =
+            html! { @if page.pull.is_purged() { (Alert::info(review_pulls::PURGED_NOTICE)) } };
+        let content = html! { (header) (self.progress(page)) (purged) (tabs("Pull request", links)) (pending) (content) (page.follow(tab)) };
         self.conversation
             .context
             .page(&self.conversation.title(), content, errors)

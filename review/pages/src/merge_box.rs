@@ -76,8 +76,9 @@ impl<'a> MergeBox<'a> {
     fn closed(&self) -> Markup {
         let (page, branch) = (self.page, &self.frame.branch);
         let (repo, pull) = (page.repo(), &page.pull);
-        let may_revert =
-            pull.merge.is_some() && repo.allows(page.viewer(), Action::Write, Unit::Code);
+        let may_revert = pull.merge.is_some()
+            && !pull.is_purged()
+            && repo.allows(page.viewer(), Action::Write, Unit::Code);
         let head = branch_link(None, "", &branch.label);
         let text = html! {
             @if let Some(merge) = pull.merge {

@@ -68,6 +68,9 @@ pub struct Analysis {
     pub conflict_count: usize,
     /// The commit for `refs/pull/N/merge`, in hexadecimal.
     pub(crate) test_merge: Option<String>,
+    /// The head that was purged. The analysis is then empty, and its commits are one that still exists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) purged_head: Option<ObjectId>,
 }
 
 impl Analysis {
@@ -106,6 +109,7 @@ impl Analysis {
             conflicts: Vec::new(),
             conflict_count: 0,
             test_merge: None,
+            purged_head: None,
         };
         let previous = previous.filter(|previous| previous.head == head);
         if !compared.ahead.is_empty() {
@@ -191,6 +195,9 @@ impl Analysis {
 
     /// Lists the changed files, without reading their lines.
     pub fn changes(&self, services: &dyn Services) -> Result<Vec<FileChange>, ReadError> {
+        if self.purged_head.is_some() {
+            return Ok(Vec::new());
+        }
         let before = read_commit(services, &self.merge_base)?.tree;
         let after = read_commit(services, &self.head)?.tree;
         services.diff_trees(Some(&before), Some(&after), &DiffOptions::default())
@@ -198,6 +205,9 @@ impl Analysis {
 
     /// Lists the pull request's commits, newest first.
     pub fn commit_ids(&self, services: &dyn Services) -> Result<Vec<ObjectId>, ReadError> {
+        if self.purged_head.is_some() {
+            return Ok(Vec::new());
+        }
         // The base of a closed pull request may have been rewritten and pruned.
         let is_apart = self.mergeability != Mergeability::UpToDate;
         let start = match is_apart && services.objects().contains(&self.base) {

@@ -131,7 +131,7 @@ impl Pulls {
             head.may_delete = is_settled
                 && tip == Some(pull.head())
                 && default != Some(pull.head_branch.as_str());
-            head.may_restore = is_settled && tip.is_none();
+            head.may_restore = is_settled && tip.is_none() && !pull.is_purged();
             head.writer = Some(writer);
         } else if pull.allow_maintainer_edit
             && pull.is_open()
@@ -318,7 +318,7 @@ impl Pulls {
         let writer = head.writer.ok_or(MAY_NOT_PUSH)?;
         if !head.may_restore {
             return Err(PullError::Conflict(
-                "the branch exists, or the pull request is open",
+                "the branch exists, the pull request is open, or its commits were purged",
             ));
         }
         let objects = View::open(&self.state().git, repository)

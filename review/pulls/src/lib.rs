@@ -20,7 +20,9 @@ mod chains;
 mod codeowners;
 pub mod conditions;
 mod conflicts;
+mod content_purge;
 mod create;
+mod delete;
 mod diff_start;
 mod edit;
 mod error;
@@ -45,6 +47,7 @@ mod update_commits;
 use std::sync::Arc;
 
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use git_store::{BranchDelegation, PushCheck};
@@ -57,6 +60,7 @@ pub use attribution::{Attribution, Push};
 pub use branch::{HeadBranch, UpdateStyle};
 pub use codeowners::{LineError, OwnedFiles};
 pub use conflicts::{ConflictHunk, ConflictedFile, Resolution};
+pub use content_purge::PURGED_NOTICE;
 pub use create::{NewPull, Proposal};
 pub use diff_start::{merged_tree, shows_merge};
 pub use edit::{Merged, PullEdit};
@@ -83,6 +87,7 @@ pub struct Pulls {
 impl Pulls {
     /// Creates the service.
     pub fn new(tracker: &Tracker) -> Self {
+        tracker.add_extension(delete::CLEANUP);
         let tracker = tracker.clone();
         Self { tracker }
     }
@@ -125,6 +130,13 @@ impl Module for Pulls {
     fn register_jobs(&self, registry: &mut Registry) {
         jobs::register(self, registry);
         lfs::register(self, registry);
+        registry
+            .subscribe("pulls_cleanup", self.tracker.clone(), delete::clean_up)
+            .when(|it| it.deleted_pull().is_some());
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![Arc::new(self.clone())]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

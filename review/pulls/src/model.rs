@@ -54,7 +54,7 @@ pub struct PullRequest {
     mergeable: bool,
     /// The first 100 files with conflicts. Gitea has no such field.
     conflicted_files: Vec<String>,
-    /// Why it does not follow its head branch, or null. Gitea has no such field.
+    /// Why it does not follow its head branch or has lost its commits, or null. Gitea has no such field.
     head_error: Option<String>,
     merged: bool,
     merged_at: Option<String>,
@@ -122,7 +122,7 @@ impl PullRequest {
         let label = |label| models::Label::of(label, &details.repository, base);
         let mut head = PRBranchInfo::new(
             &pull.head_branch,
-            analysis.head.to_string(),
+            pull.recorded_head().to_string(),
             repos.get(&pull.head_repository.0),
         );
         if !pull.has_head_branch {
@@ -159,7 +159,10 @@ impl PullRequest {
             url,
             mergeable: pull.is_mergeable(),
             conflicted_files: conflicts.map(|conflict| conflict.path.clone()).collect(),
-            head_error: head_error.filter(|_| pull.is_open()).cloned(),
+            head_error: match pull.is_purged() {
+                true => Some(crate::PURGED_NOTICE.to_owned()),
+                false => head_error.filter(|_| pull.is_open()).cloned(),
+            },
             merged: pull.merge.is_some(),
             merged_at: pull.merge.map(|merge| rfc3339(merge.time)),
             merge_commit_sha: pull.merge.map(|merge| merge.commit.to_string()),

@@ -266,7 +266,7 @@ impl Pull {
              analysis = $4, owners_head = $5, requested_owners = $6, refused_head = $7, \
              refusal = $8, stop_reason = $9, revision = revision + 1 WHERE issue_id = $10",
             self.has_head_branch,
-            self.head().to_string(),
+            self.recorded_head().to_string(),
             base.map(|base| base.to_string()).unwrap_or_default(),
             to_json(&self.analysis)?,
             self.owners_head,

@@ -43,7 +43,12 @@ fn update(refs: &RefSnapshot, pull: &Pull, kind: &str, new: Option<ObjectId>) ->
 }
 
 pub(crate) fn head_update(refs: &RefSnapshot, pull: &Pull) -> Option<RefUpdate> {
-    update(refs, pull, "head", Some(pull.head()))
+    update(
+        refs,
+        pull,
+        "head",
+        (!pull.is_purged()).then_some(pull.head()),
+    )
 }
 
 pub(crate) fn merge_update(refs: &RefSnapshot, pull: &Pull) -> Option<RefUpdate> {
@@ -138,9 +143,15 @@ pub(crate) async fn analyze_for(
         for input in inputs {
             analyses.push(match input {
                 Input::New(tips) => Analysis::compute(&services, draft, tips, None)?,
+                Input::Moved([base, head], previous)
+                    if previous.purged_head.is_some() && head == previous.head =>
+                {
+                    Analysis { base, ..previous }
+                }
                 Input::Moved(tips, previous) if objects.contains(&tips[1]) => {
                     let old = previous.head;
                     is_rewritten |= old != tips[1]
+                        && previous.purged_head.is_none()
                         && objects.contains(&old)
                         && !git_services::Services::merge_bases(&services, &old, &tips[1])?
                             .contains(&old);

@@ -69,7 +69,7 @@ impl Pull {
             select,
             self.issue.id,
             self.base_branch,
-            self.head().to_string(),
+            self.recorded_head().to_string(),
             restack
         )
         .guarded(Guard::Rows(1)))

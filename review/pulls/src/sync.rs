@@ -221,9 +221,14 @@ impl Pulls {
         let refs = source
             .as_ref()
             .map(|(_, fork)| fork.as_ref().unwrap_or(&view).refs());
+        // A fork may still have a purged head, which must not be copied again.
+        let head = match refs.and_then(|refs| tip(refs, &pull.head_branch)) {
+            Some(head) if head == pull.recorded_head() => Some(pull.head()),
+            head => head,
+        };
         Ok(Branches {
             base: tip(view.refs(), &pull.base_branch),
-            head: refs.and_then(|refs| tip(refs, &pull.head_branch)),
+            head,
             source,
             stop_reason,
             view,
@@ -331,7 +336,8 @@ impl Pulls {
                 let (is_forced, commits) =
                     self.pushed_commits(repository, old.head(), &new).await?;
                 batch.push(self.add_revision(&new, pushers.only, is_forced));
-                let (old, new) = (old.head().to_string(), new.head().to_string());
+                let is_forced = is_forced || old.is_purged();
+                let (old, new) = (old.recorded_head().to_string(), new.head().to_string());
                 changes.push((
                     actor,
                     Change::HeadPushed {

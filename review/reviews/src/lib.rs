@@ -13,6 +13,7 @@ mod anchor;
 mod api;
 mod carry;
 pub mod conditions;
+mod content_purge;
 mod diff_position;
 mod edits;
 mod error;
@@ -39,6 +40,8 @@ use std::sync::Arc;
 
 use domain::Repository;
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use git_pack::ReadError;
@@ -116,6 +119,20 @@ impl Module for Reviews {
         registry
             .subscribe("reviews", self.clone(), carry::after_force_push)
             .when(carry::is_force_push);
+        registry
+            .subscribe(
+                "reviews_cleanup",
+                self.db().clone(),
+                content_purge::delete_of_pull,
+            )
+            .when(|it| it.deleted_pull().is_some());
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![
+            Arc::new(self.clone()),
+            rows_step(&self.state().forge, content_purge::BOT_REVIEWS),
+        ]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -3,6 +3,7 @@
 mod admin;
 mod changes;
 mod config;
+mod content_purge;
 mod freshness;
 mod graph;
 mod import;
@@ -22,6 +23,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::routes;
 use frontend_core::routing::{ApiRouter, extension, get, post};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
@@ -118,6 +121,10 @@ impl Module for Advisories {
 
     async fn run_background(&self) {
         self.start_indexing().await;
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![rows_step(&self.findings.state.forge, content_purge::COPIES)]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -7,6 +7,7 @@
 mod action;
 mod analyses;
 mod api;
+mod content_purge;
 mod export;
 pub mod limits;
 mod model;
@@ -22,6 +23,8 @@ use std::sync::Arc;
 use axum::Router;
 use domain::repositories::PurgeStep;
 use frontend_core::admission::Admission;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::routes;
 use frontend_core::routing::{ApiRouter, extension, get};
 use frontend_core::{AppState, Module};
@@ -108,6 +111,10 @@ impl Module for SarifModule {
 
     fn register_jobs(&self, registry: &mut Registry) {
         uploads::register(self, registry);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![rows_step(&self.findings.state.forge, content_purge::COPIES)]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

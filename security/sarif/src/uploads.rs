@@ -49,7 +49,7 @@ CREATE INDEX security_sarif_uploads_age ON security_sarif_uploads (created_at)",
     ), ("analyses", analyses::TABLE)],
 };
 
-const BLOB_KIND: &str = "sarif";
+pub(crate) const BLOB_KIND: &str = "sarif";
 const PENDING: &str = "FROM security_sarif_uploads WHERE repository_id = $1 AND status = 'pending'";
 /// The attempts after which an upload fails, so that it cannot hold up later ones.
 const ATTEMPTS: u32 = 5;

@@ -156,7 +156,7 @@ async fn edit(
     cx.issue_model(cx.edit(edit).await?).await.map(created)
 }
 
-/// Deletes an issue for good.
+/// Deletes an issue or a pull request for good.
 #[utoipa::path(
     delete, path = "/repos/{owner}/{repo}/issues/{index}", operation_id = "issueDelete",
     responses((status = 204)),

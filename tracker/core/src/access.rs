@@ -190,10 +190,9 @@ impl Issue {
             edit: Post::body(self).authorize_edit(viewer, repository).is_ok(),
             triage: self.authorize(viewer, repository, Action::Triage).is_ok(),
             manage: self.authorize(viewer, repository, Action::Write).is_ok(),
-            delete: !self.is_pull
-                && self
-                    .authorize(viewer, repository, Action::Administer)
-                    .is_ok(),
+            delete: self
+                .authorize(viewer, repository, Action::Administer)
+                .is_ok(),
         }
     }
 

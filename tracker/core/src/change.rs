@@ -29,6 +29,16 @@ pub struct IssueChanged {
     pub mentioned: Vec<AccountId>,
 }
 
+impl IssueChanged {
+    /// Returns the number of the pull request, if the change deleted one.
+    pub fn deleted_pull(&self) -> Option<u64> {
+        match &self.change {
+            Change::Deleted { issue } if issue.is_pull => Some(issue.number),
+            _ => None,
+        }
+    }
+}
+
 impl Event for IssueChanged {
     const NAME: &'static str = "issue.changed";
 

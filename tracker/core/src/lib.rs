@@ -26,6 +26,7 @@ mod cleanup;
 mod comments;
 mod completion;
 mod condition;
+mod content_purge;
 mod download;
 mod error;
 mod filter;
@@ -63,6 +64,8 @@ use axum::extract::rejection::ExtensionRejection;
 use axum::{Extension, Router};
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::request::BaseUrl;
 use frontend_core::routing::{extension, get};
 use frontend_core::setup::RepositorySetup;
@@ -83,6 +86,7 @@ pub use cleanup::{delete_some, run_round};
 pub use comments::CommentEdit;
 pub use completion::Completion;
 pub use condition::{Condition, Measure, TextField};
+pub use content_purge::{MessageLines, redact_comments};
 pub use error::TrackerError;
 pub use filter::{
     CommentOrder, IssueFilter, Match, MilestoneFilter, MilestoneSort, Period, Sort, StateCounts,
@@ -90,6 +94,7 @@ pub use filter::{
 pub use input::{
     line as validate_line, name_key, required as validate_required, text as validate_text,
 };
+pub use issues::manage::PullCleanup;
 pub use issues::names::{ForbiddenTriage, LabelKey, MissingLabels};
 pub use issues::transfer::TransferStep;
 pub use issues::{IssueParts, PreparedPull, has_draft_prefix, set_pull_key, update_pull_key};
@@ -130,6 +135,7 @@ pub const SCHEMA: Schema = Schema {
             "CREATE INDEX issue_attachments_created ON issue_attachments (created, id)",
         ),
         ("copied revisions", search::MIGRATION),
+        ("timeline entries by source", content_purge::MIGRATION),
     ],
 };
 
@@ -254,6 +260,13 @@ impl Module for Tracker {
 
     fn repository_setup(&self) -> Option<Arc<dyn RepositorySetup>> {
         Some(Arc::new(self.clone()))
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![
+            Arc::new(self.clone()),
+            rows_step(&self.state.forge, content_purge::WAITING_CHANGES),
+        ]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

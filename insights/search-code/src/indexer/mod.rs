@@ -5,6 +5,7 @@
 
 mod contents;
 mod directory;
+mod erase;
 mod feed;
 mod listing;
 mod repository;
@@ -45,6 +46,8 @@ pub(crate) struct Indexer {
     publishing: AsyncMutex<()>,
     /// Shared by those who add contents; exclusive to remove the contents that no file has.
     contents: RwLock<()>,
+    /// Shared by those who index a repository; exclusive to erase purged content.
+    indexing: RwLock<()>,
     /// Its part of the disk budget.
     budget: AtomicU64,
     needs_compaction: AtomicBool,
@@ -70,6 +73,7 @@ impl Indexer {
             opening: AsyncMutex::default(),
             publishing: AsyncMutex::default(),
             contents: RwLock::default(),
+            indexing: RwLock::default(),
             budget: AtomicU64::new(u64::MAX),
             needs_compaction: AtomicBool::new(false),
             schedule: Mutex::default(),
@@ -149,6 +153,7 @@ impl Indexer {
     }
 
     async fn process(&self, ticket: Ticket) -> Result<()> {
+        let _shared = self.indexing.read().await;
         let result = Box::pin(self.index_repository(ticket)).await;
         self.discard_after(&result);
         let outcome = result.as_ref().map_or(Outcome::Failed, Clone::clone);

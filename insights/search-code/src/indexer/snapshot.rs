@@ -47,6 +47,12 @@ impl Indexer {
         Ok(snapshots.collect())
     }
 
+    /// Erases the stored snapshots. The caller holds `publishing`.
+    pub(super) async fn discard_snapshots(&self) -> Result<()> {
+        let holders = Vec::from_iter(self.snapshots().await?.into_iter().map(|it| it.holder));
+        Ok(self.state.forge.blobs.discard(KIND, &holders).await?)
+    }
+
     /// Downloads the snapshot to `path`, if there is one that fits.
     pub(super) async fn load_snapshot(&self, path: &Path) -> Result<()> {
         let blobs = &self.state.forge.blobs;

@@ -117,6 +117,9 @@ impl Writer<'_> {
         // FTS5 is fastest with rising ids, and without other writes in between.
         files.sort_unstable();
         files.dedup();
+        if !files.is_empty() {
+            self.set_mark(super::IS_ERASED, 0)?;
+        }
         for &id in &files {
             let mark = "INSERT OR IGNORE INTO unreferenced SELECT content FROM files WHERE id = ?1";
             self.execute(mark, [id])?;

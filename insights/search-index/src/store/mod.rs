@@ -25,6 +25,13 @@ pub(crate) const BLOCK_BITS: u32 = 8;
 /// The low bits of a symbol's id, which number the symbols of one content.
 pub(crate) const SYMBOL_BITS: u32 = 16;
 
+/// Merges the full-text indexes, which drops the entries of deleted rows.
+const OPTIMIZE: &str = "INSERT INTO block_grams (block_grams) VALUES ('optimize'); \
+    INSERT INTO path_grams (path_grams) VALUES ('optimize')";
+
+/// The mark that is 1 from [`Index::erase_deleted`] until the next file is removed.
+const IS_ERASED: &str = "is_erased";
+
 /// An index of files in repositories. Searches see its last commit, and never wait for a write.
 #[derive(Debug)]
 pub struct Index {
@@ -141,6 +148,25 @@ impl Index {
         Ok(has_freed)
     }
 
+    /// Rewrites the file and empties its log, so that neither has a trace of deleted code. Like
+    /// [`compact`](Self::compact), it must not run while contents are added. Searches continue.
+    pub fn erase_deleted(&self) -> Result<()> {
+        if self.mark(IS_ERASED)? == 1 {
+            return Ok(());
+        }
+        while self.write(|writer| writer.remove_unreferenced())? {}
+        let writer = lock(&self.writer);
+        writer.execute_batch(OPTIMIZE)?;
+        writer.execute_batch("VACUUM")?;
+        let is_busy: bool =
+            writer.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
+        if is_busy {
+            let busy = rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_BUSY);
+            return Err(rusqlite::Error::SqliteFailure(busy, None).into());
+        }
+        Writer { db: &writer }.set_mark(IS_ERASED, 1)
+    }
+
     /// Writes a copy that has no trace of deleted code, or of the repositories that may not be exported.
     pub fn export(&self, target: &Path) -> Result<()> {
         let vacuum = "VACUUM INTO ?1";
@@ -156,10 +182,7 @@ impl Index {
             Ok(())
         })?;
         while copy.write(|writer| writer.remove_unreferenced())? {}
-        lock(&copy.writer).execute_batch(
-            "INSERT INTO block_grams (block_grams) VALUES ('optimize'); \
-             INSERT INTO path_grams (path_grams) VALUES ('optimize')",
-        )?;
+        lock(&copy.writer).execute_batch(OPTIMIZE)?;
         while copy.compact()? {}
         // Unlike closing, this reports a failure to move the log into the file.
         lock(&copy.writer).execute_batch("PRAGMA journal_mode = DELETE")?;

@@ -131,7 +131,7 @@ async fn start_own_code(
         true => mergeability == Mergeability::Conflicts || pull.refusal.is_some(),
         false => is_default_type(event),
     };
-    if is_skipped {
+    if is_skipped || pull.is_purged() {
         return Ok(());
     }
     let (view, head) = (triggers.view(repository).await?, pull.head());

@@ -9,6 +9,7 @@ mod last_push;
 mod methods;
 mod organizations;
 mod queue;
+mod removal;
 mod requirements;
 mod signing;
 mod squash;

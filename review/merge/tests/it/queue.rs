@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::review_merge::World;
 
 /// Starts with a queue on `main`, in which bob has put a pull request for each branch.
-async fn start(branches: &[&str]) -> World {
+pub(super) async fn start(branches: &[&str]) -> World {
     let world = World::start().await;
     let rule = json!({
         "enable_merge_queue": true,
@@ -33,7 +33,7 @@ async fn start(branches: &[&str]) -> World {
 impl World {
     /// Runs the jobs, and returns the commits under test. Checks that these are the entries, that
     /// each builds on the one before, and that exactly their branches exist.
-    async fn groups(&self, numbers: &[u64]) -> Vec<String> {
+    pub(super) async fn groups(&self, numbers: &[u64]) -> Vec<String> {
         self.forge.run_jobs().await;
         let entries: Vec<Value> = serde_json::from_value(self.get("/merge_queue").await).unwrap();
         assert_eq!(

@@ -41,7 +41,7 @@ CREATE INDEX dependency_sboms_repository ON dependency_sboms (repository_id, nam
 
 /// The start of the path under which the packages of an SBOM are listed.
 pub(crate) const PATH_PREFIX: &str = "sbom:";
-const BLOB_KIND: &str = "sbom";
+pub(crate) const BLOB_KIND: &str = "sbom";
 /// The most commits that are searched for the latest SBOM of a name.
 const SEARCHED_COMMITS: usize = 5000;
 

@@ -14,6 +14,8 @@ use std::sync::Arc;
 
 use domain::repositories::PurgeStep;
 use frontend_core::Module;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use platform_db::{Db, Schema};
 use platform_jobs::Registry;
 use review_findings::Findings;
@@ -62,6 +64,13 @@ impl Module for Updates {
             .when(|it| {
                 it.is_pull && matches!(it.change, Change::Closed { .. } | Change::Merged { .. })
             });
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![rows_step(
+            &self.findings.state.forge,
+            crate::content_purge::OF_UPDATES,
+        )]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

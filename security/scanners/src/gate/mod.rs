@@ -1,6 +1,7 @@
 //! The security gate before deployments: it scans the deployed commit, on any branch or tag.
 
 mod api;
+mod content_purge;
 mod scan;
 
 use std::collections::HashSet;
@@ -12,6 +13,8 @@ use ci_engine::{DeploymentGate, Engine, Json, Verdict};
 use domain::repositories::PurgeStep;
 use domain::{DbError, Repository, RepositoryKey};
 use frontend_core::Module;
+use frontend_core::content_purge::ContentPurgeStep;
+use frontend_core::purge_steps::rows_step;
 use frontend_core::routing::{ApiRouter, extension};
 use platform_db::{Batch, Schema, SqlBuilder, sql};
 use platform_jobs::{Job, JobError, Progress, Registry};
@@ -234,6 +237,10 @@ impl Module for GateModule {
 
     fn register_jobs(&self, registry: &mut Registry) {
         registry.register(self.clone(), Self::scan_commit);
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![rows_step(&self.findings.state.forge, content_purge::COPIES)]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -1,8 +1,10 @@
-//! Pinning and deleting issues.
+//! Pinning and deleting issues and pull requests.
 
 use domain::audit::Event;
 use domain::{Action, Repository, Viewer};
+use futures_util::future::BoxFuture;
 use platform_db::{Batch, Guard, Statement, sql};
+use platform_jobs::{JobError, Progress};
 
 use crate::access::{authorize, authorize_participant};
 use crate::cleanup::CleanUp;
@@ -11,7 +13,14 @@ use crate::limits::PINS;
 use crate::query::{concat, has_room};
 use crate::record::count_open;
 use crate::search::reindex;
-use crate::{Change, Issue, IssueDetails, IssueId, Kind, Tracker, TrackerError};
+use crate::{Change, Issue, IssueChanged, IssueDetails, IssueId, Kind, Tracker, TrackerError};
+
+/// The [extension](Tracker::add_extension) that deletes a deleted pull request's refs before the request ends. Its
+/// module also subscribes to the event, so a failure only delays that.
+#[derive(Clone, Copy, Debug)]
+pub struct PullCleanup(pub fn(Tracker, IssueChanged) -> CleanupFuture);
+
+type CleanupFuture = BoxFuture<'static, Result<Progress, JobError>>;
 
 /// Returns the condition that an issue is among a repository's pinned ones of a kind.
 fn is_pinned(repository: &Repository, kind: Kind) -> Statement {
@@ -141,7 +150,7 @@ impl Tracker {
             .await?)
     }
 
-    /// Deletes an issue for good. Its number is not used again.
+    /// Deletes an issue or a pull request for good. Its number is not used again.
     #[boxed::future]
     pub async fn delete_issue(
         &self,
@@ -151,28 +160,32 @@ impl Tracker {
     ) -> Result<()> {
         issue.authorize(viewer, repository, Action::Administer)?;
         let actor = authorize_participant(viewer, repository, issue.kind())?;
-        if issue.is_pull {
-            return Err(TrackerError::invalid(
-                "index",
-                "a pull request cannot be deleted: close it instead",
-            ));
-        }
         let mut batch = Batch::from(close_gap(repository, issue));
         batch.extend(count_open(issue, -1, false));
         reindex(&self.db, &mut batch, issue.id);
         let delete = "DELETE FROM issues WHERE id = $1 AND repository_id + 0 = $2";
         batch.push(sql!(delete, issue.id, repository.key).guarded(Guard::Rows(1)));
         self.start_clean_up(&mut batch, CleanUp::Issue(issue.id))?;
-        let audit =
-            Event::for_repository("issue.delete", repository).detail("number", issue.number);
+        let audit = match issue.is_pull {
+            true => Event::for_repository("pull_request.delete", repository),
+            false => Event::for_repository("issue.delete", repository),
+        };
+        let audit = audit.detail("number", issue.number);
         batch.push(audit.statement(&self.db));
         let change = Change::Deleted {
             issue: Box::new(issue.clone()),
         };
-        self.append(&mut batch, &self.event(issue, actor, change))?;
+        let event = self.event(issue, actor, change);
+        self.append(&mut batch, &event)?;
         match self.db.execute(batch).await {
-            Err(error) if error.failed_guard().is_some() => Err(TrackerError::NotFound),
-            result => Ok(result.map(drop)?),
+            Err(error) if error.failed_guard().is_some() => return Err(TrackerError::NotFound),
+            result => drop(result?),
         }
+        if let Some(PullCleanup(clean_up)) = self.extension().filter(|_| issue.is_pull)
+            && let Err(error) = clean_up(self.clone(), event).await
+        {
+            tracing::warn!(%error, "cannot delete a pull request's refs, retrying in a job");
+        }
+        Ok(())
     }
 }

@@ -4,7 +4,7 @@ mod create;
 mod edit;
 mod filter_sql;
 mod list;
-mod manage;
+pub(crate) mod manage;
 pub(crate) mod names;
 mod parts;
 mod read;

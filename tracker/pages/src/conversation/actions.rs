@@ -54,8 +54,12 @@ pub(crate) async fn apply(
 ) -> Result {
     let error = match Box::pin(run(&page, user.id, &action, &input)).await {
         Ok(()) if action == "delete" => {
-            return Ok(redirect(page.context.path("issues"))
-                .success("The issue was deleted.")
+            let (list, message) = match page.parts().3.is_pull {
+                true => ("pulls", "The pull request was deleted."),
+                false => ("issues", "The issue was deleted."),
+            };
+            return Ok(redirect(page.context.path(list))
+                .success(message)
                 .into_response());
         }
         Ok(()) => return Ok(redirect(page.path()).into_response()),

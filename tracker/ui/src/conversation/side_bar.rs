@@ -300,9 +300,12 @@ impl Conversation {
                     @if !issue.is_pull { (Button::link("Transfer issue", self.action_path("transfer")).icon(icons::LuArrowRight).quiet().small()) }
                 }
                 @if self.permissions.delete {
-                    (Confirm::new(visitor, self.action_path("delete"), "Delete issue")
-                        .message("The issue, its comments and its attachments are deleted for good.")
-                        .trigger(button("Delete issue", icons::LuTrash2).danger()))
+                    (Confirm::new(visitor, self.action_path("delete"), format!("Delete {noun}"))
+                        .message(match issue.is_pull {
+                            true => "The pull request, its refs, reviews, comments and attachments are deleted for good. Its branch stays.",
+                            false => "The issue, its comments and its attachments are deleted for good.",
+                        })
+                        .trigger(button(&format!("Delete {noun}"), icons::LuTrash2).danger()))
                 }
             }
         }

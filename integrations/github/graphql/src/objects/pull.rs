@@ -77,7 +77,7 @@ impl Object for PullNode {
             "baseRefOid" => analysis.base.into(),
             "baseRepository" => Value::Link(Link::Repository, self.repository.key.0),
             "headRefName" => pull.head_branch.as_str().into(),
-            "headRefOid" => pull.head().into(),
+            "headRefOid" => pull.recorded_head().into(),
             "isCrossRepository" => pull.is_from_fork().into(),
             "maintainerCanModify" => (pull.is_from_fork() && pull.allow_maintainer_edit).into(),
             "additions" => analysis.additions.into(),

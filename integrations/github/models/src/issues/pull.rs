@@ -263,7 +263,11 @@ impl PullRequest {
                 merge_commit_sha: merge_commit.map(|it| it.to_string()),
                 requested_reviewers: requested.users,
                 requested_teams: requested.teams,
-                head: branch(pull.head_repository, &pull.head_branch, pull.head()),
+                head: branch(
+                    pull.head_repository,
+                    &pull.head_branch,
+                    pull.recorded_head(),
+                ),
                 base: branch(repository.key, &pull.base_branch, pull.analysis.base),
                 links,
                 auto_merge: auto.map(|it| AutoMerge::new(it, &accounts, urls)),
