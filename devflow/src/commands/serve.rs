@@ -42,7 +42,8 @@ async fn serve(mut config: Config, is_attached: bool) -> anyhow::Result<()> {
     alone.storage.register_metrics(&mut registry);
     let orders = socket::listen(directory.path())?;
     let tier = Tier {
-        domains: config.frontend.domains.clone(),
+        frontend: config.frontend.clone(),
+        data: config.data.clone(),
         storage: alone.storage.clone(),
         links: alone.links.clone(),
         runtime: runtime.clone(),

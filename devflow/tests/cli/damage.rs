@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use chunking::BlobId;
 use jepsen::harness::{ADMINISTRATOR as OWNER, PASSWORD, Process};
@@ -239,6 +240,46 @@ async fn lost_content_is_named_stops_no_backup_and_is_repaired_from_one() {
     for file in &files {
         assert!(file.is_intact(address).await, "{}", file.name);
     }
+}
+
+#[tokio::test]
+async fn a_repository_that_was_repacked_after_its_backup_is_repaired_with_its_newer_commits() {
+    let sandbox = Sandbox::new();
+    let (mut server, address) = serve(&sandbox, "data");
+    let files = store(address).await;
+    let files = &files[4..];
+    sandbox.run("admin backup @/backups --data @/data --encryption-key include");
+    let (api, json) = (format!("/api/v1/repos/{OWNER}/app"), "application/json");
+    let newer = json!({"content": "bmV3ZXI="});
+    post(address, &format!("{api}/contents/newer"), json, newer).await;
+    let repack = Request::new("POST", &format!("{api}/maintenance"));
+    send(address, repack.body(json, r#"{"extent":"full"}"#)).await;
+    let is_repacked = async || {
+        let metrics = send(address, Request::get("/metrics")).await;
+        metrics.text().contains(r#"outcome="replaced"} 1"#)
+    };
+    let repacked = async {
+        while !is_repacked().await {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), repacked)
+        .await
+        .unwrap();
+    server.stop().unwrap();
+    damage(&sandbox, files);
+
+    let (_server, address) = serve(&sandbox, "data");
+    assert!(!files[0].is_intact(address).await);
+    assert_names(
+        &sandbox,
+        "admin repair @/backups --data @/data",
+        true,
+        files,
+    );
+    assert!(files[0].is_intact(address).await);
+    let newer = send(address, Request::get(&format!("{api}/raw/newer"))).await;
+    assert_eq!(newer.text(), "newer");
 }
 
 #[tokio::test]

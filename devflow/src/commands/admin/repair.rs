@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use anyhow::ensure;
 use backup::Progress;
+use git_store::GitStore;
+use prometheus_client::registry::Registry;
 use serde::{Deserialize, Serialize};
 
 use super::request::{self, Tier};
@@ -31,8 +33,18 @@ impl Request {
     ) -> anyhow::Result<String> {
         let (source, rate) = self.0.open(&tier.runtime).await?;
         let (forge, nodes) = (tier.forge(), Nodes::new(Arc::clone(&tier.links)));
+        // A running frontend holds the lock of its own cache.
+        let (cache, mut settings) = (tempfile::tempdir_in(&tier.data)?, tier.frontend.clone());
+        settings.cache_directory = cache.path().to_owned();
+        let git = GitStore::open(
+            settings.validate()?.git_store(),
+            forge.clone(),
+            Arc::clone(&tier.storage),
+            tier.runtime.clone(),
+            git_store::Metrics::register(&mut Registry::default()),
+        )?;
         let [before, after] =
-            integrations_backups::repair(&forge, &nodes, (&source, rate), progress).await?;
+            integrations_backups::repair((&forge, &git), &nodes, (&source, rate), progress).await?;
         let (before, left) = (before.names(), after.names());
         let repaired = before
             .difference(&left)
@@ -40,7 +52,7 @@ impl Request {
         let repaired = String::from_iter(repaired);
         ensure!(
             left.is_empty(),
-            "some content is still lost\n{repaired}{}push or publish these again; an older backup may have a repository in other packs: restore it with --repository and --as, and push from that copy",
+            "some content is still lost\n{repaired}{}push or publish these again",
             String::from_iter(left.iter().map(|it| format!("LOST {it}\n")))
         );
         Ok(format!(

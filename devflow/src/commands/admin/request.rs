@@ -1,6 +1,6 @@
 //! Runs a command on the site of a data directory: a cluster, a running `devflow serve`, or a stopped one.
 
-use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use backup::Progress;
@@ -22,8 +22,10 @@ pub(crate) struct Tier {
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) links: Arc<dyn Links>,
     pub(crate) runtime: Runtime,
-    /// The site's `frontend.domains`.
-    pub(crate) domains: BTreeMap<String, u64>,
+    /// The site's `frontend` settings.
+    pub(crate) frontend: frontend_core::config::Config,
+    /// The data directory.
+    pub(crate) data: PathBuf,
 }
 
 impl Tier {
@@ -111,7 +113,8 @@ pub(super) async fn run(config: &Config, request: Request) -> anyhow::Result<Str
         storage,
         links,
         runtime: runtime.clone(),
-        domains: config.frontend.domains.clone(),
+        frontend: config.frontend.clone(),
+        data: config.data.clone(),
     };
     if identity::directory(&config.data).exists() {
         let (settings, links) = (

@@ -42,7 +42,7 @@ impl Request {
         let (source, rate) = self.source.open(&tier.runtime).await?;
         // The owners' domains are read from the cached map.
         tier.storage.map().await?;
-        let domains = (tier.domains.iter())
+        let domains = (tier.frontend.domains.iter())
             .map(|(owner, domain)| (owner.to_ascii_lowercase(), DedupDomain(*domain)));
         let forge = tier.forge().with_domains(domains.collect());
         Ok(report(

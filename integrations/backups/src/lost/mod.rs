@@ -3,6 +3,7 @@
 //! A search follows a read that has found a loss, a repair, and a change in the nodes' count of lost chunks.
 
 mod names;
+mod repacked;
 mod repair;
 
 use std::collections::BTreeSet;

@@ -9,13 +9,15 @@ use backup::{
 };
 use chunking::Manifest;
 use domain::Forge;
+use git_serve::RepositoryError;
+use git_store::GitStore;
 use platform_blobs::{BlobError, Expected, WriteOptions};
 use platform_db::DbError;
-use storage_node_api::DedupDomain;
 use storage_node_api::content::batches;
 use storage_node_api::limits::PUT_BATCH_BYTES;
+use storage_node_api::{BlobOwner, DedupDomain};
 
-use super::Losses;
+use super::{Losses, repacked};
 
 /// The reason why a repair has stopped. Running it again continues it.
 #[derive(Debug, thiserror::Error)]
@@ -35,6 +37,12 @@ pub enum RepairError {
     /// A file could not be stored.
     #[error(transparent)]
     Blob(#[from] BlobError),
+    /// A backup's pack could not be written to the disk.
+    #[error("write a pack of the backup to a temporary file")]
+    Io(#[from] std::io::Error),
+    /// A repository could not be repaired.
+    #[error(transparent)]
+    Repository(#[from] RepositoryError),
     /// A query or batch failed.
     #[error(transparent)]
     Db(#[from] DbError),
@@ -43,7 +51,7 @@ pub enum RepairError {
 /// Takes what is lost from any backup of a destination. Returns the losses before and after.
 // Not boxed: the futures of `backup` are not `Send`.
 pub async fn repair(
-    forge: &Forge,
+    (forge, git): (&Forge, &GitStore),
     holders: &dyn Holders,
     (source, rate): (&Destination, Arc<Rate>),
     progress: &dyn Progress,
@@ -76,8 +84,14 @@ pub async fn repair(
     for blob in &lost {
         files.remove(&(blob.domain, blob.blob));
     }
-    let count = files.len();
-    for (id, _) in backups.iter().rev().filter(|it| it.1.is_ok()) {
+    let newest_first = Vec::from_iter(
+        backups
+            .iter()
+            .rev()
+            .filter(|it| it.1.is_ok())
+            .map(|it| it.0),
+    );
+    for id in &newest_first {
         if files.is_empty() {
             break;
         }
@@ -95,7 +109,25 @@ pub async fn repair(
             }
         }
     }
-    if files.len() < count {
+    let blobs = BTreeSet::from_iter(lost.iter().map(|it| it.blob));
+    let repositories = lost.iter().filter_map(|it| match it.owner {
+        BlobOwner::Repository(id) => Some(id),
+        BlobOwner::Named(_) => None,
+    });
+    for id in BTreeSet::from_iter(repositories) {
+        let found = match forge.repositories.by_storage(id).await? {
+            None => forge.repositories.wiki_by_storage(id).await?,
+            found => found,
+        };
+        if let Some(repository) = found {
+            progress.say(&format!(
+                "searching older packs of {}",
+                repository.full_name()
+            ));
+            repacked::repair(git, &repository, (source, &rate, &newest_first), &blobs).await?;
+        }
+    }
+    if !lost.is_empty() {
         (_, after) = search().await?;
         after.record(forge).await?;
     }

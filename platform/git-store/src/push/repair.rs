@@ -1,4 +1,4 @@
-//! Repairs a repository that has lost a pack, from a push and from the pack's remains.
+//! Repairs a repository that has lost a pack, from a push or a backup, and from the pack's remains.
 //!
 //! Recovered objects are added as new packs, so several pushes can each bring a part. They are only
 //! objects that the refs already reach, and no ref moves, so the push checks do not apply. A lost
@@ -8,7 +8,9 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
+use domain::{Action, Repository, Viewer};
 use git_id::{ObjectId, RefName};
 use git_pack::{ReceivedPack, RecoverError, Recovered};
 use git_serve::{CommitError, Reference, RepositoryError};
@@ -22,10 +24,10 @@ use storage_node_api::{ReadPoint, RequestId};
 
 use super::propose::Proposal;
 use super::session::{PushContext, UploadState, not_stored};
-use crate::CacheError;
 use crate::cache::{Quarantine, Survey};
 use crate::limits::{MAX_REPLACED_PACKS, REPAIR_ROUNDS, RETRY_DELAY};
 use crate::storage_repository::repository_error;
+use crate::{Authorization, CacheError, GitStore, PushOrigin};
 
 /// An error during a repair. What was recovered before it is kept.
 #[derive(Debug, thiserror::Error)]
@@ -68,6 +70,30 @@ impl From<RepairError> for RepositoryError {
 /// Returns whether a ref is a pull request's test merge, which no clone has and the server computes again.
 fn is_test_merge(name: &RefName) -> bool {
     name.as_str().starts_with("refs/pull/") && name.as_str().ends_with("/merge")
+}
+
+impl GitStore {
+    /// Takes a repository's lost objects from other pack files. Returns whether all its refs are complete.
+    #[boxed::future]
+    pub async fn repair_from(
+        &self,
+        repository: &Repository,
+        packs: &[PathBuf],
+    ) -> Result<bool, RepositoryError> {
+        let authorization = Authorization {
+            forge: self.forge.clone(),
+            viewer: Viewer::Anonymous,
+            repository: repository.key,
+            unit: repository.git_unit(),
+            action: Action::Write,
+            read_at: Duration::ZERO,
+            confirmation: None,
+        };
+        let opened = self.open_for_push(repository, authorization);
+        let context = opened.with_origin(PushOrigin::Server).repair_context();
+        let context = context.ok_or(RepositoryError::Lost)?;
+        Ok(context.repair_from(packs).await?.is_empty())
+    }
 }
 
 impl PushContext {
@@ -121,9 +147,14 @@ impl PushContext {
         &self,
         pushed: Option<&ReceivedPack>,
     ) -> Result<Vec<RefName>, RepairError> {
+        self.repair_from(&Vec::from_iter(pushed.map(|it| it.pack.clone())))
+            .await
+    }
+
+    async fn repair_from(&self, packs: &[PathBuf]) -> Result<Vec<RefName>, RepairError> {
         let mut last_error = RepairError::Busy;
         for _ in 0..REPAIR_ROUNDS {
-            match Box::pin(self.repair_once(pushed)).await {
+            match Box::pin(self.repair_once(packs)).await {
                 Ok(Some(incomplete)) => return Ok(incomplete),
                 Ok(None) => {}
                 Err(error @ RepairError::Commit(domain::CommitError::Refused(_))) => {
@@ -138,10 +169,7 @@ impl PushContext {
 
     /// Takes one step: adds recovered packs, deletes lost test merges, or drops the lost packs. Returns the incomplete refs
     /// once there is no step left.
-    async fn repair_once(
-        &self,
-        pushed: Option<&ReceivedPack>,
-    ) -> Result<Option<Vec<RefName>>, RepairError> {
+    async fn repair_once(&self, packs: &[PathBuf]) -> Result<Option<Vec<RefName>>, RepairError> {
         let (cache, entry) = (&self.cache, &self.entry);
         let survey = cache.survey(entry).await?;
         if survey.lost.is_empty() {
@@ -157,10 +185,11 @@ impl PushContext {
             Arc::new(cache.quarantine().await?),
             Vec::from_iter(refs.snapshot.tips()),
         );
-        let sources = Vec::from_iter(pushed.map(|it| it.pack.clone()));
-        let mut recovered = self.recover(&survey, sources, &tips, &scratch).await?;
+        let mut recovered = self
+            .recover(&survey, packs.to_vec(), &tips, &scratch)
+            .await?;
         if recovered.packs.is_empty() && !recovered.incomplete.is_empty() {
-            let mut sources = Vec::from_iter(pushed.map(|it| it.pack.clone()));
+            let mut sources = packs.to_vec();
             for pack in &survey.lost {
                 sources.push(cache.download_remains(entry, pack, scratch.path()).await?);
             }
@@ -172,11 +201,11 @@ impl PushContext {
         if recovered.packs.is_empty() && !incomplete.iter().all(|it| is_test_merge(&it.name)) {
             return Ok(Some(incomplete.iter().map(|it| it.name.clone()).collect()));
         }
-        if !self
-            .pusher
-            .authorization
-            .is_still_granted(&*cache.runtime.clock)
-            .await?
+        let authorization = &self.pusher.authorization;
+        if self.pusher.origin != PushOrigin::Server
+            && !authorization
+                .is_still_granted(&*cache.runtime.clock)
+                .await?
         {
             return Err(RepairError::Denied);
         }
