@@ -11,6 +11,7 @@ use git_store::{BranchDelegation, PushCheck};
 use platform_db::Schema;
 use prometheus_client::registry::Registry;
 
+use crate::content_purge::ContentPurgeStep;
 use crate::routing::ApiRouter;
 use crate::setup::RepositorySetup;
 use crate::{AppState, HelpLookup, NavigationEntry};
@@ -80,6 +81,11 @@ pub trait Module: Debug + Send + Sync {
 
     /// Returns the steps that remove the module's data when a repository is erased.
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
+        Vec::new()
+    }
+
+    /// Returns the steps that remove the module's copies of commits and files that are purged from a repository.
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
         Vec::new()
     }
 
