@@ -9,11 +9,11 @@ use platform_jobs::{Job, Progress, Registry};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use storage_node_api::order::{Command, Refusal};
-use storage_node_api::{BlobOwner, OwnerId, Slot};
+use storage_node_api::{BlobOwner, DedupDomain, OwnerId, Slot};
 
 use crate::convert::forget_recipes;
 use crate::limits::{COLLECT_BATCH, COLLECT_CONCURRENCY, SHORT_GRACE};
-use crate::schema::from_hex;
+use crate::schema::{digest_value, domain_value, from_hex};
 use crate::session::close_session;
 use crate::{BlobError, Blobs};
 
@@ -24,6 +24,15 @@ pub struct Collected {
     pub sessions: u64,
     /// Owner records that were removed from the storage tier.
     pub blobs: u64,
+}
+
+/// The result of [`Blobs::collect_now`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Removal {
+    /// The blobs that stay, because they have a reference.
+    pub kept: Vec<BlobId>,
+    /// Whether a backup delays the removal of others. Repeat the call until it is false.
+    pub is_pending: bool,
 }
 
 /// The cron job. Each run handles one batch.
@@ -64,6 +73,37 @@ impl Blobs {
             == Progress::More
         {}
         Ok(collected)
+    }
+
+    /// Collects those of `digests` that have no reference, with their recipes, without a grace period. Other released
+    /// blobs get the shortest one, because the parts of a resumable upload hold the same chunks.
+    #[boxed::future]
+    pub async fn collect_now(
+        &self,
+        domain: DedupDomain,
+        digests: &[BlobId],
+    ) -> Result<Removal, BlobError> {
+        let (db, mut removal) = (&self.0.db, Removal::default());
+        for digests in digests.chunks(COLLECT_BATCH as usize) {
+            let select = |head: Statement| {
+                let digests = digests.iter().copied().map(digest_value);
+                SqlBuilder::new(head).push_in("sha256", digests).build()
+            };
+            let in_domain = |column: &str| {
+                let head = format!("SELECT {column} FROM blobs WHERE domain = $1 AND");
+                select(sql!(head, domain_value(domain)))
+            };
+            let ids: Vec<i64> = db.fetch_all(in_domain("id")).await?;
+            // The parts of their recipes count as released long ago, so that any later pass takes them.
+            self.bury(&ids, Timestamp(u64::MAX), Timestamp(0)).await?;
+            self.collect_released(Duration::ZERO).await?;
+            for digest in db.fetch_all::<String>(in_domain("sha256")).await? {
+                removal.kept.push(BlobId::from_bytes(from_hex(&digest)?));
+            }
+            let buried = select(sql!("SELECT count(*) FROM blob_tombstones WHERE"));
+            removal.is_pending |= db.fetch_one::<u64>(buried).await? > 0;
+        }
+        Ok(removal)
     }
 
     /// Returns the size of the released blobs that wait for collection, and the end of the last grace period.
@@ -143,7 +183,6 @@ impl Blobs {
     }
 
     /// Replaces idle rows without references by tombstones; returns how many rows it examined.
-    /// The batch checks every condition again, so the query may be arbitrarily old.
     async fn bury_idle(&self, short_grace: Option<Duration>) -> Result<u64, BlobError> {
         let db = &self.0.db;
         let cutoff = self.cutoff(short_grace.unwrap_or(self.0.config.grace));
@@ -154,12 +193,24 @@ impl Blobs {
             short_grace.is_some(),
         );
         let ids: Vec<i64> = db.fetch_all(query).await?;
+        self.bury(&ids, cutoff, db.now()).await?;
+        Ok(ids.len() as u64)
+    }
+
+    /// Replaces those rows by tombstones that have had no reference since `cutoff`, and releases the parts of their
+    /// recipes as of `released`. The batch checks every condition, so `ids` may be arbitrarily old.
+    async fn bury(
+        &self,
+        ids: &[i64],
+        cutoff: Timestamp,
+        released: Timestamp,
+    ) -> Result<(), BlobError> {
         if ids.is_empty() {
-            return Ok(0);
+            return Ok(());
         }
         let for_ids = |head: &str, condition: &Statement| {
             let mut statement = SqlBuilder::new(sql!(head));
-            statement.push_in("WHERE id", &ids).push(condition.clone());
+            statement.push_in("WHERE id", ids).push(condition.clone());
             statement.build()
         };
         let referenced =
@@ -174,9 +225,9 @@ impl Blobs {
             for_ids("DELETE FROM blobs", &idle),
         ];
         let buried = for_ids("FROM blob_tombstones", &sql!(""));
-        batch.extend(forget_recipes(&buried, db.now()));
-        db.execute(batch).await?;
-        Ok(ids.len() as u64)
+        batch.extend(forget_recipes(&buried, released));
+        self.0.db.execute(batch).await?;
+        Ok(())
     }
 
     /// Removes the owner records of tombstones, then the tombstones; returns how many.

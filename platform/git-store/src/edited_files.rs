@@ -70,7 +70,7 @@ impl EditedFiles {
             let Some(file) = LfsFile::read(draft.objects(), after, &side)? else {
                 continue;
             };
-            let (mode, id) = (side.mode, draft.make(Kind::Blob, file.pointer())?);
+            let (mode, id) = (side.mode, draft.make(Kind::Blob, file.object.pointer().into())?);
             pointers.push((side.path, Some(Version { mode, id })));
             self.lfs.push(file);
         }
@@ -123,11 +123,6 @@ impl LfsFile {
             },
             content: content.into(),
         }))
-    }
-
-    fn pointer(&self) -> Vec<u8> {
-        let LfsObject { id, size } = self.object;
-        format!("version https://git-lfs.github.com/spec/v1\noid sha256:{id}\nsize {size}\n").into()
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
 use chunking::BlobId;
-use domain::lfs::{LfsObject, ReceivedParts, ResumableTransfer};
+use domain::lfs::{LfsObject, ReceivedParts, ResumableTransfer, StoreError};
 use domain::limits::LFS_BATCH;
 use frontend_core::admission::Cost;
 use frontend_core::request::BaseUrl;
@@ -91,7 +91,9 @@ pub(super) async fn batch(
         Operation::Download => forge.lfs.find(repository.key, &ids).await?,
         Operation::Upload => forge.lfs.find_intact(repository.key, &ids).await?,
     };
+    let mut blocked = Vec::new();
     if operation == Operation::Upload {
+        blocked = forge.lfs.find_blocked(repository.key, &ids).await?;
         check_quota(&state, repository, &objects, &stored).await?;
     } else if ids.iter().any(|id| stored.iter().all(|it| it.id != *id)) {
         scope::require_exact().await;
@@ -110,6 +112,7 @@ pub(super) async fn batch(
         state: &state,
         operation,
         stored,
+        blocked,
         received,
         links: Links {
             root: format!("{}/{owner}/{name}.git/info/lfs", base.as_str()),
@@ -130,6 +133,8 @@ struct Plan<'a> {
     state: &'a GitState,
     operation: Operation,
     stored: Vec<LfsObject>,
+    /// The purged objects, which cannot be uploaded.
+    blocked: Vec<BlobId>,
     /// Set for the multipart transfer.
     received: Option<ReceivedParts>,
     links: Links,
@@ -167,6 +172,9 @@ impl Plan<'_> {
             }
             (Operation::Download, None) => return Err(no_object()),
             (Operation::Upload, Some(_)) => return Ok(None),
+            (Operation::Upload, None) if self.blocked.contains(&id) => {
+                return Err(StoreError::Purged(id).into());
+            }
             (Operation::Upload, None) => {
                 check_size(self.state, size)?;
                 match &self.received {

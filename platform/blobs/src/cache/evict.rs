@@ -7,6 +7,7 @@ use std::time::Duration;
 use platform_db::{SqlBuilder, sql};
 use runtime::run_blocking;
 
+use super::{WeightedLru, lock};
 use crate::limits::COLLECT_BATCH;
 use crate::{BlobError, Blobs};
 
@@ -35,8 +36,15 @@ impl Blobs {
         }
     }
 
-    /// Deletes the cached segments of blobs that have no row. That includes LFS objects from machine
-    /// version 13, which are fetched again when needed.
+    /// Empties the cache in memory, and deletes the cached segments of blobs that have no row. That includes LFS
+    /// objects from machine version 13, which are fetched again when needed.
+    #[boxed::future]
+    pub async fn evict_purged(&self) -> Result<(), BlobError> {
+        *lock(&self.0.cache.memory) = WeightedLru::new(self.0.config.memory_bytes);
+        self.evict_collected().await
+    }
+
+    /// Like [`evict_purged`](Self::evict_purged), only on the disk.
     #[boxed::future]
     pub async fn evict_collected(&self) -> Result<(), BlobError> {
         let Some(disk) = &self.0.cache.disk else {

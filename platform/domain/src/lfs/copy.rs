@@ -4,10 +4,11 @@ use platform_blobs::Reference;
 
 use crate::Repository;
 use crate::lfs::{Lfs, LfsObject, REFERENCE_KIND, StoreError};
+use crate::limits::LFS_BATCH;
 
 impl Lfs {
     /// Gives `to` objects that [`Self::find`] returned for `from`. The caller must be allowed to
-    /// read `from`.
+    /// read `from`. Objects that were purged from `to` are left out.
     #[boxed::future]
     pub async fn copy(
         &self,
@@ -16,7 +17,12 @@ impl Lfs {
         objects: &[LfsObject],
     ) -> Result<(), StoreError> {
         let options = self.write_options(to).await?;
-        for &object in objects {
+        let mut blocked = Vec::new();
+        for objects in objects.chunks(LFS_BATCH) {
+            let ids = Vec::from_iter(objects.iter().map(|object| object.id));
+            blocked.extend(self.find_blocked(to.key, &ids).await?);
+        }
+        for &object in objects.iter().filter(|it| !blocked.contains(&it.id)) {
             let blob = self.blob(from, object).await?;
             if blob.domain == options.domain {
                 let owner = self.new_owner();

@@ -13,6 +13,7 @@
 //!
 //! The protocols are in the frontend.
 
+mod blocks;
 mod copy;
 mod lock;
 #[cfg(test)]
@@ -26,9 +27,12 @@ mod store;
 mod tests;
 mod uploads;
 
+use std::sync::{Arc, OnceLock};
+
 use platform_blobs::Blobs;
 use platform_db::Db;
 
+pub use blocks::BlockQuery;
 pub use lock::{Lock, LockError, LockFilter, NewLock, UnlockError};
 pub use objects::LfsObject;
 pub use pointer::{POINTER_BYTES, parse_pointer};
@@ -46,10 +50,12 @@ const REFERENCE_KIND: &str = "lfs";
 pub struct Lfs {
     db: Db,
     blobs: Blobs,
+    blocks: Arc<OnceLock<BlockQuery>>,
 }
 
 impl Lfs {
     pub(crate) fn new(db: Db, blobs: Blobs) -> Self {
-        Self { db, blobs }
+        let blocks = Arc::default();
+        Self { db, blobs, blocks }
     }
 }

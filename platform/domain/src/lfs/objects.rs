@@ -99,7 +99,8 @@ impl Lfs {
     /// The caller must be allowed to read the origin.
     #[boxed::future]
     pub async fn catch_up(&self, fork: RepositoryKey) -> Result<(), DbError> {
-        self.db.execute(copy_to_fork(fork, "active")).await?;
+        let copy = self.unless_blocked(copy_to_fork(fork, "active"), fork, sql!("o.oid"));
+        self.db.execute(copy).await?;
         Ok(())
     }
 }

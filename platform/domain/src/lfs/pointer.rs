@@ -12,6 +12,14 @@ const VERSIONS: [&str; 3] = [
     "http://git-media.io/v/2",
 ];
 
+impl LfsObject {
+    /// Returns its pointer, as git-lfs writes it.
+    pub fn pointer(&self) -> String {
+        let (version, Self { id, size }) = (VERSIONS[0], self);
+        format!("version {version}\noid sha256:{id}\nsize {size}\n")
+    }
+}
+
 /// Returns the object that a file points to, if the file is an LFS pointer.
 pub fn parse_pointer(content: &[u8]) -> Option<LfsObject> {
     if content.len() >= POINTER_BYTES {

@@ -1,5 +1,6 @@
 //! Adding an object to a repository.
 
+use chunking::BlobId;
 use platform_blobs::{BlobContent, BlobError, Expected, Reference, StagedBlob, WriteOptions};
 use platform_db::{DbError, Guard, Statement, sql};
 use storage_node_api::OwnerId;
@@ -14,6 +15,11 @@ pub enum StoreError {
     /// The repository was deleted meanwhile.
     #[error("the repository does not exist")]
     Gone,
+    /// The object was purged from the repository or one that it descends from.
+    #[error(
+        "the LFS object {0} was purged from this repository; remove it from your commits, or clone again"
+    )]
+    Purged(BlobId),
     /// The repository's record could not be read.
     #[error(transparent)]
     Content(#[from] ContentError),
@@ -30,6 +36,7 @@ impl StoreError {
     pub fn failure(&self) -> Failure {
         match self {
             Self::Gone => Failure::NotFound,
+            Self::Purged(_) => Failure::Invalid,
             Self::Content(error) => error.failure(),
             Self::Blob(error) => error.failure(),
             Self::Db(error) => error.failure(),
@@ -101,7 +108,7 @@ impl Lfs {
     }
 
     /// Returns the statements that add the object's row. They conflict if the repository is not
-    /// active or already has the object.
+    /// active, already has the object, or blocks it.
     pub(super) fn insert(
         &self,
         repository: RepositoryKey,
@@ -118,6 +125,7 @@ impl Lfs {
             owner.to_string(),
             self.db.now(),
         );
+        let insert = self.unless_blocked(insert, repository, sql!("$1", object.id.to_string()));
         vec![insert.guarded(Guard::Rows(1))]
     }
 
@@ -127,9 +135,10 @@ impl Lfs {
         repository: RepositoryKey,
         object: LfsObject,
     ) -> Result<(), StoreError> {
-        match self.find(repository, &[object.id]).await?.is_empty() {
-            true => Err(StoreError::Gone),
-            false => Ok(()),
+        if !self.find(repository, &[object.id]).await?.is_empty() {
+            return Ok(());
         }
+        let blocked = self.find_blocked(repository, &[object.id]).await?.pop();
+        Err(blocked.map_or(StoreError::Gone, StoreError::Purged))
     }
 }

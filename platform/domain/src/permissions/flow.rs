@@ -236,14 +236,9 @@ impl Repositories {
         let Some(parent) = fork.fork_of.filter(|parent| *parent != origin.key) else {
             return Ok(fork.fork_of.is_some());
         };
-        let select = sql!(
-            "WITH RECURSIVE lineage (id) AS (SELECT CAST($1 AS BIGINT) UNION SELECT COALESCE(\
-             (SELECT r.fork_of FROM repositories r WHERE r.id = l.id), \
-             (SELECT d.fork_of FROM removed_repositories d WHERE d.id = l.id)) \
-             FROM lineage l WHERE l.id IS NOT NULL) SELECT id FROM lineage WHERE id = $2",
-            parent,
-            origin.key
-        );
+        let select = SqlBuilder::new(parent.lineage_query())
+            .push(sql!("WHERE id = $1", origin.key))
+            .build();
         let found: Option<RepositoryKey> = self.db.fetch_optional(select).await?;
         Ok(found.is_some())
     }

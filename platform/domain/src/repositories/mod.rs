@@ -36,6 +36,7 @@ mod import;
 mod initialize;
 #[cfg(test)]
 mod initialize_tests;
+mod lineage;
 mod list;
 mod merge_messages;
 mod merge_settings;
