@@ -87,6 +87,7 @@ fn main() -> ExitCode {
         Command::Doctor(arguments) => commands::doctor::run(&arguments),
         Command::Import(arguments) => commands::import::run(&arguments),
         Command::Proxy(arguments) => commands::proxy::run(&arguments),
+        Command::Purge(arguments) => commands::purge::run(&arguments),
         Command::Bench(command) => commands::bench::run(&command),
         Command::Completions { shell } => commands::manuals::print_completions(shell),
         Command::Manpages { directory } => commands::manuals::write_man_pages(&directory),

@@ -28,6 +28,8 @@ use frontend_manual::ManualModule;
 use frontend_oauth::OauthModule;
 use frontend_orgs::OrgsModule;
 use frontend_passkeys::PasskeysModule;
+use frontend_ref_history::RefHistoryModule;
+use frontend_purge::PurgeModule;
 use frontend_releases::ReleasesModule;
 use frontend_rendered_diff::RenderedDiffModule;
 use frontend_repositories::LicenseModule;
@@ -105,6 +107,7 @@ pub(crate) fn features(
     state: &Arc<AppState>,
     config: &Config,
     nodes: Nodes,
+    base: &[Box<dyn Module>],
 ) -> anyhow::Result<(Modules, Dispatch)> {
     config.registry.validate()?;
     let registry = Registry::new(state, config.registry.clone());
@@ -141,6 +144,7 @@ pub(crate) fn features(
         Box::new(sso.clone()),
         Box::new(ScimModule::new(state, &sso)),
         Box::new(ActivityModule::new(state)),
+        Box::new(RefHistoryModule::new(state)),
         Box::new(OrgsModule::new(state)),
         Box::new(OauthModule::new(state)),
         Box::new(PasskeysModule::new(state, config.passkeys)),
@@ -155,7 +159,7 @@ pub(crate) fn features(
         Box::new(TrustModule::new(&packages, http.clone())),
         Box::new(LifecycleModule::new(&packages, http.clone())),
     ];
-    modules.extend(admin(&findings, (config, &http), nodes, sso, &analyzer)?);
+    modules.extend(admin(&findings, (config, &http), &nodes, sso, &analyzer)?);
     modules.extend(guarded_pulls(state, &packages, images));
     modules.extend(issue_tracking(&tracker, &engine));
     let logs = Logs::new(&engine, http.clone());
@@ -172,7 +176,21 @@ pub(crate) fn features(
         Box::new(ManualModule),
     ]);
     modules.extend([ci_modules, integrations, scanning].into_iter().flatten());
+    modules.push(purges(&findings, [base, &modules], nodes.0));
     Ok((modules, dispatch))
+}
+
+/// Returns the module of purges, with the steps of all others.
+fn purges(
+    findings: &Findings,
+    modules: [&[Box<dyn Module>]; 2],
+    cluster: Arc<dyn ClusterSource>,
+) -> Box<dyn Module> {
+    let modules = modules.into_iter().flatten();
+    let steps = modules.flat_map(|it| it.content_purge_steps()).collect();
+    let source = Arc::new(SecurityModule::new(findings));
+    let module = PurgeModule::new(&findings.state, steps, Some(cluster), Some(source));
+    Box::new(module)
 }
 
 /// The warning of the administration's overview about the advisory database.
@@ -425,7 +443,7 @@ fn scanning(
 fn admin(
     findings: &Findings,
     (config, http): (&Config, &HttpClient),
-    (cluster, holders): Nodes,
+    (cluster, holders): &Nodes,
     sso: SsoModule,
     analyzer: &Analyzer,
 ) -> anyhow::Result<Modules> {
@@ -435,7 +453,7 @@ fn admin(
         state,
         config.read_backup()?,
         objects::options_from_environment(crate::config::environment()),
-        holders,
+        holders.clone(),
     )
     .map_err(anyhow::Error::msg)?;
     let site = Site {
@@ -452,7 +470,7 @@ fn admin(
         .with_check(Arc::new(BackupCheck(backups.clone())))
         .with_check(Arc::new(AdvisoryCheck(advisories)))
         .with_checklist(Arc::new(site.clone()))
-        .with_cluster(cluster);
+        .with_cluster(Arc::clone(cluster));
     Ok(vec![
         Box::new(admin),
         Box::new(SiteModule::new(state, Box::new(site))),

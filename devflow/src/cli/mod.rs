@@ -82,6 +82,11 @@ pub(crate) enum Command {
     ///
     /// Prints the configuration of each client. Existing registries are not changed, so it can be repeated.
     Proxy(crate::commands::proxy::ProxyArguments),
+    /// Remove leaked commits or files from a repository and its forks for good
+    ///
+    /// Prints everything that holds the content. With --yes, it also starts the purge and follows it. The
+    /// exit code is 1 if a branch or tag must be rewritten first, in the repository or in a fork.
+    Purge(Box<crate::commands::purge::PurgeArguments>),
     /// Benchmark a running forge or cluster
     ///
     /// Prints throughput, latency percentiles, errors and a chart. Test data is named

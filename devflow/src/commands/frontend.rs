@@ -148,9 +148,10 @@ pub(super) async fn serve(
     let gauges = Box::pin(gauges::from_database(&state, &config, &mut registry)?);
     let holders = Arc::new(super::holders::Nodes::new(Arc::clone(&links)));
     let cluster = Arc::new(LinkedCluster::new(&state, links));
-    let (features, dispatch) = crate::modules::features(&state, &config, (cluster, Some(holders)))?;
     let git = frontend_git::GitModule::new(&state);
     let mut modules = crate::modules::base(&state, &git);
+    let nodes = (cluster as _, Some(holders as _));
+    let (features, dispatch) = crate::modules::features(&state, &config, nodes, &modules)?;
     modules.extend(features);
     let frontend = Frontend::new(state, modules, registry, sockets.metrics_access());
     let prepare = Box::pin(async {

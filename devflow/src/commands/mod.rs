@@ -30,6 +30,7 @@ mod policy;
 mod probes;
 mod progress;
 pub(crate) mod proxy;
+pub(crate) mod purge;
 mod rebuild;
 mod rest_client;
 pub(crate) mod review;

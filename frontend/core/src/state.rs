@@ -17,6 +17,7 @@ use crate::Endpoints;
 use crate::admission::{Admission, Limits, RateLimits, Slots};
 use crate::auth::{FailureBudget, Throttle};
 use crate::config::CheckedConfig;
+use crate::content_purge::UnreachablePurge;
 use crate::metrics::Metrics;
 use crate::reads::Reads;
 use crate::signed_token::SigningSecret;
@@ -64,6 +65,8 @@ pub struct AppState {
     pub endpoints: OnceLock<Endpoints>,
     /// The ways to sign in besides a stored password.
     pub sign_in_methods: Live<SignInMethods>,
+    /// The starter of purges, once their module exists.
+    pub purges: OnceLock<Arc<dyn UnreachablePurge>>,
     pub(crate) site: Live<SiteSettings>,
     pub(crate) secret: SigningSecret,
     pub(crate) failure_budget: FailureBudget,
@@ -145,6 +148,7 @@ impl AppState {
             throttle: Throttle::default(),
             endpoints: OnceLock::new(),
             sign_in_methods: Live::default(),
+            purges: OnceLock::new(),
             secret: SigningSecret::default(),
             failure_budget: FailureBudget::default(),
         }))

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use frontend_code::CodeModule;
 use frontend_core::config::Config;
 use frontend_home::HomeModule;
+use frontend_purge::PurgeModule;
 use platform_testkit::forge::Builder;
 use platform_testkit::{TestForge, manual_clock};
 use runtime::ManualClock;
@@ -27,6 +28,15 @@ pub(crate) async fn start_on(
     change: impl FnOnce(&mut Config),
 ) -> TestForge {
     builder().storage(storage).start_with(change).await
+}
+
+/// Starts a forge that also serves the maintenance extent `drop`.
+pub(crate) async fn start_with_purges(storage: Arc<dyn Storage>) -> TestForge {
+    let builder = TestForge::builder().storage(storage).modules(|state| {
+        let purges = PurgeModule::new(state, Vec::new(), None, None);
+        vec![Box::new(CodeModule), Box::new(purges)]
+    });
+    builder.start().await
 }
 
 pub(crate) async fn start_with_manual_clock() -> (TestForge, ManualClock) {

@@ -2,6 +2,7 @@
 
 mod clean_files;
 mod commits;
+mod finding_files;
 mod gate;
 mod history;
 mod inherit;

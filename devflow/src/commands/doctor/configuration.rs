@@ -88,5 +88,5 @@ fn create_modules(subject: &Subject) -> anyhow::Result<()> {
     let mut registry = Registry::default();
     let state = AppState::new(settings.validate()?, storage, runtime, &mut registry)?;
     let cluster = Arc::new(LinkedCluster::new(&state, Arc::new(NoPeers)));
-    crate::modules::features(&state, config, (cluster, None)).map(drop)
+    crate::modules::features(&state, config, (cluster, None), &[]).map(drop)
 }

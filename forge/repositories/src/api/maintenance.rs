@@ -2,13 +2,16 @@
 
 use std::sync::Arc;
 
+use axum::Extension;
 use axum::extract::State;
+use axum::response::{IntoResponse, Response};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Administer, Repo};
+use frontend_core::request::BaseUrl;
 use git_store::{Extent, MaintenanceRequest};
-use http::StatusCode;
+use http::{StatusCode, header};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -20,7 +23,7 @@ pub(super) struct MaintenanceOption {
 }
 
 /// The extent of a maintenance run. `geometric`, the default, combines small packs. `full` repacks
-/// everything into one pack with bitmaps. `drop` also deletes unreachable objects permanently.
+/// everything into one pack with bitmaps. `drop` purges everything that no ref reaches.
 #[derive(Clone, Copy, Debug, Default, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 enum MaintenanceExtent {
@@ -31,6 +34,8 @@ enum MaintenanceExtent {
 }
 
 /// Queues a maintenance run on the frontend that receives the request.
+///
+/// `drop` starts a purge instead. The `Location` header is the address of its status.
 #[utoipa::path(
     post,
     path = "/repos/{owner}/{repo}/maintenance",
@@ -41,20 +46,27 @@ enum MaintenanceExtent {
 )]
 pub(super) async fn request(
     State(state): State<Arc<AppState>>,
+    Extension(base): Extension<BaseUrl>,
     repo: Repo<Administer>,
     Body(body): Body<MaintenanceOption>,
-) -> Result<StatusCode, ApiError> {
+) -> Result<Response, ApiError> {
+    let extent = match body.extent {
+        MaintenanceExtent::Geometric => Extent::Geometric,
+        MaintenanceExtent::Full => Extent::Full,
+        MaintenanceExtent::Drop => {
+            let purges = state.purges.get().ok_or_else(ApiError::not_found)?;
+            let (id, name) = (purges.start(&repo).await?, repo.full_name());
+            let location = format!("{}/api/v1/repos/{name}/purges/{id}", base.as_str());
+            return Ok((StatusCode::ACCEPTED, [(header::LOCATION, location)]).into_response());
+        }
+    };
     let request = MaintenanceRequest {
         id: repo.storage,
         hash: repo.hash,
-        extent: match body.extent {
-            MaintenanceExtent::Geometric => Extent::Geometric,
-            MaintenanceExtent::Full => Extent::Full,
-            MaintenanceExtent::Drop => Extent::Drop,
-        },
+        extent,
     };
     match state.git.request_maintenance(request) {
-        true => Ok(StatusCode::ACCEPTED),
+        true => Ok(StatusCode::ACCEPTED.into_response()),
         false => Err(ApiError::new(
             StatusCode::SERVICE_UNAVAILABLE,
             "too many repositories wait for maintenance; try again later",

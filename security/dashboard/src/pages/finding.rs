@@ -142,6 +142,10 @@ async fn page(
                     (Heading::section("Suggested replacement")) pre.box tabindex="0" { (fix) }
                 }
                 (update)
+                @if it.category == Category::Secret && context.allows(Action::Administer) {
+                    (Heading::section("Purge").description("After revoking the secret, remove it from the history for good."))
+                    p { (Button::link("Purge the files", format!("/{name}/settings/purges?finding={}", it.id))) }
+                }
                 @if context.allows(Action::Write) && it.state == State::Open {
                     (Heading::section("Dismiss").description("It stays dismissed in the whole repository."))
                     (input.fields(form("/dismiss").hidden("redirect_to", &input.redirect_to)).submit("Dismiss"))

@@ -1,0 +1,184 @@
+//! Emptying every frontend's caches of the repositories that purges have changed.
+//!
+//! Each frontend follows `content_purge_evictions`, and keeps its id and position in a file beside its caches. Without
+//! that file it starts from the beginning. It also reports the position in `content_purge_frontends`, by which a purge
+//! waits for it. There is no heartbeat: a frontend that stays silent during an eviction counts as stopped, and catches
+//! up before it serves again.
+
+use std::fs;
+use std::path::PathBuf;
+
+use git_id::HashKind;
+use git_store::error_chain;
+use platform_db::{Batch, Db, DbError, ReadPoint, sql};
+use platform_jobs::JobError;
+use runtime::{Timestamp, run_blocking};
+use serde::Deserialize;
+
+use crate::PurgeModule;
+use crate::limits::{EVICTION_POLL, FRONTEND_RENEWAL, FRONTEND_WAIT, PAGE_ROWS, PAGE_TARGETS};
+use crate::schema::{Purge, Stage, Target, parse};
+
+const TOPIC: &str = "content_purge_evictions";
+
+/// The file in the cache directory.
+const POSITION_FILE: &str = "purge-position";
+
+/// This frontend's progress.
+#[derive(Debug, Default)]
+pub(crate) struct Follower {
+    id: i64,
+    position: u64,
+    /// The last position that was stored in the database, and when.
+    reported: Option<(u64, Timestamp)>,
+}
+
+/// A row of `content_purge_frontends`.
+#[derive(Debug, Deserialize)]
+pub(crate) struct FrontendRow {
+    position: u64,
+    last_seen: Timestamp,
+}
+
+impl FrontendRow {
+    /// Returns whether a purge still waits for it.
+    pub(crate) fn is_awaited(&self, purge: &Purge, now: Timestamp) -> bool {
+        purge.stage == Stage::Evicting
+            && self.position < purge.position
+            && now < self.last_seen.max(purge.since).plus(FRONTEND_WAIT)
+    }
+}
+
+/// Adds the statement that makes frontends evict a target. A position is at least the time, so that positions also
+/// rise after a restore from a backup.
+pub(crate) fn publish(db: &Db, target: &Target, batch: &mut Batch) {
+    batch.push(sql!(
+        "INSERT INTO content_purge_evictions (storage, object_format, position) VALUES ($1, $2, \
+         (SELECT coalesce(max(position) + 1, $3) FROM content_purge_evictions WHERE position >= $3)) \
+         ON CONFLICT (storage) DO UPDATE SET position = excluded.position",
+        target.storage,
+        target.object_format,
+        db.now().max(Timestamp(1)),
+    ));
+    batch.notify(TOPIC);
+}
+
+impl PurgeModule {
+    pub(crate) async fn frontends(&self) -> Result<Vec<FrontendRow>, DbError> {
+        let select = "SELECT position, last_seen FROM content_purge_frontends ORDER BY last_seen DESC LIMIT $1";
+        self.db.fetch_all(sql!(select, PAGE_ROWS)).await
+    }
+
+    /// Evicts what was purged while this frontend was not running. It must not serve if that fails.
+    pub(crate) async fn evict_at_start(&self) -> Result<(), DbError> {
+        let (mut follower, path) = (self.follower.lock().await, self.position_path());
+        let read = move || fs::read_to_string(path).unwrap_or_default();
+        let text = run_blocking(&*self.state.runtime.tasks, "read the purge position", read).await;
+        let stored = text.ok().and_then(|text| {
+            let (id, position) = text.trim().split_once(' ')?;
+            id.parse().ok().zip(position.parse().ok())
+        });
+        (follower.id, follower.position) = stored.unwrap_or_else(|| (self.db.new_id(), 0));
+        self.save(&follower).await;
+        let evicted = Box::pin(self.evict_pending(&self.db, &mut follower)).await;
+        evicted.map_err(|error| match error.downcast::<DbError>() {
+            Ok(error) => *error,
+            Err(error) => DbError::Decode(format!(
+                "evict purged content from the caches: {}",
+                error_chain(&*error)
+            )),
+        })
+    }
+
+    /// Evicts whenever a purge asks for it, until the future is dropped.
+    pub(crate) async fn follow_evictions(&self) {
+        // The notification comes from the nearest replica, and a stale read wakes no Raft group.
+        let (db, clock) = (self.db.at(ReadPoint::Stale), &self.state.runtime.clock);
+        let (mut watch, mut polled) = (db.watch(TOPIC), clock.monotonic());
+        let mut has_failed = false;
+        loop {
+            let is_woken = watch.wait(EVICTION_POLL).await;
+            if is_woken || has_failed || clock.monotonic() >= polled + EVICTION_POLL {
+                polled = clock.monotonic();
+                let result = Box::pin(self.catch_up(&db)).await;
+                if let (Err(error), false) = (&result, has_failed) {
+                    let error = error_chain(&**error);
+                    tracing::warn!(%error, "cannot evict purged content from the caches, retrying");
+                }
+                has_failed = result.is_err();
+            }
+        }
+    }
+
+    /// Does this frontend's pending evictions.
+    pub(crate) async fn catch_up(&self, db: &Db) -> Result<(), JobError> {
+        let mut follower = self.follower.lock().await;
+        Box::pin(self.evict_pending(db, &mut follower)).await
+    }
+
+    async fn evict_pending(&self, db: &Db, follower: &mut Follower) -> Result<(), JobError> {
+        loop {
+            let select = "SELECT storage, object_format, position FROM content_purge_evictions \
+                 WHERE position > $1 ORDER BY position LIMIT $2";
+            let select = sql!(select, follower.position, PAGE_TARGETS);
+            let page: Vec<(String, String, u64)> = db.fetch_all(select).await?;
+            let Some(last) = page.last().map(|it| it.2) else {
+                self.report(follower, FRONTEND_RENEWAL).await;
+                return Ok(());
+            };
+            for (storage, hash, _) in page {
+                // It shows that this frontend is running, also if its evictions are slow or fail.
+                self.report(follower, FRONTEND_WAIT / 5).await;
+                let hash = HashKind::from_name(&hash).ok_or("unknown object format")?;
+                let storage = parse(&storage)?;
+                self.state.git.evict(storage, hash).await?;
+                let repository = self.state.forge.repositories.by_storage(storage).await?;
+                if let Some(repository) = repository {
+                    for step in self.steps.iter() {
+                        step.evict(&repository).await?;
+                    }
+                }
+            }
+            self.state.forge.blobs.evict_purged().await?;
+            follower.position = last;
+            self.save(follower).await;
+        }
+    }
+
+    /// Stores the position if it has changed, or if the last report is older than `age`. The next poll repeats a failed
+    /// write, which must not keep a frontend from starting.
+    async fn report(&self, follower: &mut Follower, age: std::time::Duration) {
+        let (position, now) = (follower.position, self.db.now());
+        if (follower.reported).is_some_and(|it| it.0 == position && now < it.1.plus(age)) {
+            return;
+        }
+        let upsert = "INSERT INTO content_purge_frontends (id, position, last_seen) VALUES ($1, $2, $3) \
+             ON CONFLICT (id) DO UPDATE SET position = excluded.position, last_seen = excluded.last_seen";
+        let expire = "DELETE FROM content_purge_frontends WHERE last_seen + $2 < $1";
+        let batch = vec![
+            sql!(upsert, follower.id, position, now),
+            sql!(expire, now, FRONTEND_RENEWAL.as_secs() * 3000),
+        ];
+        match self.db.execute(batch).await {
+            Ok(_) => follower.reported = Some((position, now)),
+            Err(error) => tracing::debug!(%error, "cannot report the position among the purges"),
+        }
+    }
+
+    /// Writes the position file. Without it, the next start only repeats evictions.
+    async fn save(&self, follower: &Follower) {
+        let (path, text) = (
+            self.position_path(),
+            format!("{} {}\n", follower.id, follower.position),
+        );
+        let tasks = &*self.state.runtime.tasks;
+        let written = run_blocking(tasks, "save the purge position", || fs::write(path, text));
+        if let Ok(Err(error)) = written.await {
+            tracing::debug!(%error, "cannot save the position among the purges");
+        }
+    }
+
+    fn position_path(&self) -> PathBuf {
+        self.state.config.cache_directory.join(POSITION_FILE)
+    }
+}

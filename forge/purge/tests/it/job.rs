@@ -1,0 +1,277 @@
+//! The stages of a purge, with failures, restarts, forks and races.
+
+use std::time::Duration;
+
+use platform_testkit::api::{call, send};
+use serde_json::json;
+
+use super::harness::{PULL_REF, Site, secret, words};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_purge_removes_the_content_with_its_descendants_and_keeps_other_lost_history() {
+    let site = Site::start().await;
+    let lost = site.commit("lost.txt", "undo restores this").await;
+    let lost_file = site.git("rev-parse HEAD:lost.txt").await;
+    site.git("push -q origin main").await;
+    site.rewind(&lost).await;
+    let leak = site.leak().await;
+    let later = site.commit("later.txt", "harmless").await;
+    site.git(&format!("push -q origin main:{PULL_REF}")).await;
+    site.rewind(&leak.commit).await;
+    // The first release misses the ref, as if the pull request had been opened just after it.
+    site.record().on_release = vec![
+        words(&format!("push -q origin :{PULL_REF}")),
+        words("status"),
+    ];
+
+    let purge = site.purge(secret()).await;
+    let status = site.reach(&purge, "gone").await;
+    assert!(!site.has("alice", &leak.blob).await);
+    assert!(site.has("alice", &lost_file).await);
+    for id in [&leak.commit, &leak.blob, &later] {
+        assert!(site.has_removed("alice/app", id), "{id}");
+    }
+    assert!(!site.has_removed("alice/app", &lost));
+    assert!(site.has_evicted(&site.forge.cache(), "alice/app"));
+    assert_eq!(site.record().erasures.len(), 1);
+    assert!(status["out_of_reach"].to_string().contains("Backups"));
+    assert!(status["finished_at"].is_string());
+    assert_eq!(
+        site.audit().await,
+        [
+            "repository.purge_finish alice",
+            "repository.purge_start alice"
+        ]
+    );
+    assert_eq!(
+        site.count("content_purge_objects").await,
+        1,
+        "only the leak is kept"
+    );
+
+    call(&site.forge, "alice", "DELETE /repos/alice/app", 204).await;
+    site.forge
+        .frontend()
+        .forge()
+        .repositories
+        .purge_all_removed()
+        .await
+        .unwrap();
+    site.forge.run_jobs().await;
+    for table in [
+        "content_purges",
+        "content_purge_targets",
+        "content_purge_objects",
+    ] {
+        assert_eq!(site.count(table).await, 0, "{table}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_purge_survives_a_failure_and_a_restart_in_each_stage_and_waits_for_an_absent_node() {
+    let mut site = Site::start().await;
+    let leak = site.leak().await;
+    let later = site.commit("later.txt", "harmless").await;
+    site.git("push -q origin main").await;
+    site.rewind(&leak.commit).await;
+    site.record().failing = "release";
+    site.record().absent_nodes = vec![3];
+    let purge = site.purge(secret()).await;
+    for (method, stage, is_served) in [
+        ("release", "removing", true),
+        ("remove", "removing", false),
+        ("evict", "evicting", false),
+        ("erase", "erasing", false),
+    ] {
+        site.forge.run_jobs().await;
+        // A frontend that cannot evict does not start.
+        site.record().failing = "";
+        site.forge.restart("first").await;
+        site.record().failing = method;
+        site.clock.advance(Duration::from_secs(50));
+        let status = site.status(&purge).await;
+        assert_eq!(
+            (&status["status"], &status["is_failing"]),
+            (&json!(stage), &json!(true)),
+            "{method}"
+        );
+        assert_eq!(site.has("alice", &leak.blob).await, is_served, "{method}");
+    }
+    assert!(
+        site.has_removed("alice/app", &later),
+        "its id was recorded before it was dropped"
+    );
+
+    site.record().failing = "";
+    site.clock.advance(Duration::from_secs(3600));
+    let status = site.status(&purge).await;
+    assert_eq!(
+        (&status["status"], &status["is_failing"]),
+        (&json!("erasing"), &json!(false))
+    );
+    assert_eq!(status["waiting_for"]["nodes"], json!([3]));
+    site.record().absent_nodes.clear();
+    assert_eq!(
+        site.reach(&purge, "gone").await["waiting_for"]["nodes"],
+        json!([])
+    );
+    assert_eq!(
+        site.record().erasures.len(),
+        1,
+        "every poll names the same time"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_running_frontend_evicts_before_the_end_and_a_stopped_one_before_it_serves() {
+    let site = Site::start().await;
+    let running = site.forge.add_frontend("running").await;
+    site.forge.add_frontend("stopped").await.stop().await;
+    let cache = |name| site.forge.cache().with_file_name(name);
+    site.rewind(&site.leak().await.commit).await;
+
+    let purge = site.purge(secret()).await;
+    let status = site.reach(&purge, "evicting").await;
+    assert_ne!(status["waiting_for"]["frontend_count"], 0);
+    site.reach(&purge, "gone").await;
+    assert!(site.has_evicted(&cache("running"), "alice/app"));
+    assert!(!site.has_evicted(&cache("stopped"), "alice/app"));
+    assert_eq!(site.count("content_purge_frontends").await, 2);
+    running.stop().await;
+
+    site.record().evicted.clear();
+    let _servers = (
+        site.forge.add_frontend("stopped").await,
+        site.forge.add_frontend("running").await,
+    );
+    assert_eq!(
+        site.record().evicted,
+        [(cache("stopped"), "alice/app".to_owned())]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn forks_are_purged_and_those_whose_branches_reach_the_content_are_waited_for() {
+    let site = Site::start().await;
+    let leak = site.leak().await;
+    for user in ["carol", "dave", "erin"] {
+        site.forge.user(user).await;
+    }
+    for (user, from) in [
+        ("bob", "alice/app"),
+        ("carol", "bob/app"),
+        ("dave", "bob/app"),
+    ] {
+        site.fork(user, from).await;
+    }
+    send(
+        &site.forge,
+        "dave",
+        "PATCH /repos/dave/app",
+        json!({"private": true}),
+        200,
+    )
+    .await;
+    site.rewind(&leak.commit).await;
+    site.git("push -q --force carol main").await;
+    call(&site.forge, "carol", "DELETE /repos/carol/app", 204).await;
+
+    let purge = site.purge(secret()).await;
+    let waiting = site.reach(&purge, "waiting").await["waiting_for"].clone();
+    assert_eq!(
+        (
+            &waiting["repositories"],
+            &waiting["hidden_repository_count"]
+        ),
+        (&json!(["bob/app"]), &json!(1))
+    );
+    assert!(!site.has("alice", &leak.blob).await && site.has("bob", &leak.blob).await);
+    assert!(
+        site.has_removed("carol/app", &leak.commit),
+        "a deleted fork could be restored"
+    );
+    assert_eq!(site.record().erasures.len(), 1, "the rest does not wait");
+
+    // A fork that is made meanwhile has the content too.
+    site.fork("erin", "bob/app").await;
+    for remote in ["bob", "erin"] {
+        site.git(&format!("push -q --force {remote} main")).await;
+    }
+    site.clock.advance(Duration::from_secs(60));
+    assert_eq!(
+        site.reach(&purge, "waiting").await["waiting_for"]["repositories"],
+        json!([])
+    );
+    assert!(!site.has("bob", &leak.blob).await && !site.has("erin", &leak.blob).await);
+
+    call(&site.forge, "dave", "DELETE /repos/dave/app", 204).await;
+    site.clock.advance(Duration::from_secs(60));
+    assert_eq!(site.status(&purge).await["status"], "waiting");
+    site.forge
+        .frontend()
+        .forge()
+        .repositories
+        .purge_all_removed()
+        .await
+        .unwrap();
+    site.reach(&purge, "gone").await;
+    assert_eq!(site.record().erasures.len(), 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lifting_the_block_stops_the_wait_for_forks() {
+    let site = Site::start().await;
+    let leak = site.leak().await;
+    site.fork("bob", "alice/app").await;
+    site.rewind(&leak.commit).await;
+    let purge = site.purge(secret()).await;
+    site.reach(&purge, "waiting").await;
+    call(&site.forge, "alice", &format!("DELETE {purge}/block"), 204).await;
+    assert_eq!(site.status(&purge).await["status"], "stopped");
+    assert!(site.has("bob", &leak.blob).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn drop_purges_only_its_repository_blocks_nothing_and_spares_what_a_push_takes_up() {
+    let site = Site::start().await;
+    let taken = site.commit("taken.txt", "restored meanwhile").await;
+    let taken_file = site.git("rev-parse HEAD:taken.txt").await;
+    let leak = site.leak().await;
+    site.rewind(&taken).await;
+    site.fork("bob", "alice/app").await;
+    site.record().on_release = vec![words(&format!("push -q origin {taken}:refs/heads/again"))];
+
+    let status = site.reach(&site.drop_unreachable().await, "gone").await;
+    assert_eq!(
+        (&status["kind"], &status["is_blocking"]),
+        (&json!("unreachable"), &json!(false))
+    );
+    assert!(!site.has("alice", &leak.blob).await && site.has_removed("alice/app", &leak.commit));
+    assert!(site.has("alice", &taken_file).await && !site.has_removed("alice/app", &taken));
+    assert!(site.has("bob", &leak.blob).await);
+    assert_eq!(
+        site.audit().await,
+        [
+            "repository.purge_finish alice",
+            "repository.purge_start alice"
+        ]
+    );
+    site.git(&format!("push -q origin {}:refs/heads/main", leak.commit))
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn more_objects_than_one_page_are_recorded() {
+    let site = Site::start().await;
+    std::fs::create_dir(site.work.join("many")).unwrap();
+    for number in 0..2100 {
+        std::fs::write(site.work.join(format!("many/{number}")), number.to_string()).unwrap();
+    }
+    site.git("add many").await;
+    site.rewind(&site.leak().await.commit).await;
+    site.reach(&site.purge(json!({"paths": ["many"]})).await, "gone")
+        .await;
+    // With the commit and `secret.txt`.
+    assert_eq!(site.record().removed.len(), 2102);
+    assert_eq!(site.count("content_purge_objects").await, 2100);
+}

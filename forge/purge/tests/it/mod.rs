@@ -1,0 +1,6 @@
+mod harness;
+mod job;
+mod lfs;
+mod pages;
+mod pushes;
+mod requests;
