@@ -175,3 +175,21 @@ async fn a_push_of_many_refs_is_summarized_and_written_in_the_background() {
     let further = all.iter().filter_map(|it| it.details.get("further_refs"));
     assert_eq!(Vec::from_iter(further), ["5"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_ref_of_a_large_deletion_is_written_before_the_push_returns() {
+    let (forge, _clock) = TestForge::start_with_manual_clock().await;
+    forge.user("alice").await;
+    let (remote, work) = (forge.url("alice", "alice/app.git"), forge.path("work"));
+    sample(&work).await;
+    for source in ["main", ""] {
+        let tags = Vec::from_iter((0..1005).map(|number| format!("{source}:refs/tags/{number}")));
+        let mut arguments = vec!["push", "-q", &remote];
+        arguments.extend(tags.iter().map(String::as_str));
+        git(&work, &arguments).await;
+    }
+    let tip = git(&work, &["rev-parse", "main"]).await;
+    let deleted = entries(&forge, "git.delete_ref").await;
+    assert_eq!(deleted.len(), 1005);
+    assert!(deleted.iter().all(|it| it.details["before"] == tip));
+}

@@ -48,6 +48,8 @@ pub enum PushOrigin {
     Client,
     /// The merge of a pull request whose requirements have been checked.
     Merge,
+    /// A user's return of refs to earlier values. It brings no objects, and has a client's rules.
+    Restore,
     /// Refs that the server keeps, such as `refs/pull/*`. The viewer needs no permission.
     Server,
 }

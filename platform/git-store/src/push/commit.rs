@@ -12,6 +12,7 @@ use super::propose::{Proposal, outcome};
 use super::recheck::OBJECTS_PRUNED_MESSAGE;
 use super::session::{PushContext, UploadState, not_stored};
 use super::signed::CertificateLog;
+use super::summary::PushSummary;
 use crate::limits::{PUSH_ATTEMPTS, PUSH_OPTION_BYTES, RETRY_DELAY};
 use crate::pack_store::{DurablePack, StoreError};
 
@@ -30,13 +31,14 @@ impl PushContext {
         &self,
         push: Push,
         upload: UploadState,
+        summary: PushSummary,
     ) -> Result<Vec<RefOutcome>, CommitError> {
         let mut certificate = match self.verify_certificate(push.signed.as_ref()).await? {
             Ok(certificate) => certificate,
             Err(invalid) => return Ok(decline(&push, &invalid.to_string())),
         };
         let committed = self
-            .commit_with_retries(push, upload, &mut certificate)
+            .commit_with_retries(push, upload, summary, &mut certificate)
             .await;
         certificate.finish(&committed).await;
         committed
@@ -46,12 +48,13 @@ impl PushContext {
         &self,
         push: Push,
         mut upload: UploadState,
+        summary: PushSummary,
         certificate: &mut CertificateLog,
     ) -> Result<Vec<RefOutcome>, CommitError> {
         if let Err(message) = check_options(&push) {
             return Ok(decline(&push, &message));
         }
-        let proposal = self.proposal(&push).await?;
+        let proposal = self.proposal(&push, summary).await?;
         let mut attempt = 0;
         let mut checked_version = self.seen_version();
         let (pushed, pack) = loop {
@@ -206,7 +209,7 @@ impl PushContext {
     }
 
     /// Converts the push to the storage tier's form, with the peeled target of each new tag.
-    async fn proposal(&self, push: &Push) -> Result<Proposal, CommitError> {
+    async fn proposal(&self, push: &Push, summary: PushSummary) -> Result<Proposal, CommitError> {
         // Branches are already verified to point to commits, which need no peeling.
         let is_commit = |command: &git_serve::RefCommand| {
             command.name.as_branch().is_some() || command.new.is_null()
@@ -229,6 +232,7 @@ impl PushContext {
                 new,
             });
         let mut options = push.options.clone();
+        summary.write(&mut options);
         let user = self.pusher.authorization.viewer.user();
         if user.is_some_and(|it| it.has_confined_token()) {
             options.push(crate::CONFINED_PUSH.to_owned());

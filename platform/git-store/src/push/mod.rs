@@ -22,7 +22,9 @@ mod recheck;
 mod repair;
 mod session;
 mod signed;
+mod summary;
 
+pub use audit::is_fast_forward;
 pub use authorization::Authorization;
 pub use checks::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict};
 pub use commit::decline;
@@ -31,3 +33,4 @@ pub use delegation::BranchDelegation;
 pub(super) use delegation::DelegatedPush;
 pub use first::FirstPush;
 pub(super) use session::{PushContext, StoragePush};
+pub use summary::{PushMethod, PushSummary};
