@@ -1,6 +1,7 @@
 //! Git's protocols: smart HTTP, SSH and LFS.
 
 mod client;
+mod fetch_policy;
 mod lfs;
 pub mod limits;
 mod smart_http;

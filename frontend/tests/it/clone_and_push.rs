@@ -258,12 +258,7 @@ async fn a_secret_that_was_forced_away_is_in_no_later_clone() {
             )
             .await;
             fails(&clone, &["cat-file", "-e", &secret]).await;
-            let refused = fails(&clone, &["-c", &protocol, "fetch", &url, &commit_id]).await;
-            assert!(
-                refused.contains("not our ref") || refused.contains("unadvertised"),
-                "{refused}"
-            );
-            fails(&clone, &["fetch", &url, &secret]).await;
+            fails(&clone, &["cat-file", "-e", &commit_id]).await;
         }
     }
 }

@@ -4,14 +4,12 @@ use axum::Extension;
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
 use domain::audit::Actor;
-use domain::permissions::Subject;
-use domain::tokens::ACTIONS_ACCOUNT;
 use domain::{Action, Repository};
 use frontend_core::admission::{AdmissionError, Cost, FetchKind, Permit, Tenant};
 use frontend_core::auth::Proof;
 use frontend_core::reads::offline_notice;
 use frontend_core::request::{BaseUrl, BodyError, Peer, RequestId, drain_body};
-use git_serve::{Mode, ProtocolVersion, Service, WantPolicy, receive_pack, upload_pack};
+use git_serve::{Mode, ProtocolVersion, Service, receive_pack, upload_pack};
 use git_store::{Authorization, EmptyRepository, StorageRepository};
 use http::request::Parts;
 use http::{HeaderMap, StatusCode, header};
@@ -68,12 +66,8 @@ pub(super) async fn fetch(
             return Err(error.into());
         }
     };
-    let mut policy = state.git.config.policy(id.to_string());
+    let mut policy = state.fetch_policy(&row, id.to_string());
     policy.upload.notice = offline_notice().or_else(|| row.rename_notice(&owner, &name));
-    // A CI job's commit may have lost its ref, as the merge commit of a pull request does at each push.
-    if matches!(proof.subject(), Subject::Account(ACTIONS_ACCOUNT)) {
-        policy.upload.wants = WantPolicy::Any;
-    }
     let version = version(&parts.headers);
     let base = BaseUrl::from_parts(&parts);
     let policy = with_pack_uris(policy, &state, proof, &row, version, Some(base.as_str()));

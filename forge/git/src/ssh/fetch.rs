@@ -45,7 +45,7 @@ pub(super) async fn fetch(invocation: Invocation<'_>) -> Result<Result<(), Serve
         .with_audit(&state.forge.audit, &row, &authorization.viewer, address)
         .with_prefetched_refs(context.refs)
         .with_read_rechecks(authorization);
-    let mut policy = state.git.config.policy(id);
+    let mut policy = state.fetch_policy(&row, id);
     policy.upload.notice = offline_notice();
     let policy = with_pack_uris(policy, state, proof, &row, version, base);
     tracing::debug!(repo.id = %row.storage, ?version, "fetch");
