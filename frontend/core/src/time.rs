@@ -1,5 +1,7 @@
 //! Formatting and parsing of times.
 
+use std::ops::Range;
+
 use jiff::ZonedDateTime;
 use jiff::fmt::temporal::Pieces;
 use jiff::tz::{Offset, TimeZone};
@@ -31,6 +33,21 @@ pub fn parse_rfc3339(text: &str) -> Option<(i64, i32)> {
     let minutes = offset.seconds() / 60;
     let is_valid = pieces.date().year() >= 0 && minutes.unsigned_abs() < MINUTES_PER_DAY;
     is_valid.then_some((instant.as_second(), minutes))
+}
+
+/// Parses an RFC 3339 time, or a date in UTC, from a query. Returns the second or the day that it names.
+pub fn parse_period(text: &str) -> Option<Range<Timestamp>> {
+    // An unescaped plus sign in a query arrives as a space.
+    let exact = parse_rfc3339(text).or_else(|| parse_rfc3339(&text.replace(' ', "+")));
+    let (start, length) = match exact {
+        Some((seconds, _)) => (seconds, 1),
+        None => (
+            parse_rfc3339(&format!("{text}T00:00:00Z"))?.0,
+            i64::from(MINUTES_PER_DAY) * 60,
+        ),
+    };
+    let time = |seconds| Timestamp(u64::try_from(seconds).unwrap_or(0) * 1000);
+    Some(time(start)..time(start + length))
 }
 
 /// Formats a time as in mail headers (RFC 2822).

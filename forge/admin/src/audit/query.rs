@@ -4,12 +4,10 @@ use domain::audit::{ActorFilter, Cursor, Filter};
 use domain::{AccountId, RepositoryKey, Viewer};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
-use frontend_core::time::parse_rfc3339;
+use frontend_core::time::parse_period;
 use runtime::Timestamp;
 use serde::Deserialize;
 use utoipa::IntoParams;
-
-const DAY_SECONDS: i64 = 24 * 3600;
 
 /// The conditions of a search, as the client wrote them.
 #[derive(Clone, Debug, Default, Deserialize, IntoParams)]
@@ -136,14 +134,9 @@ impl AuditQuery {
 
 /// Parses a time or a date. With `is_end`, returns the first instant after that second or day.
 fn parse_time(name: &'static str, text: &str, is_end: bool) -> Result<Timestamp, QueryError> {
-    // An unescaped plus sign in a query arrives as a space.
-    let exact = parse_rfc3339(text).or_else(|| parse_rfc3339(&text.replace(' ', "+")));
-    let day = || Some((parse_rfc3339(&format!("{text}T00:00:00Z"))?.0, DAY_SECONDS));
     let rule = "expected a date such as 2025-01-31 or a time such as 2025-01-31T08:00:00Z";
-    let (start, length) = (exact.map(|(seconds, _)| (seconds, 1)).or_else(day))
-        .ok_or(QueryError::Invalid(name, rule))?;
-    let seconds = if is_end { start + length } else { start };
-    Ok(Timestamp(u64::try_from(seconds).unwrap_or(0) * 1000))
+    let period = parse_period(text).ok_or(QueryError::Invalid(name, rule))?;
+    Ok(if is_end { period.end } else { period.start })
 }
 
 pub(super) fn parse_cursor(text: Option<&str>) -> Result<Option<Cursor>, QueryError> {

@@ -1,24 +1,20 @@
-//! The feeds of events, and the history of a repository's branches.
+//! The feeds of events.
 
 use axum::extract::FromRequestParts;
+use domain::Viewer;
 use domain::permissions::authorize_browsing;
 use domain::social::{Activity, ActivityKind as Kind, Feed};
 use domain::tokens::Category;
-use domain::{AccountId, Viewer};
 use frontend_core::api::lookup::namespace;
 use frontend_core::permission::{AnyUnit, Read, Repo};
-use github_ci_models::Users;
 use github_core::models::SimpleUser;
 use github_core::{Error, Result, Routes, Time, Urls};
-use platform_db::{SqlBuilder, sql};
-use runtime::Timestamp;
 use serde_json::{Value, json};
 
-use crate::call::{Call, text};
+use crate::call::Call;
 
 pub(crate) fn routes() -> Routes {
     let mut routes = Routes::new()
-        .get("/repos/{owner}/{repo}/activity", ref_changes)
         .get("/repos/{owner}/{repo}/events", events)
         .get("/orgs/{org}/events", events);
     for rest in [
@@ -127,51 +123,4 @@ fn payload(it: &Activity, urls: &Urls) -> (&'static str, Value) {
             ("PullRequestReview", about("pull_request", "created"))
         }
     }
-}
-
-async fn ref_changes(repo: Repo<Read>, call: Call) -> Result {
-    call.refuse("before after actor time_period activity_type direction=desc")?;
-    let select = "SELECT id, created, action, actor_id, details FROM audit_events WHERE repository_id = $1 \
-         AND action || '' IN ('git.push', 'git.force_push', 'git.delete_ref') AND target NOT LIKE '%.wiki'";
-    // The stored JSON has this text if it names the branch, or any branch.
-    let field = call.query("ref").map_or("\"refs/heads/".to_owned(), |it| {
-        json!(format!(
-            "refs/heads/{}",
-            it.trim_start_matches("refs/heads/")
-        ))
-        .to_string()
-    });
-    let query = SqlBuilder::new(sql!(select, repo.key))
-        .push(sql!(
-            "AND replace(details, $1, '') <> details ORDER BY created DESC, id DESC",
-            format!("\"ref\":{field}")
-        ))
-        .build();
-    let page = call
-        .cx
-        .state
-        .forge
-        .db
-        .fetch_page::<(i64, Timestamp, String, Option<AccountId>, String)>(
-            query,
-            call.paging.slice(),
-        )
-        .await?;
-    let users = Users::load(&call.cx, page.items.iter().filter_map(|it| it.3).collect()).await?;
-    let models = page.items.iter().map(|(id, time, action, actor, details)| {
-        let details: Value = serde_json::from_str(details).unwrap_or_default();
-let [before, after] = ["before", "after"].map(|it| format!("{:0>40}", text(&details[it])));
-        let kind = match action.as_str() {
-            "git.force_push" => "force_push",
-            "git.delete_ref" => "branch_deletion",
-            _ if details["via"] == "merge" => "pr_merge",
-            _ if before.bytes().all(|it| it == b'0') => "branch_creation",
-            _ => "push",
-        };
-        json!({
-            "id": id, "ref": details["ref"], "before": before, "after": after, "activity_type": kind,
-            "timestamp": Time::from(*time), "actor": actor.and_then(|it| users.find(it)),
-        })
-    });
-    Ok(call.paging.respond(&Value::from_iter(models), page.total))
 }

@@ -9,6 +9,7 @@ mod dependencies;
 mod notifications;
 mod organization;
 mod packages;
+mod ref_history;
 mod repository;
 mod rules;
 mod statistics;
@@ -35,6 +36,7 @@ pub fn routes(
         .merge(notifications::routes())
         .merge(organization::routes())
         .merge(packages::routes().with(Arc::clone(registry)))
+        .merge(ref_history::routes())
         .merge(repository::routes())
         .merge(rules::routes().with(protection.clone()))
         .merge(statistics::routes())

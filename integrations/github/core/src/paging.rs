@@ -151,6 +151,30 @@ impl Paging {
         )
     }
 
+    /// Responds with a page of a list that continues `before` one position and `after` another.
+    pub fn respond_between(
+        &self,
+        body: &serde_json::Value,
+        before: Option<i64>,
+        after: Option<i64>,
+    ) -> Response {
+        let pairs = form_urlencoded::parse(self.query.as_bytes());
+        let pairs = pairs.filter(|(name, _)| name != "before" && name != "after");
+        let query = form_urlencoded::Serializer::new(String::new())
+            .extend_pairs(pairs)
+            .finish();
+        let unpaged = Self {
+            query,
+            ..self.clone()
+        };
+        let links = [("next", "after", after), ("prev", "before", before)]
+            .into_iter()
+            .filter_map(|(relation, name, id)| {
+                Some(unpaged.link(relation, name, &id?.to_string()))
+            });
+        with_links(ok(body), &links.collect::<Vec<_>>())
+    }
+
     fn link_pages(&self, response: Response, has_more: bool, last: Option<u64>) -> Response {
         let previous = (self.page - 1).min(last.unwrap_or(u64::MAX));
         let pages = [
