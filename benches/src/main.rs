@@ -17,6 +17,7 @@ mod import;
 mod neighbours;
 mod packages;
 mod processes;
+mod ref_history;
 mod regions;
 mod registry;
 mod report;
@@ -67,6 +68,8 @@ enum Command {
     Import(import::Options),
     /// The background work after a push of many tags, with a webhook.
     Tags(tags::Options),
+    /// The Activity page and an undo, in histories of two sizes.
+    RefHistory(ref_history::Options),
     /// Reads and writes in a remote region, and its effect on writes at home.
     Regions(regions::Options),
     /// One owner's requests beside busy tenants, and the costs of bytes and of idling.
@@ -108,6 +111,7 @@ fn main() -> ExitCode {
         Command::Web(options) => web::run(&options),
         Command::Import(options) => import::run(&options),
         Command::Tags(options) => tags::run(&options),
+        Command::RefHistory(options) => ref_history::run(&options),
         Command::Regions(options) => regions::run(&options),
         Command::Neighbours(options) => neighbours::run(&options),
         Command::Scale(options) => scale::run(&options),

@@ -94,8 +94,16 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
         }
         Some((first, rest))
             if [
-                "ci-start", "regions", "requests", "review", "scale", "mixed", "storm", "tags",
+                "ci-start",
+                "regions",
+                "requests",
+                "review",
+                "scale",
+                "mixed",
+                "storm",
+                "tags",
                 "writers",
+                "ref-history",
             ]
             .contains(&first.as_str()) =>
         {
