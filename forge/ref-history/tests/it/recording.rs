@@ -87,6 +87,12 @@ async fn each_kind_of_change_is_listed_and_can_be_filtered() {
     );
     let push = &h.entries("ref=refs/tags/v1").await[0]["push_id"];
     assert_eq!(h.entries(&format!("push={push}")).await.len(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_list_pages_by_id_and_refuses_invalid_filters() {
+    let h = Harness::start().await;
+    h.overwrite_main().await;
     for query in [
         "kind=other",
         "since=yesterday",
@@ -100,7 +106,7 @@ async fn each_kind_of_change_is_listed_and_can_be_filtered() {
         assert!(matches!(response.status, 400 | 422), "{query}");
     }
 
-    let (mut ids, mut query) = (Vec::new(), "limit=4".to_owned());
+    let (mut ids, mut query) = (Vec::new(), "limit=2".to_owned());
     loop {
         let page = h.get(&format!("/ref-history?{query}")).await;
         ids.extend(
@@ -111,11 +117,11 @@ async fn each_kind_of_change_is_listed_and_can_be_filtered() {
                 .map(|it| it["id"].as_i64()),
         );
         match page["next"].as_i64() {
-            Some(next) => query = format!("limit=4&after={next}"),
+            Some(next) => query = format!("limit=2&after={next}"),
             None => break,
         }
     }
-    assert!(ids.len() == 11 && ids.is_sorted_by(|a, b| a > b), "{ids:?}");
+    assert!(ids.len() == 3 && ids.is_sorted_by(|a, b| a > b), "{ids:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
