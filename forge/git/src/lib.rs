@@ -12,7 +12,9 @@ use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 use axum::Router;
+use frontend_core::content_purge::ContentPurgeStep;
 use frontend_core::error::error_chain;
+use frontend_core::purge_steps::CacheStep;
 use frontend_core::signed_token::{Purpose, SigningKey};
 use frontend_core::{AppState, Module, SshService};
 use git_store::PushCheck;
@@ -108,6 +110,11 @@ impl Module for GitModule {
             forge: self.state.forge.clone(),
             max_object_bytes: self.state.config.lfs_max_object_bytes,
         })]
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        let pins = self.state.pack_pins.clone();
+        vec![Arc::new(CacheStep(move || pins.clear()))]
     }
 
     /// Loads the signing key, since fetches offer pack URIs only once it is cached.

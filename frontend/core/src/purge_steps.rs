@@ -310,11 +310,16 @@ impl ContentPurgeStep for RefsStep {
 }
 
 /// The step that only empties caches in memory.
-#[derive(Debug)]
-pub struct CacheStep(pub fn());
+pub struct CacheStep<F>(pub F);
+
+impl<F> std::fmt::Debug for CacheStep<F> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("CacheStep")
+    }
+}
 
 #[async_trait]
-impl ContentPurgeStep for CacheStep {
+impl<F: Fn() + Send + Sync> ContentPurgeStep for CacheStep<F> {
     async fn holders(&self, _: &PurgedContent) -> Result<Vec<Holder>, JobError> {
         Ok(Vec::new())
     }

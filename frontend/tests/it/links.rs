@@ -210,7 +210,7 @@ async fn what_is_at_an_address_comes_in_parts_and_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_pack_that_is_replaced_is_still_there_for_those_who_were_sent_to_it() {
+async fn a_pack_that_is_replaced_is_still_there_for_those_who_were_sent_to_it_until_a_purge() {
     let forge = filled().await;
     let address = path_of(&forge, &bundle(&forge, Request::new("POST", SERVICE)).await);
     let before = forge.get(&address).await;
@@ -220,6 +220,13 @@ async fn a_pack_that_is_replaced_is_still_there_for_those_who_were_sent_to_it() 
     assert_eq!((after.status, after.body), (200, before.body));
     let other = bundle(&forge, Request::new("POST", SERVICE)).await;
     assert!(other.contains(&largest(&packs).to_string()), "{other}");
+
+    let found = forge.forge.repositories.find("alice", "project").await;
+    let repository = found.unwrap().unwrap();
+    for step in forge.git_module().content_purge_steps() {
+        step.evict(&repository).await.unwrap();
+    }
+    assert_eq!(forge.get(&address).await.status, 410);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -179,6 +179,11 @@ impl TestForge {
         &self.server.as_ref().unwrap().frontend
     }
 
+    /// Returns the first frontend's git module.
+    pub fn git_module(&self) -> &dyn Module {
+        &self.server.as_ref().unwrap().git
+    }
+
     /// Runs due jobs, and waits for those that the frontends' own workers have claimed. Advance the
     /// clock first to reach retries and cron ticks.
     #[boxed::future]

@@ -33,6 +33,7 @@ pub struct Server {
     pub http: SocketAddr,
     /// The frontend itself.
     pub frontend: Frontend,
+    pub(crate) git: GitModule,
     pub(crate) ssh: SocketAddr,
     pub(crate) host_keys: Vec<String>,
     stop: oneshot::Sender<()>,
@@ -74,6 +75,7 @@ impl Server {
         Self {
             http: http_address,
             frontend,
+            git,
             ssh: ssh_address,
             host_keys,
             stop,

@@ -43,6 +43,11 @@ impl PackUriPins {
         packs.find(|pack| pack.checksum() == *checksum).cloned()
     }
 
+    /// Releases all packs, since one may hold purged objects.
+    pub(crate) fn clear(&self) {
+        self.lock().clear();
+    }
+
     fn lock(&self) -> MutexGuard<'_, VecDeque<PinnedPack>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
