@@ -16,6 +16,10 @@ mod frontend_oauth;
 mod frontend_orgs;
 #[path = "../passkeys/tests/it/mod.rs"]
 mod frontend_passkeys;
+#[path = "../purge/tests/it/mod.rs"]
+mod frontend_purge;
+#[path = "../ref-history/tests/it/mod.rs"]
+mod frontend_ref_history;
 #[path = "../releases/tests/it/mod.rs"]
 mod frontend_releases;
 #[path = "../rendered-diff/tests/it/mod.rs"]

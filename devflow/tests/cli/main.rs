@@ -23,6 +23,7 @@ mod location;
 mod manuals;
 mod monitoring;
 mod purge;
+mod purge_command;
 mod revocation;
 mod routes;
 mod scan;

@@ -18,6 +18,7 @@ mod connections;
 mod content;
 mod downloads;
 mod faults;
+mod fetch_by_id;
 mod first_push;
 mod forks;
 mod jobs;
