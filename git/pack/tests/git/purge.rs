@@ -240,7 +240,10 @@ fn an_object_is_as_young_as_its_last_ref_and_the_youngest_commit_that_needs_it()
     let files = ["restored", "needed", "old"].map(|content| blob(&repository, content));
     let commits = files.map(|file| commit(&repository, base, &[("file", file)]));
     pack_at(&repository, 1000);
-    assert_eq!(repack(&repository, None, &[]).unreached_since, Some(1000));
+    assert_eq!(
+        repack(&repository, Some(0), &[]).unreached_since,
+        Some(1000)
+    );
     let younger = commit(&repository, base, &[("renamed", files[1])]);
     pack_at(&repository, 3000);
     let done = maintain(&repository, |options| {
