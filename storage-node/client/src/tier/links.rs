@@ -5,6 +5,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use chunking::{Chunk, ChunkId, ChunkRef};
 use storage_node_api::content::{Receipt, Session};
+use storage_node_api::erase::ErasureStep;
 use storage_node_api::health::HealthReport;
 use storage_node_api::map::{self, ClusterMap};
 use storage_node_api::members::MembersReport;
@@ -15,7 +16,7 @@ use storage_node_api::rebuild::{
     RebuildError, RebuildOrder, RebuildReport, ReplicaError, ReplicaOrder, ReplicaPart,
 };
 use storage_node_api::scrub::{ScrubOrder, ScrubReport};
-use storage_node_api::{DedupDomain, GroupId, NodeId, ReadPoint};
+use storage_node_api::{DedupDomain, GroupId, NodeId, ReadPoint, Timestamp};
 
 /// How nodes are reached.
 pub trait Links: Send + Sync + Debug {
@@ -178,6 +179,10 @@ impl Node for Unreachable {
     }
 
     async fn status_with_sql_hash(&self) -> Result<NodeStatus, NodeError> {
+        Err(self.error())
+    }
+
+    async fn erase(&self, _: Timestamp) -> Result<ErasureStep, NodeError> {
         Err(self.error())
     }
 

@@ -129,7 +129,8 @@ impl Site {
         let secret = client.put(&secret_blob(), owner(1)).await;
         self.world.wait_for_every_copy().await;
         assert_eq!(self.holders(&secret_blob()[..48]).len(), self.places.len());
-        assert!(!self.holders(SECRET_ROW.as_bytes()).is_empty());
+        let is_stored = async || !self.holders(SECRET_ROW.as_bytes()).is_empty();
+        eventually(&self.world, "the row is on disk", is_stored).await;
         (live, secret)
     }
 
@@ -233,14 +234,7 @@ async fn a_lease_that_spares_a_deleted_chunk_delays_an_erasure_and_later_uploads
     })
     .await;
     assert_eq!(world.chunks_of(id).await, all);
-    let (_later, of_later) = loop {
-        // A cycle may begin between the session and its upload.
-        let session = client.session().await;
-        let lease = world.storage().lease(&session);
-        if client.upload(session, &content(3, 100)).await.is_some() {
-            break (lease, 1);
-        }
-    };
+    let (_later, of_later) = client.upload_leased(&content(3, 100)).await;
     drop(lease);
     erase(&world).await;
     assert_eq!(world.chunks_of(id).await, of_later);
