@@ -190,7 +190,6 @@ impl Search<'_> {
         olds.retain(|(_, _, old)| seen.insert(*old));
         if !olds.is_empty() {
             let new = self.content(&suspect.file)?;
-            let after = split_lines(&new);
             // Every parent takes its unchanged lines before any takes similar ones.
             let passes: &[bool] = match self.ignored.contains(&commit) {
                 true => &[false, true],
@@ -202,12 +201,10 @@ impl Search<'_> {
                         break;
                     }
                     let before = self.content(old)?;
-                    let before = split_lines(&before);
-                    let changes =
-                        line_changes(&before, &after, Whitespace::Exact, Algorithm::Myers);
+                    let changes = diff_versions(&before, &new);
                     let (kept, passed) = match takes_similar {
                         false => split(&suspect.parts, &changes),
-                        true => self.split_similar(&suspect.parts, &before, &after, &changes)?,
+                        true => self.split_similar(&suspect.parts, &before, &new, &changes)?,
                     };
                     suspect.parts = kept;
                     if !passed.is_empty() {
@@ -231,15 +228,16 @@ impl Search<'_> {
     fn split_similar(
         &mut self,
         parts: &[Part],
-        before: &[&[u8]],
-        after: &[&[u8]],
+        before: &[u8],
+        after: &[u8],
         changes: &[Change],
     ) -> Result<(Vec<Part>, Vec<Part>), ReadError> {
+        let (before, after) = (split_lines(before), split_lines(after));
         let mut is_wanted = vec![false; after.len()];
         for part in parts {
             is_wanted[part.there as usize..][..part.length as usize].fill(true);
         }
-        let matcher = Matcher::new(before, after, &mut self.matching_steps, self.cancel);
+        let matcher = Matcher::new(&before, &after, &mut self.matching_steps, self.cancel);
         let origins = matcher.run(changes, &is_wanted)?;
         let (mut kept, mut passed) = (Vec::new(), Vec::new());
         for part in parts {
@@ -332,6 +330,21 @@ impl Search<'_> {
         }
         joined
     }
+}
+
+/// Compares two versions as `git blame` does. It first drops their common end in whole blocks,
+/// which can affect which of several equal lines counts as unchanged.
+fn diff_versions(before: &[u8], after: &[u8]) -> Vec<Change> {
+    const BLOCK_BYTES: usize = 1024;
+    let blocks = before
+        .rchunks_exact(BLOCK_BYTES)
+        .zip(after.rchunks_exact(BLOCK_BYTES));
+    let common = blocks.take_while(|(old, new)| old == new).count() * BLOCK_BYTES;
+    let tail = &before[before.len() - common..];
+    let line_end = tail.iter().position(|byte| *byte == b'\n');
+    let dropped = line_end.map_or(0, |end| common - end - 1);
+    let [before, after] = [before, after].map(|text| split_lines(&text[..text.len() - dropped]));
+    line_changes(&before, &after, Whitespace::Exact, Algorithm::Myers)
 }
 
 /// Splits parts into those that changed, and those that did not, at their places before.

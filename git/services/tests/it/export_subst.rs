@@ -94,21 +94,24 @@ fn every_placeholder_expands_as_in_git() {
     let text = assert_same(&repository, "v1", AUTHORED);
     assert!(text.contains("\nHEAD -> main, tag: v1, tag: light, zeta/other|"));
     assert!(text.contains("\nnew@example.com|") && text.contains("\nBoth|"));
-    for (encoding, message) in [
-        (
-            "UTF-8",
-            "\n \n[Fix] a...b \u{e9}, now. \nsecond line\n\n\nBody\n\nend\n".as_bytes(),
-        ),
-        ("UTF-8", b""),
-        ("ISO-8859-15", b"Co\xfbt: 5 \xa4 seulement\n"),
-    ] {
+    let commit = |encoding: &str, message: &[u8]| {
         let encoding = format!("i18n.commitEncoding={encoding}");
-        let commit = "commit -q --allow-empty --allow-empty-message --cleanup=verbatim -F -";
+        let command = "commit -q --allow-empty --allow-empty-message --cleanup=verbatim -F -";
         let mut arguments = vec!["-c", &encoding];
-        arguments.extend(commit.split(' ').chain(["--date=1600000000 -0930"]));
+        arguments.extend(command.split(' ').chain(["--date=1600000000 -0930"]));
         repository.git_bytes(&arguments, message);
+    };
+    for message in [
+        "\n \n[Fix] a...b \u{e9}, now. \nsecond line\n\n\nBody\n\nend\n",
+        "",
+    ] {
+        commit("UTF-8", message.as_bytes());
         assert_same(&repository, "HEAD", AUTHORED);
     }
+    // Git mixes both encodings in one file here.
+    commit("ISO-8859-15", b"Co\xfbt: 5 \xa4\n");
+    let tar = write(&repository, "HEAD", &options(&repository, AUTHORED));
+    assert!(contents(&repository, &tar).contains("\nCo\u{fb}t: 5 \u{20ac}|"));
 }
 
 #[test]

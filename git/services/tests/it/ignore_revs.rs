@@ -64,6 +64,8 @@ fn ignored_commits_pass_their_lines_on_as_in_git() {
             }
             repository.write(path, lines.join("\n"));
             let commit = repository.commit("change");
+            let plain = gits_with(&repository, &[path]);
+            assert_eq!(ours(&repository, "HEAD", path), plain, "{seed} {number}");
             if number % 3 != 2 {
                 list += &format!("{commit}\n");
             }

@@ -41,7 +41,7 @@ impl Describe {
         for option in options.split_terminator(',') {
             match option.split_once('=') {
                 None if option == "tags" => describe.tags = true,
-                Some(("tags", value)) => describe.tags = parse_bool(value)?,
+                Some(("tags", value)) => describe.tags = parse_bool(value).unwrap_or(describe.tags),
                 Some((_, "")) => return None,
                 Some(("abbrev", value)) => {
                     describe.abbrev = Some(match value.parse::<i64>().ok()? {
