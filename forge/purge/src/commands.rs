@@ -1,5 +1,7 @@
 //! The commands that rewrite a repository's refs without the content.
 
+use std::collections::BTreeSet;
+
 use crate::leak::Resolved;
 
 /// The most refs that are pushed by name.
@@ -26,8 +28,10 @@ pub(crate) fn rewrite(clone_url: &str, paths: &[String], resolved: &Resolved) ->
         let path = |it: &String| format!(" --path={}", quote(it.trim_matches('/')));
         filter.extend(paths.iter().map(path));
     }
-    if !resolved.blobs_by_id.is_empty() {
-        let ids = String::from_iter(resolved.blobs_by_id.iter().map(|id| format!(" {id}")));
+    // A file may also have had other paths.
+    if !resolved.leak.blobs.is_empty() {
+        let ids = BTreeSet::from_iter(&resolved.leak.blobs);
+        let ids = String::from_iter(ids.iter().map(|id| format!(" {id}")));
         commands.push(format!(r"printf '%s\n'{ids} > ../purged-blobs"));
         filter.push_str(" --strip-blobs-with-ids ../purged-blobs");
     }

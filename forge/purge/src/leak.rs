@@ -99,8 +99,6 @@ pub(crate) struct Resolved {
     pub(crate) reach: Reach,
     /// The refs that users must rewrite first.
     pub(crate) user_refs: Vec<RefName>,
-    /// The blobs that were named otherwise than by their path.
-    pub(crate) blobs_by_id: BTreeSet<ObjectId>,
     /// The files that named commits add, and that stay because other commits have them.
     pub(crate) kept_paths: BTreeSet<String>,
 }
@@ -218,7 +216,7 @@ impl PurgeModule {
             ..Leak::default()
         };
         let (blobs_by_id, lfs) = Box::pin(self.find_by_id(repository, &view, request)).await?;
-        leak.blobs.extend(&blobs_by_id);
+        leak.blobs.extend(blobs_by_id);
         leak.add_lfs(hash, lfs);
         // Any project has empty files, and they reveal nothing.
         let empty = blob_id(hash, Vec::new());
@@ -261,7 +259,6 @@ impl PurgeModule {
             user_refs: user_refs.map_err(PurgeError::Step)?,
             leak,
             reach,
-            blobs_by_id,
             kept_paths,
         })
     }

@@ -83,7 +83,8 @@ impl Copies {
         }
     }
 
-    /// Gives the scan a name as its parameter, instead of the repository.
+    /// Gives the scan a name as its parameter, instead of the repository. Only rows whose text has the repository's key
+    /// or storage id can match.
     #[must_use]
     pub const fn named(mut self, name: &'static str) -> Self {
         self.name = Some(name);
@@ -118,8 +119,23 @@ impl Copies {
         }
     }
 
-    fn matching(&self, rows: Vec<(i64, String)>, is_purged: Matcher<'_>) -> Vec<i64> {
-        let is_match = |text: &str| self.filter.is_none_or(|it| it(text)) && is_purged(text);
+    fn matching(
+        &self,
+        repository: &Repository,
+        rows: Vec<(i64, String)>,
+        is_purged: Matcher<'_>,
+    ) -> Vec<i64> {
+        let storage = serde_json::json!(repository.storage).to_string();
+        let key = repository.key.to_string();
+        let is_own = |text: &str| {
+            self.name.is_none()
+                || text.contains(&storage)
+                || text
+                    .split(|c: char| !c.is_ascii_alphanumeric())
+                    .any(|it| it == key)
+        };
+        let is_match =
+            |text: &str| is_own(text) && self.filter.is_none_or(|it| it(text)) && is_purged(text);
         let found = rows.into_iter().filter(|(_, text)| is_match(text));
         found.map(|(id, _)| id).collect()
     }
@@ -137,7 +153,7 @@ impl Copies {
             let Some(rows) = cursor.next(db).await? else {
                 return Ok((count > 0).then(|| holder(self.kind, self.label, &count.to_string())));
             };
-            count += self.matching(rows, is_purged).len();
+            count += self.matching(repository, rows, is_purged).len();
         }
         let amount = format!("{count} or more");
         Ok(Some(holder(self.kind, self.label, &amount)))
@@ -153,7 +169,7 @@ impl Copies {
     ) -> Result<Progress, JobError> {
         let (db, mut cursor, mut count) = (&forge.db, self.start(repository), 0);
         while let Some(rows) = cursor.next(db).await? {
-            let ids = self.matching(rows, is_purged);
+            let ids = self.matching(repository, rows, is_purged);
             if ids.is_empty() {
                 continue;
             }

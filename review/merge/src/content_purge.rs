@@ -1,13 +1,17 @@
-//! Ends the pending and interrupted merges of purged commits, whose prepared messages quote them.
+//! Ends the pending and interrupted merges of purged commits, whose prepared messages quote them, and deletes their
+//! branches in merge queues.
 
 use async_trait::async_trait;
+use domain::Repository;
 use frontend_core::content_purge::{ContentPurgeStep, Holder, PurgedContent};
-use frontend_core::purge_steps::Copies;
+use frontend_core::purge_steps::{Copies, delete_refs, purged_refs};
+use git_id::RefName;
 use platform_db::RowScan;
 use platform_jobs::payloads::WAITING_JOBS;
 use platform_jobs::{Job, JobError, Progress};
 
 use crate::intent::Intent;
+use crate::queue_refs::{PREFIX, queue_of};
 use crate::{MergeError, Merger};
 
 /// The number of each pending merge's pull request, and its commits.
@@ -42,7 +46,24 @@ impl ContentPurgeStep for Merger {
         Ok(Vec::from_iter(found.await?))
     }
 
-    /// This comes before the queue's branches are deleted, so that the queue does not build them again.
+    async fn own_refs(
+        &self,
+        repository: &Repository,
+        refs: &[RefName],
+    ) -> Result<Vec<RefName>, JobError> {
+        let mut own = Vec::new();
+        for name in refs {
+            if queue_of(&self.tracker().state, repository, name)
+                .await?
+                .is_some()
+            {
+                own.push(name.clone());
+            }
+        }
+        Ok(own)
+    }
+
+    /// The merges end first, so that the queue does not build their branches again.
     async fn release(&self, content: &PurgedContent) -> Result<Progress, JobError> {
         let (forge, repository) = (&self.state().forge, &content.repository);
         let is_purged = |text: &str| content.is_mentioned_in(text);
@@ -65,12 +86,17 @@ impl ContentPurgeStep for Merger {
                 }
             }
         }
+        let mut refs =
+            purged_refs(self.state(), content, &[&format!("refs/heads/{PREFIX}")]).await?;
+        let names = Vec::from_iter(refs.iter().map(|it| it.0.clone()));
+        let own = self.own_refs(repository, &names).await?;
+        refs.retain(|it| own.contains(&it.0));
+        delete_refs(self.state(), repository, &refs).await?;
         Ok(Progress::Done)
     }
 
     async fn remove(&self, content: &PurgedContent) -> Result<Progress, JobError> {
-        let own = format!("\"repository\":{},", content.repository.key);
-        let is_purged = |text: &str| text.contains(&own) && content.is_mentioned_in(text);
+        let is_purged = |text: &str| content.is_mentioned_in(text);
         RECOVERIES
             .remove(&self.state().forge, &content.repository, &is_purged)
             .await

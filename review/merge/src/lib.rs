@@ -47,7 +47,6 @@ use std::sync::Arc;
 use domain::repositories::PurgeStep;
 use domain::{AccountId, Repository, RepositoryKey, Viewer};
 use frontend_core::content_purge::ContentPurgeStep;
-use frontend_core::purge_steps::RefsStep;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module};
 use git_store::{PushCheck, View};
@@ -186,13 +185,7 @@ impl Module for Merger {
     }
 
     fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
-        let branches = RefsStep {
-            state: Arc::clone(&self.tracker().state),
-            kind: "merge_queue",
-            label: "Branches of merge queues",
-            prefixes: &["refs/heads/gh-readonly-queue/"],
-        };
-        vec![Arc::new(self.clone()), Arc::new(branches)]
+        vec![Arc::new(self.clone())]
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {

@@ -1,6 +1,6 @@
 //! The branches that hold the commits of a merge queue.
 
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
 use domain::{Repository, Viewer};
@@ -19,7 +19,7 @@ use crate::commit::tip;
 use crate::error::Result;
 use crate::{MergeError, MergeGroup, Merger};
 
-const PREFIX: &str = "gh-readonly-queue/";
+pub(crate) const PREFIX: &str = "gh-readonly-queue/";
 
 /// Returns the name of a group's branch, which is the same as on GitHub.
 pub(crate) fn group_branch(base: &str, number: u64, parent: ObjectId) -> String {
@@ -29,6 +29,21 @@ pub(crate) fn group_branch(base: &str, number: u64, parent: ObjectId) -> String 
 /// Returns the base branch to whose queue a ref would belong.
 fn base_of(name: &RefName) -> Option<&str> {
     Some(name.as_branch()?.strip_prefix(PREFIX)?.rsplit_once('/')?.0)
+}
+
+/// Returns the base branch whose queue owns a ref. Where the base has no queue, the ref is a user's.
+pub(crate) async fn queue_of<'a>(
+    state: &Arc<AppState>,
+    repository: &Repository,
+    name: &'a RefName,
+) -> std::result::Result<Option<&'a str>, CheckError> {
+    let Some(base) = base_of(name) else {
+        return Ok(None);
+    };
+    let rules = Protection::new(state)
+        .branch_rules(repository, base)
+        .await?;
+    Ok(rules.queue().map(|_| base))
 }
 
 /// Points a group's branch to its commit.
@@ -99,15 +114,11 @@ impl PushCheck for QueueBranches {
     async fn check(&self, push: &IncomingPush<'_>) -> Result<Vec<Verdict>, CheckError> {
         let mut verdicts = vec![Verdict::Allow; push.updates.len()];
         for (update, verdict) in push.updates.iter().zip(&mut verdicts) {
-            let Some(base) = base_of(&update.name).filter(|_| push.origin != PushOrigin::Server)
-            else {
+            if base_of(&update.name).is_none() || push.origin == PushOrigin::Server {
                 continue;
-            };
+            }
             let state = self.0.upgrade().ok_or("the frontend is shutting down")?;
-            let rules = Protection::new(&state)
-                .branch_rules(push.repository, base)
-                .await?;
-            if rules.queue().is_some() {
+            if let Some(base) = queue_of(&state, push.repository, &update.name).await? {
                 *verdict = Verdict::Deny(format!(
                     "the merge queue of {base} keeps this branch; push to the pull request instead"
                 ));

@@ -8,8 +8,14 @@ use tracker_core::{IssueChanged, PullCleanup, Tracker, delete_some, run_round};
 
 use crate::refs::PREFIX;
 
-pub(crate) const CLEANUP: PullCleanup =
-    PullCleanup(|tracker, event| Box::pin(clean_up(tracker, event)));
+pub(crate) const CLEANUP: PullCleanup = PullCleanup {
+    refusal: |issue| {
+        (issue.author_id == crate::PATCH_BOT && issue.merged.is_some()).then_some(
+            "a merged patch cannot be deleted, because it records whose approvals do not count: purge its content instead",
+        )
+    },
+    clean_up: |tracker, event| Box::pin(clean_up(tracker, event)),
+};
 
 pub(crate) async fn clean_up(tracker: Tracker, event: IssueChanged) -> Result<Progress, JobError> {
     let (state, Some(number)) = (&tracker.state, event.deleted_pull()) else {

@@ -82,10 +82,12 @@ impl PurgeModule {
                 .await?
                 .pop()
             {
-                return Ok(match Box::pin(self.advance_target(purge, target)).await? {
-                    Progress::Done => Next::Now,
-                    Progress::More => Next::After(STEP_PAUSE),
-                });
+                return match Box::pin(self.advance_target(purge, target.clone())).await {
+                    Ok(Progress::Done) => Ok(Next::Now),
+                    Ok(Progress::More) => Ok(Next::After(STEP_PAUSE)),
+                    Err(error) if target.repository_id == purge.repository_id => Err(error),
+                    Err(error) => self.postpone_fork(purge, target, error).await,
+                };
             }
         }
         if purge.kind == PurgeKind::Named && self.add_forks(purge).await? {
@@ -108,6 +110,25 @@ impl PurgeModule {
             }
             Stage::Waiting | Stage::Gone | Stage::Stopped => Box::pin(self.finish(purge)).await,
         }
+    }
+
+    /// Makes a fork that has failed wait, so that it holds up nothing else. Its empty hash makes the next poll retry it.
+    async fn postpone_fork(
+        &self,
+        purge: &Purge,
+        mut fork: Target,
+        error: JobError,
+    ) -> Result<Next, JobError> {
+        let (error, now) = (error_chain(&*error), self.db.now());
+        tracing::warn!(purge = %purge.id, %error, "cannot purge a fork, retrying later");
+        fork.refs_hash.clear();
+        let update = "UPDATE content_purges SET checked = $2 WHERE id = $1";
+        let batch = vec![
+            fork.enter(TargetStage::Waiting, now),
+            sql!(update, purge.id, now),
+        ];
+        self.db.execute(batch).await?;
+        Ok(Next::Now)
     }
 
     /// Returns the time until the next poll, which grows with the time spent in the stage.
@@ -158,7 +179,9 @@ impl PurgeModule {
     async fn await_frontends(&self, purge: &Purge) -> Result<Next, JobError> {
         Box::pin(self.catch_up(&self.db)).await?;
         let (frontends, now) = (self.frontends().await?, self.db.now());
-        if frontends.iter().any(|it| it.is_awaited(purge, now)) {
+        if frontends.iter().any(|it| it.is_awaited(purge, now))
+            || !self.state.forge.blobs.finish_discards().await?
+        {
             return Ok(Next::After(self.poll_delay(purge)));
         }
         // The next purge need not wait for those that have stopped.

@@ -67,7 +67,7 @@ fn obstacles(purge: &PurgeStatus) -> Markup {
             div.card { ul.list {
                 @for name in &waiting.repositories { li { div.grow {
                     a.name href={ "/" (name) } { (name) }
-                    p { "A branch or tag reaches the content. Its owner must rewrite or delete it." }
+                    p { "Its owner must rewrite or delete the branches and tags that reach the content. If there are none, the server's log says what has failed." }
                 } } }
                 @if hidden > 0 { li { (plural(hidden, "other fork", "other forks")) ", private or deleted but still restorable" } }
                 @if frontends > 0 { li { (plural(frontends, "frontend", "frontends")) } }

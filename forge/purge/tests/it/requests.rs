@@ -29,7 +29,10 @@ async fn the_preview_lists_all_holders_and_users_refs_must_be_rewritten_first() 
 
     let refs = json!(["refs/heads/main", "refs/keep/a", "refs/tags/v1"]);
     for (body, filter) in [
-        (secret(), "--invert-paths --path='secret.txt'"),
+        (
+            secret(),
+            "--invert-paths --path='secret.txt' --strip-blobs-with-ids",
+        ),
         (
             json!({"commits": [&leak.commit[..10]]}),
             leak.commit.as_str(),

@@ -8,6 +8,9 @@ use git_pack::{Objects, ReadError};
 use crate::limits::IGNORE_REVS_BYTES;
 use crate::tree::{RootFile, read_root_file};
 
+/// The largest tag that is followed to its commit, which bounds the cost of a line.
+const MAX_TAG_BYTES: u64 = 16 << 10;
+
 /// The name of the file, in the root directory, that lists the commits to skip.
 pub const IGNORE_REVS_FILE: &str = ".git-blame-ignore-revs";
 
@@ -61,7 +64,11 @@ impl IgnoredRevisions {
             let entry = entry.trim_matches(|character: char| !character.is_ascii_graphic());
             match entry.to_ascii_lowercase().parse::<ObjectId>() {
                 Ok(id) if id.kind() == objects.hash() => {
-                    ignored.commits.insert(objects.peel(&id)?.unwrap_or(id));
+                    let is_tag = objects.header(&id)?.is_some_and(|it| {
+                        it.kind == git_pack::Kind::Tag && it.size <= MAX_TAG_BYTES
+                    });
+                    let tag = if is_tag { objects.tag(&id)? } else { None };
+                    ignored.commits.insert(tag.map_or(id, |tag| tag.target));
                 }
                 _ if entry.is_empty() => {}
                 _ => {

@@ -95,7 +95,9 @@ async fn gitea_payload(
     };
     // Workflows compare this with their own repository before they trust the run's artifacts.
     let mut head_repository = payload["repository"].clone();
-    if run.is_fork || pull.as_ref().is_some_and(|pull| pull.is_from_fork()) {
+    // A deleted pull request may have come from a fork.
+    let is_deleted = pull.is_none() && run.event.starts_with("pull_request");
+    if run.is_fork || is_deleted || pull.as_ref().is_some_and(|pull| pull.is_from_fork()) {
         let fork = match &pull {
             Some(pull) => {
                 triggers

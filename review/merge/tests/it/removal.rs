@@ -130,6 +130,15 @@ async fn a_purge_takes_its_commits_out_of_the_merge_queue() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_merged_patch_cannot_be_deleted() {
+    let world = start_queue(&["first"]).await;
+    let update = "UPDATE issues SET author_id = $1, merged = 1";
+    let update = sql!(update, review_pulls::PATCH_BOT);
+    world.forge.forge.db.execute(update).await.unwrap();
+    world.call("alice", "DELETE /issues/1", 422).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_administrator_deletes_a_pull_request_with_its_refs_reviews_and_place_in_the_queue() {
     let world = start_queue(&["first", "second"]).await;
     let comments = json!([{"path": "first", "new_position": 1, "body": "A remark."}]);

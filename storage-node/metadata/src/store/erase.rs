@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use rusqlite::Connection;
+use rusqlite::{Connection, ErrorCode};
 
 use super::checksums::{Checksums, PAGE_BYTES};
 use super::connection::open_plain;
@@ -59,8 +59,19 @@ pub(super) fn clear_foreign(path: &Path) -> Result<(), Fault> {
         return Ok(());
     }
     let connection = open_plain(path)?;
-    let is_ready =
-        check_format(&connection).is_ok() && matches!(check_and_merge(&connection), Ok(true));
+    let is_ready = check_format(&connection).is_ok()
+        && match check_and_merge(&connection) {
+            // Only this start can clear the file, so a full or failing disk must end it.
+            Err(error)
+                if matches!(
+                    error.sqlite_error_code(),
+                    Some(ErrorCode::DiskFull | ErrorCode::SystemIoFailure)
+                ) =>
+            {
+                return Err(Fault::sqlite("checkpoint")(error));
+            }
+            result => matches!(result, Ok(true)),
+        };
     drop(connection);
     if !is_ready {
         return Ok(());

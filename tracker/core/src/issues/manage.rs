@@ -15,10 +15,14 @@ use crate::record::count_open;
 use crate::search::reindex;
 use crate::{Change, Issue, IssueChanged, IssueDetails, IssueId, Kind, Tracker, TrackerError};
 
-/// The [extension](Tracker::add_extension) that deletes a deleted pull request's refs before the request ends. Its
-/// module also subscribes to the event, so a failure only delays that.
+/// The [extension](Tracker::add_extension) that takes part in deleting a pull request.
 #[derive(Clone, Copy, Debug)]
-pub struct PullCleanup(pub fn(Tracker, IssueChanged) -> CleanupFuture);
+pub struct PullCleanup {
+    /// Returns the reason why it must stay, if there is one.
+    pub refusal: fn(&Issue) -> Option<&'static str>,
+    /// Deletes its refs before the request ends. Its module also subscribes to the event, so a failure only delays that.
+    pub clean_up: fn(Tracker, IssueChanged) -> CleanupFuture,
+}
 
 type CleanupFuture = BoxFuture<'static, Result<Progress, JobError>>;
 
@@ -160,6 +164,10 @@ impl Tracker {
     ) -> Result<()> {
         issue.authorize(viewer, repository, Action::Administer)?;
         let actor = authorize_participant(viewer, repository, issue.kind())?;
+        let cleanup = self.extension::<PullCleanup>().filter(|_| issue.is_pull);
+        if let Some(reason) = cleanup.and_then(|it| (it.refusal)(issue)) {
+            return Err(TrackerError::invalid("index", reason));
+        }
         let mut batch = Batch::from(close_gap(repository, issue));
         batch.extend(count_open(issue, -1, false));
         reindex(&self.db, &mut batch, issue.id);
@@ -181,7 +189,7 @@ impl Tracker {
             Err(error) if error.failed_guard().is_some() => return Err(TrackerError::NotFound),
             result => drop(result?),
         }
-        if let Some(PullCleanup(clean_up)) = self.extension().filter(|_| issue.is_pull)
+        if let Some(PullCleanup { clean_up, .. }) = cleanup
             && let Err(error) = clean_up(self.clone(), event).await
         {
             tracing::warn!(%error, "cannot delete a pull request's refs, retrying in a job");
