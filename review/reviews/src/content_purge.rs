@@ -68,11 +68,11 @@ impl Reviews {
             self.db(),
             "SELECT issue_id, path, anchor_commit FROM review_threads WHERE id = $1",
         );
-        let thread: Option<(IssueId, String, ObjectId)> =
-            db.fetch_optional(sql!(select, id)).await?;
+        let thread: Option<(IssueId, String, String)> = db.fetch_optional(sql!(select, id)).await?;
         let Some((issue, path, anchor)) = thread else {
             return Ok(());
         };
+        let anchor: ObjectId = anchor.parse()?;
         self.redact_comments(id).await?;
         let head = self.pulls.by_id(issue).await?.map(|pull| pull.head());
         let commits = [Some(anchor), head, view.refs().head_id()]

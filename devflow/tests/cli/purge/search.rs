@@ -146,7 +146,7 @@ fn a_text_is_found_in_each_format_and_nowhere_else() {
     ] {
         assert!(memmem::find(&bytes, text.as_bytes()).is_none());
         assert!(
-            holds(&bytes, text) && !holds(&bytes, "abcdabcdabcdabce!"),
+            holds(&bytes, text) && !holds(&bytes, "abcdabceabcdabcd"),
             "{bytes:?}"
         );
     }
