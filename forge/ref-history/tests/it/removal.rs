@@ -49,7 +49,7 @@ async fn maintenance_learns_when_a_restored_commit_was_last_overwritten() {
     clock.advance(DAY);
     h.push_as("bob", &[&format!("{replacement}:main")]).await;
     h.wait_for(5).await;
-    let (log, now) = (FormerTips::new(&h.state), h.forge.forge.db.now());
+    let (log, now) = (FormerTips::new(&h.state), h.state.forge.db.now());
     let storage = h.repository().await.storage;
     let expected = (lost.parse().unwrap(), now);
     assert_eq!(log.former_tips(storage, now).await.unwrap(), [expected]);
