@@ -136,6 +136,8 @@ async fn check_samples(builder: Builder) {
             let text = insert(&sample, &types)
                 .replace("$number", number)
                 .replace("$repository", &key);
+            let bytes = vec![u8::from_str_radix(&commit[..2], 16).unwrap(); 20];
+            let text = text.replace("$bytes", &format!("{bytes:?}"));
             let text = text.replace("$commit", commit).replace("$copy", copy);
             forge.db.execute(sql!(&text)).await.expect(&text);
         }

@@ -5,10 +5,11 @@ use async_trait::async_trait;
 use domain::Repository;
 use frontend_core::content_purge::{ContentPurgeStep, Holder, PurgedContent};
 use frontend_core::purge_steps::{Copies, delete_refs, purged_refs};
-use git_id::RefName;
+use git_id::{ObjectId, RefName};
 use platform_db::RowScan;
 use platform_jobs::payloads::WAITING_JOBS;
 use platform_jobs::{Job, JobError, Progress};
+use serde::Deserialize;
 
 use crate::intent::Intent;
 use crate::queue_refs::{PREFIX, queue_of};
@@ -36,6 +37,18 @@ const INTENTS: Copies = Copies::new(
 
 /// Every merge leaves such a job for a while.
 const RECOVERIES: Copies = Copies::new("merge", "Recent merges", WAITING_JOBS).named(Intent::NAME);
+
+/// The commits of an [`Intent`], which its JSON has as arrays of bytes.
+#[derive(Deserialize)]
+struct IntentCommits {
+    head: ObjectId,
+    commit: ObjectId,
+}
+
+fn is_purged_intent(content: &PurgedContent, json: &str) -> bool {
+    let commits = serde_json::from_str::<IntentCommits>(json);
+    commits.is_ok_and(|it| content.includes(&it.head) || content.includes(&it.commit))
+}
 
 #[async_trait]
 impl ContentPurgeStep for Merger {
@@ -66,14 +79,14 @@ impl ContentPurgeStep for Merger {
     /// The merges end first, so that the queue does not build their branches again.
     async fn release(&self, content: &PurgedContent) -> Result<Progress, JobError> {
         let (forge, repository) = (&self.state().forge, &content.repository);
-        let is_purged = |text: &str| content.is_mentioned_in(text);
+        let is_purged = |json: &str| is_purged_intent(content, json);
         if INTENTS.remove(forge, repository, &is_purged).await? == Progress::More {
             return Ok(Progress::More);
         }
         let mut cursor = PENDING.start(&repository.key);
         while let Some(rows) = cursor.next(self.db()).await? {
             for (number, commits) in rows {
-                if is_purged(&commits)
+                if content.is_mentioned_in(&commits)
                     && let Some(row) = self
                         .pending_row(repository.key, number.cast_unsigned())
                         .await?
@@ -96,7 +109,7 @@ impl ContentPurgeStep for Merger {
     }
 
     async fn remove(&self, content: &PurgedContent) -> Result<Progress, JobError> {
-        let is_purged = |text: &str| content.is_mentioned_in(text);
+        let is_purged = |json: &str| is_purged_intent(content, json);
         RECOVERIES
             .remove(&self.state().forge, &content.repository, &is_purged)
             .await

@@ -90,6 +90,9 @@ impl World {
             let merger = merger(state);
             vec![
                 Box::new(merger.reviews.pulls.tracker.clone()),
+                Box::new(tracker_api::IssueApiModule::new(
+                    &merger.reviews.pulls.tracker,
+                )),
                 Box::new(merger.reviews.pulls.clone()),
                 Box::new(merger.reviews.clone()),
                 Box::new(merger.protection.clone()),
