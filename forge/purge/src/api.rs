@@ -107,6 +107,7 @@ async fn list(
     path = "/repos/{owner}/{repo}/purges/{id}",
     tag = "repository",
     operation_id = "repoGetPurge",
+    params(("id" = i64, Path)),
     responses((status = 200, body = PurgeStatus)),
 )]
 async fn get(
@@ -128,6 +129,7 @@ async fn get(
     path = "/repos/{owner}/{repo}/purges/{id}/block",
     tag = "repository",
     operation_id = "repoUnblockPurge",
+    params(("id" = i64, Path)),
     responses((status = 204)),
 )]
 async fn unblock(

@@ -20,8 +20,8 @@ pub(crate) const LISTED_ITEMS: usize = 100;
 /// The most forks that a preview searches. Each search reads a whole repository.
 pub(crate) const PREVIEWED_FORKS: u32 = 20;
 
-/// The rows that one query reads, or one statement deletes.
-pub(crate) const PAGE_ROWS: usize = 2000;
+/// The rows that one query reads, or one statement deletes. Each may be a parameter, of which there can be 2,000.
+pub(crate) const PAGE_ROWS: usize = 1000;
 
 /// The rows that one statement inserts.
 pub(crate) const INSERTED_ROWS: usize = 250;

@@ -10,6 +10,7 @@ use domain::Repository;
 use frontend_code::CodeModule;
 use frontend_core::cluster::{ClusterError, ClusterReport, ClusterSource, Erasure};
 use frontend_core::content_purge::{ContentPurgeStep, FindingSource, Holder, PurgedContent};
+use frontend_orgs::OrgsModule;
 use frontend_purge::PurgeModule;
 use git_id::{ObjectId, RefName};
 use platform_db::sql;
@@ -155,7 +156,8 @@ impl Site {
             });
             let module =
                 PurgeModule::new(state, vec![fake.clone()], Some(fake.clone()), Some(fake));
-            vec![Box::new(CodeModule), Box::new(module)]
+            let orgs = OrgsModule::new(state);
+            vec![Box::new(CodeModule), Box::new(orgs), Box::new(module)]
         });
         let forge = builder.start().await;
         forge.user("alice").await;
