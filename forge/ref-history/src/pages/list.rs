@@ -80,7 +80,7 @@ fn filter_form(page: &CodePage) -> Markup {
                 (fill(Field::text("ref", "Branch or ref").placeholder("main, refs/tags/v1"), "ref"))
                 (fill(Field::text("actor", "Person"), "actor"))
                 (fill(Field::select("kind", "Kind", kinds), "kind"))
-                (fill(Field::select("via", "Made by", features), "via"))
+                (fill(Field::select("via", "Source", features), "via"))
                 (fill(Field::input("date", "since", "From (UTC)"), "since"))
                 (fill(Field::input("date", "until", "To (UTC)"), "until"))
                 div.row { (Button::submit("Apply").primary()) (Button::link("Clear", page.visitor.path())) }
