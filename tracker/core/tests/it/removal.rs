@@ -258,7 +258,7 @@ async fn issues_outlive_their_authors_and_their_organization() {
 #[tokio::test]
 async fn dead_jobs_that_may_quote_a_deleted_comment_expire() {
     let world = World::start().await;
-    let db = &world.forge.forge.db;
+    let db = &world.tracker.db;
     let insert = "INSERT INTO jobs (id, name, state, created, failed, last_error, payload) \
          VALUES ($1, $2, 'dead', $3, $3, '', 'quoted')";
     for (id, name) in [(1_i64, "issue.changed/webhooks"), (2, "another.job")] {
