@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use domain::DbError;
 use git_id::ObjectId;
 use git_store::RefLog;
-use runtime::ManualClock;
+use runtime::{ManualClock, Runtime};
 use storage_node_api::order::Refusal;
 use storage_node_api::{RepositoryId, Timestamp};
 
@@ -34,6 +34,10 @@ async fn with_cruft(automatic: u32) -> (TestForge, Arc<HeldStorage>, ManualClock
     })
     .await;
     begun(&forge).await;
+    // The project was created by the real clock, and the times of its pushes never go back.
+    let real = Runtime::real().clock.now();
+    let manual = forge.frontend().state().runtime.clock.now();
+    clock.advance(Duration::from_millis(real.millis() - manual.millis()));
     push_often(&forge, 0..3).await;
     let left = leave_unreached(&forge).await;
     assert_eq!(maintain(&forge, "full").await.len(), 2);
@@ -156,10 +160,10 @@ async fn a_commit_that_was_restored_and_deleted_again_is_kept_from_the_second_ti
         .unreachable_kept
         .unwrap();
     clock.advance(retention / 2);
-    for source in [left.as_str(), ""] {
-        let refspec = format!("{source}:refs/heads/again");
-        git(&forge.path("work"), &["push", "-q", "origin", &refspec]).await;
-    }
+    // A restore brings no pack, whose objects would count as new.
+    let restore = [format!("{NULL} {left} refs/heads/again")];
+    forge.send(push_request(&restore, "report-status")).await;
+    git(&forge.path("work"), &["push", "-q", "origin", ":again"]).await;
     clock.advance(retention / 2 + DAY);
     maintain_fully(&forge).await;
     assert_eq!(objects(&packs(&forge).await), 15);
