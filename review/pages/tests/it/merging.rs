@@ -190,3 +190,17 @@ async fn requested_changes_show_even_if_no_rule_enforces_them() {
         assert_has(&bob.page(PULL).await, &["Confirm merge", part]);
     }
 }
+
+#[tokio::test]
+async fn only_an_administrator_deletes_a_pull_request_and_its_branch_stays() {
+    let project = start().await;
+    let (_, alice, _) = with_topic(&project).await;
+    let bob = Browser::sign_in(&project.forge, "bob").await;
+    let action = "/alice/project/issues/1/delete";
+    assert_has(&bob.page(PULL).await, &["!Delete pull request"]);
+    assert_eq!(bob.post(action, &[]).await.status, 403);
+    let list = alice.follow(&alice.submit(PULL, action, &[]).await).await;
+    assert_has(&list, &["The pull request was deleted."]);
+    assert_eq!(project.tip("alice", "refs/pull/1/head").await, None);
+    assert!(project.tip("alice", "refs/heads/topic").await.is_some());
+}
