@@ -21,7 +21,7 @@ use crate::web::client;
 const BRANCHES: u32 = 500;
 
 /// The requests for each figure of a page.
-const REQUESTS: usize = 21;
+const REQUESTS: i64 = 21;
 
 /// The longest wait for the entries of a push.
 const PATIENCE: Duration = Duration::from_secs(300);
@@ -103,12 +103,15 @@ impl<'a> Repository<'a> {
         }
     }
 
-    /// Returns the median time of the page for a query, in milliseconds.
-    fn time_page(&self, query: &str) -> Result<f64> {
+    /// Returns the median time of the pages after an entry, in milliseconds. Each request starts one entry later,
+    /// because a frontend caches the results of repeated queries.
+    fn time_page(&self, filter: &str, entry: &Value) -> Result<f64> {
+        let id = entry["id"].as_i64().context("the entry has no id")?;
         let (mut connection, mut times) = (Connection::open(self.owner)?, Vec::new());
-        for _ in 0..REQUESTS {
+        for after in id - REQUESTS..id {
+            let path = format!("/{}/activity?after={after}&{filter}", self.name);
             let started = Instant::now();
-            client::get(&mut connection, &format!("/{}/activity?{query}", self.name))?;
+            client::get(&mut connection, &path)?;
             times.push(started.elapsed().as_secs_f64() * 1000.0);
         }
         Ok(median(&times))
@@ -126,27 +129,29 @@ fn measure(owner: &Target, entries: u32, report: &mut Report) -> Result<()> {
         .first()
         .zip(deletions.last())
         .context("give at least 1,000 entries")?;
-    for (what, query) in [
-        ("the first page", String::new()),
-        ("a page among the oldest", format!("after={}", oldest["id"])),
-        ("by branch", "ref=team/007".to_owned()),
-        ("by person", format!("actor={ADMINISTRATOR}")),
-        ("by kind, no match", "kind=force_push".to_owned()),
-        (
-            "by time",
-            format!(
-                "until={}",
-                oldest["created_at"].as_str().unwrap_or_default()
-            ),
-        ),
+    let time = oldest["created_at"].as_str().unwrap_or_default();
+    let person = format!("actor={ADMINISTRATOR}");
+    for (what, filter, entry) in [
+        ("the newest entries", "", newest),
+        ("the oldest entries", "", oldest),
+        ("by branch", "ref=team/007", newest),
+        ("by person", &person, newest),
+        ("by kind, no match", "kind=force_push", newest),
+        ("by time", &format!("until={time}"), oldest),
         (
             "by person and kind, no match",
-            format!("actor={ADMINISTRATOR}&kind=merge"),
+            &format!("{person}&kind=merge"),
+            newest,
         ),
-        ("one push", format!("push={}", oldest["push_id"])),
+        ("one push", &format!("push={}", oldest["push_id"]), oldest),
     ] {
         let what = format!("{entries} entries: {what}");
-        report.alone(&what, "ms", repository.time_page(&query)?, Goal::None);
+        report.alone(
+            &what,
+            "ms",
+            repository.time_page(filter, entry)?,
+            Goal::None,
+        );
     }
     let route = format!(
         "/repos/{}/ref-history/pushes/{}/undo",
