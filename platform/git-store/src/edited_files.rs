@@ -70,7 +70,10 @@ impl EditedFiles {
             let Some(file) = LfsFile::read(draft.objects(), after, &side)? else {
                 continue;
             };
-            let (mode, id) = (side.mode, draft.make(Kind::Blob, file.object.pointer().into())?);
+            let (mode, id) = (
+                side.mode,
+                draft.make(Kind::Blob, file.object.pointer().into())?,
+            );
             pointers.push((side.path, Some(Version { mode, id })));
             self.lfs.push(file);
         }

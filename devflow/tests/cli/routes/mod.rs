@@ -45,11 +45,12 @@ const PARTICIPATION: [(&str, &str); 14] = [
 ];
 
 /// The parts of the paths of settings that readers may not see either.
-const SETTINGS: [&str; 12] = [
+const SETTINGS: [&str; 13] = [
     "/automations",
     "/devflow/status",
     "/devflow/tasks",
     "/pull_mirror",
+    "/purges",
     "/push_mirrors",
     "/security/settings",
     "/hooks",

@@ -4,18 +4,47 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use backup::{BackupId, Destination, Extractor, ObjectError, Rate};
+use backup::{BackupId, Destination, Extractor, LostBlob, ObjectError, Progress, Rate};
 use chunking::{BlobId, Manifest};
-use domain::Repository;
+use domain::{Forge, Repository};
 use git_store::GitStore;
+use storage_node_api::BlobOwner;
 use storage_node_api::content::batches;
 use storage_node_api::limits::PUT_BATCH_BYTES;
 use tokio::io::AsyncWriteExt;
 
 use super::RepairError;
 
+/// Repairs each repository and wiki that owns a lost blob.
+pub(super) async fn repair_all(
+    (forge, git): (&Forge, &GitStore),
+    backups: (&Destination, &Arc<Rate>, &[BackupId]),
+    lost: &[LostBlob],
+    progress: &dyn Progress,
+) -> Result<(), RepairError> {
+    let blobs = BTreeSet::from_iter(lost.iter().map(|it| it.blob));
+    let repositories = lost.iter().filter_map(|it| match it.owner {
+        BlobOwner::Repository(id) => Some(id),
+        BlobOwner::Named(_) => None,
+    });
+    for id in BTreeSet::from_iter(repositories) {
+        let found = match forge.repositories.by_storage(id).await? {
+            None => forge.repositories.wiki_by_storage(id).await?,
+            found => found,
+        };
+        if let Some(repository) = found {
+            progress.say(&format!(
+                "searching older packs of {}",
+                repository.full_name()
+            ));
+            repair(git, &repository, backups, &blobs).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Takes a repository's lost objects from the packs of these backups, until its refs are complete.
-pub(super) async fn repair(
+async fn repair(
     git: &GitStore,
     repository: &Repository,
     (source, rate, backups): (&Destination, &Arc<Rate>, &[BackupId]),

@@ -13,9 +13,9 @@ use git_serve::RepositoryError;
 use git_store::GitStore;
 use platform_blobs::{BlobError, Expected, WriteOptions};
 use platform_db::DbError;
+use storage_node_api::DedupDomain;
 use storage_node_api::content::batches;
 use storage_node_api::limits::PUT_BATCH_BYTES;
-use storage_node_api::{BlobOwner, DedupDomain};
 
 use super::{Losses, repacked};
 
@@ -109,24 +109,13 @@ pub async fn repair(
             }
         }
     }
-    let blobs = BTreeSet::from_iter(lost.iter().map(|it| it.blob));
-    let repositories = lost.iter().filter_map(|it| match it.owner {
-        BlobOwner::Repository(id) => Some(id),
-        BlobOwner::Named(_) => None,
-    });
-    for id in BTreeSet::from_iter(repositories) {
-        let found = match forge.repositories.by_storage(id).await? {
-            None => forge.repositories.wiki_by_storage(id).await?,
-            found => found,
-        };
-        if let Some(repository) = found {
-            progress.say(&format!(
-                "searching older packs of {}",
-                repository.full_name()
-            ));
-            repacked::repair(git, &repository, (source, &rate, &newest_first), &blobs).await?;
-        }
-    }
+    repacked::repair_all(
+        (forge, git),
+        (source, &rate, &newest_first),
+        &lost,
+        progress,
+    )
+    .await?;
     if !lost.is_empty() {
         (_, after) = search().await?;
         after.record(forge).await?;
