@@ -10,6 +10,7 @@ fn a_finding_is_previewed_and_purged_with_each_version_that_has_its_secret() {
     let sandbox = Sandbox::new();
     let variables = [
         ("DEVFLOW_CI__ACTIONS_UPSTREAM", ""),
+        ("DEVFLOW_SECURITY__SCAN_DELAY", "0s"),
         ("DEVFLOW_ADVISORIES__MAX_AGE_DAYS", "0"),
     ];
     let server = sandbox.start(

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use git_id::HashKind;
 use git_store::error_chain;
-use platform_db::{Batch, Db, DbError, ReadPoint, sql};
+use platform_db::{Batch, Db, DbError, ReadPoint, scope, sql};
 use platform_jobs::JobError;
 use runtime::{Timestamp, run_blocking};
 use serde::Deserialize;
@@ -150,6 +150,10 @@ impl PurgeModule {
     async fn report(&self, follower: &mut Follower, age: std::time::Duration) {
         let (position, now) = (follower.position, self.db.now());
         if (follower.reported).is_some_and(|it| it.0 == position && now < it.1.plus(age)) {
+            return;
+        }
+        // A frontend that starts without a quorum would wait for this write instead of serving reads.
+        if scope::offline_age().is_some() {
             return;
         }
         let upsert = "INSERT INTO content_purge_frontends (id, position, last_seen) VALUES ($1, $2, $3) \
