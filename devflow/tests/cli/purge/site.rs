@@ -42,7 +42,7 @@ pub(super) struct Site {
     git: Git,
 }
 
-/// What [`Site::leak`] made.
+/// The result of [`Site::leak`].
 pub(super) struct Leak {
     /// The pushed commit and its squash.
     pub(super) commits: [String; 2],
