@@ -250,8 +250,6 @@ async fn a_repository_that_was_repacked_after_its_backup_is_repaired_with_its_ne
     let files = &files[4..];
     sandbox.run("admin backup @/backups --data @/data --encryption-key include");
     let (api, json) = (format!("/api/v1/repos/{OWNER}/app"), "application/json");
-    let newer = json!({"content": "bmV3ZXI="});
-    post(address, &format!("{api}/contents/newer"), json, newer).await;
     let repack = Request::new("POST", &format!("{api}/maintenance"));
     send(address, repack.body(json, r#"{"extent":"full"}"#)).await;
     let is_repacked = async || {
@@ -266,6 +264,8 @@ async fn a_repository_that_was_repacked_after_its_backup_is_repaired_with_its_ne
     tokio::time::timeout(Duration::from_secs(60), repacked)
         .await
         .unwrap();
+    let newer = json!({"content": "bmV3ZXI="});
+    post(address, &format!("{api}/contents/newer"), json, newer).await;
     server.stop().unwrap();
     damage(&sandbox, files);
 

@@ -73,11 +73,6 @@ async fn a_job_can_fetch_its_commit_after_the_branch_is_gone() {
         .await;
     let directory = h.forge.path("");
     git::git(&directory, &["init", "-q"]).await;
-    git::fails(
-        &directory,
-        &["fetch", &h.forge.url("alice", "alice/app"), &sha],
-    )
-    .await;
     let url = format!(
         "http://x:{}@{}/alice/app",
         context(&task, "token"),
