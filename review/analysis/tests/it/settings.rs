@@ -55,7 +55,6 @@ async fn the_base_branch_configures_the_review() {
     let cases = [
         (manual, "warning", "", ""),
         (&*windows, "warning", "", ""),
-        ("# nothing\n", "info", "", ""),
         ("review:\n  rules:\n  thresholds:\n  ignore:\n  llm_config:\n", "info", "", ""),
         ("review:\n  rules: [{name: STYLE, severity: OFF}]\n  commands: Writers\n  knowledge_sources: [Project_Docs]\n  thresholds: {complexity_max: 1}", "warning", "", ""),
         ("review:\n  ignore: [src/]", "", "", ""),
@@ -69,6 +68,8 @@ async fn the_base_branch_configures_the_review() {
         ("review:\n  ignore: ['a[']", "info", "2", "`a[`"),
         ("review:\n\tblocking: true", "info", "2", "tabs"),
         (&large, "info", "null", "too large"),
+        // Last, because a review that blocks would give the next head a pending status until it has read the file again.
+        ("# nothing\n", "info", "", ""),
     ];
     for (text, levels, line, message) in cases {
         site.commit("main", &[(CONFIG, text)]).await;
