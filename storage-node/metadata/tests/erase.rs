@@ -116,16 +116,22 @@ fn deleted_rows_leave_all_files_once_no_dump_holds_them() {
 
 #[test]
 fn a_refused_batch_leaves_nothing_in_free_pages() {
-    let mut replica = Replica::new();
-    replica.fill();
-    replica.delete();
     let insert = Statement::new(INSERT, [0_i64.into(), body(0).into()]);
     let guard = Statement::new("SELECT 1 FROM t WHERE id = -1", []).guarded(Guard::AtLeast(1));
-    let refusal = replica.execute(vec![insert, guard]).outcome.unwrap_err();
-    assert!(matches!(refusal, Refusal::Guard { statement: 1, .. }));
-    replica.erase();
-    assert!(!holds_secret(replica.place.path()));
-    assert_other_rows_are_intact(&replica.machine);
+    // Its second row has a key that is taken.
+    let partway = Statement::new(format!("{INSERT}, (1, '')"), [0_i64.into(), body(0).into()]);
+    for batch in [vec![insert, guard], vec![partway]] {
+        let mut replica = Replica::new();
+        replica.fill();
+        replica.delete();
+        assert!(matches!(
+            replica.execute(batch).outcome.unwrap_err(),
+            Refusal::Guard { statement: 1, .. } | Refusal::Constraint { statement: 0, .. }
+        ));
+        replica.erase();
+        assert!(!holds_secret(replica.place.path()));
+        assert_other_rows_are_intact(&replica.machine);
+    }
 }
 
 #[test]

@@ -332,7 +332,10 @@ fn savepoint(
         }
         Err(Failure::Refused(refusal)) => {
             sql("ROLLBACK TO entry; RELEASE entry")?;
-            if connection.total_changes() != changes && pragma(connection, "freelist_count")? > 0 {
+            // SQLite does not count the changes of a statement that failed partway.
+            let may_have_written =
+                !matches!(refusal, Refusal::Guard { .. }) || connection.total_changes() != changes;
+            if may_have_written && pragma(connection, "freelist_count")? > 0 {
                 *skip = Some(refusal.clone());
             }
             Ok(Err(refusal))
