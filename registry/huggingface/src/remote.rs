@@ -42,6 +42,8 @@ struct Info {
     paths: Vec<String>,
     /// It has no files if the description lacks their hashes.
     commit: Arc<Release>,
+    /// When the description first arrived. The commit's own date is its author's claim.
+    existed: Timestamp,
 }
 
 /// Returns the files in order. Those with a path that a client could not store are left out.
@@ -87,9 +89,7 @@ fn parse_info(bytes: &[u8], existed: Timestamp) -> Result<Info> {
     let paths = Vec::from_iter(paths.filter(|path| check_path(path).is_ok()));
     let commit = Release {
         version: id.or_invalid("it names no commit")?.to_owned(),
-        // The Hub sets `createdAt`, whatever date a commit states.
-        published: Some(text("lastModified").and_then(parse_time).unwrap_or(existed))
-            .max(text("createdAt").and_then(parse_time)),
+        published: Some(text("lastModified").and_then(parse_time).unwrap_or(existed)),
         files: match siblings.iter().all(|it| it.size.is_some()) {
             true => to_files(siblings)?,
             false => Vec::new(),
@@ -100,6 +100,7 @@ fn parse_info(bytes: &[u8], existed: Timestamp) -> Result<Info> {
         fields: Arc::new(fields),
         paths,
         commit: Arc::new(commit),
+        existed,
     })
 }
 
@@ -170,32 +171,6 @@ async fn check_renamed(context: &Context, repo: &Repo, info: &Info) -> Result<()
     }
 }
 
-/// Returns the targets of the branches and tags, and the latest commits of the main branch.
-///
-/// Mirrors of the Hub refuse these routes in various ways. A commit that is not listed only has to wait.
-async fn existing_commits(upstream: &Upstream, repo: &Repo) -> Vec<String> {
-    let refs = read_list(upstream, repo, "refs").await;
-    let history = read_list(upstream, repo, &format!("commits/{MAIN}")).await;
-    let [refs, history] = [refs, history].map(|it| it.ok().flatten().unwrap_or_default());
-    let lists = [
-        (&refs["branches"], "targetCommit"),
-        (&refs["tags"], "targetCommit"),
-        (&history, "id"),
-    ];
-    let ids = lists.into_iter().flat_map(|(list, key)| {
-        let items = list.as_array().into_iter().flatten();
-        items.filter_map(move |it| it[key].as_str())
-    });
-    ids.map(str::to_owned).collect()
-}
-
-async fn read_list(upstream: &Upstream, repo: &Repo, route: &str) -> Result<Option<Value>> {
-    let parse: fn(&[u8], Timestamp) -> Result<Value> =
-        |bytes, _| parse::json("its list of refs or commits", bytes);
-    let found = upstream.parsed(request(repo, route, Freshness::Revalidate), parse);
-    Ok(Box::pin(found).await?.map(Arc::unwrap_or_clone))
-}
-
 /// Finds a revision in the first upstream that has the repository.
 pub(crate) async fn find(
     context: &Context,
@@ -219,14 +194,8 @@ pub(crate) async fn find(
             continue;
         };
         check_renamed(context, repo, &info).await?;
-        let (id, stated) = (
-            info.commit.version.as_str(),
-            info.commit.published.unwrap_or_default(),
-        );
-        let existing = Box::pin(existing_commits(&upstream, repo));
-        context
-            .check_age(&upstream, (&repo.name, id), stated, existing)
-            .await?;
+        let id = info.commit.version.as_str();
+        context.check_age(&repo.name, info.existed)?;
         for revision in [name, id] {
             context
                 .check_upstream_version(&upstream, &repo.name, revision)
@@ -247,9 +216,12 @@ pub(crate) async fn find(
 
 /// Returns the branches and tags from the first upstream that has the repository.
 pub(crate) async fn refs(upstreams: Vec<Upstream>, repo: &Repo) -> Result<Value> {
+    let parse: fn(&[u8], Timestamp) -> Result<Value> =
+        |bytes, _| parse::json("its list of refs", bytes);
     for upstream in upstreams {
-        if let Some(refs) = read_list(&upstream, repo, "refs").await? {
-            return Ok(refs);
+        let found = upstream.parsed(request(repo, "refs", Freshness::Revalidate), parse);
+        if let Some(refs) = Box::pin(found).await? {
+            return Ok(Arc::unwrap_or_clone(refs));
         }
     }
     Err(repo.missing())

@@ -1,11 +1,9 @@
-//! Dates revisions, and the files of a [large index](crate::LargeIndex), by their first appearance, because publishers
-//! choose the stated dates.
+//! Dates the files of a [large index](crate::LargeIndex) by their first appearance, because publishers choose the stated dates.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
 use runtime::Timestamp;
 
 use crate::limits::MAX_UPSTREAM_INDEX_BYTES;
@@ -115,22 +113,6 @@ impl Upstream {
         };
         self.compare_with_first(locations, self.blocking(list).await?)
             .await
-    }
-
-    /// Compares a revision with those that existed at the first request for its name.
-    #[boxed::future]
-    pub(crate) async fn first_requested(
-        &self,
-        name: &str,
-        revision: &str,
-        existing: BoxFuture<'_, Vec<String>>,
-    ) -> Result<FirstListed> {
-        let locations = [format!("revisions of {}", name.to_lowercase())];
-        let mut revisions = BTreeSet::from([key_of(revision)]);
-        if self.record(&record_keys(&locations)[0]).await?.is_none() {
-            revisions.extend(existing.await.iter().map(|it| key_of(it)));
-        }
-        self.compare_with_first(&locations, revisions).await
     }
 
     #[boxed::future]

@@ -180,25 +180,13 @@ impl Context {
         self.bind_remote(&candidates, &upstream.remote).await
     }
 
-    /// Fails if an upstream's revision of a name is newer than the minimum age.
-    ///
-    /// The publisher chooses the stated time, so a revision is no older than its first request. Exempt are the name's first
-    /// revision and those that `existing` lists, which is awaited only then.
-    #[boxed::future]
-    pub async fn check_age(
-        &self,
-        upstream: &Upstream,
-        (name, revision): (&str, &str),
-        stated: Timestamp,
-        existing: BoxFuture<'_, Vec<String>>,
-    ) -> Result<()> {
-        let Some(cutoff) = self.source.policy.cutoff_of(name, self.now()) else {
-            return Ok(());
-        };
-        let listed = upstream.first_requested(name, revision, existing).await?;
-        match listed.date(revision, Some(stated)) > Some(cutoff) {
-            true => Err(self.too_new(&format!("this revision of {name}"))),
-            false => Ok(()),
+    /// Fails unless a revision of a name was known to exist at least the minimum age ago.
+    pub fn check_age(&self, name: &str, existed: Timestamp) -> Result<()> {
+        match self.source.policy.cutoff_of(name, self.now()) {
+            Some(cutoff) if existed > cutoff => Err(self.too_new(&format!(
+                "this revision of {name}, which counts from its first request,"
+            ))),
+            _ => Ok(()),
         }
     }
 

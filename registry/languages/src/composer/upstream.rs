@@ -97,7 +97,10 @@ fn parse_metadata(name: &str, bytes: &[u8]) -> Result<Vec<Release>> {
         }
         fields.append(&mut parse::json(WHAT, changes.get().as_bytes())?);
         fields.retain(|field, value| {
-            let is_read = matches!(field.as_str(), "version" | "time" | "dist" | "source");
+            let is_read = matches!(
+                field.as_str(),
+                "version" | "time" | "published-time" | "dist" | "source"
+            );
             (is_read || is_served(field)) && value.get().trim_matches('"') != UNSET
         });
         left = left
@@ -110,10 +113,10 @@ fn parse_metadata(name: &str, bytes: &[u8]) -> Result<Vec<Release>> {
 
 /// Converts an expanded version, unless it is malformed.
 fn to_release(name: &str, mut fields: Fields) -> Option<Release> {
-    let (version, published) = (
-        text(&fields, "version"),
-        parse::parse_time(&text(&fields, "time")),
-    );
+    // Packagist sets `published-time`, while `time` is the date that the commit states.
+    let time = |field| parse::parse_time(&text(&fields, field));
+    let published = time("published-time").max(time("time"));
+    let version = text(&fields, "version");
     version::normalize(&version)?;
     let dist = fields
         .remove("dist")

@@ -206,29 +206,17 @@ async fn a_backdated_commit_waits_for_the_minimum_age() {
     let all = connect(&h, &upstream.url, rules).await;
     let api = "/api/models/alice/demo";
     let id = |digit: u8| digit.to_string().repeat(40);
-    let refs = json!({"branches": [], "tags": [{"name": "v1", "targetCommit": id(2)}]});
-    upstream.put(&format!("{api}/refs"), refs.to_string());
-    let history = json!([{"id": id(1)}, {"id": id(3)}]);
-    upstream.put(&format!("{api}/commits/main"), history.to_string());
-    // No commit is older than its repository.
-    let new = "/api/models/alice/new/revision";
-    let info = json!({"sha": id(9), "lastModified": "2001-01-01T00:00:00Z", "createdAt": "2999-01-01T00:00:00Z", "siblings": []});
-    for revision in ["main", &id(9)] {
-        upstream.put(&format!("{new}/{revision}"), info.to_string());
-    }
-    expect(403, h.get(&format!("{all}{new}/main")).await);
-    // Commits 1 to 3 exist at the first request.
+    // Each commit waits from its first request, by whichever name.
     let rounds: [&[(&str, u8, u16)]; 3] = [
-        &[("main", 1, 200)],
+        &[("main", 1, 403), ("", 1, 403), ("", 2, 403)],
         &[
+            ("main", 1, 200),
             ("v1", 2, 200),
-            ("", 3, 200),
-            ("main", 4, 403),
-            ("", 4, 403),
-            ("", 5, 403),
-            ("v2", 6, 403),
+            ("main", 3, 403),
+            ("", 1, 200),
+            ("v2", 4, 403),
         ],
-        &[("main", 4, 200), ("", 5, 200), ("v2", 6, 200)],
+        &[("main", 3, 200), ("", 4, 200)],
     ];
     for round in rounds {
         for &(name, commit, status) in round {

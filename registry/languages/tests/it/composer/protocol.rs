@@ -243,4 +243,17 @@ async fn a_version_is_as_old_as_the_first_document_that_listed_it() {
     let modified = [("last-modified", "Fri, 02 Jan 1970 00:00:00 GMT")];
     upstream.put_with(path, &modified, metadata(2));
     assert_eq!(count_and_wait().await, 2);
+
+    // At a name's first request, Packagist's own date counts.
+    let stated = "1970-01-02T00:00:00+00:00";
+    let versions = [("1.0.0", stated), ("2.0.0", "2999-01-01T00:00:00+00:00")]
+        .map(|(version, real)| json!({"version": version, "time": stated, "published-time": real}));
+    let other = json!({"packages": {"public/other": versions}});
+    upstream.put("/p2/public/other.json", other.to_string());
+    let index = h.get(&format!("{all}/p2/public/other.json")).await.json();
+    let offered = index["packages"]["public/other"].as_array().unwrap();
+    assert_eq!(
+        Vec::from_iter(offered.iter().map(|it| &it["version"])),
+        ["1.0.0"]
+    );
 }
