@@ -46,9 +46,9 @@ fn assert_same(repository: &Repository, revision: &str, now: i64) -> String {
     let theirs = run(repository.path(), "env", &command, b"").stdout;
     let ours = write(repository, revision, &options(repository, now));
     let text = contents(repository, &ours);
-    // Git 2.45 began to write UTC as `Z` in strict ISO dates.
+    // Git before 2.45 writes UTC as `+00:00` in strict ISO dates, and no other date has that text.
     let expected = contents(repository, &theirs);
-    let modernized = expected.replace("Z|", "+00:00|");
+    let modernized = expected.replace("+00:00", "Z");
     assert_eq!(text, modernized, "{revision} at {now}");
     assert!(ours == theirs || expected != modernized, "{revision}");
     text

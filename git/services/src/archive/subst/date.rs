@@ -22,6 +22,7 @@ pub(super) fn format_date(person: &Signature, style: u8, now: i64) -> Option<Str
         b'd' => format!("%a %b %-d %H:%M:%S %Y {zone}"),
         b'D' => format!("%a, %-d %b %Y %H:%M:%S {zone}"),
         b'i' => format!("%Y-%m-%d %H:%M:%S {zone}"),
+        b'I' if offset == 0 => "%Y-%m-%dT%H:%M:%SZ".to_owned(),
         b'I' => format!("%Y-%m-%dT%H:%M:%S{sign}{hours:02}:{minutes:02}"),
         b's' => "%Y-%m-%d".to_owned(),
         b'h' => {
