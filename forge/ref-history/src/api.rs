@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::{Path, State};
-use domain::Unit;
+use axum::{Extension, Json};
+use domain::{Action, Viewer};
 use frontend_core::api::json::Body;
 use frontend_core::api::{ApiError, Query};
 use frontend_core::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -19,6 +19,7 @@ use crate::entry::{Entry, Tip};
 use crate::limits::NAMED_SKIPS;
 use crate::query::ListQuery;
 use crate::store::RefHistory;
+use crate::subject::{SubjectQuery, history_key};
 
 pub(crate) fn routes() -> ApiRouter {
     ApiRouter::new()
@@ -119,19 +120,22 @@ struct SkippedRef {
     path = "/repos/{owner}/{repo}/ref-history",
     tag = "repository",
     operation_id = "repoListRefHistory",
-    params(ListQuery, SizeQuery),
+    params(ListQuery, SizeQuery, SubjectQuery),
     responses((status = 200, body = RefHistoryPage)),
 )]
 async fn list(
     State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
     repo: Repo<Read>,
+    Query(subject): Query<SubjectQuery>,
     Query(query): Query<ListQuery>,
     Query(size): Query<SizeQuery>,
 ) -> Result<Json<RefHistoryPage>, ApiError> {
     let limit = size.limit.filter(|it| *it > 0).unwrap_or(PAGE_DEFAULT);
     let (filter, window) = query.parse(limit.min(PAGE_MAX))?;
     let history = RefHistory::new(&state);
-    let page = history.list(repo.key, &filter, window).await?;
+    let subject = subject.select(&viewer, Action::Read, &repo)?;
+    let page = history.list(history_key(&subject), &filter, window).await?;
     Ok(Json(RefHistoryPage {
         entries: page.entries.into_iter().map(Into::into).collect(),
         next: page.next,
@@ -144,7 +148,7 @@ async fn list(
     path = "/repos/{owner}/{repo}/ref-history/{id}/restore",
     tag = "repository",
     operation_id = "repoRestoreRef",
-    params(("id" = i64, Path, description = "The entry's `id`")),
+    params(("id" = i64, Path, description = "The entry's `id`"), SubjectQuery),
     request_body = RestoreRefOption,
     responses(
         (status = 200, body = RefHistoryEntry, description = "The ref has the `old_sha` of this entry"),
@@ -155,10 +159,13 @@ async fn restore(
     State(state): State<Arc<AppState>>,
     repo: Repo<Write>,
     committer: Committer,
+    Extension(viewer): Extension<Viewer>,
+    Query(subject): Query<SubjectQuery>,
     Path((_, _, id)): Path<(String, String, i64)>,
     Body(body): Body<RestoreRefOption>,
 ) -> Result<Json<RefHistoryEntry>, ApiError> {
-    let writer = committer.writer(&state, repo.into_inner(), Unit::Code);
+    let subject = subject.select(&viewer, Action::Write, &repo)?;
+    let writer = committer.writer(&state, subject.clone(), subject.git_unit());
     let history = RefHistory::new(&state);
     let entry = history.restore(writer, id, body.current.as_deref()).await?;
     Ok(Json(entry.into()))
@@ -170,7 +177,7 @@ async fn restore(
     path = "/repos/{owner}/{repo}/ref-history/pushes/{id}/undo",
     tag = "repository",
     operation_id = "repoUndoPush",
-    params(("id" = i64, Path, description = "The `push_id` of its entries")),
+    params(("id" = i64, Path, description = "The `push_id` of its entries"), SubjectQuery),
     responses(
         (status = 200, body = UndoPushResult),
         (status = 409, description = "The push is still being recorded"),
@@ -180,9 +187,12 @@ async fn undo(
     State(state): State<Arc<AppState>>,
     repo: Repo<Write>,
     committer: Committer,
+    Extension(viewer): Extension<Viewer>,
+    Query(subject): Query<SubjectQuery>,
     Path((_, _, id)): Path<(String, String, i64)>,
 ) -> Result<Json<UndoPushResult>, ApiError> {
-    let writer = committer.writer(&state, repo.into_inner(), Unit::Code);
+    let subject = subject.select(&viewer, Action::Write, &repo)?;
+    let writer = committer.writer(&state, subject.clone(), subject.git_unit());
     let reversal = RefHistory::new(&state).undo(writer, id).await?;
     let skipped = reversal.skipped.iter().take(NAMED_SKIPS);
     let skipped = skipped.map(|(name, obstacle)| SkippedRef {

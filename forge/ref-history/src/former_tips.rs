@@ -12,6 +12,7 @@ use storage_node_api::RepositoryId;
 
 use crate::list::Filter;
 use crate::store::RefHistory;
+use crate::subject::history_key;
 
 /// The history as the git store sees it, by the storage id of a repository.
 #[derive(Debug)]
@@ -37,7 +38,11 @@ impl RefLog for FormerTips {
         repository: RepositoryId,
         since: Timestamp,
     ) -> Result<Vec<(ObjectId, Timestamp)>, DbError> {
-        let Some(repository) = self.repositories.by_storage(repository).await? else {
+        let Some(repository) = self
+            .repositories
+            .code_or_wiki_by_storage(repository)
+            .await?
+        else {
             return Ok(Vec::new());
         };
         let filter = Filter {
@@ -45,9 +50,11 @@ impl RefLog for FormerTips {
             ..Filter::default()
         };
         let mut latest = HashMap::new();
-        let scan = self.history.scan(repository.key, &filter, |entry| {
-            latest.extend(entry.old.id().map(|id| (id, entry.created)));
-        });
+        let scan = self
+            .history
+            .scan(history_key(&repository), &filter, |entry| {
+                latest.extend(entry.old.id().map(|id| (id, entry.created)));
+            });
         scan.await?;
         Ok(latest.into_iter().collect())
     }

@@ -2,7 +2,7 @@
 //!
 //! A consumer of the push event stores one entry for each changed ref, so a push waits for nothing. An entry expires
 //! after the time for which the git store keeps unreachable objects, and until then maintenance keeps its old value.
-//! Wikis, imports and the refs that the server keeps for itself have no history.
+//! A wiki has a history of its own. Imports and the refs that the server keeps for itself have no history.
 
 mod api;
 mod entry;
@@ -15,6 +15,7 @@ mod query;
 mod record;
 mod restore;
 mod store;
+mod subject;
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! Removing the entries of an erased repository, and the ids of purged objects.
 
 use async_trait::async_trait;
-use domain::repositories::PurgeStep;
+use domain::repositories::{PurgeStep, split_wiki_name};
 use domain::{DbError, Repository};
 use frontend_core::content_purge::{ContentPurgeStep, Holder, PurgedContent};
 use frontend_ui::format::plural;
@@ -11,11 +11,13 @@ use platform_jobs::{JobError, Progress};
 use crate::entry::Tip;
 use crate::limits::{PURGED_PER_CALL, PURGED_PER_STATEMENT, SCANNED_ENTRIES};
 use crate::store::RefHistory;
+use crate::subject::history_key;
 
 #[async_trait]
 impl PurgeStep for RefHistory {
     async fn purge(&self, repository: &Repository) -> Result<Progress, JobError> {
-        self.delete_some(sql!("repository_id = $1", repository.key))
+        let wiki = history_key(&repository.wiki());
+        self.delete_some(sql!("repository_id IN ($1, $2)", repository.key, wiki))
             .await
     }
 }
@@ -40,9 +42,14 @@ impl RefHistory {
             tip.id()
                 .is_some_and(|id| content.commits.contains(&id) || content.blobs.contains(&id))
         };
-        let (mut mentions, mut after) = (Vec::new(), -1);
+        let (mut mentions, mut after) = (Vec::new(), -i64::MAX);
         while mentions.len() < limit {
-            let query = sql!(QUERY, content.repository.key, after, SCANNED_ENTRIES);
+            let query = sql!(
+                QUERY,
+                history_key(&content.repository),
+                after,
+                SCANNED_ENTRIES
+            );
             let rows: Vec<(i64, Tip, Tip)> = self.db.fetch_all(query).await?;
             for &(id, old, new) in &rows {
                 let sides = [old, new].map(is_purged);
@@ -59,6 +66,10 @@ impl RefHistory {
 
 #[async_trait]
 impl ContentPurgeStep for RefHistory {
+    fn applies_to(&self, _: &Repository) -> bool {
+        true
+    }
+
     async fn holders(&self, content: &PurgedContent) -> Result<Vec<Holder>, JobError> {
         let count = self.find_mentions(content, PURGED_PER_CALL).await?.len();
         let bound = if count < PURGED_PER_CALL {
@@ -67,10 +78,14 @@ impl ContentPurgeStep for RefHistory {
             "at least "
         };
         let entries = plural(count as u64, "entry", "entries");
+        let path = match split_wiki_name(&content.repository.full_name()) {
+            (name, true) => format!("/{name}/activity?wiki=true"),
+            (name, false) => format!("/{name}/activity"),
+        };
         let holder = Holder {
             kind: "ref_history",
             description: format!("{bound}{entries} of the Activity page"),
-            path: Some(format!("/{}/activity", content.repository.full_name())),
+            path: Some(path),
         };
         Ok(Vec::from_iter((count > 0).then_some(holder)))
     }
@@ -85,7 +100,7 @@ impl ContentPurgeStep for RefHistory {
         for mentions in mentions.chunks(PURGED_PER_STATEMENT) {
             let update = |side: usize| {
                 let ids = mentions.iter().filter(|it| it.sides[side]).map(|it| it.id);
-                SqlBuilder::new(sql!(UPDATES[side], content.repository.key))
+                SqlBuilder::new(sql!(UPDATES[side], history_key(&content.repository)))
                     .push_in("AND id", ids)
                     .build()
             };

@@ -11,6 +11,7 @@ use platform_jobs::{JobError, RefUpdate, RefsPushed, Registry};
 use storage_node_api::limits::EVENT_CHANGES;
 
 use crate::entry::{Kind, Via};
+use crate::subject::history_key;
 
 /// The ids that each event of a repository has for its entries. Stored ids depend on it.
 pub(crate) const IDS_PER_EVENT: i64 = 128;
@@ -80,7 +81,8 @@ async fn find_fast_forwards(
 }
 
 async fn record(state: Arc<AppState>, push: RefsPushed) -> Result<Batch, JobError> {
-    let found = state.forge.repositories.by_storage(push.repository);
+    let repositories = &state.forge.repositories;
+    let found = repositories.code_or_wiki_by_storage(push.repository);
     let Some(repository) = found.await? else {
         return Ok(Batch::new());
     };
@@ -120,6 +122,8 @@ fn insert(repository: &Repository, push: &RefsPushed, fast_forwards: &[bool]) ->
     let via = match method {
         Some(PushMethod::Edit) => Some(Via::Edit),
         Some(PushMethod::Restore) => Some(Via::Restore),
+        // A mirror may leave its wiki to users.
+        _ if repository.is_wiki() && push.actor != 0 => None,
         // Only its sync can change a mirror.
         _ => repository.mirror.is_some().then_some(Via::Mirror),
     };
@@ -138,7 +142,7 @@ fn insert(repository: &Repository, push: &RefsPushed, fast_forwards: &[bool]) ->
             _ => Kind::ForcePush,
         };
         [
-            repository.key.to_value(),
+            history_key(repository).to_value(),
             id.to_value(),
             push_id(push).to_value(),
             update.name.to_value(),
@@ -170,7 +174,7 @@ fn mark_restore(repository: &Repository, push: &RefsPushed) -> Statement {
         "UPDATE ref_changes SET via = $1 WHERE repository_id = $2 AND push_id = $3 AND id >= $4 AND id < $5 \
          AND $1 = (SELECT f.via FROM ref_changes f WHERE f.repository_id = $2 AND f.push_id = $3 ORDER BY f.id LIMIT 1)",
         Via::Restore,
-        repository.key,
+        history_key(repository),
         push_id(push),
         first_id(push),
         end

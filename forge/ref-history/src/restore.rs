@@ -17,6 +17,7 @@ use crate::limits::{PUSH_ATTEMPTS, RECORDING_TIME};
 use crate::list::Filter;
 use crate::record::IDS_PER_EVENT;
 use crate::store::RefHistory;
+use crate::subject::history_key;
 
 /// The reason why a ref keeps its value.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -94,7 +95,7 @@ impl RefHistory {
         id: i64,
         current: Option<&str>,
     ) -> Result<Entry, RestoreError> {
-        let entry = self.find(writer.repository.key, id).await?;
+        let entry = self.find(history_key(&writer.repository), id).await?;
         let entry = entry.ok_or(RestoreError::NotFound)?;
         if entry.old == Tip::Absent {
             return Err(RestoreError::Created(entry.ref_name));
@@ -126,8 +127,10 @@ impl RefHistory {
         };
         // A push has at most `MAX_PUSH_COMMANDS`.
         let mut entries = Vec::new();
-        self.scan(writer.repository.key, &filter, |entry| entries.push(entry))
-            .await?;
+        self.scan(history_key(&writer.repository), &filter, |entry| {
+            entries.push(entry)
+        })
+        .await?;
         let time = entries.first().ok_or(RestoreError::NotFound)?.created;
         if lacks_event(&entries) && self.db.now().since(time) < RECORDING_TIME {
             return Err(RestoreError::Incomplete);
@@ -145,7 +148,8 @@ fn lacks_event(entries: &[Entry]) -> bool {
 }
 
 async fn reverse(mut writer: CommitWriter, entries: Vec<Entry>) -> Result<Reversal, RestoreError> {
-    if writer.repository.mirror.is_some() {
+    // The mirror's push check decides for its wiki, which it may leave to users.
+    if writer.repository.mirror.is_some() && !writer.repository.is_wiki() {
         return Err(RestoreError::Mirror);
     }
     writer.origin = PushOrigin::Restore;

@@ -2,6 +2,7 @@
 
 use axum::response::{IntoResponse, Response};
 use frontend_code_ui::WritePage;
+use frontend_core::api::Query;
 use frontend_core::error::public_message;
 use frontend_ui::components::{Alert, Button, Heading};
 use frontend_ui::error::PageError;
@@ -12,8 +13,10 @@ use maud::html;
 use serde::Deserialize;
 
 use crate::limits::NAMED_SKIPS;
+use crate::pages::context::ActivityPage;
 use crate::pages::short_name;
 use crate::store::RefHistory;
+use crate::subject::SubjectQuery;
 
 #[derive(Debug, Deserialize)]
 pub(super) struct RestoreForm {
@@ -30,31 +33,33 @@ pub(super) struct UndoForm {
 
 /// `POST /{owner}/{repo}/activity/restore`: sets a ref to the old value of an entry.
 pub(super) async fn restore(
-    WritePage { page, writer }: WritePage,
+    page: WritePage,
+    Query(subject): Query<SubjectQuery>,
     CsrfForm(form): CsrfForm<RestoreForm>,
-) -> Redirect {
+) -> Result<Redirect, PageError> {
+    let (page, writer) = ActivityPage::open_writable(page, &subject).await?;
     let history = RefHistory::new(page.visitor.state());
-    let back = redirect(format!("{}/activity", page.url));
-    match history
-        .restore(writer, form.entry, Some(&form.current))
-        .await
-    {
+    let back = redirect(page.address(""));
+    let restored = history.restore(writer, form.entry, Some(&form.current));
+    Ok(match restored.await {
         Ok(entry) => back.success(format!("Restored {}.", short_name(&entry.ref_name))),
         Err(error) => back.error(public_message(&error)),
-    }
+    })
 }
 
 /// `POST /{owner}/{repo}/activity/undo`: undoes a push, and lists the refs that were skipped.
 pub(super) async fn undo(
-    WritePage { page, writer }: WritePage,
+    page: WritePage,
+    Query(subject): Query<SubjectQuery>,
     CsrfForm(form): CsrfForm<UndoForm>,
 ) -> Result<Response, PageError> {
+    let (page, writer) = ActivityPage::open_writable(page, &subject).await?;
     let history = RefHistory::new(page.visitor.state());
-    let list = format!("{}/activity", page.url);
+    let list = page.address("");
     let reversal = match history.undo(writer, form.push).await {
         Ok(reversal) => reversal,
         Err(error) => {
-            let back = redirect(format!("{list}?push={}", form.push));
+            let back = redirect(page.filtered("push", form.push));
             return Ok(back.error(public_message(&error)).into_response());
         }
     };
@@ -72,7 +77,7 @@ pub(super) async fn undo(
         div.card { ul.list {
             @for (name, obstacle) in reversal.skipped.iter().take(NAMED_SKIPS) {
                 li.ref-history-entry {
-                    a.name.mono href={ (list) "?ref=" (encode_query(name)) } { (short_name(name)) }
+                    a.name.mono href=(page.filtered("ref", encode_query(name))) { (short_name(name)) }
                     p.sentence { (obstacle.to_string()) }
                 }
             }

@@ -1,6 +1,7 @@
 //! The list of a repository's ref changes, with its filters.
 
 use axum::response::Response;
+use domain::{Action, Unit};
 use frontend_code_ui::CodePage;
 use frontend_core::api::Query;
 use frontend_ui::components::{Button, EmptyState, Heading, icon};
@@ -13,9 +14,11 @@ use maud::{Markup, html};
 
 use crate::entry::{Kind, Via};
 use crate::list::EntryPage;
+use crate::pages::context::ActivityPage;
 use crate::pages::row::Rows;
 use crate::query::ListQuery;
 use crate::store::RefHistory;
+use crate::subject::{SubjectQuery, history_key};
 
 const KINDS: [Kind; 5] = [
     Kind::Push,
@@ -26,19 +29,24 @@ const KINDS: [Kind; 5] = [
 ];
 
 /// The parameters that the links to other pages keep.
-const FILTERS: [&str; 7] = ["ref", "actor", "kind", "via", "since", "until", "push"];
+const FILTERS: [&str; 8] = [
+    "wiki", "ref", "actor", "kind", "via", "since", "until", "push",
+];
 
 /// `GET /{owner}/{repo}/activity`: lists the changes, newest first.
 pub(super) async fn show(
     page: CodePage,
+    Query(subject): Query<SubjectQuery>,
     Query(query): Query<ListQuery>,
 ) -> Result<Response, PageError> {
+    let page = ActivityPage::open(page, &subject, Action::Read).await?;
+    let key = history_key(&page.subject);
     let parsed = query.parse(PAGE_ROWS);
     let (filter, window) = parsed.map_err(|it| PageError::new(it.status(), it.message()))?;
     let history = RefHistory::new(page.visitor.state());
-    let found = history.list(page.repo.key, &filter, window).await?;
+    let found = history.list(key, &filter, window).await?;
     let push = match filter.push.filter(|_| !found.entries.is_empty()) {
-        Some(id) => Some((id, history.count_refs(page.repo.key, id).await?)),
+        Some(id) => Some((id, history.count_refs(key, id).await?)),
         None => None,
     };
     let rows = Rows::load(&page, &found.entries, push.is_none()).await?;
@@ -53,7 +61,7 @@ pub(super) async fn show(
         }
     };
     let content = html! {
-        (Heading::page("Activity").description(description))
+        (heading(&page).description(description))
         (filter_form(&page))
         @if let Some((id, refs)) = push { (push_heading(&page, id, refs)) }
         @if found.entries.is_empty() {
@@ -66,7 +74,20 @@ pub(super) async fn show(
     page.render("Activity", content).await
 }
 
-fn filter_form(page: &CodePage) -> Markup {
+/// Returns the heading, which links the histories of the code and the wiki to each other.
+fn heading(page: &ActivityPage) -> Heading {
+    let (list, viewer) = (format!("{}/activity", page.url), &page.visitor.viewer);
+    if page.subject.is_wiki() {
+        Heading::page("Activity of the wiki").action(Button::link("Activity of the code", list))
+    } else if page.repo.allows(viewer, Action::Read, Unit::Wiki) {
+        let wiki = Button::link("Activity of the wiki", format!("{list}?wiki=true"));
+        Heading::page("Activity").action(wiki)
+    } else {
+        Heading::page("Activity")
+    }
+}
+
+fn filter_form(page: &ActivityPage) -> Markup {
     let fill = |field: Field, name: &str| field.value(page.query(name));
     let kinds = KINDS.map(|it| (it.as_str(), it.label()));
     let kinds = [("", "Any")].into_iter().chain(kinds);
@@ -76,6 +97,7 @@ fn filter_form(page: &CodePage) -> Markup {
     html! {
         div.card {
             form.inside.ref-history-filters method="get" aria-label="Filters" {
+                @if page.subject.is_wiki() { input type="hidden" name="wiki" value="true"; }
                 @if !push.is_empty() { input type="hidden" name="push" value=(push); }
                 (fill(Field::text("ref", "Branch or ref").placeholder("main, refs/tags/v1"), "ref"))
                 (fill(Field::text("actor", "Person"), "actor"))
@@ -83,19 +105,19 @@ fn filter_form(page: &CodePage) -> Markup {
                 (fill(Field::select("via", "Source", features), "via"))
                 (fill(Field::input("date", "since", "From (UTC)"), "since"))
                 (fill(Field::input("date", "until", "To (UTC)"), "until"))
-                div.row { (Button::submit("Apply").primary()) (Button::link("Clear", page.visitor.path())) }
+                div.row { (Button::submit("Apply").primary()) (Button::link("Clear", page.address(""))) }
             }
         }
     }
 }
 
-fn push_heading(page: &CodePage, id: i64, refs: u64) -> Heading {
+fn push_heading(page: &ActivityPage, id: i64, refs: u64) -> Heading {
     let refs = plural(refs, "ref", "refs");
     let heading = Heading::section(format!("This push changed {refs}"));
-    if !page.can_write() {
+    if !page.can_restore() {
         return heading;
     }
-    let action = format!("{}/activity/undo", page.url);
+    let action = page.address("/undo");
     let message = format!(
         "This reverses the changes of {refs}, whatever the filters show, and deletes the refs that the push created. \
          Refs that have moved since, or that a rule protects, are skipped and listed."

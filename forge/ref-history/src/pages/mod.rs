@@ -1,6 +1,7 @@
 //! The Activity page and its actions.
 
 mod actions;
+mod context;
 mod list;
 mod row;
 

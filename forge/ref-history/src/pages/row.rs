@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use frontend_code_ui::{CodePage, CommitSummary};
+use frontend_code_ui::CommitSummary;
 use frontend_content::short_id;
 use frontend_ui::components::{Button, Tone, badge, relative_time};
 use frontend_ui::error::PageError;
@@ -13,6 +13,7 @@ use git_pack::Kind as ObjectKind;
 use maud::{Markup, html};
 
 use crate::entry::{Entry, Kind, Tip, Via};
+use crate::pages::context::ActivityPage;
 use crate::pages::short_name;
 
 impl Kind {
@@ -49,7 +50,7 @@ impl Via {
 
 /// The context for rendering the entries of one page.
 pub(super) struct Rows<'a> {
-    page: &'a CodePage,
+    page: &'a ActivityPage,
     /// The objects that are still stored, each with the commit that it is or tags.
     stored: HashMap<ObjectId, Option<CommitSummary>>,
     links_pushes: bool,
@@ -58,7 +59,7 @@ pub(super) struct Rows<'a> {
 impl<'a> Rows<'a> {
     /// Reads the objects that the entries name.
     pub(super) async fn load(
-        page: &'a CodePage,
+        page: &'a ActivityPage,
         entries: &[Entry],
         links_pushes: bool,
     ) -> Result<Self, PageError> {
@@ -89,8 +90,7 @@ impl<'a> Rows<'a> {
 
     pub(super) fn render(&self, entry: &Entry) -> Markup {
         let (page, name) = (self.page, short_name(&entry.ref_name));
-        let list = format!("{}/activity", page.url);
-        let whole = format!("{list}?push={}", entry.push_id);
+        let whole = page.filtered("push", entry.push_id);
         let shown = match entry.kind {
             Kind::ForcePush | Kind::Deletion => self.commit(entry.old).map(|it| ("Was: ", it)),
             _ => self.commit(entry.new).map(|it| ("", it)),
@@ -99,12 +99,12 @@ impl<'a> Rows<'a> {
             li.row.ref-history-entry id={ "change-" (entry.id) } {
                 div.grow {
                     div.row {
-                        a.name.mono href={ (list) "?ref=" (encode_query(name)) } { (name) }
+                        a.name.mono href=(page.filtered("ref", encode_query(name))) { (name) }
                         (badge(entry.kind.tone(), entry.kind.label()))
                         @if let Some(via) = entry.via { (badge(Tone::Neutral, via.label())) }
                     }
                     div.meta {
-                        span { (actor(&list, entry)) " " (relative_time(&page.visitor, entry.created)) }
+                        span { (actor(page, entry)) " " (relative_time(&page.visitor, entry.created)) }
                         span {
                             (self.tip(entry.old))
                             @if entry.old != Tip::Absent && entry.new != Tip::Absent { " → " }
@@ -126,7 +126,7 @@ impl<'a> Rows<'a> {
                 (Tip::Absent, _) => {},
                 (Tip::Purged, _) => { "purged" },
                 (Tip::Object(id), Some(commit)) => {
-                    a.mono href={ (self.page.url) "/commit/" (commit.id.to_string()) } title=(id.to_string()) { (short_id(&id)) }
+                    a.mono href=(self.page.commit_address(commit.id)) title=(id.to_string()) { (short_id(&id)) }
                 },
                 (Tip::Object(id), None) => {
                     span.mono title=(id.to_string()) { (short_id(&id)) }
@@ -138,6 +138,10 @@ impl<'a> Rows<'a> {
 
     /// Returns the link to the commits that a change took from its ref, or else to those that it added.
     fn comparison(&self, entry: &Entry) -> Option<Button> {
+        // A wiki has no pages that list or compare commits.
+        if self.page.subject.is_wiki() {
+            return None;
+        }
         let (url, old) = (&self.page.url, self.commit(entry.old)?.id);
         if entry.kind == Kind::Deletion {
             return Some(Button::link(
@@ -159,7 +163,7 @@ impl<'a> Rows<'a> {
         let old = entry.old.id().filter(|id| self.stored.contains_key(id))?;
         let full_name = RefName::new(&entry.ref_name).ok()?;
         let current = page.view.refs().get(&full_name).map(|it| it.id);
-        if !page.can_write() || current == Some(old) {
+        if !page.can_restore() || current == Some(old) {
             return None;
         }
         let message = html! {
@@ -171,26 +175,22 @@ impl<'a> Rows<'a> {
         };
         let trigger =
             Button::plain("Restore").aria_label(format!("Restore {name} to {}", short_id(&old)));
-        let dialog = Confirm::new(
-            &page.visitor,
-            format!("{}/activity/restore", page.url),
-            "Restore",
-        )
-        .title(format!("Restore {name}?"))
-        .message(message)
-        .hidden("entry", entry.id)
-        .hidden(
-            "current",
-            current.map(|id| id.to_string()).unwrap_or_default(),
-        );
+        let dialog = Confirm::new(&page.visitor, page.address("/restore"), "Restore")
+            .title(format!("Restore {name}?"))
+            .message(message)
+            .hidden("entry", entry.id)
+            .hidden(
+                "current",
+                current.map(|id| id.to_string()).unwrap_or_default(),
+            );
         Some(dialog.trigger(trigger.small()))
     }
 }
 
-fn actor(list: &str, entry: &Entry) -> Markup {
+fn actor(page: &ActivityPage, entry: &Entry) -> Markup {
     html! {
         @match (&entry.actor_name, entry.actor_id) {
-            (Some(name), _) => { a href={ (list) "?actor=" (encode_query(name)) } { (name) } },
+            (Some(name), _) => { a href=(page.filtered("actor", encode_query(name))) { (name) } },
             (None, Some(_)) => { "A deleted account" },
             (None, None) if entry.via == Some(Via::Mirror) => { "The mirror" },
             (None, None) => { "A deploy key or the server" },

@@ -5,3 +5,5 @@ mod pages;
 mod recording;
 mod removal;
 mod restoring;
+mod upgrade;
+mod wikis;

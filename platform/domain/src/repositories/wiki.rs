@@ -122,6 +122,18 @@ impl Repositories {
         let found = self.by_storage(wiki_counterpart(id)).await?;
         Ok(found.as_ref().map(Repository::wiki))
     }
+
+    /// Finds the repository or the wiki with this id in the storage tier.
+    #[boxed::future]
+    pub async fn code_or_wiki_by_storage(
+        &self,
+        id: RepositoryId,
+    ) -> Result<Option<Repository>, DbError> {
+        match self.by_storage(id).await? {
+            None => self.wiki_by_storage(id).await,
+            found => Ok(found),
+        }
+    }
 }
 
 #[cfg(test)]
