@@ -40,6 +40,9 @@ pub(crate) struct PurgeArguments {
     /// Secret finding whose files are purged; may be repeated
     #[arg(long = "finding", value_name = "ID")]
     findings: Vec<i64>,
+    /// The paths, commits and blobs are those of the repository's wiki
+    #[arg(long)]
+    wiki: bool,
     /// Purge the content, which cannot be undone. Without it, only the preview is printed
     #[arg(long)]
     yes: bool,
@@ -71,6 +74,7 @@ async fn purge(arguments: &PurgeArguments) -> anyhow::Result<()> {
         "blobs": arguments.blobs,
         "lfs_objects": arguments.lfs_objects,
         "secret_findings": arguments.findings,
+        "wiki": arguments.wiki,
     });
     let preview: Value = client
         .send(Method::POST, &format!("{path}/preview"), &body)

@@ -36,6 +36,18 @@ pub(crate) struct PurgeOption {
     pub(crate) lfs_objects: Vec<String>,
     /// The ids of secret findings. Every version of the file that has the secret is purged.
     pub(crate) secret_findings: Vec<i64>,
+    /// Whether the commits, paths and blobs are those of the wiki instead of the code.
+    pub(crate) wiki: bool,
+}
+
+impl PurgeOption {
+    /// Returns the git repository that has the content.
+    pub(crate) fn subject(&self, repository: &Repository) -> Repository {
+        match self.wiki {
+            true => repository.wiki(),
+            false => repository.clone(),
+        }
+    }
 }
 
 /// The objects that are removed from every target, and refused afterwards.
@@ -274,7 +286,7 @@ impl PurgeModule {
         let (mut blobs, mut lfs) = (BTreeSet::from_iter(blobs), Vec::new());
         for text in &request.lfs_objects {
             let id = text.trim().trim_start_matches("sha256:").parse::<BlobId>();
-            let ids = Vec::from_iter(id.ok());
+            let ids = Vec::from_iter(id.ok().filter(|_| !repository.is_wiki()));
             let found = self.state.forge.lfs.find(repository.key, &ids).await?.pop();
             let object = found.ok_or_else(|| unknown("lfs_objects", "LFS object", text))?;
             blobs.extend(pointer_id(repository.hash, &object));
@@ -282,8 +294,8 @@ impl PurgeModule {
         }
         for id in &request.secret_findings {
             let files = match &self.findings {
-                Some(findings) => findings.files(repository, *id).await,
-                None => Ok(Vec::new()),
+                Some(findings) if !repository.is_wiki() => findings.files(repository, *id).await,
+                _ => Ok(Vec::new()),
             };
             let files = files.map_err(PurgeError::Step)?;
             if files.is_empty() {
@@ -324,6 +336,10 @@ impl PurgeModule {
         objects: &[LfsObject],
     ) -> Result<Vec<LfsObject>, DbError> {
         let mut stored = Vec::new();
+        // A wiki has none, and its key would find those of the code.
+        if repository.is_wiki() {
+            return Ok(stored);
+        }
         for objects in objects.chunks(LFS_BATCH) {
             let ids = Vec::from_iter(objects.iter().map(|object| object.id));
             stored.extend(self.state.forge.lfs.find(repository.key, &ids).await?);
@@ -338,8 +354,10 @@ impl PurgeModule {
         refs: &[RefName],
     ) -> Result<Vec<RefName>, JobError> {
         let mut own = HashSet::new();
-        for step in self.steps.iter().filter(|_| !refs.is_empty()) {
-            own.extend(step.own_refs(repository, refs).await?);
+        if !refs.is_empty() {
+            for step in self.steps_for(repository) {
+                own.extend(step.own_refs(repository, refs).await?);
+            }
         }
         Ok(refs
             .iter()

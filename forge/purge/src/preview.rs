@@ -86,6 +86,7 @@ impl PurgeModule {
         repository: &Repository,
         request: &PurgeOption,
     ) -> Result<PurgePreview, PurgeError> {
+        let repository = &request.subject(repository);
         let resolved = Box::pin(self.resolve(repository, request)).await?;
         let (leak, base) = (&resolved.leak, base.as_str());
         let clone_url = format!("{base}/{}.git", repository.full_name());
@@ -118,13 +119,15 @@ impl PurgeModule {
         {
             preview.is_held_by_parent = Box::pin(self.holds(&parent, leak)).await?;
         }
-        Box::pin(self.preview_forks(viewer, repository, leak, &mut preview)).await?;
+        if !repository.is_wiki() {
+            Box::pin(self.preview_forks(viewer, repository, leak, &mut preview)).await?;
+        }
         let content = PurgedContent {
             repository: repository.clone(),
             commits: resolved.reach.commits,
             blobs: resolved.reach.blobs,
         };
-        for step in self.steps.iter() {
+        for step in self.steps_for(repository) {
             let holders = step.holders(&content).await.map_err(PurgeError::Step)?;
             let holders = holders.into_iter().take(LISTED_ITEMS);
             preview.holders.extend(holders.map(|it| PurgeHolder {

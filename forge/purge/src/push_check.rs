@@ -17,7 +17,7 @@ use serde::Deserialize;
 use crate::leak::{added_files, pointer_id};
 use crate::limits::{LFS_PUSH_WINDOW, SEARCHED_COMMITS};
 use crate::objects::{read_git_ids, read_lfs_objects};
-use crate::schema::{PurgeId, TargetStage};
+use crate::schema::{PurgeId, PurgeKind, TargetStage};
 
 /// The state owns its push checks, so the reference is weak.
 #[derive(Debug)]
@@ -27,6 +27,7 @@ pub(crate) struct PurgeCheck(pub(crate) Weak<AppState>);
 #[derive(Deserialize)]
 struct ActivePurge {
     id: PurgeId,
+    kind: PurgeKind,
     is_blocking: bool,
     stage: TargetStage,
     /// Whether it has not finished, or only lately.
@@ -56,7 +57,7 @@ impl PushCheck for PurgeCheck {
 /// Returns the blocking and the recent purges of a repository and of those that it descends from.
 async fn active_purges(db: &Db, repository: &Repository) -> Result<Vec<ActivePurge>, DbError> {
     let select = sql!(
-        "SELECT p.id, p.is_blocking, t.stage, CASE WHEN p.finished + $1 < $2 THEN 0 ELSE 1 END AS is_recent \
+        "SELECT p.id, p.kind, p.is_blocking, t.stage, CASE WHEN p.finished + $1 < $2 THEN 0 ELSE 1 END AS is_recent \
          FROM content_purge_targets t CROSS JOIN content_purges p ON p.id = t.purge_id \
          WHERE (p.is_blocking = 1 OR p.finished IS NULL OR p.finished + $1 >= $2) AND t.repository_id",
         LFS_PUSH_WINDOW.as_secs() * 1000,
@@ -69,7 +70,10 @@ async fn active_purges(db: &Db, repository: &Repository) -> Result<Vec<ActivePur
             .push(sql!("IN"))
             .push_subquery(repository.key.lineage_query()),
     };
-    db.fetch_all(select.build()).await
+    let mut purges: Vec<ActivePurge> = db.fetch_all(select.build()).await?;
+    // The purge of a wiki leaves the code and the forks as they are, also if they have the same file.
+    purges.retain(|it| it.kind != PurgeKind::Wiki || repository.is_wiki());
+    Ok(purges)
 }
 
 /// Returns a condition for the objects of some purges.

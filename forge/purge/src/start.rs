@@ -37,7 +37,11 @@ async fn store(
         PurgeId(db.new_id()),
         forge.lfs.write_options(repository).await?.domain,
     );
-    let kind = leak.map_or(PurgeKind::Unreachable, |_| PurgeKind::Named);
+    let kind = match leak {
+        None => PurgeKind::Unreachable,
+        Some(_) if repository.is_wiki() => PurgeKind::Wiki,
+        Some(_) => PurgeKind::Named,
+    };
     let insert = sql!(
         "INSERT INTO content_purges (id, repository_id, kind, stage, creator_id, domain, is_blocking, \
          created, since, checked) SELECT $1, $2, $3, 'removing', $4, $5, $6, $7, $7, $7 \
@@ -86,6 +90,7 @@ impl PurgeModule {
         repository: &Repository,
         request: &PurgeOption,
     ) -> Result<PurgeId, PurgeError> {
+        let repository = &request.subject(repository);
         let resolved = Box::pin(self.resolve(repository, request)).await?;
         if let Some(first) = resolved.user_refs.first() {
             let (first, count) = (first.to_string(), resolved.user_refs.len());

@@ -115,6 +115,7 @@ impl Module for WebhooksModule {
         vec![
             rows_step(&self.state.forge, content_purge::COPIES),
             self.reviews.pulls.rows_step(content_purge::OF_PULLS),
+            Arc::new(content_purge::WikiDeliveries(self.state.forge.clone())),
         ]
     }
 

@@ -91,7 +91,10 @@ impl PurgeModule {
             after = last.repository_id;
             for target in targets {
                 let repositories = &self.state.forge.repositories;
-                let is_due = match repositories.by_storage(parse(&target.storage)?).await? {
+                let is_due = match repositories
+                    .code_or_wiki_by_storage(parse(&target.storage)?)
+                    .await?
+                {
                     None => stage == TargetStage::Waiting,
                     Some(it) => {
                         self.refs_hash(&it).await?.unwrap_or_default() != target.refs_hash

@@ -42,6 +42,7 @@ struct PurgeForm {
     blobs: String,
     lfs_objects: String,
     secret_findings: String,
+    wiki: bool,
     confirm: String,
 }
 
@@ -56,6 +57,14 @@ impl PurgeForm {
             ("lfs_objects", "LFS objects", "Their SHA-256, as git lfs ls-files --long prints it.", &self.lfs_objects),
             ("secret_findings", "Secret findings", "Their ids. Every version of the file that has the secret is purged.", &self.secret_findings),
         ]
+    }
+
+    /// Returns the names and values that a form needs to send the request again.
+    fn values(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        let texts = self.fields().map(|it| (it.0, it.3));
+        texts
+            .into_iter()
+            .chain(self.wiki.then_some(("wiki", "true")))
     }
 
     fn request(&self) -> Result<PurgeOption, PurgeError> {
@@ -76,6 +85,7 @@ impl PurgeForm {
             blobs: lines(&self.blobs),
             lfs_objects: lines(&self.lfs_objects),
             secret_findings: findings.collect::<Result<_, _>>()?,
+            wiki: self.wiki,
         })
     }
 }
@@ -113,6 +123,8 @@ async fn form_page(
                 .value(value),
         );
     }
+    let label = "These files and commits are in the wiki";
+    form = form.field(Field::checkbox("wiki", label, input.wiki));
     let title = "Purge content";
     let content = html! {
         (Heading::page(title).description(

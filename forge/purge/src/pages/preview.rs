@@ -78,7 +78,9 @@ fn rewrite(
     preview: &PurgePreview,
 ) -> Markup {
     let again = Form::post(visitor, format!("{}/preview", settings_path(repository)));
-    let again = (input.fields().iter()).fold(again, |form, it| form.hidden(it.0, it.3));
+    let again = input
+        .values()
+        .fold(again, |form, it| form.hidden(it.0, it.1));
     let unlisted = (preview.ref_count - preview.refs.len()) as u64;
     html! {
         (Alert::error("These refs still reach the content. Rewrite or delete them before you can purge it."))
@@ -143,7 +145,9 @@ fn confirmation(visitor: &Visitor, repository: &Repository, input: &PurgeForm) -
         .title("Purge this content?")
         .message("This cannot be undone.")
         .type_name(&repository.full_name());
-    let confirm = (input.fields().iter()).fold(confirm, |form, it| form.hidden(it.0, it.3));
+    let confirm = input
+        .values()
+        .fold(confirm, |form, it| form.hidden(it.0, it.1));
     let text = "The content is removed for good, and later pushes of it are refused.";
     html! { (DangerZone::new().row("Purge this content", text, confirm)) }
 }

@@ -4,3 +4,4 @@ mod lfs;
 mod pages;
 mod pushes;
 mod requests;
+mod wikis;

@@ -1,12 +1,14 @@
 //! Which events reach which hooks, and their payloads.
 
+use frontend_core::Module;
+use frontend_core::content_purge::PurgedContent;
 use platform_db::{Batch, sql};
 use platform_jobs::Event;
 use platform_testkit::api::send;
 use review_merge::{DestroyReason, MergeGroupAction, MergeGroupChanged};
 use serde_json::{Value, json};
 
-use crate::integrations_webhooks::{HOOKS, World, assert_fields};
+use crate::integrations_webhooks::{HOOKS, World, assert_fields, webhooks};
 
 #[tokio::test]
 async fn pushes_list_their_commits_and_files() {
@@ -204,6 +206,22 @@ async fn releases_wikis_and_statuses_are_reported() {
         world.send("alice", line, body, status).await;
         assert_fields(&world.expect(&[summary]).await[0], fields);
     }
+
+    // A purge of the wiki removes its delivery, and no other one with that commit.
+    let content = PurgedContent {
+        repository: world.repository().await.wiki(),
+        commits: [head.parse().unwrap()].into(),
+        blobs: [].into(),
+    };
+    let (module, _) = webhooks(world.forge.frontend().state(), "127.0.0.1/32");
+    for step in module.content_purge_steps() {
+        if step.applies_to(&content.repository) {
+            step.remove(&content).await.unwrap();
+        }
+    }
+    let kept = sql!("SELECT event FROM webhook_deliveries WHERE event IN ('wiki', 'status')");
+    let kept: Vec<String> = world.forge.forge.db.fetch_all(kept).await.unwrap();
+    assert_eq!(kept, ["status"]);
 }
 
 /// Runs steps of the form `[user, request, body, status, event family, summary, fields]`.
