@@ -8,7 +8,7 @@ use futures_util::future::{BoxFuture, try_join};
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryFutureExt, TryStreamExt};
 use platform_db::{ReadPoint, sql};
-use platform_recipes::{Checkpoint, DamagedRecipe, Index};
+use platform_recipes::{Checkpoint, DamagedRecipe, Index, UnpackedSegment};
 use runtime::run_blocking;
 use tokio::sync::OnceCell;
 
@@ -137,9 +137,8 @@ impl Recipe {
         .await?;
         let inner = &self.blobs.0;
         let restore = move || {
-            // The pieces are freed before the work begins.
-            let [recipe, contents] = [recipe, contents].map(|pieces| pieces.concat());
-            platform_recipes::restore(&recipe, &contents)
+            let segment = UnpackedSegment::new(&join(recipe), &join(contents))?;
+            segment.restore()
         };
         let bytes = run_blocking(&*inner.runtime.tasks, "restore blob", restore).await??;
         if checkpoint.original.start + bytes.len() as u64 != checkpoint.original.end {
@@ -151,5 +150,10 @@ impl Recipe {
 }
 
 fn read_range(source: &Source, range: Range<u64>) -> BoxFuture<'_, Result<Vec<u8>, BlobError>> {
-    Box::pin(source.fetch_whole(range).map_ok(|pieces| pieces.concat()))
+    Box::pin(source.fetch_whole(range).map_ok(join))
+}
+
+/// Concatenates pieces, and frees them.
+pub(crate) fn join(pieces: Vec<Bytes>) -> Vec<u8> {
+    pieces.concat()
 }

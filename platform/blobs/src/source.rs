@@ -58,6 +58,13 @@ pub(crate) struct Cursor {
     fetched: VecDeque<Bytes>,
 }
 
+/// The position of a job that reads a blob from its start.
+#[derive(Debug, Default)]
+pub(crate) struct Scan {
+    offset: u64,
+    cursor: Cursor,
+}
+
 impl Source {
     /// Returns a source that is not shared, and ignores the blob's recipe.
     pub(crate) fn whole(blobs: &Blobs, blob: &Blob) -> Self {
@@ -82,7 +89,7 @@ impl Source {
         self.spool.is_some()
     }
 
-    #[boxed::future]
+    // Not boxed: called for every chunk.
     pub(crate) async fn is_converted(&self) -> Result<bool, BlobError> {
         Ok(!self.is_spooled() && matches!(self.form().await?, Form::Converted(_)))
     }
@@ -143,6 +150,18 @@ impl Source {
         Ok(slice(&bytes, *offset, &range))
     }
 
+    /// Returns the next bytes of a whole blob, or `None` at its end. Unlike a [`Download`], it fetches nothing ahead.
+    #[boxed::future]
+    pub(crate) async fn read_next(&self, scan: &mut Scan) -> Result<Option<Bytes>, BlobError> {
+        let rest = scan.offset..self.blob.size;
+        if rest.is_empty() {
+            return Ok(None);
+        }
+        let piece = self.read(rest, &mut scan.cursor).await?;
+        scan.offset += piece.len() as u64;
+        Ok(Some(piece))
+    }
+
     /// Fetches a range that is small enough to hold in memory.
     #[boxed::future]
     pub(crate) async fn fetch(&self, range: Range<u64>) -> Result<Vec<Bytes>, BlobError> {
@@ -195,7 +214,7 @@ impl Source {
         }
     }
 
-    pub(crate) async fn download(&self, range: Range<u64>) -> Result<Download, BlobError> {
+    async fn download(&self, range: Range<u64>) -> Result<Download, BlobError> {
         let manifest = self.manifest().await?;
         let inner = &self.blobs.0;
         let content: Arc<dyn Content> = inner.storage.clone();
@@ -203,7 +222,7 @@ impl Source {
         Ok(Download::new(content, runtime, domain, manifest, range))
     }
 
-    pub(crate) async fn next(&self, download: &mut Download) -> Result<Option<Bytes>, BlobError> {
+    async fn next(&self, download: &mut Download) -> Result<Option<Bytes>, BlobError> {
         let piece = download.next().await?;
         let len = piece.as_ref().map_or(0, Bytes::len);
         self.blobs.0.metrics.fetched_bytes.inc_by(len as u64);

@@ -44,6 +44,16 @@ impl AnchorFinder {
         self.length += bytes.len() as u64;
     }
 
+    /// Forgets all but the `count` smallest hashes, which suffice for a sample of [`Anchors::hashes`].
+    pub fn keep_smallest(&mut self, count: usize) {
+        // The next anchor's gap counts from the last one.
+        let last = self.found.pop();
+        self.found.sort_unstable();
+        self.found.dedup_by_key(|it| it.0);
+        self.found.truncate(count);
+        self.found.extend(last);
+    }
+
     /// Ends the stream.
     pub fn finish(mut self) -> Anchors {
         self.found.sort_unstable();

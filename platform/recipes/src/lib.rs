@@ -26,5 +26,5 @@ pub use anchors::{AnchorFinder, Anchors};
 pub use container::{SIGNATURE_BYTES, is_archive};
 pub use error::{DamagedRecipe, Unsupported};
 pub use index::{Checkpoint, FOOTER_BYTES, Index};
-pub use segment::restore;
+pub use segment::{UnpackedSegment, restore};
 pub use unpack::{Output, Unpacker};

@@ -89,24 +89,44 @@ impl Segment {
     }
 }
 
+/// A segment with its unpacked bytes. It is smaller than a patch's base, which can be freed before the slow step.
+#[derive(Debug)]
+pub struct UnpackedSegment {
+    segment: Segment,
+    plain: Vec<u8>,
+}
+
+impl UnpackedSegment {
+    /// Joins the bytes that a [`Checkpoint`](crate::Checkpoint) names.
+    pub fn new(recipe: &[u8], contents: &[u8]) -> Result<Self, DamagedRecipe> {
+        let join = || {
+            let end = zstd::zstd_safe::find_frame_compressed_size(recipe).ok()?;
+            let (recipe, patch) = recipe.split_at_checked(end)?;
+            let contents = match patch {
+                [] => contents,
+                _ => &patch::decode(contents, patch)?,
+            };
+            let length = zstd::zstd_safe::get_frame_content_size(recipe).ok()??;
+            let length = usize::try_from(length).ok()?.min(MAX_RECIPE_BYTES);
+            let recipe = zstd::bulk::decompress(recipe, length).ok()?;
+            let (segment, headers): (Segment, _) = postcard::take_from_bytes(&recipe).ok()?;
+            let plain = segment.layout.join([headers, contents])?;
+            Some(Self { segment, plain })
+        };
+        join().ok_or(DamagedRecipe::Malformed)
+    }
+
+    /// Compresses it as the file's encoder did, and verifies the result.
+    pub fn restore(self) -> Result<Vec<u8>, DamagedRecipe> {
+        let bytes = self.segment.write(&self.plain);
+        let bytes = bytes.ok_or(DamagedRecipe::Malformed)?;
+        (blake3::hash(&bytes) == self.segment.hash)
+            .then_some(bytes)
+            .ok_or(DamagedRecipe::Mismatch)
+    }
+}
+
 /// Restores and verifies one segment from the bytes that its [`Checkpoint`](crate::Checkpoint) names.
 pub fn restore(recipe: &[u8], contents: &[u8]) -> Result<Vec<u8>, DamagedRecipe> {
-    let restore = || {
-        let end = zstd::zstd_safe::find_frame_compressed_size(recipe).ok()?;
-        let (recipe, patch) = recipe.split_at_checked(end)?;
-        let contents = match patch {
-            [] => contents,
-            _ => &patch::decode(contents, patch)?,
-        };
-        let length = zstd::zstd_safe::get_frame_content_size(recipe).ok()??;
-        let length = usize::try_from(length).ok()?.min(MAX_RECIPE_BYTES);
-        let recipe = zstd::bulk::decompress(recipe, length).ok()?;
-        let (segment, headers): (Segment, _) = postcard::take_from_bytes(&recipe).ok()?;
-        let bytes = segment.write(&segment.layout.join([headers, contents])?)?;
-        Some((segment.hash, bytes))
-    };
-    let (hash, bytes) = restore().ok_or(DamagedRecipe::Malformed)?;
-    (blake3::hash(&bytes) == hash)
-        .then_some(bytes)
-        .ok_or(DamagedRecipe::Mismatch)
+    UnpackedSegment::new(recipe, contents)?.restore()
 }

@@ -12,7 +12,7 @@ use storage_node_api::DedupDomain;
 
 use crate::limits::PATCHED_MAX_BYTES;
 use crate::schema::{digest_value, from_hex};
-use crate::source::Source;
+use crate::source::{Scan, Source};
 use crate::{Blob, BlobError, Blobs};
 
 pub(super) struct Base {
@@ -39,9 +39,8 @@ impl Base {
         };
         let blob = Blob::new(domain, BlobId::from_bytes(from_hex(&digest)?), size);
         let (contents, tasks) = (Source::whole(blobs, &blob), &*blobs.0.runtime.tasks);
-        let (mut download, mut finder) =
-            (contents.download(0..size).await?, AnchorFinder::default());
-        while let Some(piece) = contents.next(&mut download).await? {
+        let (mut scan, mut finder) = (Scan::default(), AnchorFinder::default());
+        while let Some(piece) = contents.read_next(&mut scan).await? {
             let push = move || {
                 finder.push(&piece);
                 finder

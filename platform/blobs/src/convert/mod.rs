@@ -112,7 +112,27 @@ pub struct Savings {
 }
 
 impl Blobs {
+    /// Adds up the files whose `sha256` a query selects, once for each row, and then once for each distinct file.
+    ///
+    /// Unlike [`Self::savings`], this depends on no other file.
+    #[boxed::future]
+    pub async fn total_and_distinct_bytes(
+        &self,
+        digests: Statement,
+    ) -> Result<(u64, u64), DbError> {
+        let mut query = SqlBuilder::new(sql!(
+            "SELECT CAST(coalesce(sum(f.size * f.uses), 0) AS BIGINT) AS total, \
+             CAST(coalesce(sum(f.size), 0) AS BIGINT) AS once FROM (SELECT count(*) AS uses, \
+             (SELECT max(b.size) FROM blobs b WHERE b.sha256 = d.sha256) AS size FROM"
+        ));
+        query.push_subquery(digests);
+        query.push(sql!("AS d GROUP BY d.sha256) AS f"));
+        self.0.db.fetch_one(query.build()).await
+    }
+
     /// Adds up all blobs, or those of a domain whose SHA-256 in hexadecimal a query selects.
+    ///
+    /// Each figure depends on the similar files of all owners in the domain, so only administrators may see them.
     #[boxed::future]
     pub async fn savings(
         &self,

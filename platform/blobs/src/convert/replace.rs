@@ -97,8 +97,8 @@ impl Blobs {
         let Ok(Some(base)) = base else {
             return Ok(None);
         };
-        let (mut recipe, unpacker) = (self.part_writer(blob).await?, Unpacker::new(blob.size));
-        let mut unpacking = Unpacking::start(self, blob, Box::new(unpacker)).await?;
+        let mut recipe = self.part_writer(blob).await?;
+        let mut unpacking = Unpacking::new(self, blob, Unpacker::new(blob.size));
         while let Some(output) = unpacking.next().await? {
             let output = unpacking.patch(output, &base).await?;
             recipe.write(output.recipe.into()).await?;
@@ -108,6 +108,7 @@ impl Blobs {
         }
         let (recipe, contents) = (recipe.finish().await?, base.contents.blob);
         let (id, mut statements) = (base.id, vec![base.guard()]);
+        drop(base.anchors);
         let sources = [Source::written(self, &recipe), base.contents];
         self.verify(&Recipe::new(self, *blob, sources), blob)
             .await?;
@@ -131,8 +132,7 @@ impl Blobs {
         }
         let (mut recipe, mut contents) =
             (self.part_writer(blob).await?, self.part_writer(blob).await?);
-        let unpacker = Box::new(Unpacker::new(blob.size));
-        let mut unpacking = Unpacking::start(self, blob, unpacker).await?;
+        let mut unpacking = Unpacking::new(self, blob, Unpacker::new(blob.size));
         while let Some(output) = unpacking.next().await? {
             recipe.write(output.recipe.into()).await?;
             contents.write(output.contents.into()).await?;

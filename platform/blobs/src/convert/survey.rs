@@ -11,6 +11,7 @@ use platform_db::{DbError, SqlBuilder, Statement, sql};
 use platform_recipes::{AnchorFinder, Unpacker};
 use runtime::run_blocking;
 use serde::Deserialize;
+use zstd::bulk::Compressor;
 
 use super::unpack::{Stop, Unpacking};
 use super::{Row, Stage};
@@ -19,9 +20,6 @@ use crate::{BlobError, Blobs};
 
 /// The profile of contents and recipes.
 pub(super) const PROFILE: Profile = Profile::GenericV1;
-
-/// The nodes' default level of compression.
-const ZSTD_LEVEL: i32 = 3;
 
 /// Contents of its own must leave at most this share of an archive's size.
 const WORTHWHILE: f64 = 0.95;
@@ -43,6 +41,8 @@ struct Contents {
     bytes: u64,
     compressed_bytes: u64,
     anchors: AnchorFinder,
+    /// Its default level is that of the nodes.
+    compressor: Compressor<'static>,
 }
 
 impl Contents {
@@ -50,10 +50,11 @@ impl Contents {
         self.bytes += chunk.len() as u64;
         if self.bytes <= PATCHED_MAX_BYTES {
             self.anchors.push(chunk);
+            self.anchors.keep_smallest(SAMPLED_CHUNKS);
         }
         let id = i64::from_le_bytes(ChunkId::of(chunk).as_bytes().as_chunks().0[0]);
         if self.ids.insert(id) {
-            let compressed = zstd::bulk::compress(chunk, ZSTD_LEVEL);
+            let compressed = self.compressor.compress(chunk);
             let length = compressed.map_or(chunk.len(), |it| it.len());
             self.compressed_bytes += length.min(chunk.len()) as u64;
         }
@@ -132,8 +133,7 @@ impl Survey {
             row.blob().map_err(BlobError::from)?,
             &*blobs.0.runtime.tasks,
         );
-        let unpacker = Box::new(Unpacker::without_recipe(blob.size));
-        let mut unpacking = Unpacking::start(blobs, &blob, unpacker).await?;
+        let mut unpacking = Unpacking::new(blobs, &blob, Unpacker::without_recipe(blob.size));
         let (mut cutter, mut contents) = (Cutter::new(PROFILE), Contents::default());
         while let Some(output) = unpacking.next().await? {
             let cut = move || {

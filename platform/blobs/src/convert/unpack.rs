@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use platform_recipes::{Output, Unpacker, Unsupported};
 use runtime::run_blocking;
-use storage_node_api::blob::Download;
 
 use super::base::Base;
 use crate::limits::UNPACKED_AT_ONCE_BYTES;
-use crate::source::Source;
+use crate::recipe::join;
+use crate::source::{Scan, Source};
 use crate::{Blob, BlobError, Blobs};
 
 /// The reason why a conversion ends early.
@@ -25,25 +25,19 @@ pub(super) enum Stop {
 pub(super) struct Unpacking<'a> {
     blobs: &'a Blobs,
     source: Source,
-    download: Download,
+    scan: Scan,
     /// It is missing after the end and after a failure.
     unpacker: Option<Box<Unpacker>>,
 }
 
 impl<'a> Unpacking<'a> {
-    #[boxed::future]
-    pub(super) async fn start(
-        blobs: &'a Blobs,
-        blob: &Blob,
-        unpacker: Box<Unpacker>,
-    ) -> Result<Self, BlobError> {
-        let source = Source::whole(blobs, blob);
-        Ok(Self {
+    pub(super) fn new(blobs: &'a Blobs, blob: &Blob, unpacker: Unpacker) -> Self {
+        Self {
             blobs,
-            download: source.download(0..blob.size).await?,
-            source,
-            unpacker: Some(unpacker),
-        })
+            source: Source::whole(blobs, blob),
+            scan: Scan::default(),
+            unpacker: Some(Box::new(unpacker)),
+        }
     }
 
     #[boxed::future]
@@ -58,7 +52,7 @@ impl<'a> Unpacking<'a> {
             }
             let mut pushed = 0;
             while pushed < UNPACKED_AT_ONCE_BYTES
-                && let Some(piece) = self.source.next(&mut self.download).await?
+                && let Some(piece) = self.source.read_next(&mut self.scan).await?
             {
                 unpacker.push(&piece);
                 pushed += piece.len();
@@ -84,7 +78,7 @@ impl<'a> Unpacking<'a> {
         let pieces = base.contents.fetch_whole(range.clone()).await?;
         let mut unpacker = self.unpacker.take().ok_or(BlobError::ShuttingDown)?;
         let patch = move || {
-            unpacker.patch(&mut output, range.start, &pieces.concat());
+            unpacker.patch(&mut output, range.start, &join(pieces));
             (Some(unpacker), output)
         };
         (self.unpacker, output) = run_blocking(tasks, "patch blob", patch).await?;

@@ -24,7 +24,7 @@ fn build(number: u8, seed: u64, length: usize) -> Bytes {
     encoder.finish().unwrap().into()
 }
 
-fn small_builds() -> [Bytes; 2] {
+pub(crate) fn small_builds() -> [Bytes; 2] {
     [1, 2].map(|number| build(number, 1, 400_000))
 }
 
@@ -38,7 +38,7 @@ impl World {
     }
 
     /// Lets `keep_original` pass, converts, and removes the originals.
-    async fn convert_later(&self) {
+    pub(crate) async fn convert_later(&self) {
         self.clock.advance(Config::default().keep_original);
         self.blobs.collect().await.unwrap();
         self.blobs.convert().await.unwrap();
@@ -46,7 +46,7 @@ impl World {
     }
 
     /// Reads a blob past all caches, and returns whether that took its recipe.
-    async fn is_restored(&self, blob: &Blob, file: &Bytes) -> bool {
+    pub(crate) async fn is_restored(&self, blob: &Blob, file: &Bytes) -> bool {
         let (blobs, metrics) = self.instance(Config::default());
         assert!(blobs.read_to_bytes(blob, u64::MAX).await.unwrap() == file);
         metrics.restored_bytes.get() > 0
@@ -107,6 +107,11 @@ async fn similar_archives_are_converted_once_unused_and_all_else_stays_whole() {
         let only = (domain, sql!("SELECT sha256 FROM blobs"));
         assert_eq!(world.blobs.savings(Some(only)).await, Ok(expected));
     }
+    let [first, second] = [0, 1].map(|it| blobs[it].digest.to_string());
+    let own = "SELECT sha256 FROM blobs WHERE sha256 IN ($1, $2) UNION ALL SELECT sha256 FROM blobs WHERE sha256 = $1";
+    let sums = (world.blobs).total_and_distinct_bytes(sql!(own, first, second));
+    let distinct = blobs[0].size + blobs[1].size;
+    assert_eq!(sums.await, Ok((distinct + blobs[0].size, distinct)));
     world.blobs.check_recipes().await.unwrap();
 
     world.unlink(&blobs[0], "0").await;
@@ -289,7 +294,7 @@ async fn a_verification_may_outlast_the_grace_period() {
 }
 
 /// Returns a file that differs from every other version in each of its chunks.
-fn version(number: u8) -> Bytes {
+pub(crate) fn version(number: u8) -> Bytes {
     let mut plain = Vec::from_iter(content(1, 400_000).into_iter().map(|it| b'0' + it % 64));
     plain.iter_mut().step_by(10_000).for_each(|it| *it = number);
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
@@ -347,7 +352,7 @@ async fn a_base_that_is_deleted_during_a_conversion_is_not_used() {
 
 impl World {
     /// Converts versions, and returns their blobs with the position of the base.
-    async fn store_versions(&self, files: &[Bytes]) -> (Vec<Blob>, usize) {
+    pub(crate) async fn store_versions(&self, files: &[Bytes]) -> (Vec<Blob>, usize) {
         let blobs = self.store_all(files).await;
         self.convert_later().await;
         let base = sql!("SELECT sha256 FROM blob_recipes WHERE base_id IS NULL");
@@ -450,7 +455,6 @@ async fn lost_contents_name_their_files_spare_new_ones_and_are_repaired_by_an_up
     assert!(!world.is_restored(&blobs[0], &files[0]).await);
     assert_eq!(lost().await, []);
 
-    // Its base may be unreadable.
     let third = build(3, 1, 400_000);
     let blob = world.store(&third, "2").await.unwrap();
     world.convert_later().await;

@@ -9,5 +9,6 @@ mod probe;
 mod serve;
 mod sessions;
 mod store;
+mod unreadable;
 mod world;
 mod written;

@@ -12,6 +12,7 @@ use storage_node_api::metadata::{Batch, ExecuteError, Executed, QueryError, Rows
 use storage_node_api::order::{
     Answer, Command, Committed, ProposeError, Query, ReadError, Refusal, Reply, Request,
 };
+use storage_node_api::residency::Residency;
 use storage_node_api::{Content, DedupDomain, Metadata, Order, ReadPoint, Slot};
 use storage_node_memory::MemoryStorage;
 use tokio::sync::oneshot;
@@ -43,6 +44,7 @@ pub(crate) struct Probe {
     pub(crate) expires_session: AtomicBool,
     /// The next puts refuse their session if their bit is set, lowest bit first.
     pub(crate) expiring_puts: AtomicU64,
+    pub(crate) residency: Mutex<Residency>,
     pause: Mutex<Option<(Step, oneshot::Sender<oneshot::Sender<()>>)>>,
 }
 
@@ -59,6 +61,7 @@ impl Probe {
             fails_get: false.into(),
             expires_session: false.into(),
             expiring_puts: 0.into(),
+            residency: Mutex::default(),
             pause: Mutex::default(),
         }
     }
@@ -126,6 +129,10 @@ impl Content for Probe {
         let bytes = chunks.iter().map(|chunk| u64::from(chunk.length)).sum();
         self.fetched_bytes.fetch_add(bytes, SeqCst);
         self.inner.get(domain, chunks).await
+    }
+
+    fn residency(&self) -> Residency {
+        self.residency.lock().unwrap().clone()
     }
 }
 
