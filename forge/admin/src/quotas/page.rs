@@ -80,6 +80,11 @@ pub(crate) fn tiles(visitor: &Visitor, quotas: &[Quota]) -> Markup {
     }
 }
 
+/// Returns whether a usage was added up for this request, and not in the background.
+fn is_current(quota: &Quota) -> bool {
+    quota.used.is_some() && quota.measured.is_none()
+}
+
 /// Renders the tiles, and the largest repositories if the visitor may see all of them.
 async fn usage(
     visitor: &Visitor,
@@ -97,10 +102,9 @@ async fn usage(
         }
         false => Vec::new(),
     };
-    let is_current = |quota: &Quota| quota.used.is_some() && quota.measured.is_none();
     let is_small = usage.iter().all(is_current);
     let archives = match is_small {
-        true => Some(archives::section(visitor, Some(owner)).await),
+        true => Some(archives::of_owner(visitor, owner).await),
         false => None,
     };
     let description = match is_small {
@@ -233,6 +237,10 @@ async fn limits_page(
 ) -> Result<Response, PageError> {
     let state = visitor.state();
     let quotas = state.forge.quotas.of(owner.id).await?;
+    let archives = match quotas.iter().all(is_current) {
+        true => Some(archives::section(visitor, Some(owner)).await),
+        false => None,
+    };
     let texts = submitted.unwrap_or_else(|| quotas.map(|quota| format_limit(quota.setting)));
     let mut form = Form::post(visitor, limits_path(&owner.name))
         .edit()
@@ -251,6 +259,7 @@ async fn limits_page(
     let content = html! {
         (Heading::page(&title).action(Button::link("Repositories", repositories)))
         (tiles(visitor, &quotas))
+        @if let Some(archives) = archives { (archives) }
         (Heading::section("Quotas").description("Write a size such as 500 MB or 20 GiB, or “unlimited”. An empty field uses the default. Data above a new quota stays."))
         (form.submit("Save quotas"))
     };

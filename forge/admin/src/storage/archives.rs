@@ -1,4 +1,4 @@
-//! The part of a storage page that shows what the conversion of archives has saved.
+//! The part of a storage page that shows what deduplication has saved.
 
 use domain::accounts::Owner;
 use frontend_ui::components::{Alert, Heading, Stat};
@@ -6,8 +6,28 @@ use frontend_ui::format::byte_size;
 use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
+use platform_db::DbError;
 
-/// Renders the figures of an owner, or else of the site.
+/// Renders the figures that an owner may see, which depend only on its own files.
+pub(crate) async fn of_owner(visitor: &Visitor, owner: &Owner) -> Markup {
+    let forge = &visitor.state().forge;
+    let digests = forge.quotas.digests(owner.id);
+    let sums = forge.blobs.total_and_distinct_bytes(digests).await;
+    let heading = Heading::section("Deduplication").description(
+        "Identical files are stored once. What similar files share is stored once too, but is not counted here.",
+    );
+    let notes = ["Packages, assets and LFS objects", "At most, for one copy"];
+    html! {
+        (heading)
+        @match sums {
+            Err(error) => (failure(&error)),
+            Ok((received, stored)) => div.grid { (tiles(received, stored, notes)) },
+        }
+    }
+}
+
+/// Renders what conversion has saved for an owner, or else for the site. It reveals similar files of other owners, so
+/// it is only for administrators.
 pub(crate) async fn section(visitor: &Visitor, owner: Option<&Owner>) -> Markup {
     let forge = &visitor.state().forge;
     let files = |it: &Owner| {
@@ -23,15 +43,25 @@ pub(crate) async fn section(visitor: &Visitor, owner: Option<&Owner>) -> Markup 
     html! {
         (heading)
         @match savings {
-            Err(error) => (Alert::warning(format!("They cannot be measured now: {error}"))),
+            Err(error) => (failure(&error)),
             Ok(it) => div.grid {
-                @let saved = it.received.saturating_sub(it.stored);
-                (Stat::new("Received", byte_size(it.received)).icon(icons::LuPackage).note("The converted files"))
-                (Stat::new("Stored", byte_size(it.stored)).icon(icons::LuDatabase).note("An estimate for one copy"))
-                (Stat::new("Saved", byte_size(saved)).icon(icons::LuPercent)
-                    .note(html! { (saved * 100 / it.received.max(1)) "% of their size" }))
+                (tiles(it.received, it.stored, ["The converted files", "An estimate for one copy"]))
                 (Stat::new("Waiting", byte_size(it.waiting)).icon(icons::LuClock).note("New and recently used files"))
             },
         }
     }
+}
+
+fn tiles(received: u64, stored: u64, notes: [&'static str; 2]) -> Markup {
+    let saved = received.saturating_sub(stored);
+    html! {
+        (Stat::new("Received", byte_size(received)).icon(icons::LuPackage).note(notes[0]))
+        (Stat::new("Stored", byte_size(stored)).icon(icons::LuDatabase).note(notes[1]))
+        (Stat::new("Saved", byte_size(saved)).icon(icons::LuPercent)
+            .note(html! { (saved * 100 / received.max(1)) "% of their size" }))
+    }
+}
+
+fn failure(error: &DbError) -> Markup {
+    html! { (Alert::warning(format!("They cannot be measured now: {error}"))) }
 }

@@ -239,6 +239,14 @@ async fn the_storage_pages_show_what_conversion_has_saved() {
         let pushed = push_image(&forge, &image, &noise(seed, kib << 10)).await;
         assert_eq!(pushed.status, 201);
     }
+    let alice = Browser::sign_in(&forge, "alice").await;
+    let own_figures = async || {
+        let page = alice.page("/user/settings/usage").await;
+        let (_, section) = page.split_once("Identical files").unwrap();
+        section.split_once("% of their size").unwrap().0.to_owned()
+    };
+    let before = own_figures().await;
+    assert_has(&before, &["Received", "Stored", "Saved", "370."]);
     let convert = vec![
         sql!("UPDATE blobs SET stage = 3 WHERE size = 307200"),
         sql!(
@@ -247,11 +255,11 @@ async fn the_storage_pages_show_what_conversion_has_saved() {
         ),
     ];
     forge.forge.db.execute(convert).await.unwrap();
-    for (user, path) in [
-        ("root", "/-/admin/storage"),
-        ("alice", "/user/settings/usage"),
-    ] {
-        let page = Browser::sign_in(&forge, user).await.page(path).await;
+    // Whether a file is converted, and what that saves, depends on other owners' files.
+    assert_eq!(own_figures().await, before);
+    let root = Browser::sign_in(&forge, "root").await;
+    for path in ["/-/admin/storage", "/-/admin/storage/alice"] {
+        let page = root.page(path).await;
         let figures = ["300.0 KiB", "60.0 KiB", "240.0 KiB", "80% of", "70.0 KiB"];
         assert_has(&page, &figures);
     }
