@@ -1,161 +1,38 @@
 //! Nodes in one process, joined by a network in memory.
 
+mod commands;
+mod disks;
+mod links;
+mod waits;
+
 use std::collections::BTreeMap;
-use std::io;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use kv::Memory;
 use objects::Objects;
 use prometheus_client::registry::Registry;
 use raft::memory::Network as RaftNetwork;
-use runtime::{File, FileHooks, HookedFiles, MemoryFiles, Runtime, Survives};
-use storage_node_api::map::{
-    CLUSTER_GROUP, ClusterMap, MembersChange, Node as MapNode, SlotsChange, Standing,
-};
-use storage_node_api::node::Node;
-use storage_node_api::order::{Command, Join, Refusal, Reply, Request};
+use runtime::{Runtime, Survives};
+use storage_node_api::map::{ClusterMap, Node as MapNode};
+use storage_node_api::order::{Command, Join, Reply, Request};
 use storage_node_api::{ClusterId, Incarnation, MapEpoch, NodeId, RequestId, Storage};
-use storage_node_client::tier::{Client, Config as ClientConfig, Links, NoPeers};
-use storage_node_metadata::MemoryDirectory;
-use storage_node_server::StorageNode;
+use storage_node_client::tier::{Client, Config as ClientConfig, Links};
 use storage_node_server::directory::NodeRecord;
 use storage_node_server::start::{
-    Addresses, Config, Membership, MetadataPlace, Network, StartError, Stores, start,
+    Addresses, Config, Membership, Network, StartError, Stores, start,
 };
 use storage_node_server::volumes::cold;
 
-use crate::gate::Gate;
-use crate::slow::SlowLog;
+pub(crate) use self::disks::Disks;
+use self::disks::VolumeSyncs;
+use self::links::Local;
 
 /// The limit of every wait. Nine nodes can need more than 30 s to form a cluster on two busy cores.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Entries before a log is cut: more than any test makes.
 const WHOLE_LOG: u64 = 1_000_000;
-
-/// Links to the nodes that run at the moment.
-#[derive(Debug, Default)]
-pub(crate) struct Local {
-    nodes: Mutex<BTreeMap<NodeId, Arc<StorageNode>>>,
-    gates: Mutex<BTreeMap<NodeId, Arc<Gate>>>,
-}
-
-impl Local {
-    /// Holds back the calls to a node, except those of Raft, until the gate is opened.
-    pub(crate) fn close_gate(&self, id: NodeId) -> Arc<Gate> {
-        self.close_gate_at_fetch(id, 0)
-    }
-
-    /// Like [`Self::close_gate`], but lets calls pass until the given number of fetches has arrived.
-    pub(crate) fn close_gate_at_fetch(&self, id: NodeId, count: usize) -> Arc<Gate> {
-        let node = Arc::clone(&self.nodes.lock().unwrap()[&id]);
-        let gate = Arc::new(Gate::new(node, count));
-        self.gates.lock().unwrap().insert(id, Arc::clone(&gate));
-        gate
-    }
-
-    /// Makes a stopped node appear to run a release of this machine version.
-    pub(crate) fn pretend_release(&self, id: NodeId, version: u32) {
-        let mut gate = Gate::new(self.running().remove(0), usize::MAX);
-        gate.version = version;
-        self.gates.lock().unwrap().insert(id, Arc::new(gate));
-    }
-
-    fn set(&self, id: NodeId, node: Option<Arc<StorageNode>>) {
-        let mut nodes = self.nodes.lock().unwrap();
-        match node {
-            Some(node) => nodes.insert(id, node),
-            None => nodes.remove(&id),
-        };
-    }
-
-    pub(crate) fn running(&self) -> Vec<Arc<StorageNode>> {
-        self.nodes.lock().unwrap().values().cloned().collect()
-    }
-}
-
-impl Links for Local {
-    fn node(&self, node: &MapNode) -> Arc<dyn Node> {
-        if let Some(gate) = self.gates.lock().unwrap().get(&node.id) {
-            return Arc::clone(gate) as Arc<dyn Node>;
-        }
-        match self.nodes.lock().unwrap().get(&node.id) {
-            Some(running) => Arc::clone(running) as Arc<dyn Node>,
-            None => NoPeers.node(node),
-        }
-    }
-
-    fn seeds(&self) -> Vec<Arc<dyn Node>> {
-        self.running()
-            .into_iter()
-            .map(|node| node as Arc<dyn Node>)
-            .collect()
-    }
-
-    fn is_local(&self, _node: NodeId) -> bool {
-        true
-    }
-}
-
-/// The disks of one node, which survive it as far as they were synced.
-#[derive(Clone, Debug)]
-pub(crate) struct Disks {
-    pub(crate) files: MemoryFiles,
-    pub(crate) volumes: MemoryFiles,
-    pub(crate) log: Memory,
-    pub(crate) state: Memory,
-    facts: MemoryDirectory,
-    /// How much longer a sync of its log takes than it should, in milliseconds.
-    slow_log: Arc<AtomicU64>,
-    /// Where its volumes go, if anywhere.
-    pub(crate) bucket: Option<Arc<dyn Objects>>,
-}
-
-impl Disks {
-    pub(crate) fn new() -> Self {
-        Self {
-            files: MemoryFiles::new(),
-            volumes: MemoryFiles::new(),
-            log: Memory::new(&raft::FAMILIES),
-            state: Memory::new(&Stores::state_families()),
-            facts: MemoryDirectory::default(),
-            slow_log: Arc::default(),
-            bucket: None,
-        }
-    }
-
-    fn stores(&self, syncs: &Arc<VolumeSyncs>) -> Stores {
-        Stores {
-            files: Arc::new(self.files.clone()),
-            volumes: Arc::new(HookedFiles::new(
-                Arc::new(self.volumes.clone()),
-                Arc::clone(syncs) as Arc<dyn FileHooks>,
-            )),
-            log: Arc::new(SlowLog {
-                log: self.log.clone(),
-                millis: Arc::clone(&self.slow_log),
-            }),
-            state: Arc::new(self.state.clone()),
-            metadata: MetadataPlace::Memory(self.facts.clone()),
-            cold: self.bucket.clone(),
-        }
-    }
-
-    /// What a power failure leaves.
-    pub(crate) fn crashed(&self, survives: Survives) -> Self {
-        Self {
-            files: self.files.crash(survives),
-            volumes: self.volumes.crash(survives),
-            log: self.log.crash(survives),
-            state: self.state.crash(survives),
-            facts: self.facts.crash(),
-            slow_log: Arc::clone(&self.slow_log),
-            bucket: self.bucket.clone(),
-        }
-    }
-}
 
 /// A cluster of nodes on twins.
 #[derive(Debug)]
@@ -183,25 +60,6 @@ fn together(_: NodeId) -> Place {
     Place {
         zone: "default".into(),
         region: "default".into(),
-    }
-}
-
-/// Syncs that may be told to wait, or to do nothing: the fault that a test must see.
-#[derive(Debug, Default)]
-struct VolumeSyncs {
-    lie: AtomicBool,
-    stalls: Arc<()>,
-}
-
-impl FileHooks for VolumeSyncs {
-    fn sync_data(&self, file: &dyn File) -> io::Result<()> {
-        while Arc::strong_count(&self.stalls) > 1 {
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        if self.lie.load(Ordering::SeqCst) {
-            return Ok(());
-        }
-        file.sync_data()
     }
 }
 
@@ -400,7 +258,7 @@ impl World {
 
     /// Ends a node as a power failure does.
     pub(crate) async fn crash(&mut self, id: NodeId, survives: Survives) {
-        let node = self.links.nodes.lock().unwrap().get(&id).cloned().unwrap();
+        let node = self.links.get(id);
         self.network.disconnect(raft::NodeId(id.0));
         self.links.set(id, None);
         let disks = self.disks[&id].crashed(survives);
@@ -523,146 +381,10 @@ impl World {
         self.disks.insert(id, disks);
     }
 
-    /// Proposes to whoever leads the cluster group.
-    async fn ask(&self, request: Request) -> Reply {
-        let began = self.runtime.clock.monotonic();
-        loop {
-            for node in self.links.running() {
-                if let Ok(done) = node.propose(CLUSTER_GROUP, request.clone()).await {
-                    return done.reply;
-                }
-            }
-            let waited = self.runtime.clock.monotonic() - began;
-            assert!(waited < PATIENCE, "nobody takes {request:?}");
-            self.runtime.clock.sleep(Duration::from_millis(20)).await;
-        }
-    }
-
-    /// Changes the members, for the map that was seen.
-    pub(crate) async fn change_seen(&self, map: &ClusterMap, change: &MembersChange) -> Reply {
-        let (seen, change) = (map.epoch, change.clone());
-        self.order(Command::ChangeMembers { seen, change }).await
-    }
-
-    pub(crate) async fn order(&self, command: Command) -> Reply {
-        let id = RequestId::random(&*self.runtime.random);
-        let time = self.runtime.clock.now();
-        self.ask(Request { id, time, command }).await
-    }
-
-    /// Changes the members, again while others change the map in between.
-    pub(crate) async fn change(&self, change: MembersChange) -> Reply {
-        self.order_for_map(|seen| Command::ChangeMembers {
-            seen,
-            change: change.clone(),
-        })
-        .await
-    }
-
-    /// Changes the slots, again while others change the map in between.
-    pub(crate) async fn divide(&self, change: SlotsChange) -> Reply {
-        self.order_for_map(|seen| Command::ChangeSlots {
-            seen,
-            change: change.clone(),
-        })
-        .await
-    }
-
-    async fn order_for_map(&self, command: impl Fn(MapEpoch) -> Command) -> Reply {
-        for _ in 0..200 {
-            match self.order(command(self.map().epoch)).await {
-                Reply::Refused(Refusal::MapChanged { .. }) => {
-                    self.runtime.clock.sleep(Duration::from_millis(20)).await;
-                }
-                reply => return reply,
-            }
-        }
-        panic!("the map never rests");
-    }
-
     /// The newest map that a running node has.
     pub(crate) fn map(&self) -> Arc<ClusterMap> {
         let maps = self.links.running().into_iter();
         let maps = maps.filter_map(|node| node.current_map());
         maps.max_by_key(|map| map.epoch).unwrap()
-    }
-
-    /// Waits until a node stands so by the newest map.
-    pub(crate) async fn stands(&self, id: NodeId, standing: Standing) {
-        self.wait_until("the node's standing", |world| {
-            world.map().standing(id) == standing
-        })
-        .await;
-    }
-
-    /// Waits until each of these nodes lacks nothing by the newest map.
-    pub(crate) async fn whole(&self, ids: &[NodeId]) {
-        let began = self.runtime.clock.monotonic();
-        loop {
-            let mut whole = 0;
-            for node in self.links.running() {
-                let report = node.members().await.unwrap();
-                let is_whole = report.whole_at >= Some(self.map().epoch);
-                whole += usize::from(is_whole && ids.contains(&node.id()));
-            }
-            if whole == ids.len() {
-                return;
-            }
-            let waited = self.runtime.clock.monotonic() - began;
-            assert!(waited < PATIENCE, "nodes lack chunks");
-            self.runtime.clock.sleep(Duration::from_millis(20)).await;
-        }
-    }
-
-    /// Waits until exactly these nodes vote in every group, as each of them knows.
-    pub(crate) async fn voting(&self, ids: &[NodeId]) {
-        self.wait_until("the voters", |world| {
-            let nodes = world.links.running();
-            let nodes = nodes.iter().filter(|node| ids.contains(&node.id()));
-            nodes.clone().count() == ids.len()
-                && nodes
-                    .clone()
-                    .all(|node| node.voters().iter().all(|voters| voters == ids))
-        })
-        .await;
-    }
-
-    fn all_vote(&self, count: u64) -> bool {
-        self.links.running().iter().all(|node| {
-            node.is_ready()
-                && node
-                    .voters()
-                    .iter()
-                    .all(|voters| voters.len() as u64 == count)
-        })
-    }
-
-    /// Waits for something that comes about by itself.
-    pub(crate) async fn wait_until(&self, what: &str, holds: impl Fn(&Self) -> bool) {
-        let began = self.runtime.clock.monotonic();
-        while !holds(self) {
-            let waited = self.runtime.clock.monotonic() - began;
-            assert!(
-                waited < PATIENCE,
-                "{what}: not within {PATIENCE:?}\n{}",
-                self.describe_replicas()
-            );
-            self.runtime.clock.sleep(Duration::from_millis(20)).await;
-        }
-    }
-
-    fn describe_replicas(&self) -> String {
-        let mut lines = Vec::new();
-        for node in self.links.running() {
-            lines.push(format!("node {}, ready: {}", node.id(), node.is_ready()));
-            for id in node.raft().groups_open() {
-                let state = node
-                    .raft()
-                    .group(id)
-                    .map(|it| (it.has_quorum(), it.status(), it.progress()));
-                lines.push(format!("  {id:?}: {state:?}"));
-            }
-        }
-        lines.join("\n")
     }
 }
