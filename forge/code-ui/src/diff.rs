@@ -10,13 +10,14 @@ use frontend_markup::diff::{
 use frontend_markup::highlight::Highlighter;
 use frontend_markup::media_type;
 use frontend_ui::Preference;
-use frontend_ui::components::{Button, Pager};
+use frontend_ui::components::{Alert, Button, Pager};
 use frontend_ui::error::PageError;
 use frontend_ui::format::plural;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
 use git_services::{
-    DiffOptions, FileChange, LineOptions, Services, Side, Whitespace, diff_text, is_generated,
+    DiffOptions, FileChange, LineOptions, Services, Side, Whitespace, diff_text,
+    diff_trees_with_cut, is_generated,
 };
 use maud::{Markup, html};
 
@@ -25,6 +26,9 @@ use crate::limits::{MAX_DIFF_FILES, MAX_DISPLAYED_DIFF_BYTES, SMALL_CACHE_BYTES}
 use crate::location::commit_url;
 use crate::rendered::rendered_switch;
 use crate::symbols::has_symbols;
+
+/// The warning above a diff that was cut off.
+pub const CUT_DIFF: &str = "There are too many files to compare, so some changes are missing here. Use git to see them all.";
 
 static DIFFS: LazyLock<SizedCache<Request, Changes>> =
     LazyLock::new(|| sized_cache(SMALL_CACHE_BYTES));
@@ -48,6 +52,7 @@ struct Changes {
     total: usize,
     added: u64,
     removed: u64,
+    is_cut: bool,
     list: Markup,
     files: Markup,
 }
@@ -98,6 +103,7 @@ pub async fn render_diff(
     };
     let is_split = request.layout == Layout::Split;
     Ok(html! {
+        @if changes.is_cut { (Alert::warning(CUT_DIFF)) }
         div.diff-tools.wide[is_split] {
             details {
                 summary {
@@ -183,10 +189,12 @@ impl Request {
         };
         let old_tree = self.old.as_ref().map(tree).transpose()?.flatten();
         let new_tree = tree(&self.new)?;
-        let changes = services.diff_trees(
+        let (changes, is_cut) = diff_trees_with_cut(
+            objects,
             old_tree.as_ref(),
             new_tree.as_ref(),
             &DiffOptions::default(),
+            services.cancel(),
         )?;
         let mut options = LineOptions {
             most_bytes: MAX_DISPLAYED_DIFF_BYTES,
@@ -227,6 +235,7 @@ impl Request {
         html.0.shrink_to_fit();
         Ok(Changes {
             total: changes.len(),
+            is_cut,
             added: files.iter().map(|file| u64::from(file.added)).sum(),
             removed: files.iter().map(|file| u64::from(file.removed)).sum(),
             list: diff::render_file_list(&files),

@@ -20,7 +20,8 @@ pub use comparison::render_comparison;
 pub use conflict::ConflictView;
 pub use context::{CodePage, WritePage};
 pub use diff::{
-    diff_layout, diff_links, load_file_diff, mark_generated, render_diff, render_text_diff,
+    CUT_DIFF, diff_layout, diff_links, load_file_diff, mark_generated, render_diff,
+    render_text_diff,
 };
 pub use location::{Location, commit_url, page_url, parent};
 pub use patch::patch_response;

@@ -47,8 +47,8 @@ pub use change::{
 };
 pub use diff::{
     Algorithm, Change, DiffOptions, FileChange, FileDiff, Hunk, HunkLine, LineKind, LineOptions,
-    PatchError, Side, Whitespace, diff_file, diff_text, diff_trees, rename_source, word_changes,
-    write_binary_patch, write_hunk, write_patch,
+    PatchError, Side, Whitespace, diff_file, diff_text, diff_trees, diff_trees_with_cut,
+    rename_source, word_changes, write_binary_patch, write_hunk, write_patch,
 };
 pub use history::{
     Comparison, LastChange, LogOptions, LogPage, PathCommit, PathLogPage, compare, count,

@@ -15,6 +15,9 @@ pub const UNFOLDED_ENTRY_BYTES: usize = 200;
 /// The same for an archive: some two million files. A zip's directory is kept in memory until its end.
 pub const ARCHIVE_BYTES: usize = 512 << 20;
 
+/// The entries after which a walk checks its trees against [`git_pack::MAX_TREE_PATHS`]. Shorter walks save the check.
+pub const UNCHECKED_ENTRIES: usize = 10_000;
+
 /// The most bytes that `export-subst` may produce in one archive.
 pub const EXPANDED_BYTES: usize = 64 << 20;
 

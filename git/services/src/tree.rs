@@ -1,10 +1,10 @@
 use std::sync::atomic::AtomicBool;
 
 use git_id::ObjectId;
-use git_pack::{Objects, ReadError, TreeEntry};
+use git_pack::{ConnectivityError, Objects, ReadError, TreeEntry, check_tree_paths};
 
 use crate::cancel;
-use crate::limits::{TREE_DEPTH, UNFOLDED_BYTES, UNFOLDED_ENTRY_BYTES};
+use crate::limits::{TREE_DEPTH, UNCHECKED_ENTRIES, UNFOLDED_BYTES, UNFOLDED_ENTRY_BYTES};
 use crate::mode::Mode;
 
 /// An entry with the whole path to it.
@@ -30,32 +30,62 @@ pub struct TreeListing {
 /// What one walk may still meet of all that trees unfold to. A tree can have another in it many times, and that one a
 /// third: a push of a few kilobytes can stand for more paths than any memory holds.
 #[derive(Debug)]
-pub(crate) struct Unfolding {
+pub(crate) struct Unfolding<'a> {
+    objects: &'a Objects,
+    cancel: &'a AtomicBool,
+    /// The trees that end the walk after [`UNCHECKED_ENTRIES`] if one is [oversized](is_oversized).
+    roots: Vec<ObjectId>,
+    entries: usize,
     left: usize,
 }
 
-impl Unfolding {
-    /// The beginning of a walk that may meet [`UNFOLDED_BYTES`].
-    pub(crate) const fn begin() -> Self {
-        Self::within(UNFOLDED_BYTES)
+impl<'a> Unfolding<'a> {
+    /// Starts a walk below some trees that may meet [`UNFOLDED_BYTES`].
+    pub(crate) fn begin<'r>(
+        objects: &'a Objects,
+        roots: impl IntoIterator<Item = &'r ObjectId>,
+        cancel: &'a AtomicBool,
+    ) -> Self {
+        Self {
+            objects,
+            cancel,
+            roots: roots.into_iter().copied().collect(),
+            entries: 0,
+            left: UNFOLDED_BYTES,
+        }
     }
 
-    /// The beginning of one that may meet so many bytes.
-    pub(crate) const fn within(left: usize) -> Self {
-        Self { left }
+    /// Replaces the number of bytes that it may meet.
+    pub(crate) fn within(self, left: usize) -> Self {
+        Self { left, ..self }
     }
 
     /// Counts an entry whose path has so many bytes; whether it may still be looked at. After the first that may not,
     /// none may.
     pub(crate) fn meets(&mut self, path_bytes: usize) -> bool {
+        self.entries += 1;
+        if self.entries == UNCHECKED_ENTRIES + 1
+            && (self.roots.iter()).any(|root| is_oversized(self.objects, root, self.cancel))
+        {
+            self.left = 0;
+        }
         let left = self.left.checked_sub(path_bytes + UNFOLDED_ENTRY_BYTES);
         self.left = left.unwrap_or(0);
         left.is_some()
     }
 }
 
+/// Returns whether a tree expands to more than [`git_pack::MAX_TREE_PATHS`], as one that an earlier release stored may.
+/// It reads each distinct tree at most once, and leaves it to the walk to report one that is unreadable.
+pub(crate) fn is_oversized(objects: &Objects, tree: &ObjectId, cancel: &AtomicBool) -> bool {
+    matches!(
+        check_tree_paths(objects, *tree, cancel),
+        Err(ConnectivityError::TooManyPaths(_))
+    )
+}
+
 /// Lists a tree, and what is below it if that is asked for, up to a number of entries, and [`UNFOLDED_BYTES`]. Directories
-/// nested deeper than [`TREE_DEPTH`] are not followed.
+/// nested deeper than [`TREE_DEPTH`] are not followed, and the listing of a tree over [`git_pack::MAX_TREE_PATHS`] ends early.
 ///
 /// # Errors
 ///
@@ -68,7 +98,7 @@ pub fn list_tree(
     cancel: &AtomicBool,
 ) -> Result<TreeListing, ReadError> {
     let mut listing = TreeListing::default();
-    let mut unfolding = Unfolding::begin();
+    let mut unfolding = Unfolding::begin(objects, recursive.then_some(tree), cancel);
     let mut open = vec![(Vec::new(), expect_tree(objects, tree)?.into_iter())];
     while let Some((directory, rest)) = open.last_mut() {
         let Some(entry) = rest.next() else {

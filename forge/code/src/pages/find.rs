@@ -28,7 +28,8 @@ static FILES: LazyLock<SizedCache<ObjectId, Files>> =
 /// The paths of a commit's files.
 struct Files {
     paths: Vec<String>,
-    is_complete: bool,
+    /// The number of entries that were listed, if there are more.
+    cut_after: Option<usize>,
 }
 
 impl Weight for Files {
@@ -65,9 +66,9 @@ pub(super) async fn show(
             );
             (String::clone(path), html! { (line) })
         });
-        Ok((best.collect::<Vec<_>>(), found.len(), files.is_complete))
+        Ok((best.collect::<Vec<_>>(), found.len(), files.cut_after))
     });
-    let (best, total, is_complete) = read.await?;
+    let (best, total, cut_after) = read.await?;
     let content = html! {
         (Heading::page("Go to file"))
         div.tools {
@@ -90,7 +91,7 @@ pub(super) async fn show(
                 p.faint role="status" {
                     (plural(total as u64, "file", "files"))
                     @if total > best.len() { "; the best " (best.len()) " are shown" }
-                    @if !is_complete { "; only the first " (number(MAX_TREE_ENTRIES as u64)) " entries were searched" }
+                    @if let Some(count) = cut_after { "; only the first " (number(count as u64)) " entries were searched" }
                 }
             }
         }
@@ -108,7 +109,7 @@ fn list_files(services: &dyn Services, tip: &ObjectId) -> Result<Arc<Files>, Rea
         .filter(|entry| entry.mode != Mode::Directory);
     Ok(Arc::new(Files {
         paths: files.map(|entry| decode_path(&entry.path)).collect(),
-        is_complete: !listing.more,
+        cut_after: listing.more.then_some(listing.entries.len()),
     }))
 }
 

@@ -9,7 +9,7 @@ use super::{ARCHIVE_BYTES, ArchiveError, ArchiveOptions, Content, Member, Sink, 
 use crate::attributes::{Attributes, PathAttributes};
 use crate::cancel;
 use crate::mode::Mode;
-use crate::tree::Unfolding;
+use crate::tree::{Unfolding, is_oversized};
 
 /// A walk over the tree that is archived.
 pub(super) struct Walk<'a> {
@@ -19,7 +19,7 @@ pub(super) struct Walk<'a> {
     attributes: Attributes,
     /// Directories that are open, the root first.
     open: Vec<Directory>,
-    unfolding: Unfolding,
+    unfolding: Unfolding<'a>,
     /// The archived commit; `None` for a tree.
     commit: Option<ObjectId>,
     /// Created for the first file with `export-subst`.
@@ -47,22 +47,29 @@ impl<'a> Walk<'a> {
             cancel,
             attributes: Attributes::default(),
             open: Vec::new(),
-            unfolding: Unfolding::within(ARCHIVE_BYTES),
+            unfolding: Unfolding::begin(objects, None, cancel).within(ARCHIVE_BYTES),
             commit,
             expander: None,
         }
     }
 
-    /// Each path that is asked for must lead somewhere.
+    /// Fails, before any byte is written, if a requested path is missing or expands to too many paths.
     pub(super) fn check_paths(&self, tree: &ObjectId) -> Result<(), ArchiveError> {
+        let mut trees = Vec::from_iter(self.options.paths.is_empty().then_some(*tree));
         for path in &self.options.paths {
-            let is_root = path.iter().all(|byte| *byte == b'/');
-            if !is_root && self.objects.entry_at_path(tree, path)?.is_none() {
+            if path.iter().all(|byte| *byte == b'/') {
+                trees.push(*tree);
+            } else if let Some(entry) = self.objects.entry_at_path(tree, path)? {
+                trees.extend((Mode::of(entry.mode) == Mode::Directory).then_some(entry.id));
+            } else {
                 let path = String::from_utf8_lossy(path).into_owned();
                 return Err(ArchiveError::NoSuchPath { path });
             }
         }
-        Ok(())
+        match (trees.iter()).any(|it| is_oversized(self.objects, it, self.cancel)) {
+            true => Err(ArchiveError::TooManyEntries),
+            false => Ok(()),
+        }
     }
 
     pub(super) fn run(

@@ -148,11 +148,26 @@ pub fn diff_trees(
     options: &DiffOptions,
     cancel: &AtomicBool,
 ) -> Result<Vec<FileChange>, ReadError> {
-    let changes = trees::compare_trees(objects, before, after, cancel)?;
-    match options.renames {
-        true => renames::detect_renames(objects, changes, options, cancel),
-        false => Ok(changes),
+    Ok(diff_trees_with_cut(objects, before, after, options, cancel)?.0)
+}
+
+/// Like [`diff_trees`], and returns whether the trees have too many paths to compare them all.
+///
+/// # Errors
+///
+/// An object is missing or damaged, or the work was cancelled.
+pub fn diff_trees_with_cut(
+    objects: &Objects,
+    before: Option<&ObjectId>,
+    after: Option<&ObjectId>,
+    options: &DiffOptions,
+    cancel: &AtomicBool,
+) -> Result<(Vec<FileChange>, bool), ReadError> {
+    let (mut changes, is_cut) = trees::compare_trees(objects, before, after, cancel)?;
+    if options.renames {
+        changes = renames::detect_renames(objects, changes, options, cancel)?;
     }
+    Ok((changes, is_cut))
 }
 
 /// Finds the deleted file that became the one at a path, regardless of other new files.
@@ -167,7 +182,7 @@ pub fn rename_source(
     path: &[u8],
     cancel: &AtomicBool,
 ) -> Result<Option<Side>, ReadError> {
-    let mut changes = trees::compare_trees(objects, Some(before), Some(after), cancel)?;
+    let (mut changes, _) = trees::compare_trees(objects, Some(before), Some(after), cancel)?;
     changes.retain(|change| change.after.is_none() || change.path() == path);
     let options = DiffOptions::default();
     let changes = renames::detect_renames(objects, changes, &options, cancel)?;

@@ -14,28 +14,30 @@ use crate::tree::{Unfolding, expect_tree};
 
 /// Paths that differ, in the order of trees. A directory in the place of a file gives one that is gone and
 /// others that are new. Directories nested deeper than [`DIFF_DEPTH`] are not compared, nor is what comes after
-/// [`UNFOLDED_BYTES`](crate::limits::UNFOLDED_BYTES).
+/// [`UNFOLDED_BYTES`](crate::limits::UNFOLDED_BYTES). Also returns whether the walk was cut off for its length.
 pub(super) fn compare_trees(
     objects: &Objects,
     before: Option<&ObjectId>,
     after: Option<&ObjectId>,
     cancel: &AtomicBool,
-) -> Result<Vec<FileChange>, ReadError> {
+) -> Result<(Vec<FileChange>, bool), ReadError> {
     let mut comparison = Comparison {
         objects,
         cancel,
         changes: Vec::new(),
-        unfolding: Unfolding::begin(),
+        is_cut: false,
+        unfolding: Unfolding::begin(objects, before.into_iter().chain(after), cancel),
     };
     comparison.trees(before, after, &[], 0)?;
-    Ok(comparison.changes)
+    Ok((comparison.changes, comparison.is_cut))
 }
 
 struct Comparison<'a> {
     objects: &'a Objects,
     cancel: &'a AtomicBool,
     changes: Vec<FileChange>,
-    unfolding: Unfolding,
+    is_cut: bool,
+    unfolding: Unfolding<'a>,
 }
 
 impl Comparison<'_> {
@@ -83,6 +85,7 @@ impl Comparison<'_> {
             return Ok(());
         };
         if !self.unfolding.meets(directory.len() + name.len()) {
+            self.is_cut = true;
             return Ok(());
         }
         let path = [directory, name].concat();

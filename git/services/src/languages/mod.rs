@@ -50,7 +50,7 @@ pub fn languages(
         sizes: HashMap::new(),
     };
     walk.enter(tree, Vec::new())?;
-    let mut unfolding = Unfolding::begin();
+    let mut unfolding = Unfolding::begin(objects, [tree], cancel);
     while let Some((directory, entries)) = walk.open.last_mut() {
         cancel::check(cancel)?;
         let Some(entry) = entries.next() else {

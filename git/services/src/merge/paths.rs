@@ -52,7 +52,7 @@ struct Collector<'a> {
     postponed: [Vec<Postponed>; 3],
     /// Directories that differ on one side only can wait.
     may_wait: bool,
-    unfolding: Unfolding,
+    unfolding: Unfolding<'a>,
 }
 
 /// Compares the trees of base, our and their side.
@@ -71,7 +71,7 @@ pub(super) fn collect(
         },
         postponed: Default::default(),
         may_wait: true,
-        unfolding: Unfolding::begin(),
+        unfolding: Unfolding::begin(objects, trees, cancel),
     };
     collector.directory(&[], trees.map(|tree| Some(*tree)), Watch::Nothing)?;
     collector.may_wait = false;

@@ -1,12 +1,15 @@
 //! Trees made to harm whoever walks over them: a few objects that stand for more paths than any memory holds, and
 //! directories in directories without end.
 
+use std::ops::Range;
+
 use git_id::ObjectId;
 use git_pack::Draft;
+use git_services::limits::UNCHECKED_ENTRIES;
 use git_services::{
     ApplyError, ArchiveError, ArchiveOptions, ChangeError, ConflictStyle, DiffOptions, EditError,
     FileAction, FileEdit, Format, MergeOptions, SearchOptions, apply_patch, archive, diff_trees,
-    edit_files, languages, list_tree, merge_trees, search,
+    diff_trees_with_cut, edit_files, languages, list_tree, merge_trees, search,
 };
 
 use crate::fixture::{NEVER, Repository};
@@ -52,13 +55,23 @@ fn merge(
 }
 
 #[test]
-fn a_tree_that_unfolds_without_end_is_looked_at_in_part() {
+fn a_tree_within_the_limit_on_paths_is_walked_up_to_a_budget() {
+    assert_walks_stop(6, 100_000..1_000_000);
+}
+
+#[test]
+fn walks_of_a_stored_tree_over_the_limit_on_paths_stop_early() {
+    assert_walks_stop(12, 1..UNCHECKED_ENTRIES + 1);
+}
+
+/// Checks each walk of a tree with 10 to the power of `depth` files, of which it must meet a number in `met`.
+fn assert_walks_stop(depth: usize, met: Range<usize>) {
     let repository = Repository::new();
     let [base, ours, theirs] =
-        ["a\n", "b\n", "c\n"].map(|content| nested(&repository, 12, 10, content));
+        ["a\n", "b\n", "c\n"].map(|content| nested(&repository, depth, 10, content));
     let objects = repository.objects();
     let listing = list_tree(&objects, &base, true, usize::MAX, &NEVER).unwrap();
-    assert!(listing.more && listing.entries.len() > 100_000);
+    assert!(listing.more && met.contains(&listing.entries.len()));
     drop(listing);
     let asked = SearchOptions {
         pattern: "nothing".to_owned(),
@@ -68,30 +81,51 @@ fn a_tree_that_unfolds_without_end_is_looked_at_in_part() {
         limit: 10,
     };
     assert!(search(&objects, &base, &asked, &NEVER).unwrap().is_cut);
-    assert_eq!(languages(&objects, &base, &NEVER).unwrap().len(), 1);
+    let sizes = languages(&objects, &base, &NEVER).unwrap();
+    // Each file has two bytes.
+    assert!(sizes.len() == 1 && met.contains(&(sizes[0].bytes as usize / 2)));
     let options = DiffOptions {
         renames: false,
         ..DiffOptions::default()
     };
-    let changes = diff_trees(&objects, Some(&base), Some(&ours), &options, &NEVER).unwrap();
-    assert!(changes.len() > 100_000);
+    let (changes, is_cut) =
+        diff_trees_with_cut(&objects, Some(&base), Some(&ours), &options, &NEVER).unwrap();
+    assert!(is_cut && met.contains(&changes.len()));
     let merged = merge(&repository, [&base, &ours, &theirs]);
     assert!(matches!(merged, Err(ChangeError::TooManyPaths { .. })));
 }
 
 #[test]
-fn an_archive_of_empty_directories_without_end_ends() {
+fn an_archive_of_a_million_empty_directories_ends() {
     let repository = Repository::new();
     let mut inner = tree(&repository, "");
-    for _ in 0..12 {
+    for _ in 0..6 {
         // Long names end it sooner.
-        let entries = (0..10).map(|at| format!("040000 tree {inner}\t{at:0200}\n"));
+        let entries = (0..10).map(|at| format!("040000 tree {inner}\t{at:0400}\n"));
         inner = tree(&repository, &entries.collect::<String>());
     }
     let options = ArchiveOptions::new(Format::Zip);
     let (objects, id) = (repository.objects(), inner.parse().unwrap());
     let written = archive(&objects, &id, &options, &mut Vec::new(), &NEVER);
     assert!(matches!(written, Err(ArchiveError::TooManyEntries)));
+}
+
+#[test]
+fn a_tree_over_the_limit_on_paths_is_archived_only_in_small_parts() {
+    let repository = Repository::new();
+    let id = nested(&repository, 8, 10, "a\n");
+    let objects = repository.objects();
+    for (depth, is_refused) in [(0, true), (1, true), (7, false)] {
+        let path = vec![format!("{:050}.c", 0); depth].join("/");
+        let mut options = ArchiveOptions::new(Format::Zip);
+        options
+            .paths
+            .extend((depth > 0).then_some(path.into_bytes()));
+        let mut out = Vec::new();
+        let written = archive(&objects, &id, &options, &mut out, &NEVER);
+        let is_too_many = matches!(written, Err(ArchiveError::TooManyEntries));
+        assert_eq!((is_too_many, out.is_empty()), (is_refused, is_refused));
+    }
 }
 
 #[test]

@@ -13,7 +13,9 @@ use frontend_ui::error::PageError;
 use frontend_ui::format::number;
 use git_id::ObjectId;
 use git_pack::{Draft, Objects, ReadError};
-use git_services::{DiffOptions, FileChange, LineOptions, Services, Whitespace, diff_trees};
+use git_services::{
+    DiffOptions, FileChange, LineOptions, Services, Whitespace, diff_trees_with_cut,
+};
 use git_store::View;
 use maud::{Markup, html};
 use review_pulls::Analysis;
@@ -64,6 +66,8 @@ pub(super) struct Diff {
     pub(super) commits: Vec<(ObjectId, String)>,
     /// A notice for the viewer about the changes that were to be left out.
     pub(super) warning: Option<&'static str>,
+    /// Whether the trees have too many paths to compare them all.
+    pub(super) is_cut: bool,
 }
 
 pub(super) struct File {
@@ -111,13 +115,14 @@ impl Request {
         let (draft, mut diff) = (services.draft(), Diff::default());
         let (old_commit, old_tree) = self.old_side(services, &draft, &mut diff.warning)?;
         let (objects, new_tree) = (draft.objects(), tree_of(services, self.span.head)?);
-        let changes = diff_trees(
+        let (changes, is_cut) = diff_trees_with_cut(
             objects,
             Some(&old_tree),
             Some(&new_tree),
             &DiffOptions::default(),
             services.cancel(),
         )?;
+        diff.is_cut = is_cut;
         let (first, count) = self
             .file
             .map_or((self.offset, FILES_PER_PAGE as usize), |index| (index, 1));

@@ -159,6 +159,7 @@ async fn content(
             (tab.toolbar())
             (tab.commit_steps())
             @if let Some(warning) = diff.warning { (Alert::warning(warning)) }
+            @if diff.is_cut { (Alert::warning(frontend_code_ui::CUT_DIFF)) }
             @if outdated > 0 {
                 p.faint.small { a href=(page.url("")) { (plural(outdated as u64, "unresolved conversation", "unresolved conversations")) } " about code that is no longer here" }
             }
