@@ -4,6 +4,8 @@
 
 #[path = "../ci-triggers/tests/it/mod.rs"]
 mod ci_triggers;
+#[path = "../backups/tests/it/mod.rs"]
+mod integrations_backups;
 #[path = "../devflow/tests/it/mod.rs"]
 mod integrations_devflow;
 #[path = "../gitea-extras/tests/it/mod.rs"]

@@ -80,12 +80,17 @@ fn decode((domain, digest): (i64, String)) -> Result<(DedupDomain, BlobId), DbEr
 }
 
 impl Blobs {
+    /// Returns whether this frontend has recently recorded the loss of a blob, and not repaired it. It makes no query.
+    pub fn was_just_reported(&self, domain: DedupDomain, digest: BlobId) -> bool {
+        let reported = lock(&self.0.losses).get(&(domain, digest)).copied();
+        reported.is_some_and(|it| self.0.db.now().since(it) < REPORT_INTERVAL)
+    }
+
     /// Records that a read has found a file or a pack to be lost, which notifies the administrators. Cheap to repeat.
     #[boxed::future]
     pub async fn report_loss(&self, domain: DedupDomain, digest: BlobId) {
         let (db, key) = (&self.0.db, (domain, digest));
-        let reported = lock(&self.0.losses).get(&key).copied();
-        if reported.is_some_and(|it| db.now().since(it) < REPORT_INTERVAL) {
+        if self.was_just_reported(domain, digest) {
             return;
         }
         tracing::error!(blob = %digest, "content is lost: `devflow admin lost` names it");

@@ -193,7 +193,13 @@ impl Upstreams {
         }
         let id = remote.scope.entry_id(&fetch.locate(remote)?.1);
         let recent = self.recent.get(&id);
-        let recent = recent.filter(|it| it.entry.as_ref().is_none_or(|entry| fetch.accepts(entry)));
+        let blobs = &self.registry.state.forge.blobs;
+        let recent = recent.filter(|it| {
+            it.entry.as_ref().is_none_or(|entry| {
+                fetch.accepts(entry)
+                    && !blobs.was_just_reported(entry.blob.domain, entry.blob.digest)
+            })
+        });
         let is_usable = |recent: &Recent| match mode {
             Mode::Force(since) if recent.checked > since => true,
             Mode::Force(_) if !self.is_throttled(&id) => false,

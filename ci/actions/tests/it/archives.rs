@@ -235,6 +235,27 @@ async fn the_upstream_is_cached_revalidated_and_outlived() {
 }
 
 #[tokio::test]
+async fn a_lost_archive_is_fetched_again() {
+    let (upstream, proxy, h) = Box::pin(start_pair()).await;
+    let released = release(&upstream, "bob/tool", "first").await;
+    let job = Job::start(&h, "").await;
+    h.forge.lose(&job.download("bob/tool@v1").await.body);
+    proxy.take_count();
+    let uncached = h.forge.add_frontend("second").await;
+    let download = async || {
+        Request::get("/api/actions/archives/bob/tool?ref=v1")
+            .header("Authorization", &format!("Bearer {}", job.runtime_token))
+            .send(uncached.http)
+            .await
+    };
+    assert_refused(&download().await, 500, "is lost");
+    for requests in [2, 0] {
+        assert_eq!(content(&download().await), released);
+        assert_eq!(proxy.take_count(), requests);
+    }
+}
+
+#[tokio::test]
 async fn a_blocked_commit_is_not_served_under_a_tag() {
     let h = start("").await;
     create_repository(&h.forge, &h.bob, "tool", false).await;

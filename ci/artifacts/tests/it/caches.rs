@@ -291,3 +291,16 @@ async fn rest_and_the_page_list_and_delete_caches() {
         ("npm-1", [1, 0, 1])
     );
 }
+
+#[tokio::test]
+async fn a_lost_cache_is_a_miss_and_is_saved_again() {
+    let h = start(|_| {}).await;
+    let job = Job::start(&h).await;
+    job.save("npm-old", "1", b"older modules").await;
+    job.save("npm-new", "1", b"newer modules").await;
+    h.forge.lose(b"newer modules");
+    assert!(job.restore(&["npm"]).await.contains("is lost"));
+    assert_eq!(job.restore(&["npm-new", "npm"]).await, "older modules");
+    job.save("npm-new", "1", b"newer modules").await;
+    assert_eq!(job.restore(&["npm"]).await, "newer modules");
+}

@@ -37,19 +37,21 @@ pub struct TestForge {
     pub host_keys: Vec<String>,
     /// A directory for clones and other files of the test.
     pub scratch: TempDir,
+    /// The default storage, unless the test has its own.
+    memory: Option<Arc<MemoryStorage>>,
     setup: Setup,
     server: Option<Server>,
     caches: TempDir,
 }
 
 /// Options for starting a [`TestForge`].
-pub struct Builder(Setup);
+pub struct Builder(Setup, Option<Arc<MemoryStorage>>);
 
 impl Builder {
     /// Uses this storage, for example a `MemoryStorage` that the test makes fail. Every migration runs on it.
     #[must_use]
     pub fn storage(mut self, storage: Arc<dyn Storage>) -> Self {
-        self.0.storage = storage;
+        (self.0.storage, self.1) = (storage, None);
         self.0.new_database = None;
         self
     }
@@ -111,6 +113,7 @@ impl Builder {
             ssh: server.ssh,
             host_keys: server.host_keys.clone(),
             scratch: TempDir::new().unwrap(),
+            memory: self.1,
             setup: self.0,
             server: Some(server),
             caches,
@@ -132,13 +135,15 @@ impl TestForge {
     /// Returns the default options: fresh [`storage`](crate::storage), the real clock and no feature modules.
     pub fn builder() -> Builder {
         let database = NewDatabase::new();
-        Builder(Setup {
-            storage: Arc::new(MemoryStorage::with_metadata(database.metadata())),
+        let memory = Arc::new(MemoryStorage::with_metadata(database.metadata()));
+        let setup = Setup {
+            storage: memory.clone(),
             new_database: Some(database),
             region: None,
             runtime: Runtime::real(),
             modules: Arc::new(|_| Vec::new()),
-        })
+        };
+        Builder(setup, Some(memory))
     }
 
     /// Starts with the default options.
@@ -196,6 +201,13 @@ impl TestForge {
             }
             tokio::time::sleep(std::time::Duration::from_millis(2)).await;
         }
+    }
+
+    /// Drops the chunks that begin with these bytes from the default storage. A frontend's cache may still have them.
+    #[track_caller]
+    pub fn lose(&self, start: &[u8]) {
+        let memory = self.memory.as_ref().unwrap();
+        assert!(memory.lose_chunks(|it| it.starts_with(start)) > 0);
     }
 
     /// Replaces the first frontend by one with default settings and the cache of that name.

@@ -107,3 +107,23 @@ pub async fn inventory(directory: &Path) -> (String, String) {
     objects.sort_unstable();
     (refs, objects.join("\n"))
 }
+
+/// Creates a branch whose tree expands to 100 million files, in a repository with SHA-1 ids.
+#[boxed::future]
+pub async fn oversized_branch(directory: &Path, name: &str) {
+    let (mut mode, mut kind, mut content) = ("100644", "blob", b"x".to_vec());
+    let mut id = String::new();
+    for _ in 0..=4 {
+        std::fs::write(directory.join(".git/object"), &content).unwrap();
+        id = git(directory, &["hash-object", "-w", "-t", kind, ".git/object"]).await;
+        let byte = |at: usize| u8::from_str_radix(&id[2 * at..][..2], 16).unwrap();
+        content.clear();
+        for entry in 0..100 {
+            content.extend(format!("{mode} {entry:02}\0").bytes());
+            content.extend((0..20).map(byte));
+        }
+        (mode, kind) = ("40000", "tree");
+    }
+    let commit = git(directory, &["commit-tree", &id, "-m", "expand"]).await;
+    git(directory, &["branch", name, &commit]).await;
+}

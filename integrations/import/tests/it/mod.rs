@@ -3,7 +3,7 @@
 mod bitbucket;
 mod content;
 mod failures;
-mod fake;
+pub(crate) mod fake;
 mod gitea;
 mod github;
 mod gitlab;

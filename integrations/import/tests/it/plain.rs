@@ -1,7 +1,7 @@
 //! Imports from a plain git address.
 
 use git_client::SshKey;
-use platform_testkit::git::{git, inventory, sample};
+use platform_testkit::git::{git, inventory, oversized_branch, sample};
 use runtime::Runtime;
 use serde_json::json;
 
@@ -59,6 +59,17 @@ async fn an_empty_repository_and_a_mirror_are_imported() {
         fields(&created, "/mirror /mirror_interval /private"),
         "true 1h0m0s false"
     );
+}
+
+#[tokio::test]
+async fn a_tree_over_the_limit_on_paths_fails_an_import() {
+    let (world, fake) = (World::start().await, Fake::start().await);
+    oversized_branch(&fake.init("project.git", "a.txt", "a").await, "huge").await;
+    let body = json!({"clone_addr": fake.url("/project.git"), "auth_token": TOKEN});
+    let report = world.outcome_of(&world.import(body).await).await;
+    assert_eq!(report["state"], "failed", "{report}");
+    let text = report.to_string();
+    assert!(text.contains("more than 5000000 paths"), "{text}");
 }
 
 #[tokio::test]

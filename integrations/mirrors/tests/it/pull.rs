@@ -3,12 +3,13 @@
 use git_client::Remote;
 use integrations_mirrors::{PullMirror, parse_interval};
 use platform_db::sql;
-use platform_testkit::git::{commit, fails, git};
+use platform_testkit::git::{commit, fails, git, oversized_branch};
 use platform_testkit::{PASSWORD, Request, api};
 use runtime::Clock;
 use serde_json::json;
 use tokio::net::TcpListener;
 
+use crate::integrations_import::fake::{Fake, TOKEN};
 use crate::integrations_mirrors::{PULL, World, text, with};
 
 const SYNC: &str = "POST /repos/alice/copy/mirror-sync";
@@ -72,6 +73,17 @@ async fn a_mirror_syncs_on_its_schedule_on_request_and_by_webhook() {
         world.settle().await;
     }
     assert!(world.are_same("source", "copy").await);
+}
+
+#[tokio::test]
+async fn a_tree_over_the_limit_on_paths_fails_a_sync() {
+    let (world, fake) = (World::start().await, Fake::start().await);
+    oversized_branch(&fake.init("project.git", "a.txt", "a").await, "huge").await;
+    let remote = json!({"remote_address": fake.url("/project.git"), "remote_password": TOKEN});
+    (world.set_pull_mirror(with(world.remote("source"), remote))).await;
+    let error = world.error(PULL).await;
+    assert!(error.contains("more than 5000000 paths"), "{error}");
+    assert_eq!(world.refs(&world.url("copy")).await, "");
 }
 
 #[tokio::test]

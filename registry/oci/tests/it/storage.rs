@@ -19,7 +19,7 @@ type Pause = (&'static str, oneshot::Sender<oneshot::Sender<()>>);
 
 #[derive(Debug)]
 pub(crate) struct TestStorage {
-    memory: MemoryStorage,
+    pub(crate) memory: MemoryStorage,
     pub(crate) full: AtomicBool,
     pub(crate) queries: Mutex<Vec<String>>,
     pause: Mutex<Option<Pause>>,

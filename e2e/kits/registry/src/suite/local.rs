@@ -1,11 +1,7 @@
 //! Shared tests of an owner's own packages.
 
-use std::sync::Arc;
-
 use futures_util::future::join_all;
-use platform_testkit::{Request, Response, TestForge};
-use registry_core::Config;
-use runtime::Runtime;
+use platform_testkit::{Request, Response};
 use serde_json::{Value, json};
 
 use super::{Fixture, Sample};
@@ -190,11 +186,9 @@ pub async fn a_version_is_published_once<F: Fixture>(formats: Formats) {
 pub async fn a_lost_file_says_so_and_is_repaired_by_publishing_it_again<F: Fixture>(
     formats: Formats,
 ) {
-    let storage = Arc::new(platform_testkit::storage(Runtime::real()));
-    let builder = TestForge::builder().storage(storage.clone());
-    let mut h = Harness::start_from(formats, builder, Config::default(), Vec::new).await;
+    let mut h = Harness::start(formats).await;
     let (download, content) = publish::<F>(&h, WORD, "1.0.0", "first").await;
-    assert_eq!(storage.lose_chunks(|chunk| chunk == content), 1);
+    h.forge.lose(&content);
     h.forge.restart("empty").await;
     let lost = expect(500, h.get(&download).await);
     assert!(lost.text().contains("is lost"), "{}", lost.text());

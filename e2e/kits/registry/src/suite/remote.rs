@@ -86,6 +86,24 @@ pub async fn a_remote_serves_from_its_cache_while_the_upstream_is_down<F: Fixtur
     expect(502, get(&download::<F>(REMOTE, WORD, "2.0.0")).await);
 }
 
+/// One type runs this, because all share the code.
+pub async fn a_lost_file_of_a_remote_is_fetched_again<F: Fixture>(formats: Formats) {
+    let (mut h, mut upstream) = (Harness::start(formats).await, start_upstream(formats).await);
+    let content = publish_upstream::<F>(&upstream, WORD, "1.0.0").await;
+    connect::<F>(&h, &upstream, VirtualSettings::default()).await;
+    let cached = download::<F>(REMOTE, WORD, "1.0.0");
+    expect(200, h.forge.get(&cached).await);
+    h.forge.restart("empty").await;
+    h.forge.lose(&content);
+    let lost = expect(500, h.forge.get(&cached).await).text();
+    assert!(lost.contains("is lost"), "{lost}");
+    assert_eq!(expect(200, h.forge.get(&cached).await).body, content);
+
+    upstream.forge.stop().await;
+    h.forge.restart("also empty").await;
+    assert_eq!(expect(200, h.forge.get(&cached).await).body, content);
+}
+
 pub async fn a_virtual_registry_never_merges_a_local_name_with_an_upstream<F: Fixture>(
     formats: Formats,
     code_pages: Pages,

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{
     API, BASE, commit, download, file, lfs_file, lfs_path, path_of, post, put, resolve, sha256,
-    start,
+    start, upload,
 };
 
 #[tokio::test(flavor = "multi_thread")]
@@ -43,6 +43,40 @@ async fn lfs_content_is_verified_and_uploaded_once() {
     );
     h.assert_refused(request, 413, "larger than the limit")
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_file_is_repaired_by_uploading_it_again() {
+    let mut h = start().await;
+    let files: [(_, &[u8]); 2] = [("model.bin", b"\0weights"), ("vocab.txt", b"some words")];
+    let lines = [
+        lfs_file(files[0].0, files[0].1),
+        file(files[1].0, files[1].1),
+    ];
+    upload(&h, files[0].1).await;
+    let first = commit(&h, "main", &lines).await;
+    for (_, content) in files {
+        h.forge.lose(content);
+    }
+    h.forge.restart("empty").await;
+    // The client skips a file for which the server names its id.
+    let is_skipped = async |path: &str| {
+        let body = json!({"files": [{"path": path, "size": 1}]});
+        let planned = h.send(post(&format!("{API}/preupload/main"), &body)).await;
+        expect(200, planned).json()["files"][0]["oid"].is_string()
+    };
+    for (path, _) in files {
+        let lost = expect(500, h.get(&resolve(BASE, "main", path)).await);
+        assert!(lost.text().contains("is lost"), "{}", lost.text());
+        assert!(!is_skipped(path).await, "{path}");
+    }
+    upload(&h, files[0].1).await;
+    commit(&h, "main", &lines).await;
+    for (path, content) in files {
+        assert_eq!(download(&h, &first, path).await, content);
+        assert!(is_skipped(path).await, "{path}");
+    }
+    assert_eq!(lfs_path(&h, files[0].1).await, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -131,3 +131,4 @@ impl Fixture for Npm {
 }
 
 shared_suite!(Npm, crate::registry_languages::ALL);
+shared_suite!(Npm, crate::registry_languages::ALL, remote: a_lost_file_of_a_remote_is_fetched_again);

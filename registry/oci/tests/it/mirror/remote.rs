@@ -4,7 +4,7 @@ use registry_upstream::VirtualSettings;
 use serde_json::json;
 
 use super::hub::Hub;
-use crate::registry_oci::harness::{Expect, HOUR, Harness};
+use crate::registry_oci::harness::{Client, Expect, HOUR, Harness};
 use crate::registry_oci::image::{Image, sha256};
 
 const NAME: &str = "alice/hub/team/app";
@@ -98,6 +98,25 @@ async fn a_basic_challenge_is_answered_with_the_credentials() {
             .manifest("GET", &format!("alice/{name}/team/app"), "v1")
             .await;
         assert!(refused.ok(502).text().contains(cause), "{name}");
+    }
+}
+
+#[tokio::test]
+async fn a_lost_layer_is_fetched_again() {
+    let (h, hub, image) = start(None).await;
+    h.anonymous.assert_pulls(NAME, "v1", &image).await;
+    assert_eq!(h.storage.memory.lose_chunks(|it| it == b"one"), 1);
+    let uncached = h.forge.add_frontend("second").await;
+    let client = Client {
+        address: uncached.http,
+        bearer: None,
+    };
+    let lost = client.blob("GET", NAME, "one").await.ok(500).text();
+    assert!(lost.contains("is lost"), "{lost}");
+    hub.take_requests();
+    for is_fetched in [true, false] {
+        assert_eq!(client.blob("GET", NAME, "one").await.ok(200).text(), "one");
+        assert_eq!(!hub.take_requests().is_empty(), is_fetched);
     }
 }
 
