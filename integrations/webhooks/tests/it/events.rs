@@ -206,8 +206,11 @@ async fn releases_wikis_and_statuses_are_reported() {
         world.send("alice", line, body, status).await;
         assert_fields(&world.expect(&[summary]).await[0], fields);
     }
+    check_wiki_purge(&world, &head).await;
+}
 
-    // A purge of the wiki removes its delivery, and no other one with that commit.
+/// Asserts that a purge of the wiki removes its delivery, and no other one with that commit.
+async fn check_wiki_purge(world: &World, head: &str) {
     let content = PurgedContent {
         repository: world.repository().await.wiki(),
         commits: [head.parse().unwrap()].into(),
