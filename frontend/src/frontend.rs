@@ -94,6 +94,7 @@ impl Frontend {
         let worker = worker.with_location(state.reads.readers().cloned());
         let worker = worker.with_backlog(state.backlog.clone());
         let worker = worker.with_scheduler(state.scheduler.clone());
+        let worker = worker.with_content_readers(state.git.cache.content_readers.clone());
         worker.register_metrics(&mut metrics);
         let checks = modules.iter().flat_map(|module| module.push_checks());
         state.git.set_push_checks(checks.collect());

@@ -10,6 +10,7 @@ use frontend_core::permission::redirect_former_name;
 use frontend_core::routing::{ApiRouter, extension, get};
 use frontend_core::setup::RepositorySetups;
 use frontend_core::{AppState, Module, Overlay};
+use platform_jobs::ContentReaders;
 use platform_resources::Work;
 use tower::ServiceExt;
 
@@ -82,13 +83,14 @@ pub(crate) fn measured(state: &Arc<AppState>, site: Router) -> Router {
             state.site().requires_sign_in,
             crate::residency::serve(Arc::clone(&state), site.clone(), request),
         );
-        Work::for_request(&state.scheduler).run(Box::pin(async move {
+        let work = Work::for_request(&state.scheduler).run(Box::pin(async move {
             let mut response = response.await;
             if is_closed {
                 forbid_shared_caching(response.headers_mut());
             }
             Ok::<_, std::convert::Infallible>(response)
-        }))
+        }));
+        ContentReaders::track(work)
     };
     Router::new().fallback_service(tower::service_fn(serve))
 }

@@ -129,13 +129,18 @@ async fn check_samples(builder: Builder) {
     let (forge, types) = (&site.forge.forge, columns::types_of_forge(&site.forge));
     let (purged, other) = ("a".repeat(40), "b".repeat(40));
     for sample in read::<ContentFile>("content.toml").samples {
-        for (number, commit, copy) in [
-            ("101", &purged, "purged-copy"),
-            ("102", &other, "kept-copy"),
-        ] {
+        let mut rows = vec![
+            ("101", key.as_str(), &purged, "purged-copy"),
+            ("102", key.as_str(), &other, "kept-copy"),
+        ];
+        // All repositories share the queue, and an unrelated one may have the same commit.
+        if sample["table"] == "jobs" {
+            rows.push(("103", "7777777", &purged, "foreign-copy"));
+        }
+        for (number, key, commit, copy) in rows {
             let text = insert(&sample, &types)
                 .replace("$number", number)
-                .replace("$repository", &key);
+                .replace("$repository", key);
             let bytes = vec![u8::from_str_radix(&commit[..2], 16).unwrap(); 20];
             let text = text.replace("$bytes", &format!("{bytes:?}"));
             let text = text.replace("$commit", commit).replace("$copy", copy);
@@ -144,6 +149,8 @@ async fn check_samples(builder: Builder) {
     }
     let kept = columns_with(&site.forge, "kept-copy").await;
     assert_eq!(columns_with(&site.forge, "purged-copy").await, kept);
+    let foreign = columns_with(&site.forge, "foreign-copy").await;
+    assert!(!foreign.is_empty());
 
     let repository = forge
         .repositories
@@ -168,6 +175,7 @@ async fn check_samples(builder: Builder) {
             BTreeMap::new()
         );
         assert_eq!(columns_with(&site.forge, "kept-copy").await, kept);
+        assert_eq!(columns_with(&site.forge, "foreign-copy").await, foreign);
     }
 }
 

@@ -4,19 +4,26 @@
 //! that file it starts from the beginning. It also reports the position in `content_purge_frontends`, by which a purge
 //! waits for it. There is no heartbeat: a frontend that stays silent during an eviction counts as stopped, and catches
 //! up before it serves again.
+//!
+//! A frontend reports an eviction only when the requests and jobs have ended that could still read the content before it.
 
+use std::collections::VecDeque;
 use std::fs;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use git_id::HashKind;
 use git_store::error_chain;
 use platform_db::{Batch, Db, DbError, ReadPoint, scope, sql};
-use platform_jobs::JobError;
+use platform_jobs::{EarlierReaders, JobError};
 use runtime::{Timestamp, run_blocking};
 use serde::Deserialize;
 
 use crate::PurgeModule;
-use crate::limits::{EVICTION_POLL, FRONTEND_RENEWAL, FRONTEND_WAIT, PAGE_ROWS, PAGE_TARGETS};
+use crate::limits::{
+    EVICTION_POLL, FRONTEND_RENEWAL, FRONTEND_WAIT, PAGE_ROWS, PAGE_TARGETS, POLL_DELAYS,
+    READER_WAIT, STEP_PAUSE,
+};
 use crate::schema::{Purge, Stage, Target, parse};
 
 const TOPIC: &str = "content_purge_evictions";
@@ -31,6 +38,33 @@ pub(crate) struct Follower {
     position: u64,
     /// The last position that was stored in the database, and when.
     reported: Option<(u64, Timestamp)>,
+    /// The evictions that are done but not reported, the oldest first.
+    unsettled: VecDeque<Unsettled>,
+}
+
+/// A page of evictions whose earlier readers may still store copies.
+#[derive(Debug)]
+struct Unsettled {
+    previous_position: u64,
+    readers: EarlierReaders,
+    /// The monotonic time at which the wait ends.
+    deadline: Duration,
+}
+
+impl Follower {
+    /// Returns the position up to which no earlier reader is waited for.
+    fn settle(&mut self, now: Duration) -> u64 {
+        while let Some(oldest) = self.unsettled.front() {
+            if !oldest.readers.have_ended() {
+                if now < oldest.deadline {
+                    return oldest.previous_position;
+                }
+                tracing::warn!("a purge continues without a request or job that takes too long");
+            }
+            self.unsettled.pop_front();
+        }
+        self.position
+    }
 }
 
 /// A row of `content_purge_frontends`.
@@ -97,7 +131,13 @@ impl PurgeModule {
         let (mut watch, mut polled) = (db.watch(TOPIC), clock.monotonic());
         let mut has_failed = false;
         loop {
-            let is_woken = watch.wait(EVICTION_POLL).await;
+            let is_settled = self.follower.lock().await.unsettled.is_empty();
+            let is_woken = if is_settled {
+                watch.wait(EVICTION_POLL).await
+            } else {
+                clock.sleep(POLL_DELAYS.0).await;
+                true
+            };
             if is_woken || has_failed || clock.monotonic() >= polled + EVICTION_POLL {
                 polled = clock.monotonic();
                 let result = Box::pin(self.catch_up(&db)).await;
@@ -111,9 +151,33 @@ impl PurgeModule {
     }
 
     /// Does this frontend's pending evictions.
-    pub(crate) async fn catch_up(&self, db: &Db) -> Result<(), JobError> {
+    async fn catch_up(&self, db: &Db) -> Result<(), JobError> {
         let mut follower = self.follower.lock().await;
         Box::pin(self.evict_pending(db, &mut follower)).await
+    }
+
+    /// Does this frontend's pending evictions, and gives its short jobs a moment to end, which saves a poll.
+    pub(crate) async fn catch_up_patiently(&self) -> Result<(), JobError> {
+        Box::pin(self.catch_up(&self.db)).await?;
+        let earlier: Vec<EarlierReaders> = {
+            let follower = self.follower.lock().await;
+            let unsettled = follower.unsettled.iter();
+            unsettled.map(|it| it.readers.clone()).collect()
+        };
+        if earlier.is_empty() {
+            return Ok(());
+        }
+        let ended = async {
+            for readers in &earlier {
+                readers.wait_for_short_jobs().await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = ended => {}
+            () = self.state.runtime.clock.sleep(STEP_PAUSE) => {}
+        }
+        Box::pin(self.catch_up(&self.db)).await
     }
 
     async fn evict_pending(&self, db: &Db, follower: &mut Follower) -> Result<(), JobError> {
@@ -123,23 +187,39 @@ impl PurgeModule {
             let select = sql!(select, follower.position, PAGE_TARGETS);
             let page: Vec<(String, String, u64)> = db.fetch_all(select).await?;
             let Some(last) = page.last().map(|it| it.2) else {
-                self.report(follower, FRONTEND_RENEWAL).await;
+                let age = match follower.unsettled.is_empty() {
+                    true => FRONTEND_RENEWAL,
+                    false => FRONTEND_WAIT / 5,
+                };
+                self.report(follower, age).await;
                 return Ok(());
             };
+            let mut evicted = Vec::new();
             for (storage, hash, _) in page {
                 // It shows that this frontend is running, also if its evictions are slow or fail.
                 self.report(follower, FRONTEND_WAIT / 5).await;
                 let hash = HashKind::from_name(&hash).ok_or("unknown object format")?;
                 let storage = parse(&storage)?;
                 self.state.git.evict(storage, hash).await?;
-                let repository = self.state.forge.repositories.by_storage(storage).await?;
+                evicted.push(storage);
+                let repository = self
+                    .state
+                    .forge
+                    .repositories
+                    .code_or_wiki_by_storage(storage)
+                    .await?;
                 if let Some(repository) = repository {
-                    for step in self.steps.iter() {
+                    for step in self.steps_for(&repository) {
                         step.evict(&repository).await?;
                     }
                 }
             }
             self.state.forge.blobs.evict_purged().await?;
+            follower.unsettled.push_back(Unsettled {
+                previous_position: follower.position,
+                readers: self.state.git.cache.content_readers.take(&evicted),
+                deadline: self.state.runtime.clock.monotonic() + READER_WAIT,
+            });
             follower.position = last;
             self.save(follower).await;
         }
@@ -147,8 +227,9 @@ impl PurgeModule {
 
     /// Stores the position if it has changed, or if the last report is older than `age`. The next poll repeats a failed
     /// write, which must not keep a frontend from starting.
-    async fn report(&self, follower: &mut Follower, age: std::time::Duration) {
-        let (position, now) = (follower.position, self.db.now());
+    async fn report(&self, follower: &mut Follower, age: Duration) {
+        let position = follower.settle(self.state.runtime.clock.monotonic());
+        let now = self.db.now();
         if (follower.reported).is_some_and(|it| it.0 == position && now < it.1.plus(age)) {
             return;
         }

@@ -2,8 +2,8 @@
 //!
 //! A purge has one *target* for each repository. The job in [`job`] drops the objects of each, has every frontend evict
 //! its caches, and then has the storage nodes erase what was deleted. Other modules take part through
-//! [`ContentPurgeStep`]. The *leak* is what the administrator named. It is blocked afterwards, unlike the history that
-//! was only dropped with it.
+//! [`ContentPurgeStep`]. Their removal and the eviction form a *round*, which is repeated for the sake of work that was in
+//! progress. The *leak* is what the administrator named. It is blocked afterwards, unlike the history that was only dropped with it.
 //!
 //! A purge never changes a user's branch or tag, and never touches the parent of a fork.
 
@@ -27,6 +27,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use axum::Router;
+use domain::Repository;
 use domain::repositories::PurgeStep;
 use frontend_core::cluster::ClusterSource;
 use frontend_core::content_purge::{ContentPurgeStep, FindingSource};
@@ -69,6 +70,12 @@ impl PurgeModule {
             findings,
             follower: Arc::default(),
         }
+    }
+
+    /// Returns the steps that apply to a repository or a wiki.
+    fn steps_for(&self, repository: &Repository) -> Vec<Arc<dyn ContentPurgeStep>> {
+        let steps = self.steps.iter().filter(|it| it.applies_to(repository));
+        steps.cloned().collect()
     }
 }
 

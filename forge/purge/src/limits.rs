@@ -57,6 +57,22 @@ pub(crate) const EVICTION_POLL: Duration = Duration::from_secs(60);
 /// How long a frontend may be silent during an eviction before it counts as stopped.
 pub(crate) const FRONTEND_WAIT: Duration = Duration::from_secs(150);
 
+/// How often the modules remove their copies, each time followed by an eviction and a wait for the work in progress. The
+/// second round removes what that work has stored meanwhile, and the third what has been made of such a copy.
+pub(crate) const REMOVAL_ROUNDS: u32 = 3;
+
+/// The longest wait of one round for a request or job. Without it, a slow client could keep content on the disks.
+pub(crate) const READER_WAIT: Duration = Duration::from_secs(30 * 60);
+
+/// The erasures of the whole site that begin at once within [`ERASURE_WINDOW`].
+pub(crate) const PROMPT_ERASURES: usize = 10;
+
+/// How long an erasure counts towards that limit.
+pub(crate) const ERASURE_WINDOW: Duration = Duration::from_secs(6 * 3600);
+
+/// The time between erasures beyond that limit.
+pub(crate) const ERASURE_INTERVAL: Duration = Duration::from_secs(3600);
+
 /// How often a frontend renews its row. A row is deleted after three such periods.
 pub(crate) const FRONTEND_RENEWAL: Duration = Duration::from_secs(24 * 3600);
 

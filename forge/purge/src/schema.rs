@@ -10,13 +10,15 @@ pub(crate) const SCHEMA: Schema = Schema {
     migrations: &[("purges", TABLES)],
 };
 
-/// * `content_purges`: `since` is the start of the stage, `position` the last eviction that frontends must reach, and
-///   `checked` the last comparison of the waiting forks' refs.
-/// * `content_purge_targets`: `refs_hash` identifies the refs at the last search, and `updated` is its end.
+/// * `content_purges`: `since` is the start of the stage, which is in the future if an erasure has to wait, `position` the
+///   last eviction that frontends must reach, and `checked` the last comparison of the waiting forks' refs.
+/// * `content_purge_targets`: `refs_hash` identifies the refs at the last search, and `updated` is its end. `rounds` counts
+///   the removals of copies since the objects were dropped.
 /// * `content_purge_objects`: see [`crate::objects`].
 /// * `content_purge_evictions`: the repositories that frontends must evict, in the order of `position`. A row outlives
 ///   its repository, because a frontend may be absent for any time.
 /// * `content_purge_frontends`: the last eviction that each frontend has done.
+/// * `content_purge_erasures`: the start times of recent and planned erasures.
 const TABLES: &str = "
 CREATE TABLE content_purges (
     id BIGINT NOT NULL PRIMARY KEY,
@@ -43,6 +45,7 @@ CREATE TABLE content_purge_targets (
     stage TEXT NOT NULL,
     refs_hash TEXT NOT NULL DEFAULT '',
     updated BIGINT NOT NULL DEFAULT 0,
+    rounds BIGINT NOT NULL DEFAULT 0,
     PRIMARY KEY (purge_id, repository_id)
 );
 CREATE INDEX content_purge_targets_stage ON content_purge_targets (purge_id, stage, repository_id);
@@ -65,7 +68,8 @@ CREATE TABLE content_purge_frontends (
     id BIGINT NOT NULL PRIMARY KEY,
     position BIGINT NOT NULL,
     last_seen BIGINT NOT NULL
-)
+);
+CREATE TABLE content_purge_erasures (started BIGINT NOT NULL PRIMARY KEY)
 ";
 
 id_type! {
@@ -77,12 +81,14 @@ text_enum! {
     /// How a purge selects its objects.
     pub(crate) enum PurgeKind {
         Named = "named",
+        /// Named objects of the wiki, which is the only target.
+        Wiki = "wiki",
         Unreachable = "unreachable",
     }
 }
 
 text_enum! {
-    /// The stages of a purge. It starts again whenever one more target loses its objects.
+    /// The stages of a purge. It starts again whenever a target loses its objects or begins another round.
     pub(crate) enum Stage {
         Removing = "removing",
         Evicting = "evicting",
@@ -168,6 +174,7 @@ pub(crate) struct Target {
     pub(crate) object_format: String,
     pub(crate) stage: TargetStage,
     pub(crate) refs_hash: String,
+    pub(crate) rounds: u32,
 }
 
 impl Target {
@@ -178,22 +185,23 @@ impl Target {
         after: RepositoryKey,
         limit: usize,
     ) -> Result<Vec<Self>, DbError> {
-        let select = "SELECT purge_id, repository_id, storage, object_format, stage, refs_hash \
+        let select = "SELECT purge_id, repository_id, storage, object_format, stage, refs_hash, rounds \
              FROM content_purge_targets WHERE purge_id = $1 AND stage = $2 AND repository_id > $3 \
              ORDER BY repository_id LIMIT $4";
         db.fetch_all(sql!(select, purge, stage, after, limit)).await
     }
 
-    /// Returns the statement that stores `refs_hash` and begins a stage.
+    /// Returns the statement that stores `refs_hash` and `rounds`, and begins a stage.
     pub(crate) fn enter(&self, stage: TargetStage, now: Timestamp) -> Statement {
         sql!(
-            "UPDATE content_purge_targets SET stage = $3, refs_hash = $4, updated = $5 \
+            "UPDATE content_purge_targets SET stage = $3, refs_hash = $4, updated = $5, rounds = $6 \
              WHERE purge_id = $1 AND repository_id = $2",
             self.purge_id,
             self.repository_id,
             stage,
             self.refs_hash,
-            now
+            now,
+            self.rounds
         )
     }
 }

@@ -28,7 +28,7 @@ pub(crate) const OUT_OF_REACH: [&str; 6] = [
 #[schema(as = Purge)]
 pub(crate) struct PurgeStatus {
     pub(crate) id: i64,
-    /// `named`, or `unreachable` for the maintenance extent `drop`.
+    /// `named`, `wiki` for named content of the wiki, or `unreachable` for the maintenance extent `drop`.
     #[schema(value_type = String)]
     pub(crate) kind: PurgeKind,
     /// `removing`, `evicting`, `erasing` or `waiting`; in the end `gone`, or `stopped` if the block was lifted while it
@@ -59,7 +59,7 @@ pub(crate) struct PurgeObstacles {
     pub(crate) repositories: Vec<String>,
     /// The other such repositories, including deleted ones that can still be restored.
     pub(crate) hidden_repository_count: u64,
-    /// The frontends that have not emptied their caches.
+    /// The frontends that have not emptied their caches, or whose earlier requests and jobs have not ended.
     pub(crate) frontend_count: u64,
     /// The storage nodes that have not erased the content.
     pub(crate) nodes: Vec<u64>,

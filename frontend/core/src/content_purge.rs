@@ -6,6 +6,7 @@ use std::fmt::Debug;
 use async_trait::async_trait;
 use domain::Repository;
 use git_id::{ObjectId, RefName};
+pub use platform_jobs::ContentReaders;
 use platform_jobs::{JobError, Progress};
 
 use crate::api::ApiError;
@@ -13,7 +14,7 @@ use crate::api::ApiError;
 /// The git objects that a purge removes from one repository. Each fork has its own.
 #[derive(Clone, Debug)]
 pub struct PurgedContent {
-    /// The repository.
+    /// The repository, or its wiki.
     pub repository: Repository,
     /// The commits and annotated tags that were named, or that reach a named object.
     pub commits: HashSet<ObjectId>,
@@ -38,6 +39,12 @@ pub struct Holder {
 /// to repeat and to run in two processes at once.
 #[async_trait]
 pub trait ContentPurgeStep: Debug + Send + Sync {
+    /// Returns whether the step is called for a repository or a wiki. A wiki has its repository's key, by which most
+    /// steps would find the rows of the code.
+    fn applies_to(&self, repository: &Repository) -> bool {
+        !repository.is_wiki()
+    }
+
     /// Lists what holds the content, and changes nothing. Many things of one kind may be one entry.
     async fn holders(&self, content: &PurgedContent) -> Result<Vec<Holder>, JobError>;
 
@@ -55,7 +62,8 @@ pub trait ContentPurgeStep: Debug + Send + Sync {
         Ok(Progress::Done)
     }
 
-    /// Removes what the module has stored of the content. The objects can no longer be read.
+    /// Removes what the module has stored of the content. The objects can no longer be read. A purge repeats this after
+    /// the requests and jobs that were in progress have ended, so these need no guard against storing a copy late.
     async fn remove(&self, content: &PurgedContent) -> Result<Progress, JobError>;
 
     /// Deletes this frontend's caches and indexes of a repository, on disk and in memory. Every frontend calls it after

@@ -37,8 +37,9 @@ impl PurgedContent {
         self.commits.contains(id) || self.blobs.contains(id)
     }
 
-    /// Returns whether a text has the full id of a purged object. The old end of a push or a comparison does not
-    /// count: the push that replaces a leak names it, but has none of its content.
+    /// Returns whether a text has the full id of a purged object, in hexadecimal or as the array of bytes that an
+    /// [`ObjectId`] is in JSON. The old end of a push or a comparison does not count: the push that replaces a leak
+    /// names it, but has none of its content.
     pub fn is_mentioned_in(&self, text: &str) -> bool {
         mentioned_ids(text).any(|id| self.includes(&id))
     }
@@ -54,6 +55,18 @@ fn mentioned_ids(text: &str) -> impl Iterator<Item = ObjectId> {
     text.split(is_separator)
         .filter(move |word| matches!(word.len(), 40 | 64) && !replaced.contains(word))
         .filter_map(|word| word.parse().ok())
+        .chain(
+            text.match_indices('[')
+                .filter_map(|(at, _)| id_in_array(&text[at..])),
+        )
+}
+
+/// Parses the JSON array at the start of a text as the bytes of an id.
+fn id_in_array(text: &str) -> Option<ObjectId> {
+    let is_inside = |c: char| c.is_ascii_digit() || matches!(c, ',' | ' ');
+    let array = text.get(..text[1..].find(|c| !is_inside(c))? + 2)?;
+    let has_id_length = matches!(array.split(',').count(), 20 | 32);
+    has_id_length.then(|| serde_json::from_str(array).ok())?
 }
 
 /// One kind of row that is derived from git content.
@@ -304,6 +317,10 @@ pub struct RefsStep {
 
 #[async_trait]
 impl ContentPurgeStep for RefsStep {
+    fn applies_to(&self, _: &Repository) -> bool {
+        true
+    }
+
     async fn holders(&self, content: &PurgedContent) -> Result<Vec<Holder>, JobError> {
         let refs = purged_refs(&self.state, content, self.prefixes).await?;
         let found = holder(self.kind, self.label, &refs.len().to_string());
@@ -336,6 +353,10 @@ impl<F> std::fmt::Debug for CacheStep<F> {
 
 #[async_trait]
 impl<F: Fn() + Send + Sync> ContentPurgeStep for CacheStep<F> {
+    fn applies_to(&self, _: &Repository) -> bool {
+        true
+    }
+
     async fn holders(&self, _: &PurgedContent) -> Result<Vec<Holder>, JobError> {
         Ok(Vec::new())
     }
@@ -368,6 +389,12 @@ mod tests {
                 vec![&new],
             ),
             (format!(r#"{{"before":null,"{old}":1}}"#), vec![&old]),
+            (format!("{:?}", [[0xaa; 20], [0xbb; 20]]), vec![&old, &new]),
+            (
+                serde_json::json!({"id": vec![0xcc; 32]}).to_string(),
+                vec![&long],
+            ),
+            (format!("{:?} {:?} [é [1", [0xaa; 21], [256; 20]), vec![]),
         ] {
             assert_eq!(Vec::from_iter(&found(&text)), expected, "{text}");
         }

@@ -7,6 +7,7 @@
 
 mod backlog;
 mod claim;
+mod content_readers;
 mod dead;
 mod events;
 mod job;
@@ -21,6 +22,7 @@ mod status;
 mod worker;
 
 pub use backlog::Backlog;
+pub use content_readers::{ContentReaders, EarlierReaders};
 pub use dead::{DeadJob, DeadJobs};
 pub use events::Event;
 pub use events::changes::{ChangeKind, Changes};

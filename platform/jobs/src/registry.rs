@@ -61,6 +61,13 @@ pub(crate) struct Handler {
     pub(crate) lane: Lane,
 }
 
+impl Handler {
+    /// Returns whether its runs are expected to end within moments.
+    pub(crate) fn is_short(&self) -> bool {
+        !matches!(self.lane, Lane::Bulk | Lane::Own(_)) && self.timeout <= DEFAULT_TIMEOUT
+    }
+}
+
 /// A part of the queue with workers of its own. Each lane has one more worker for a tenant that has none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Lane {

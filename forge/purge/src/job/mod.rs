@@ -1,5 +1,6 @@
 //! The job that carries out a purge. Each step ends with a write from which any frontend can resume.
 
+mod erasures;
 mod forks;
 mod target;
 
@@ -9,11 +10,13 @@ use domain::RepositoryKey;
 use domain::audit::{Actor, Event};
 use git_store::error_chain;
 use platform_db::{Batch, DbError, Guard, sql};
-use platform_jobs::{Job, JobError, Progress};
+use platform_jobs::{ContentReaders, Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
 use storage_node_api::DedupDomain;
 
-use crate::limits::{FORK_POLL, PAGE_TARGETS, POLL_DELAYS, STEP_PAUSE, STEPS_PER_RUN};
+use crate::limits::{
+    FORK_POLL, PAGE_TARGETS, POLL_DELAYS, REMOVAL_ROUNDS, STEP_PAUSE, STEPS_PER_RUN,
+};
 use crate::objects::{ObjectKind, ObjectList, WHOLE_PURGE, lfs_rows, read_lfs_objects};
 use crate::schema::{Purge, PurgeId, PurgeKind, Stage, Target, TargetStage, parse};
 use crate::{PurgeModule, cleanup, evictions};
@@ -56,7 +59,7 @@ impl PurgeModule {
             if purge.finished.is_some() {
                 return Box::pin(self.forget_if_erased(&purge)).await;
             }
-            let next = Box::pin(self.step(&purge)).await;
+            let next = ContentReaders::exempt(Box::pin(self.step(&purge))).await;
             let mut batch = Batch::new();
             let is_failing = matches!(next, Err(_) | Ok(Next::RetryAfter(_)));
             if is_failing != purge.is_failing {
@@ -176,8 +179,9 @@ impl PurgeModule {
         }
     }
 
+    /// Ends a round once every frontend has evicted, and its earlier readers have ended. Begins the next one, or the erasure.
     async fn await_frontends(&self, purge: &Purge) -> Result<Next, JobError> {
-        Box::pin(self.catch_up(&self.db)).await?;
+        Box::pin(self.catch_up_patiently()).await?;
         let (frontends, now) = (self.frontends().await?, self.db.now());
         if frontends.iter().any(|it| it.is_awaited(purge, now))
             || !self.state.forge.blobs.finish_discards().await?
@@ -189,13 +193,28 @@ impl PurgeModule {
             "DELETE FROM content_purge_frontends WHERE position < $1",
             purge.position
         );
-        let batch = vec![stopped, purge.enter(Stage::Erasing, now)];
+        let mut batch = Batch::from(stopped);
+        let due = "purge_id = $1 AND stage = 'done' AND rounds < $2";
+        let count = format!("SELECT count(*) FROM content_purge_targets WHERE {due}");
+        let count = sql!(count, purge.id, REMOVAL_ROUNDS);
+        if self.db.fetch_one::<u64>(count).await? > 0 {
+            let update = format!("UPDATE content_purge_targets SET stage = 'removing' WHERE {due}");
+            batch.push(sql!(update, purge.id, REMOVAL_ROUNDS));
+            batch.push(purge.enter(Stage::Removing, now));
+        } else {
+            let start = erasures::schedule(&self.db, &mut batch).await?;
+            batch.push(purge.enter(Stage::Erasing, start));
+        }
         self.db.execute(batch).await?;
         Ok(Next::Now)
     }
 
     async fn await_nodes(&self, purge: &Purge) -> Result<Next, JobError> {
         if let Some(cluster) = &self.cluster {
+            let delay = purge.since.since(self.db.now());
+            if !delay.is_zero() {
+                return Ok(Next::After(delay.min(FORK_POLL)));
+            }
             let erasure = match cluster.erase(purge.since).await {
                 Ok(erasure) => erasure,
                 Err(error) => {
@@ -271,7 +290,7 @@ impl PurgeModule {
                 self.state
                     .forge
                     .repositories
-                    .by_storage(parse(&storage)?)
+                    .code_or_wiki_by_storage(parse(&storage)?)
                     .await
             }
             None => Ok(None),

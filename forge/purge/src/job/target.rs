@@ -11,7 +11,7 @@ use platform_jobs::{JobError, Progress};
 
 use crate::PurgeModule;
 use crate::leak::{Leak, pointer_id};
-use crate::limits::{DROP_ATTEMPTS, STEP_CALLS};
+use crate::limits::{DROP_ATTEMPTS, REMOVAL_ROUNDS, STEP_CALLS};
 use crate::objects::{ObjectKind, ObjectList, git_rows, lfs_rows};
 use crate::schema::{Purge, PurgeKind, Stage, Target, TargetStage, parse};
 
@@ -42,16 +42,20 @@ impl PurgeModule {
     ) -> Result<Progress, JobError> {
         let (db, repositories) = (&self.db, &self.state.forge.repositories);
         let leak = Leak::load(db, purge.id).await?;
-        let stage = match repositories.by_storage(parse(&target.storage)?).await? {
+        let stage = match repositories
+            .code_or_wiki_by_storage(parse(&target.storage)?)
+            .await?
+        {
             Some(repository) if target.stage == TargetStage::Dropping => {
+                target.rounds = 0;
                 let selection = match purge.kind {
-                    PurgeKind::Named => leak.selection(),
+                    PurgeKind::Named | PurgeKind::Wiki => leak.selection(),
                     PurgeKind::Unreachable => Selection::Unreachable,
                 };
                 Box::pin(self.drop_content(&repository, &mut target, (&leak, &selection))).await?
             }
             Some(repository) if self.refs_hash(&repository).await?.is_some() => {
-                Box::pin(self.remove_copies(&repository, &target, &leak)).await?
+                Box::pin(self.remove_copies(&repository, &mut target, &leak)).await?
             }
             // It is being erased. Its own steps remove the copies.
             Some(_) => TargetStage::Waiting,
@@ -61,8 +65,11 @@ impl PurgeModule {
             return Ok(Progress::More);
         }
         if stage == TargetStage::Removed {
-            for kind in [ObjectKind::Commit, ObjectKind::Blob] {
-                target.objects(kind).replace(db, Vec::new()).await?;
+            target.rounds += 1;
+            if target.rounds >= REMOVAL_ROUNDS {
+                for kind in [ObjectKind::Commit, ObjectKind::Blob] {
+                    target.objects(kind).replace(db, Vec::new()).await?;
+                }
             }
         }
         let mut batch = vec![target.enter(stage, db.now())];
@@ -96,7 +103,7 @@ impl PurgeModule {
                 return Ok(TargetStage::Removing);
             }
             let content = self.content(repository, target, leak).await?;
-            for step in self.steps.iter() {
+            for step in self.steps_for(repository) {
                 if repeat(|| step.release(&content)).await? == Progress::More {
                     return Ok(TargetStage::Dropping);
                 }
@@ -174,13 +181,42 @@ impl PurgeModule {
         })
     }
 
-    /// Removes the LFS objects and the modules' copies. Returns the next stage.
+    /// Removes the modules' copies, and in the first round the LFS objects. Returns the next stage.
     async fn remove_copies(
+        &self,
+        repository: &Repository,
+        target: &mut Target,
+        leak: &Leak,
+    ) -> Result<TargetStage, JobError> {
+        let mut content = self.content(repository, target, leak).await?;
+        if target.rounds == 0 {
+            Box::pin(self.remove_lfs(repository, target, leak)).await?;
+        } else if self.refs_hash(repository).await?.as_ref() != Some(&target.refs_hash) {
+            // A push may have brought back what is not blocked.
+            let ids = Vec::from_iter(content.commits.union(&content.blobs).copied());
+            let returned = Box::pin(self.present(repository, ids)).await?;
+            content.commits.retain(|id| !returned.contains(id));
+            content.blobs.retain(|id| !returned.contains(id));
+        }
+        if content.commits.is_empty() && content.blobs.is_empty() {
+            // Nothing can have been copied.
+            target.rounds = REMOVAL_ROUNDS;
+            return Ok(TargetStage::Removed);
+        }
+        for step in self.steps_for(repository) {
+            if repeat(|| step.remove(&content)).await? == Progress::More {
+                return Ok(TargetStage::Removing);
+            }
+        }
+        Ok(TargetStage::Removed)
+    }
+
+    async fn remove_lfs(
         &self,
         repository: &Repository,
         target: &Target,
         leak: &Leak,
-    ) -> Result<TargetStage, JobError> {
+    ) -> Result<(), JobError> {
         let (forge, list) = (&self.state.forge, target.objects(ObjectKind::Lfs));
         let mut lfs = list.lfs_objects(&self.db).await?;
         // A push may have brought a pointer back since it was dropped.
@@ -194,14 +230,6 @@ impl PurgeModule {
         let ids = Vec::from_iter(lfs.iter().chain(&leak.lfs).map(|object| object.id));
         forge.lfs.remove(repository, &ids).await?;
         forge.quotas.refresh_sizes(&[repository.key]).await?;
-        let content = self.content(repository, target, leak).await?;
-        if !content.commits.is_empty() || !content.blobs.is_empty() {
-            for step in self.steps.iter() {
-                if repeat(|| step.remove(&content)).await? == Progress::More {
-                    return Ok(TargetStage::Removing);
-                }
-            }
-        }
-        Ok(TargetStage::Removed)
+        Ok(())
     }
 }

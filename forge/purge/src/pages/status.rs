@@ -20,6 +20,7 @@ use crate::status::{OUT_OF_REACH, PurgeStatus, settings_path};
 pub(super) fn title(purge: &PurgeStatus) -> &'static str {
     match purge.kind {
         PurgeKind::Named => "Purge of named content",
+        PurgeKind::Wiki => "Purge of wiki content",
         PurgeKind::Unreachable => "Purge of unreachable history",
     }
 }
@@ -37,7 +38,9 @@ pub(super) fn stage_badge(stage: Stage) -> Markup {
 fn explain(stage: Stage) -> &'static str {
     match stage {
         Stage::Removing => "The objects and their copies are being removed.",
-        Stage::Evicting => "The objects are removed. The frontends are emptying their caches.",
+        Stage::Evicting => {
+            "The objects are removed. The frontends are emptying their caches and finishing work that may have read them."
+        }
         Stage::Erasing => {
             "The objects are removed. The storage nodes are erasing them from their disks."
         }

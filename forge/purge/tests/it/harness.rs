@@ -10,16 +10,20 @@ use domain::Repository;
 use frontend_code::CodeModule;
 use frontend_core::cluster::{ClusterError, ClusterReport, ClusterSource, Erasure};
 use frontend_core::content_purge::{ContentPurgeStep, FindingSource, Holder, PurgedContent};
+use frontend_core::{AppState, Module};
 use frontend_orgs::OrgsModule;
 use frontend_purge::PurgeModule;
 use git_id::{ObjectId, RefName};
+use git_store::View;
 use platform_db::sql;
-use platform_jobs::{JobError, Progress};
+use platform_jobs::{Job, JobError, Progress, Registry};
 use platform_testkit::api::{call, send};
 use platform_testkit::git::{commit, fails, git};
 use platform_testkit::{TestForge, manual_clock};
 use runtime::{ManualClock, Timestamp};
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use tokio::sync::Barrier;
 
 pub(super) const PURGES: &str = "/repos/alice/app/purges";
 
@@ -33,6 +37,8 @@ pub(super) const FINDING: i64 = 7;
 pub(super) struct Record {
     /// The method of the step that fails.
     pub(super) failing: &'static str,
+    /// The repository in which `remove` fails.
+    pub(super) failing_repository: &'static str,
     /// The nodes that do not respond.
     pub(super) absent_nodes: Vec<u64>,
     /// The git commands that the next calls of `release` run in the work tree, the last one first.
@@ -95,6 +101,9 @@ impl ContentPurgeStep for Fake {
 
     async fn remove(&self, content: &PurgedContent) -> Result<Progress, JobError> {
         let (mut record, name) = (self.enter("remove")?, content.repository.full_name());
+        if name == record.failing_repository {
+            return Err("the repository is made to fail".into());
+        }
         // One object per call.
         let mut ids = content.commits.iter().chain(&content.blobs);
         let has_more = ids.any(|id| record.removed.insert((name.clone(), id.to_string())));
@@ -132,10 +141,49 @@ impl FindingSource for Fake {
     }
 }
 
+/// A long job that reads a commit of `alice/app`, meets the test twice, and then stores a copy.
+#[derive(Serialize, Deserialize)]
+pub(super) struct CopyCommit(pub(super) String);
+
+impl Job for CopyCommit {
+    const NAME: &'static str = "test.copy_commit";
+    const TIMEOUT: Duration = Duration::from_secs(3600);
+}
+
+#[derive(Clone, Debug)]
+struct Copier {
+    state: Arc<AppState>,
+    record: Arc<Mutex<Record>>,
+    meeting: Arc<Barrier>,
+}
+
+impl Copier {
+    async fn copy(self, job: CopyCommit) -> Result<Progress, JobError> {
+        let repository = self.state.forge.repositories.find("alice", "app").await?;
+        let view = View::open(&self.state.git, &repository.unwrap()).await?;
+        let id: ObjectId = job.0.parse().unwrap();
+        assert!(view.objects().await?.contains(&id));
+        drop(view);
+        self.meeting.wait().await;
+        self.meeting.wait().await;
+        let copy = ("alice/app".to_owned(), job.0);
+        self.record.lock().unwrap().removed.remove(&copy);
+        Ok(Progress::Done)
+    }
+}
+
+impl Module for Copier {
+    fn register_jobs(&self, registry: &mut Registry) {
+        registry.register(self.clone(), Self::copy);
+    }
+}
+
 pub(super) struct Site {
     pub(super) forge: TestForge,
     pub(super) work: PathBuf,
     pub(super) clock: ManualClock,
+    /// The barrier of [`CopyCommit`].
+    pub(super) meeting: Arc<Barrier>,
     record: Arc<Mutex<Record>>,
 }
 
@@ -148,7 +196,8 @@ pub(super) struct Leak {
 impl Site {
     pub(super) async fn start() -> Self {
         let ((runtime, clock), record) = (manual_clock(), Arc::<Mutex<Record>>::default());
-        let shared = Arc::clone(&record);
+        let (shared, meeting) = (Arc::clone(&record), Arc::new(Barrier::new(2)));
+        let shared_meeting = Arc::clone(&meeting);
         let builder = TestForge::builder().runtime(runtime).modules(move |state| {
             let fake = Arc::new(Fake {
                 record: Arc::clone(&shared),
@@ -157,7 +206,17 @@ impl Site {
             let module =
                 PurgeModule::new(state, vec![fake.clone()], Some(fake.clone()), Some(fake));
             let orgs = OrgsModule::new(state);
-            vec![Box::new(CodeModule), Box::new(orgs), Box::new(module)]
+            let copier = Copier {
+                state: Arc::clone(state),
+                record: Arc::clone(&shared),
+                meeting: Arc::clone(&shared_meeting),
+            };
+            vec![
+                Box::new(CodeModule),
+                Box::new(orgs),
+                Box::new(module),
+                Box::new(copier),
+            ]
         });
         let forge = builder.start().await;
         forge.user("alice").await;
@@ -172,6 +231,7 @@ impl Site {
             forge,
             work,
             clock,
+            meeting,
             record,
         }
     }
@@ -256,12 +316,12 @@ impl Site {
 
     /// Runs jobs and advances the clock until a purge has a status, and returns the purge.
     pub(super) async fn reach(&self, purge: &str, expected: &str) -> Value {
-        for _ in 0..30 {
+        for _ in 0..150 {
             let status = self.status(purge).await;
             if status["status"] == expected {
                 return status;
             }
-            self.clock.advance(Duration::from_secs(20));
+            self.clock.advance(Duration::from_secs(5));
         }
         panic!("not {expected}: {}", self.status(purge).await);
     }

@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use platform_db::Batch;
+use platform_jobs::Job;
 use platform_testkit::api::{call, send};
 use serde_json::json;
 
-use super::harness::{PULL_REF, Site, secret, words};
+use super::harness::{CopyCommit, PULL_REF, Site, secret, words};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_purge_removes_the_content_with_its_descendants_and_keeps_other_lost_history() {
@@ -148,6 +150,93 @@ async fn a_running_frontend_evicts_before_the_end_and_a_stopped_one_before_it_se
         site.record().evicted,
         [(cache("stopped"), "alice/app".to_owned())]
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_that_a_running_job_stores_late_is_removed_before_the_erasure() {
+    let site = Site::start().await;
+    let leak = site.leak().await;
+    // Only the recorded ids have this commit.
+    let later = site.commit("later.txt", "harmless").await;
+    site.git("push -q origin main").await;
+    site.rewind(&leak.commit).await;
+    let (db, mut batch) = (&site.forge.forge.db, Batch::new());
+    CopyCommit(later.clone()).enqueue(db, &mut batch).unwrap();
+    db.execute(batch).await.unwrap();
+
+    let while_held = async {
+        site.meeting.wait().await;
+        let purge = site.purge(secret()).await;
+        for _ in 0..5 {
+            let now = db.now().0;
+            let due = format!(
+                "jobs WHERE name = 'purge.advance' AND (state = 'running' OR run_at <= {now})"
+            );
+            while site.count(&due).await > 0 {
+                site.forge
+                    .frontend()
+                    .worker()
+                    .run_until_idle()
+                    .await
+                    .unwrap();
+                tokio::task::yield_now().await;
+            }
+            let status = call(&site.forge, "alice", &format!("GET {purge}"), 200)
+                .await
+                .json();
+            assert_eq!(status["status"], "evicting");
+            assert_eq!(status["waiting_for"]["frontend_count"], 1);
+            site.clock.advance(Duration::from_secs(10));
+        }
+        assert!(site.has_removed("alice/app", &later) && site.record().erasures.is_empty());
+        site.meeting.wait().await;
+        purge
+    };
+    let ((), purge) = tokio::join!(site.forge.run_jobs(), while_held);
+    site.reach(&purge, "gone").await;
+    assert!(site.has_removed("alice/app", &later));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_flood_of_purges_shares_one_erasure_in_an_hour() {
+    let site = Site::start().await;
+    for _ in 0..10 {
+        site.reach(&site.drop_unreachable().await, "gone").await;
+        site.clock.advance(Duration::from_secs(1));
+    }
+    let mut delayed = Vec::new();
+    for _ in 0..2 {
+        let purge = site.drop_unreachable().await;
+        site.reach(&purge, "erasing").await;
+        delayed.push(purge);
+    }
+    assert_eq!(site.record().erasures.len(), 10);
+    site.clock.advance(Duration::from_secs(3600));
+    for purge in &delayed {
+        site.reach(purge, "gone").await;
+    }
+    let mut times = Vec::from_iter(site.record().erasures.iter().map(|it| it.0));
+    times.sort_unstable();
+    assert_eq!(
+        [times[10] - times[9], times[11] - times[10]],
+        [3_600_000, 1]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_fork_in_which_a_step_fails_holds_up_nothing_else_and_is_retried() {
+    let site = Site::start().await;
+    let leak = site.leak().await;
+    site.rewind(&leak.commit).await;
+    site.fork("bob", "alice/app").await;
+    site.record().failing_repository = "bob/app";
+    let purge = site.purge(secret()).await;
+    let status = site.reach(&purge, "waiting").await;
+    assert_eq!(status["waiting_for"]["repositories"], json!(["bob/app"]));
+    assert_eq!(site.record().erasures.len(), 1);
+    site.record().failing_repository = "";
+    site.reach(&purge, "gone").await;
+    assert!(site.has_removed("bob/app", &leak.blob));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -156,6 +156,7 @@ async fn push_image(world: &World, tag: &str) {
 
 with_each_api!(a_chain_of_workflow_runs_ends);
 async fn a_chain_of_workflow_runs_ends(api: JobApi) {
+    let is_gitea = matches!(api, JobApi::Gitea);
     let world = World::with_api(api).await;
     // A run whose only job is skipped completes by itself.
     let named = |name: &str, on: &str| format!("name: {name}\n{}    if: false\n", workflow(on));
@@ -195,4 +196,22 @@ async fn a_chain_of_workflow_runs_ends(api: JobApi) {
         .await;
     world.commit("topic", &[("a", "a")]).await;
     world.expect(&["ci push heads/topic"]).await;
+
+    // The run of a deleted pull request may have come from a fork.
+    if is_gitea {
+        let update = "UPDATE ci_runs SET event = 'pull_request', pull_number = 99 WHERE id = $1";
+        let db = &world.forge.forge.db;
+        db.execute(platform_db::sql!(update, run)).await.unwrap();
+        let again = RunChanged {
+            repository,
+            run,
+            attempt: 2,
+            status: Status::Completed,
+            conclusion: None,
+        };
+        world.publish(&again).await;
+        let runs = world.expect(&[NEXT, NEXT, NEXT]).await;
+        let expected = json!({"/workflow_run/head_repository": {"fork": true}});
+        assert_event(&world, &runs[0], expected).await;
+    }
 }

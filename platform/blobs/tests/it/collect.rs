@@ -156,8 +156,10 @@ async fn collection_waits_for_a_backup() {
         commits.commit(group.first, hold).await.unwrap();
     }
     assert_eq!(world.blobs.collect().await.unwrap().blobs, 0);
+    assert!(!world.blobs.finish_discards().await.unwrap());
     assert_eq!(world.owner_records().await, 1);
     assert_eq!(world.collect_after_grace().await, 1);
+    assert!(world.blobs.finish_discards().await.unwrap());
     world.assert_empty().await;
 }
 

@@ -9,6 +9,7 @@ use domain::Forge;
 use git_id::{HashKind, ObjectId};
 use git_pack::Objects;
 use git_serve::Answers;
+use platform_jobs::ContentReaders;
 use runtime::{Runtime, run_blocking};
 use storage_node_api::order::{Answer, Query};
 use storage_node_api::{ReadPoint, RepositoryId, Storage};
@@ -36,6 +37,8 @@ pub struct PackCache {
     pub(crate) metrics: CacheMetrics,
     /// Generated packs that several clients share.
     pub(crate) answers: Arc<Answers>,
+    /// The requests and jobs that have opened repositories.
+    pub content_readers: ContentReaders,
     /// Repositories that need maintenance.
     pub(crate) maintenance_queue: MaintenanceQueue,
     /// Whether packs may be served while they are downloading.
@@ -95,6 +98,7 @@ impl PackCache {
             ..State::default()
         };
         let cache = Self {
+            content_readers: ContentReaders::default(),
             answers: Arc::new(Answers::new(
                 layout.answers(),
                 config.answer_bytes,
@@ -160,6 +164,7 @@ impl PackCache {
 
     /// Opens a repository. It is not evicted while the entry is held.
     pub(crate) fn entry(&self, id: RepositoryId, hash: HashKind) -> Arc<Entry> {
+        self.content_readers.note_open(id);
         let mut state = self.state();
         state.uses += 1;
         let now = state.uses;

@@ -14,12 +14,12 @@ use storage_node_api::limits::MAX_STATEMENTS;
 use super::delivery::{self, contain};
 use super::subscriber::{Subscriber, job_name};
 use super::{PUBLISHED, changes};
-use crate::Registry;
 use crate::limits::{
     CHANGES_PER_POSITION, CONCURRENT_CONSUMERS, CONSUMER_COMMIT_TIME, ERROR_PAUSE,
     MAX_PAYLOAD_BYTES, POLL_INTERVAL, ROUTED_EVENTS, ROUTING_TIME, TAKEOVER_DELAY,
 };
 use crate::metrics::Metrics;
+use crate::{ContentReaders, Registry};
 
 /// An event that waits for the router.
 #[derive(Debug, Deserialize)]
@@ -65,6 +65,7 @@ pub(crate) struct Router<'a> {
     pub(crate) registry: &'a Registry,
     pub(crate) scheduler: &'a Scheduler,
     pub(crate) metrics: &'a Metrics,
+    pub(crate) content_readers: &'a ContentReaders,
     /// Held during a pass, so that one process does not compete with itself.
     pub(crate) passing: &'a tokio::sync::Mutex<()>,
 }
@@ -107,6 +108,7 @@ impl Router<'_> {
     /// Routes the oldest waiting events of the log, and numbers the changes among them.
     pub(crate) async fn pass(self) -> Result<Pass, DbError> {
         let _passing = self.passing.lock().await;
+        let _reading = self.content_readers.begin_short_job();
         let select = "SELECT id, octet_length(payload) FROM events WHERE position = 0 ORDER BY ordinal LIMIT $1";
         let select = sql!(select, CHANGES_PER_POSITION);
         let rows: Vec<(i64, usize)> = self.db.fetch_all(select).await?;
@@ -146,6 +148,7 @@ impl Router<'_> {
         source: Source,
         mut rest: Batch,
     ) -> Result<Pass, DbError> {
+        let _reading = self.content_readers.begin_short_job();
         let mut routes = Vec::new();
         for event in events {
             let subscribers = self.registry.subscribers(&event.name).iter();

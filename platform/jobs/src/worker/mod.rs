@@ -23,7 +23,7 @@ use crate::events::router::{Pass, Router};
 use crate::limits::{COUNT_INTERVAL, ERROR_PAUSE, NEW_JOB_TIME, POLL_INTERVAL};
 use crate::metrics::Metrics;
 use crate::relay::Relay;
-use crate::{Backlog, JobId, Registry, SCHEMA, TOPIC, error_chain};
+use crate::{Backlog, ContentReaders, JobId, Registry, SCHEMA, TOPIC, error_chain};
 
 /// The settings of a [`Worker`].
 #[derive(Clone, Debug)]
@@ -77,6 +77,7 @@ pub struct Worker {
     routing: tokio::sync::Mutex<()>,
     writer: Writer,
     backlog: Backlog,
+    content_readers: ContentReaders,
     scheduler: Scheduler,
     metrics: Metrics,
     installed: OnceCell<()>,
@@ -109,6 +110,7 @@ impl Worker {
             routing: tokio::sync::Mutex::default(),
             writer: Writer::default(),
             backlog: Backlog::default(),
+            content_readers: ContentReaders::default(),
             metrics,
             installed: OnceCell::new(),
             has_competitor: AtomicBool::new(false),
@@ -140,6 +142,12 @@ impl Worker {
         self
     }
 
+    /// Makes its short jobs and its router count among `readers`.
+    pub fn with_content_readers(mut self, readers: ContentReaders) -> Self {
+        self.content_readers = readers;
+        self
+    }
+
     /// Counts the backlog now, up to twice its limit. Returns the count.
     #[boxed::future]
     pub async fn count_backlog(&self) -> Result<u64, DbError> {
@@ -158,6 +166,7 @@ impl Worker {
             registry: &self.registry,
             scheduler: &self.scheduler,
             metrics: &self.metrics,
+            content_readers: &self.content_readers,
             passing: &self.routing,
         }
     }

@@ -2,6 +2,7 @@
 
 use frontend_core::Module;
 use frontend_core::content_purge::PurgedContent;
+use git_id::RefName;
 use git_store::Selection;
 use platform_db::sql;
 use platform_jobs::Progress;
@@ -120,6 +121,18 @@ async fn a_purge_takes_its_commits_out_of_the_merge_queue() {
         .merge("bob", number, json!({"do": "merge"}), 201)
         .await;
     world.groups(&[1, number]).await;
+    // A user may have named a branch like that of a queue which does not exist.
+    let refs = ["main", "other"].map(|base| {
+        RefName::new(&format!(
+            "refs/heads/gh-readonly-queue/{base}/pr-1-{leaked}"
+        ))
+        .unwrap()
+    });
+    let (repository, mut own) = (world.repository().await, Vec::new());
+    for step in world.merger().content_purge_steps() {
+        own.extend(step.own_refs(&repository, &refs).await.unwrap());
+    }
+    assert_eq!(own, refs[..1]);
     world.purge(&leaked).await;
     world.groups(&[1]).await;
     let reasons = world.take_reasons().await;
