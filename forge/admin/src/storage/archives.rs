@@ -1,6 +1,9 @@
 //! The part of a storage page that shows what deduplication has saved.
 
+use domain::Access;
 use domain::accounts::Owner;
+use domain::permissions::authorize_administration;
+use domain::tokens::Level;
 use frontend_ui::components::{Alert, Heading, Stat};
 use frontend_ui::format::byte_size;
 use frontend_ui::icons;
@@ -8,8 +11,11 @@ use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 use platform_db::DbError;
 
-/// Renders the figures that an owner may see, which depend only on its own files.
+/// Renders the figures of an owner. Except for administrators, they depend only on its own files.
 pub(crate) async fn of_owner(visitor: &Visitor, owner: &Owner) -> Markup {
+    if authorize_administration(&visitor.viewer, Level::Read) == Access::Granted {
+        return section(visitor, Some(owner)).await;
+    }
     let forge = &visitor.state().forge;
     let digests = forge.quotas.digests(owner.id);
     let sums = forge.blobs.total_and_distinct_bytes(digests).await;

@@ -263,6 +263,7 @@ async fn the_storage_pages_show_what_conversion_has_saved() {
         let figures = ["300.0 KiB", "60.0 KiB", "240.0 KiB", "80% of", "70.0 KiB"];
         assert_has(&page, &figures);
     }
+    assert_has(&root.page("/user/settings/usage").await, &["Waiting"]);
     let bob = Browser::sign_in(&forge, "bob").await;
     assert!(!bob.page("/user/settings/usage").await.contains("KiB"));
 }
