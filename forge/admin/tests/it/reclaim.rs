@@ -44,20 +44,32 @@ async fn a_collection_waits_for_the_uploads_of_another_frontend() {
     browser
         .submit("/-/admin/storage", "/-/admin/space/collect", &[])
         .await;
-    let is_collected_within = async |seconds: u32| {
-        for _ in 0..seconds {
-            clock.advance(Duration::from_secs(1));
-            // A write queues behind those of the frontends, so the clock cannot run ahead of them.
-            let write = sql!("UPDATE leases SET until = until WHERE name = ''");
-            forge.forge.db.execute(write).await.unwrap();
-            tokio::task::yield_now().await;
-            if cluster.has_collected.load(Ordering::Relaxed) {
-                return true;
-            }
-        }
-        false
+    let db = &forge.forge.db;
+    let fresh_leases = async || {
+        let select = "SELECT count(*) FROM leases WHERE until > $1 \
+             AND (name LIKE 'collecting/%' OR name LIKE 'uploading/%')";
+        let select = sql!(select, db.now().plus(Duration::from_secs(15)));
+        db.fetch_one::<u64>(select).await.unwrap()
     };
-    assert!(!is_collected_within(170).await);
+    for second in 0..170 {
+        clock.advance(Duration::from_secs(1));
+        // The frontends' queries run on other threads, so the clock waits for a renewal that is late.
+        for _ in 0..100 {
+            tokio::task::yield_now().await;
+            if fresh_leases().await == 2 || second < 30 {
+                break;
+            }
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        assert!(!cluster.has_collected.load(Ordering::Relaxed));
+    }
     drop(upload);
-    assert!(is_collected_within(170).await);
+    for _ in 0..170 {
+        clock.advance(Duration::from_secs(1));
+        tokio::time::sleep(Duration::from_millis(20)).await;
+        if cluster.has_collected.load(Ordering::Relaxed) {
+            return;
+        }
+    }
+    panic!("the collection did not begin");
 }
