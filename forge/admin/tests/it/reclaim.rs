@@ -44,7 +44,7 @@ async fn a_collection_waits_for_the_uploads_of_another_frontend() {
     browser
         .submit("/-/admin/storage", "/-/admin/space/collect", &[])
         .await;
-    let db = &forge.forge.db;
+    let db = &forge.frontend().state().forge.db;
     let fresh_leases = async || {
         let select = "SELECT count(*) FROM leases WHERE until > $1 \
              AND (name LIKE 'collecting/%' OR name LIKE 'uploading/%')";

@@ -160,7 +160,7 @@ async fn a_copy_that_a_running_job_stores_late_is_removed_before_the_erasure() {
     let later = site.commit("later.txt", "harmless").await;
     site.git("push -q origin main").await;
     site.rewind(&leak.commit).await;
-    let (db, mut batch) = (&site.forge.forge.db, Batch::new());
+    let (db, mut batch) = (&site.forge.frontend().state().forge.db, Batch::new());
     CopyCommit(later.clone()).enqueue(db, &mut batch).unwrap();
     db.execute(batch).await.unwrap();
 
