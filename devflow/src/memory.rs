@@ -13,6 +13,10 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 /// The microseconds of CPU time between two checks from which it is busy: a tenth of a core.
 const BUSY: c_long = 300_000;
 
+/// The milliseconds for which mimalloc keeps a free page, and a quarter of the time for larger blocks. Its default of a
+/// second adds over half to the memory of a conversion.
+const PURGE_DELAY: c_long = 25;
+
 /// The arenas beyond one for each worker of the runtime.
 const EXTRA_ARENAS: usize = 2;
 /// The size from which an allocation is a mapping of its own, and from which the free end of a heap is returned.
@@ -34,8 +38,11 @@ unsafe extern "C" {
     safe fn clock() -> c_long;
 }
 
-/// Sets glibc's limits, unless the environment does. Call it before any thread starts.
+/// Sets the allocators' limits, unless the environment does. Call it before any thread starts.
 pub(crate) fn limit_retention() {
+    if std::env::var_os("MIMALLOC_PURGE_DELAY").is_none() {
+        mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, PURGE_DELAY);
+    }
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let arenas = c_int::try_from(cores + EXTRA_ARENAS).unwrap_or(c_int::MAX);
     let tunables = std::env::var_os("GLIBC_TUNABLES").unwrap_or_default();
