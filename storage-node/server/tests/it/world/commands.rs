@@ -10,7 +10,7 @@ use storage_node_api::{MapEpoch, RequestId};
 use super::{PATIENCE, World};
 
 impl World {
-    /// Proposes to whoever leads the cluster group.
+    /// Proposes a command to the leader of the cluster group.
     pub(super) async fn ask(&self, request: Request) -> Reply {
         let began = self.runtime.clock.monotonic();
         loop {

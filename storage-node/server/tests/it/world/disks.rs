@@ -57,7 +57,7 @@ impl Disks {
         }
     }
 
-    /// What a power failure leaves.
+    /// Returns the disks as they are after a power failure.
     pub(crate) fn crashed(&self, survives: Survives) -> Self {
         Self {
             files: self.files.crash(survives),
