@@ -7,7 +7,7 @@ use frontend_content::CommitSignatures;
 use frontend_core::AppState;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
-use git_services::{DiffOptions, LogOptions, diff_trees, log};
+use git_services::{DiffOptions, LogOptions, diff_trees_with_cut, log};
 use git_store::View;
 
 use crate::limits::{INSPECTED_COMMITS, SHOWN_PATHS};
@@ -54,20 +54,25 @@ impl Inspection {
         let compile = |list: &str| Pattern::files(list).unwrap_or_default();
         let protected = compile(&rule.protected_file_patterns);
         let unprotected = compile(&rule.unprotected_file_patterns);
-        let paths = match protected.is_empty() && unprotected.is_empty() {
-            true => Vec::new(),
+        let (paths, is_cut) = match protected.is_empty() && unprotected.is_empty() {
+            true => (Vec::new(), false),
             false => changed_paths(objects, &range, cancel)?,
         };
         let is_in = |patterns: &[Pattern], path: &str| patterns.iter().any(|it| it.matches(path));
         let changed = paths.iter().filter(|path| is_in(&protected, path));
+        // Any of the files that were not compared may be protected.
+        let unknown =
+            (is_cut && !protected.is_empty()).then(|| "(too many files to check)".to_owned());
         let mut found = Self {
             violations: Violations {
-                protected_files: changed.take(SHOWN_PATHS).cloned().collect(),
+                protected_files: changed.cloned().chain(unknown).take(SHOWN_PATHS).collect(),
                 ..Violations::default()
             },
             signatures: None,
             has_too_many_commits: false,
-            is_unprotected: !paths.is_empty() && paths.iter().all(|it| is_in(&unprotected, it)),
+            is_unprotected: !is_cut
+                && !paths.is_empty()
+                && paths.iter().all(|it| is_in(&unprotected, it)),
         };
         if !rule.require_signed_commits && !rule.require_linear_history {
             return Ok(found);
@@ -106,12 +111,12 @@ impl Inspection {
     }
 }
 
-/// Returns the paths that differ. A renamed file counts under both names.
+/// Returns the paths that differ, and whether there are too many to list them all. A renamed file counts under both names.
 fn changed_paths(
     objects: &Objects,
     range: &Range,
     cancel: &AtomicBool,
-) -> Result<Vec<String>, ReadError> {
+) -> Result<(Vec<String>, bool), ReadError> {
     let tree = |id: &ObjectId| objects.commit(id).map(|it| it.map(|commit| commit.tree));
     let before = range.start.as_ref().map(tree).transpose()?.flatten();
     let options = DiffOptions {
@@ -119,9 +124,10 @@ fn changed_paths(
         ..DiffOptions::default()
     };
     let after = tree(&range.new)?;
-    let changes = diff_trees(objects, before.as_ref(), after.as_ref(), &options, cancel)?;
+    let (changes, is_cut) =
+        diff_trees_with_cut(objects, before.as_ref(), after.as_ref(), &options, cancel)?;
     let paths = changes.iter().map(|it| String::from_utf8_lossy(it.path()));
-    Ok(paths.map(String::from).collect())
+    Ok((paths.map(String::from).collect(), is_cut))
 }
 
 impl Protection {
