@@ -153,6 +153,26 @@ async fn files_and_history_are_checked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_protected_file_cannot_hide_behind_too_many_paths() {
+    let (project, _) = start().await;
+    let rule =
+        json!({ "rule_name": "main", "enable_push": true, "protected_file_patterns": "zone" });
+    protect(&project, rule).await;
+    // 65,536 long paths come before the protected one.
+    let script = r#"blob=$(echo x | git hash-object -w --stdin); entry="100644 blob $blob"
+        for _ in $(seq 16); do
+            entry="040000 tree $(printf "$entry\t%0250d\n" 1 2 | git mktree)"
+        done
+        printf "$entry\ta\n100644 blob $blob\tzone\n" | git mktree"#;
+    let mut shell = Command::new("sh");
+    let tree = shell.current_dir(&project.work).args(["-ec", script]);
+    let tree = String::from_utf8(tree.output().unwrap().stdout).unwrap();
+    let arguments = ["commit-tree", tree.trim(), "-p", "HEAD", "-m", "hide"];
+    let refspec = format!("{}:main", project.git(&arguments).await);
+    push(&project, "bob", &refspec, "too many files to check").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn every_new_commit_needs_a_verified_signature() {
     let (project, _) = start().await;
     let key = add_key(&project, "bob", "POST /user/keys", "own").await;
