@@ -67,7 +67,9 @@ pub use kind::Kind;
 pub use maintain::{
     Consolidate, MaintainError, MaintainOptions, Maintained, Maintenance, NoBitmaps,
 };
-pub use objects::{Arrival, ArrivingPack, Header, Object, Objects, OpenError, ReadError};
+pub use objects::{
+    Arrival, ArrivingPack, Header, Object, Objects, OpenError, ReadError, TreeLimit,
+};
 pub use parse::{Commit, MalformedTree, RawEntries, RawEntry, Signature, Tag, TreeEntry};
 pub use patterns::{Glob, SparsePatterns};
 pub use plan::{

@@ -9,7 +9,8 @@
 //! * [`archive`] writes tar, tar.gz and zip, as `git archive` does.
 //! * [`last_changes`] lists a directory with the commit that changed each entry last; [`log`], [`compare`] and
 //!   [`merge_bases`] answer what else is asked of history.
-//! * [`diff_trees`], [`diff_file`] and [`write_patch`] say what changed, as `git diff` does.
+//! * [`diff_trees`], [`diff_file`] and [`write_patch`] say what changed, as `git diff` does. [`visit_changes`] streams
+//!   the changes of trees that are too large to list.
 //! * [`blame`] says which commit each line of a file is from; [`search`] looks for text in files.
 //! * [`merge_commits`] and [`merge_trees`] merge as `git merge-tree` does, [`merge_text`] single texts.
 //! * [`integrate`] brings a branch into another in every way that Gitea has; [`cherry_pick`], [`revert`], [`edit_files`]
@@ -48,7 +49,7 @@ pub use change::{
 pub use diff::{
     Algorithm, Change, DiffOptions, FileChange, FileDiff, Hunk, HunkLine, LineKind, LineOptions,
     PatchError, Side, Whitespace, diff_file, diff_text, diff_trees, diff_trees_with_cut,
-    rename_source, word_changes, write_binary_patch, write_hunk, write_patch,
+    rename_source, visit_changes, word_changes, write_binary_patch, write_hunk, write_patch,
 };
 pub use history::{
     Comparison, LastChange, LogOptions, LogPage, PathCommit, PathLogPage, compare, count,

@@ -15,6 +15,10 @@ pub const UNFOLDED_ENTRY_BYTES: usize = 200;
 /// The same for an archive: some two million files. A zip's directory is kept in memory until its end.
 pub const ARCHIVE_BYTES: usize = 512 << 20;
 
+/// The most bytes of changed paths that a complete comparison visits: over 400 for each path of two trees at
+/// [`git_pack::MAX_TREE_PATHS`]. Depth has no limit there, and the bytes can grow with its square.
+pub const VISITED_PATH_BYTES: u64 = 4 << 30;
+
 /// The entries after which a walk checks its trees against [`git_pack::MAX_TREE_PATHS`]. Shorter walks save the check.
 pub const UNCHECKED_ENTRIES: usize = 10_000;
 
@@ -45,7 +49,7 @@ pub const DIFF_LINES: usize = 2 << 20;
 /// What a line that is shown takes in memory beside its text.
 pub const LINE_BYTES: usize = 64;
 
-/// The deepest that directories are compared and merged: each level takes a part of a thread's stack.
+/// The most levels of a path in a list of changes, an edit or a merge, where each takes a part of a thread's stack.
 pub const DIFF_DEPTH: usize = 256;
 
 /// About how many bytes of results are remembered.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use domain::{Failure, Repository};
 use futures_util::future::{Either, select};
-use git_pack::{Objects, ReadError};
+use git_pack::{Objects, ReadError, TreeLimit};
 use git_serve::RefSnapshot;
 use git_services::{ArchiveError, CachedServices, FormatContext, FormatRef};
 use runtime::{AnyValue, run_blocking};
@@ -32,7 +32,10 @@ pub enum ViewError {
     Cache(#[from] CacheError),
     /// An object could not be read.
     #[error("read objects")]
-    Read(#[from] ReadError),
+    Read(#[source] ReadError),
+    /// Trees exceed a limit, so a retry does not help.
+    #[error(transparent)]
+    TooLarge(TreeLimit),
     /// The time limit was exceeded.
     #[error("the request timed out: request less at a time")]
     TimedOut,
@@ -41,13 +44,22 @@ pub enum ViewError {
     Archive(#[from] ArchiveError),
 }
 
+impl From<ReadError> for ViewError {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::TooLarge(limit) => Self::TooLarge(limit),
+            error => Self::Read(error),
+        }
+    }
+}
+
 impl ViewError {
     /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
             Self::Cache(error) => error.failure(),
             Self::Read(_) => Failure::Internal,
-            Self::TimedOut => Failure::Invalid,
+            Self::TimedOut | Self::TooLarge(_) => Failure::Invalid,
             Self::Archive(error) => match error {
                 ArchiveError::NotATree { .. } | ArchiveError::NoSuchPath { .. } => {
                     Failure::NotFound

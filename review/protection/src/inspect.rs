@@ -1,5 +1,6 @@
 //! A rule's requirements for commits and files.
 
+use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 
 use domain::Viewer;
@@ -7,7 +8,7 @@ use frontend_content::CommitSignatures;
 use frontend_core::AppState;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
-use git_services::{DiffOptions, LogOptions, diff_trees_with_cut, log};
+use git_services::{FileChange, LogOptions, log, visit_changes};
 use git_store::View;
 
 use crate::limits::{INSPECTED_COMMITS, SHOWN_PATHS};
@@ -51,28 +52,15 @@ impl Inspection {
         range: Range,
         cancel: &AtomicBool,
     ) -> Result<Self, ReadError> {
-        let compile = |list: &str| Pattern::files(list).unwrap_or_default();
-        let protected = compile(&rule.protected_file_patterns);
-        let unprotected = compile(&rule.unprotected_file_patterns);
-        let (paths, is_cut) = match protected.is_empty() && unprotected.is_empty() {
-            true => (Vec::new(), false),
-            false => changed_paths(objects, &range, cancel)?,
-        };
-        let is_in = |patterns: &[Pattern], path: &str| patterns.iter().any(|it| it.matches(path));
-        let changed = paths.iter().filter(|path| is_in(&protected, path));
-        // Any of the files that were not compared may be protected.
-        let unknown =
-            (is_cut && !protected.is_empty()).then(|| "(too many files to check)".to_owned());
+        let (protected_files, is_unprotected) = match_files(objects, rule, &range, cancel)?;
         let mut found = Self {
             violations: Violations {
-                protected_files: changed.cloned().chain(unknown).take(SHOWN_PATHS).collect(),
+                protected_files,
                 ..Violations::default()
             },
             signatures: None,
             has_too_many_commits: false,
-            is_unprotected: !is_cut
-                && !paths.is_empty()
-                && paths.iter().all(|it| is_in(&unprotected, it)),
+            is_unprotected,
         };
         if !rule.require_signed_commits && !rule.require_linear_history {
             return Ok(found);
@@ -111,23 +99,48 @@ impl Inspection {
     }
 }
 
-/// Returns the paths that differ, and whether there are too many to list them all. A renamed file counts under both names.
-fn changed_paths(
+/// Returns the first few protected files that change, and whether files change and all of them are unprotected. A renamed
+/// file counts under both names.
+fn match_files(
     objects: &Objects,
+    rule: &BranchSettings,
     range: &Range,
     cancel: &AtomicBool,
 ) -> Result<(Vec<String>, bool), ReadError> {
+    let compile = |list: &str| Pattern::files(list).unwrap_or_default();
+    let protected = compile(&rule.protected_file_patterns);
+    let unprotected = compile(&rule.unprotected_file_patterns);
+    if protected.is_empty() && unprotected.is_empty() {
+        return Ok((Vec::new(), false));
+    }
     let tree = |id: &ObjectId| objects.commit(id).map(|it| it.map(|commit| commit.tree));
     let before = range.start.as_ref().map(tree).transpose()?.flatten();
-    let options = DiffOptions {
-        renames: false,
-        ..DiffOptions::default()
-    };
     let after = tree(&range.new)?;
-    let (changes, is_cut) =
-        diff_trees_with_cut(objects, before.as_ref(), after.as_ref(), &options, cancel)?;
-    let paths = changes.iter().map(|it| String::from_utf8_lossy(it.path()));
-    Ok((paths.map(String::from).collect(), is_cut))
+    let is_in = |patterns: &[Pattern], path: &str| patterns.iter().any(|it| it.matches(path));
+    let (mut files, mut has_changes, mut is_unprotected) = (Vec::new(), false, true);
+    let mut visit = |change: FileChange| {
+        let path = String::from_utf8_lossy(change.path());
+        has_changes = true;
+        is_unprotected = is_unprotected && is_in(&unprotected, &path);
+        if files.len() < SHOWN_PATHS && is_in(&protected, &path) {
+            files.push(path.into_owned());
+        }
+        let wants_files = !protected.is_empty() && files.len() < SHOWN_PATHS;
+        Ok(match wants_files || is_unprotected {
+            true => ControlFlow::Continue(()),
+            false => ControlFlow::Break(()),
+        })
+    };
+    match visit_changes(objects, before.as_ref(), after.as_ref(), cancel, &mut visit) {
+        Err(ReadError::TooLarge(_)) => {
+            // Any of the files that were not compared may be protected.
+            if !protected.is_empty() && files.len() < SHOWN_PATHS {
+                files.push("(too many files to check)".to_owned());
+            }
+            Ok((files, false))
+        }
+        walk => walk.map(|()| (files, has_changes && is_unprotected)),
+    }
 }
 
 impl Protection {

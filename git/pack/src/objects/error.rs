@@ -99,7 +99,27 @@ pub enum ReadError {
         /// What was needed.
         expected: Kind,
     },
+    /// Trees exceed a limit, so a retry does not help.
+    #[error(transparent)]
+    TooLarge(#[from] TreeLimit),
     /// The caller no longer wants the answer.
     #[error("cancelled")]
     Cancelled,
+}
+
+/// A limit that keeps trees from being compared completely.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TreeLimit {
+    /// The paths that one tree may expand to.
+    #[error("cannot compare the files: a tree expands to more than {0} paths")]
+    Paths(usize),
+    /// The bytes of all changed paths.
+    #[error("cannot compare the files: the changed paths together are longer than {0} bytes")]
+    PathBytes(u64),
+    /// The changes that fit in a list.
+    #[error("cannot list the changes: more than {0} files differ; use git to see them")]
+    Changes(usize),
+    /// The parts of a listed path.
+    #[error("cannot list the changes: a path has more than {0} levels; use git to see them")]
+    Depth(usize),
 }

@@ -30,7 +30,7 @@ use git_id::{HashKind, ObjectId};
 pub use arrival::{Arrival, ArrivingPack};
 pub(crate) use commit_numbers::CommitNumbers;
 pub(crate) use drafts::Drafts;
-pub use error::{OpenError, ReadError};
+pub use error::{OpenError, ReadError, TreeLimit};
 pub(crate) use loose::LooseObjects;
 pub(crate) use pack::{PACK_HEADER_BYTES, Pack};
 pub(crate) use reader::{Loaded, Reader};

@@ -25,6 +25,7 @@ pub(crate) use lines::{line_changes, merge_changes, split_lines};
 pub(crate) use moves::{DirectoryMoves, Wanted, Why, split_path};
 pub use patch::{PatchError, write_binary_patch, write_hunk, write_patch};
 pub(crate) use renames::detect_wanted_renames;
+pub use trees::visit_changes;
 
 use crate::limits::{DIFF_BYTES, DIFF_LINES, LINE_BYTES};
 use crate::mode::Mode;
@@ -140,7 +141,8 @@ pub struct FileDiff {
 ///
 /// # Errors
 ///
-/// An object is missing or damaged, or nobody waits any more.
+/// An object is missing or damaged, or the work was cancelled. [`ReadError::TooLarge`] if the list would be incomplete;
+/// [`visit_changes`] needs no list.
 pub fn diff_trees(
     objects: &Objects,
     before: Option<&ObjectId>,
@@ -148,10 +150,15 @@ pub fn diff_trees(
     options: &DiffOptions,
     cancel: &AtomicBool,
 ) -> Result<Vec<FileChange>, ReadError> {
-    Ok(diff_trees_with_cut(objects, before, after, options, cancel)?.0)
+    match trees::list_changes(objects, before, after, cancel)? {
+        (_, Some(limit)) => Err(limit.into()),
+        (changes, None) if !options.renames => Ok(changes),
+        (changes, None) => renames::detect_renames(objects, changes, options, cancel),
+    }
 }
 
-/// Like [`diff_trees`], and returns whether the trees have too many paths to compare them all.
+/// Like [`diff_trees`], but leaves out the changes that are too many or too deep, and returns whether it did. It is for
+/// callers that show the list and say that it is cut.
 ///
 /// # Errors
 ///
@@ -163,11 +170,11 @@ pub fn diff_trees_with_cut(
     options: &DiffOptions,
     cancel: &AtomicBool,
 ) -> Result<(Vec<FileChange>, bool), ReadError> {
-    let (mut changes, is_cut) = trees::compare_trees(objects, before, after, cancel)?;
+    let (mut changes, exceeded) = trees::list_changes(objects, before, after, cancel)?;
     if options.renames {
         changes = renames::detect_renames(objects, changes, options, cancel)?;
     }
-    Ok((changes, is_cut))
+    Ok((changes, exceeded.is_some()))
 }
 
 /// Finds the deleted file that became the one at a path, regardless of other new files.
@@ -182,7 +189,7 @@ pub fn rename_source(
     path: &[u8],
     cancel: &AtomicBool,
 ) -> Result<Option<Side>, ReadError> {
-    let (mut changes, _) = trees::compare_trees(objects, Some(before), Some(after), cancel)?;
+    let (mut changes, _) = trees::list_changes(objects, Some(before), Some(after), cancel)?;
     changes.retain(|change| change.after.is_none() || change.path() == path);
     let options = DiffOptions::default();
     let changes = renames::detect_renames(objects, changes, &options, cancel)?;

@@ -1,126 +1,164 @@
 //! Which paths differ between two trees.
 
 use std::cmp::Ordering;
+use std::iter::Peekable;
+use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
+use std::vec;
 
 use git_id::ObjectId;
-use git_pack::{Objects, ReadError, TreeEntry};
+use git_pack::{MAX_TREE_PATHS, Objects, ReadError, TreeEntry, TreeLimit};
 
 use super::{FileChange, Side};
 use crate::cancel;
-use crate::limits::DIFF_DEPTH;
+use crate::limits::{
+    DIFF_DEPTH, UNCHECKED_ENTRIES, UNFOLDED_BYTES, UNFOLDED_ENTRY_BYTES, VISITED_PATH_BYTES,
+};
 use crate::mode::Mode;
-use crate::tree::{Unfolding, expect_tree};
+use crate::tree::{expect_tree, is_oversized};
 
-/// Paths that differ, in the order of trees. A directory in the place of a file gives one that is gone and
-/// others that are new. Directories nested deeper than [`DIFF_DEPTH`] are not compared, nor is what comes after
-/// [`UNFOLDED_BYTES`](crate::limits::UNFOLDED_BYTES). Also returns whether the walk was cut off for its length.
-pub(super) fn compare_trees(
+/// Calls `visit` for every file that differs between two trees, at any depth and in the order of trees, until it breaks.
+/// Either tree may be absent. A renamed file is one that is gone and one that is new, as is a file that became a directory.
+///
+/// Only the open directories are kept in memory. Use it wherever a missed file would defeat a check.
+///
+/// # Errors
+///
+/// An object is missing or damaged, the work was cancelled, or `visit` failed. [`ReadError::TooLarge`] if a long walk is
+/// in a tree over [`MAX_TREE_PATHS`], which no push may add, or if the changed paths exceed [`VISITED_PATH_BYTES`].
+pub fn visit_changes(
     objects: &Objects,
     before: Option<&ObjectId>,
     after: Option<&ObjectId>,
     cancel: &AtomicBool,
-) -> Result<(Vec<FileChange>, bool), ReadError> {
-    let mut comparison = Comparison {
-        objects,
-        cancel,
-        changes: Vec::new(),
-        is_cut: false,
-        unfolding: Unfolding::begin(objects, before.into_iter().chain(after), cancel),
-    };
-    comparison.trees(before, after, &[], 0)?;
-    Ok((comparison.changes, comparison.is_cut))
-}
-
-struct Comparison<'a> {
-    objects: &'a Objects,
-    cancel: &'a AtomicBool,
-    changes: Vec<FileChange>,
-    is_cut: bool,
-    unfolding: Unfolding<'a>,
-}
-
-impl Comparison<'_> {
-    fn trees(
-        &mut self,
-        before: Option<&ObjectId>,
-        after: Option<&ObjectId>,
-        directory: &[u8],
-        depth: usize,
-    ) -> Result<(), ReadError> {
-        cancel::check(self.cancel)?;
-        if before == after || depth == DIFF_DEPTH {
-            return Ok(());
-        }
-        let read = |id: Option<&ObjectId>| match id {
-            Some(id) => expect_tree(self.objects, id),
-            None => Ok(Vec::new()),
+    visit: &mut dyn FnMut(FileChange) -> Result<ControlFlow<()>, ReadError>,
+) -> Result<(), ReadError> {
+    cancel::check(cancel)?;
+    if before == after {
+        return Ok(());
+    }
+    let mut open = vec![Directory::read(objects, before, after, 0)?];
+    let (mut path, mut entries, mut path_bytes) = (Vec::new(), 0_usize, 0_u64);
+    while let Some(directory) = open.last_mut() {
+        cancel::check(cancel)?;
+        path.truncate(directory.prefix);
+        let (old, new) = directory.next_entries();
+        let Some(entry) = old.as_ref().or(new.as_ref()) else {
+            open.pop();
+            continue;
         };
-        let (mut before, mut after) = (read(before)?, read(after)?);
-        // Old tools wrote unsorted trees.
-        before.sort_by(tree_order);
-        after.sort_by(tree_order);
-        let (mut old, mut new) = (before.iter().peekable(), after.iter().peekable());
-        loop {
-            let order = match (old.peek(), new.peek()) {
-                (None, None) => return Ok(()),
-                (Some(_), None) => Ordering::Less,
-                (None, Some(_)) => Ordering::Greater,
-                (Some(old), Some(new)) => tree_order(old, new),
-            };
-            let old = if order.is_le() { old.next() } else { None };
-            let new = if order.is_ge() { new.next() } else { None };
-            self.entries(old, new, directory, depth)?;
+        entries += 1;
+        let mut roots = before.into_iter().chain(after);
+        if entries == UNCHECKED_ENTRIES + 1 && roots.any(|it| is_oversized(objects, it, cancel)) {
+            return Err(TreeLimit::Paths(MAX_TREE_PATHS).into());
+        }
+        let value = |it: &TreeEntry| (Mode::of(it.mode), it.id);
+        if old.as_ref().map(value) == new.as_ref().map(value) {
+            continue;
+        }
+        path.extend_from_slice(&entry.name);
+        // The order of trees never pairs a directory with a file.
+        if Mode::of(entry.mode) == Mode::Directory {
+            path.push(b'/');
+            let (old, new) = (old.as_ref().map(|it| &it.id), new.as_ref().map(|it| &it.id));
+            open.push(Directory::read(objects, old, new, path.len())?);
+            continue;
+        }
+        path_bytes += path.len() as u64;
+        if path_bytes > VISITED_PATH_BYTES {
+            return Err(TreeLimit::PathBytes(VISITED_PATH_BYTES).into());
+        }
+        let side = |entry: TreeEntry| Side {
+            path: path.clone(),
+            mode: Mode::of(entry.mode),
+            id: entry.id,
+        };
+        let change = FileChange {
+            before: old.map(side),
+            after: new.map(side),
+            similarity: None,
+        };
+        if visit(change)?.is_break() {
+            break;
         }
     }
+    Ok(())
+}
 
-    fn entries(
-        &mut self,
-        old: Option<&TreeEntry>,
-        new: Option<&TreeEntry>,
-        directory: &[u8],
-        depth: usize,
-    ) -> Result<(), ReadError> {
-        let Some(name) = old.or(new).map(|entry| &entry.name) else {
-            return Ok(());
+/// Lists the changes that fit in [`UNFOLDED_BYTES`] and [`DIFF_DEPTH`], and returns the limit that left out others.
+pub(super) fn list_changes(
+    objects: &Objects,
+    before: Option<&ObjectId>,
+    after: Option<&ObjectId>,
+    cancel: &AtomicBool,
+) -> Result<(Vec<FileChange>, Option<TreeLimit>), ReadError> {
+    let (mut changes, mut bytes, mut exceeded) = (Vec::new(), 0, None);
+    let walk = visit_changes(objects, before, after, cancel, &mut |change| {
+        let path = change.path();
+        bytes += path.len() + UNFOLDED_ENTRY_BYTES;
+        if bytes > UNFOLDED_BYTES {
+            return Err(TreeLimit::Changes(changes.len()).into());
+        }
+        match path.iter().filter(|byte| **byte == b'/').count() < DIFF_DEPTH {
+            true => changes.push(change),
+            false => exceeded = Some(TreeLimit::Depth(DIFF_DEPTH)),
+        }
+        Ok(ControlFlow::Continue(()))
+    });
+    match walk {
+        Err(ReadError::TooLarge(limit)) => Ok((changes, exceeded.or(Some(limit)))),
+        walk => walk.map(|()| (changes, exceeded)),
+    }
+}
+
+/// The entries of a directory's two versions that are still to be compared.
+struct Directory {
+    /// The length of its path, with the final slash.
+    prefix: usize,
+    old: Peekable<vec::IntoIter<TreeEntry>>,
+    new: Peekable<vec::IntoIter<TreeEntry>>,
+}
+
+impl Directory {
+    fn read(
+        objects: &Objects,
+        before: Option<&ObjectId>,
+        after: Option<&ObjectId>,
+        prefix: usize,
+    ) -> Result<Self, ReadError> {
+        let read = |id: Option<&ObjectId>| {
+            let entries = id.map(|id| expect_tree(objects, id)).transpose()?;
+            let mut entries = entries.unwrap_or_default();
+            // Old tools wrote unsorted trees.
+            entries.sort_by(tree_order);
+            Ok::<_, ReadError>(entries.into_iter().peekable())
         };
-        if !self.unfolding.meets(directory.len() + name.len()) {
-            self.is_cut = true;
-            return Ok(());
-        }
-        let path = [directory, name].concat();
-        let is_tree = |entry: &&TreeEntry| Mode::of(entry.mode) == Mode::Directory;
-        let side = |entry: Option<&TreeEntry>| {
-            entry.filter(|entry| !is_tree(entry)).map(|entry| Side {
-                path: path.clone(),
-                mode: Mode::of(entry.mode),
-                id: entry.id,
-            })
+        Ok(Self {
+            prefix,
+            old: read(before)?,
+            new: read(after)?,
+        })
+    }
+
+    /// Takes the old and the new entry of the next name. At the end there is neither.
+    fn next_entries(&mut self) -> (Option<TreeEntry>, Option<TreeEntry>) {
+        let order = match (self.old.peek(), self.new.peek()) {
+            (Some(old), Some(new)) => tree_order(old, new),
+            _ => Ordering::Equal,
         };
-        let (before, after) = (side(old), side(new));
-        if before != after {
-            self.changes.push(FileChange {
-                before,
-                after,
-                similarity: None,
-            });
-        }
-        let tree = |entry: Option<&TreeEntry>| entry.filter(is_tree).map(|entry| entry.id);
-        let (before, after) = (tree(old), tree(new));
-        if before == after {
-            return Ok(());
-        }
-        let below = [&path[..], b"/"].concat();
-        self.trees(before.as_ref(), after.as_ref(), &below, depth + 1)
+        (
+            self.old.next_if(|_| order.is_le()),
+            self.new.next_if(|_| order.is_ge()),
+        )
     }
 }
 
 /// The order of entries in a tree, in which the name of a directory ends with a slash.
 fn tree_order(one: &TreeEntry, other: &TreeEntry) -> Ordering {
-    let end = |entry: &TreeEntry| {
-        let is_tree = Mode::of(entry.mode) == Mode::Directory;
-        is_tree.then_some(b'/')
-    };
-    let other = other.name.iter().copied().chain(end(other));
-    one.name.iter().copied().chain(end(one)).cmp(other)
+    let is_tree = |entry: &TreeEntry| Mode::of(entry.mode) == Mode::Directory;
+    let end = |entry: &TreeEntry| is_tree(entry).then_some(b'/');
+    let others = other.name.iter().copied().chain(end(other));
+    let order = one.name.iter().copied().chain(end(one)).cmp(others);
+    // In a malformed tree, the name of a file can end with a slash too.
+    order.then(is_tree(one).cmp(&is_tree(other)))
 }

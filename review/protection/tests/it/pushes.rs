@@ -169,7 +169,7 @@ async fn a_protected_file_cannot_hide_behind_too_many_paths() {
     let tree = String::from_utf8(tree.output().unwrap().stdout).unwrap();
     let arguments = ["commit-tree", tree.trim(), "-p", "HEAD", "-m", "hide"];
     let refspec = format!("{}:main", project.git(&arguments).await);
-    push(&project, "bob", &refspec, "too many files to check").await;
+    push(&project, "bob", &refspec, "zone").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
