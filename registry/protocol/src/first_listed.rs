@@ -7,6 +7,7 @@ use bytes::Bytes;
 use runtime::Timestamp;
 
 use crate::limits::MAX_UPSTREAM_INDEX_BYTES;
+use crate::upstream::Subject;
 use crate::{BlobId, LargeIndex, ParsedIndex, Result, Upstream};
 
 /// The start of the SHA-256 of a file's name.
@@ -16,44 +17,54 @@ fn key_of(file: &str) -> FileKey {
     BlobId::of(file.as_bytes()).as_bytes().as_chunks().0[0]
 }
 
-/// Returns the keys of two records: the files of the first index, and the later ones.
+/// Returns the keys of two records: the files of the first index followed by its time, and the files with other times.
 fn record_keys(locations: &[String]) -> [String; 2] {
     ["first-files", "later-files"].map(|kind| format!("{kind} {}", locations.join(" ")))
 }
 
-/// The files that have appeared since an index was first read, with the times at which they did.
-#[derive(Debug, Default)]
-pub struct FirstListed(BTreeMap<FileKey, Timestamp>);
+/// The times at which the files of an index are first known to have existed.
+#[derive(Debug)]
+pub struct FirstListed {
+    /// The time of the first index that was read.
+    first: Timestamp,
+    /// The files that appeared later, or were cached earlier.
+    others: BTreeMap<FileKey, Timestamp>,
+}
 
 impl FirstListed {
     /// Returns the stated time of a file, or that of its appearance if that is later.
     pub fn date(&self, file: &str, stated: Option<Timestamp>) -> Option<Timestamp> {
-        match self.0.is_empty() {
-            true => stated,
-            false => stated.max(self.0.get(&key_of(file)).copied()),
-        }
+        let other = match self.others.is_empty() {
+            true => None,
+            false => self.others.get(&key_of(file)).copied(),
+        };
+        stated.max(Some(other.unwrap_or(self.first)))
     }
 
-    /// Returns the number of files that appeared until `cutoff`.
+    /// Returns a number that grows whenever `cutoff` passes the appearance of a file.
     pub fn count_until(&self, cutoff: Timestamp) -> usize {
-        self.0.values().filter(|time| **time <= cutoff).count()
+        let times = self.others.values().chain([&self.first]);
+        times.filter(|time| **time <= cutoff).count()
     }
 
     fn encode(&self) -> Vec<u8> {
-        let entries = self.0.iter();
+        let entries = self.others.iter();
         entries
             .flat_map(|(key, time)| key.iter().copied().chain(time.0.to_le_bytes()))
             .collect()
     }
 
-    fn decode(bytes: &[u8]) -> Self {
+    fn decode(first: Timestamp, bytes: &[u8]) -> Self {
         let entry = |it: &[u8; 24]| {
             (
                 it.as_chunks().0[0],
                 Timestamp(u64::from_le_bytes(it.as_chunks().0[2])),
             )
         };
-        Self(bytes.as_chunks().0.iter().map(entry).collect())
+        Self {
+            first,
+            others: bytes.as_chunks().0.iter().map(entry).collect(),
+        }
     }
 }
 
@@ -96,51 +107,78 @@ impl Upstream {
         Ok(())
     }
 
-    /// Compares an index with the first one that was read at its locations. A missing index counts as an empty one.
+    /// Compares the index that was read last with the first one at its locations.
     pub(crate) async fn first_listed<T: LargeIndex>(
         &self,
+        section: &str,
         locations: &[String],
-        parsed: Option<Arc<ParsedIndex<T>>>,
+        parsed: Arc<ParsedIndex<T>>,
     ) -> Result<FirstListed> {
         let list = move || {
             let mut keys = BTreeSet::new();
-            if let Some(parsed) = parsed {
-                parsed
-                    .index
-                    .visit_files(&mut |file| keys.extend([key_of(file)]))?;
-            }
+            parsed
+                .index
+                .visit_files(&mut |file| keys.extend([key_of(file)]))?;
             Ok(keys)
         };
-        self.compare_with_first(locations, self.blocking(list).await?)
+        self.compare_with_first(section, locations, self.blocking(list).await?)
             .await
+    }
+
+    /// Returns the cached files of a section that existed before `time`.
+    #[boxed::future]
+    async fn cached_before(
+        &self,
+        section: &str,
+        time: Timestamp,
+    ) -> Result<BTreeMap<FileKey, Timestamp>> {
+        let (upstreams, listing) = (&self.server.upstreams, Subject::Catalog(section).key());
+        let mut times = BTreeMap::new();
+        for file in upstreams.listed_files(&self.remote, &listing, None).await? {
+            let name = file.file_path.rsplit('/').next().unwrap_or_default();
+            let existed = file.existed(&self.remote);
+            if existed < time {
+                times.insert(key_of(name), existed);
+            }
+        }
+        Ok(times)
     }
 
     #[boxed::future]
     async fn compare_with_first(
         &self,
+        section: &str,
         locations: &[String],
         files: BTreeSet<FileKey>,
     ) -> Result<FirstListed> {
-        let [first_key, later_key] = record_keys(locations);
-        let Some((_, first)) = self.record(&first_key).await? else {
-            self.save_record(&first_key, files.into_iter().flatten().collect())
-                .await?;
-            return Ok(FirstListed::default());
+        let ([first_key, later_key], existed) = (record_keys(locations), self.last_existed());
+        let Some((stored, first)) = self.record(&first_key).await? else {
+            let listed = FirstListed {
+                first: existed,
+                others: self.cached_before(section, existed).await?,
+            };
+            if !listed.others.is_empty() {
+                self.save_record(&later_key, listed.encode()).await?;
+            }
+            let mut content = Vec::from_iter(files.into_iter().flatten());
+            content.extend(existed.0.to_le_bytes());
+            self.save_record(&first_key, content).await?;
+            return Ok(listed);
         };
-        let (before, now) = (
-            self.record(&later_key).await?.unwrap_or_default().1,
-            self.now(),
-        );
+        let before = self.record(&later_key).await?.unwrap_or_default().1;
         let compare = move || {
-            let mut listed = FirstListed::decode(&before);
-            let (first, count) = (first.as_chunks::<16>().0, listed.0.len());
+            let (first, time) = first.as_chunks::<16>();
+            let time =
+                <[u8; 8]>::try_from(time).map_or(stored, |it| Timestamp(u64::from_le_bytes(it)));
+            let mut listed = FirstListed::decode(time, &before);
+            let count = listed.others.len();
             for key in files
                 .into_iter()
                 .filter(|key| first.binary_search(key).is_err())
             {
-                listed.0.entry(key).or_insert(now);
+                listed.others.entry(key).or_insert(existed);
             }
-            let changed = (listed.0.len() > count).then(|| listed.encode());
+            let changed = (listed.others.len() > count).then(|| listed.encode());
             Ok((listed, changed))
         };
         let (listed, changed) = self.blocking(compare).await?;

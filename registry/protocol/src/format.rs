@@ -102,9 +102,9 @@ pub trait Format: Debug + Send + Sync {
         None
     }
 
-    /// Whether publishers choose the dates in an upstream's index. A version that appears after the first
-    /// reading is then no older than the first index that listed it.
-    fn has_claimed_dates(&self) -> bool {
+    /// Whether the publisher may have chosen the date of an upstream's version. The version is then no older
+    /// than the first index that listed it.
+    fn has_claimed_date(&self, _release: &Release) -> bool {
         false
     }
 

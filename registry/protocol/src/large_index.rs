@@ -78,28 +78,26 @@ impl Upstream {
         self.remote.id.0
     }
 
-    /// Returns the index at the first of `locations` that the upstream has. It is parsed once for
+    /// Returns a section's index from the first of `locations` that the upstream has. It is parsed once for
     /// all requests until its document changes.
     pub async fn large_index<T: LargeIndex>(
         &self,
+        section: &str,
         locations: &[String],
     ) -> Result<Option<Arc<ParsedIndex<T>>>> {
         if self.is_foreign() {
             return Box::pin(self.foreign_index(locations)).await;
         }
         let parsed = self.parsed_index::<T>(locations).await?;
-        if self.needs_times && !locations.is_empty() {
-            let compare = || Box::pin(self.first_listed(locations, parsed.clone()));
-            match &parsed {
-                Some(parsed) if parsed.first_listed.initialized() => {
-                    self.keep_first_listed(locations).await?
-                }
-                Some(parsed) => parsed
-                    .first_listed
-                    .get_or_try_init(compare)
-                    .await
-                    .map(|_| ())?,
-                None => drop(compare().await?),
+        if self.needs_times
+            && let Some(parsed) = &parsed
+        {
+            if parsed.first_listed.initialized() {
+                self.keep_first_listed(locations).await?;
+            } else {
+                let compare =
+                    || Box::pin(self.first_listed(section, locations, Arc::clone(parsed)));
+                parsed.first_listed.get_or_try_init(compare).await?;
             }
         }
         Ok(parsed)
@@ -220,6 +218,7 @@ impl Context {
     /// Returns each remote's id with its [`Upstream::large_index`], if it has one.
     pub async fn large_indexes<T: LargeIndex>(
         &self,
+        section: &str,
         locations: &[String],
     ) -> Result<Vec<(i64, Arc<ParsedIndex<T>>)>> {
         let mut indexes = Vec::new();
@@ -228,7 +227,7 @@ impl Context {
                 needs_times: self.source.policy.cutoff(self.now()).is_some(),
                 ..Upstream::new(&self.server, remote, Some(ParsePermit::new(self.tenant())))
             };
-            let index = Box::pin(upstream.large_index(locations)).await?;
+            let index = Box::pin(upstream.large_index(section, locations)).await?;
             indexes.extend(index.map(|index| (remote.id.0, index)));
         }
         Ok(indexes)

@@ -184,7 +184,11 @@ impl Context {
         if !remote.keeps_removed() {
             return Ok(removed);
         }
-        for (listed, record) in self.read_records(&missing).await? {
+        for (listed, mut record) in self.read_records(&missing).await? {
+            // Only its index dates such a file, and the record may have the publisher's date.
+            if self.format.has_large_catalogs() {
+                record.published = record.published.max(Some(listed.existed(remote)));
+            }
             let at = *positions.entry(key(&listed.name)).or_insert_with(|| {
                 packages.push(PackageIndex {
                     name: listed.name.clone(),

@@ -113,6 +113,13 @@ impl Upstream {
         self.server.blocking(work).await
     }
 
+    /// Returns a time at which the document that was read last existed.
+    pub(crate) fn last_existed(&self) -> Timestamp {
+        let reads = self.reads();
+        let last = reads.last().and_then(|(_, found)| found.as_ref());
+        last.map_or_else(|| self.now(), Cached::existed)
+    }
+
     fn reads(&self) -> MutexGuard<'_, Vec<(Fetch, Option<Cached>)>> {
         self.reads.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -290,11 +297,14 @@ impl Context {
             .map(|entry| entry.stored)
             .fold(remote.updated, Ord::max);
         if needs_times {
-            self.estimate_times(remote, subject, &mut packages, (reads.as_slice(), false))
+            for is_claimed in [true, false] {
+                self.estimate_times(
+                    remote,
+                    subject,
+                    &mut packages,
+                    (reads.as_slice(), is_claimed),
+                )
                 .await?;
-            if format.has_claimed_dates() {
-                self.estimate_times(remote, subject, &mut packages, (reads.as_slice(), true))
-                    .await?;
             }
         }
         let digest =
@@ -345,55 +355,77 @@ impl Context {
         times.max().unwrap_or_else(|| self.now())
     }
 
-    /// Dates each undated version by the first index that listed it, which it cannot be newer than.
+    /// Returns the times at which the versions with a cached file existed.
+    async fn cached_since(
+        &self,
+        remote: &Remote,
+        subject: Subject<'_>,
+    ) -> Result<BTreeMap<String, Timestamp>> {
+        let (upstreams, (whole, only)) = (&self.server.upstreams, self.split_subject(subject));
+        let mut times = BTreeMap::<String, Timestamp>::new();
+        for file in upstreams.listed_files(remote, &whole.key(), only).await? {
+            let existed = file.existed(remote);
+            let time = times
+                .entry(version_key(&file.name, &file.version))
+                .or_insert(existed);
+            *time = existed.min(*time);
+        }
+        Ok(times)
+    }
+
+    /// Dates each undated version by the first index that listed it, or by a cached file if that is older.
     ///
-    /// With `doubts_dates`, it moves stated dates forward to that time instead. Those of the first index that
-    /// is read stand, or a new remote would withhold everything. An empty or missing index counts as read.
+    /// With `is_claimed`, it moves the dates that publishers chose forward to that time instead.
     async fn estimate_times(
         &self,
         remote: &Remote,
         subject: Subject<'_>,
         packages: &mut [PackageIndex],
-        (reads, doubts_dates): (&[(Fetch, Option<Cached>)], bool),
+        (reads, is_claimed): (&[(Fetch, Option<Cached>)], bool),
     ) -> Result<()> {
-        let is_dated =
-            |index: &PackageIndex| index.releases.iter().all(|it| it.published.is_some());
-        if !doubts_dates && packages.iter().all(is_dated) {
+        let mut releases = Vec::new();
+        for index in packages {
+            for release in &mut index.releases {
+                let is_selected = match release.published {
+                    Some(_) => is_claimed && self.format.has_claimed_date(release),
+                    None => !is_claimed,
+                };
+                if is_selected {
+                    releases.push((version_key(&index.name, &release.version), release));
+                }
+            }
+        }
+        // An upstream that briefly lists nothing must not lose its dates.
+        if releases.is_empty() {
             return Ok(());
         }
-        let key = match doubts_dates {
+        let key = match is_claimed {
             true => format!("first-listed {} {}", remote.settings.url, subject.key()),
             false => format!("first-seen {}", subject.key()),
         };
         let (upstreams, blobs) = (&self.server.upstreams, &self.registry().state.forge.blobs);
         let mut before: BTreeMap<String, Timestamp> = BTreeMap::new();
-        let record = upstreams.cached(&remote.scope, &key).await?;
-        let is_first = record.is_none();
-        if let Some(entry) = record {
+        if let Some(entry) = upstreams.cached(&remote.scope, &key).await? {
             let bytes = blobs
                 .read_to_bytes(&entry.blob, MAX_UPSTREAM_INDEX_BYTES)
                 .await?;
             before = serde_json::from_slice(&bytes).unwrap_or_default();
         }
+        let is_complete = releases.iter().all(|(name, _)| before.contains_key(name));
+        let cached = match is_complete {
+            true => BTreeMap::new(),
+            false => Box::pin(self.cached_since(remote, subject)).await?,
+        };
         let mut after = BTreeMap::new();
-        for index in packages {
-            for release in index
-                .releases
-                .iter_mut()
-                .filter(|it| it.published.is_none() || doubts_dates)
-            {
-                let name = format!("{} {}", index.name, release.version);
-                let time = match before.get(&name) {
-                    Some(time) => *time,
-                    None if doubts_dates && is_first => Timestamp(0),
-                    None => self.listed_since(reads, &release.version),
-                };
-                release.published = release.published.max(Some(time));
-                after.insert(name, time);
-            }
+        for (name, release) in releases {
+            let time = before.get(&name).copied().unwrap_or_else(|| {
+                let listed = self.listed_since(reads, &release.version);
+                cached.get(&name).map_or(listed, |time| listed.min(*time))
+            });
+            release.published = release.published.max(Some(time));
+            after.insert(name, time);
         }
-        // An upstream that briefly lists nothing must not lose its dates.
-        if is_first || !after.is_empty() && after != before {
+        if after != before {
             let bytes = serde_json::to_vec(&after).map_err(Error::internal)?;
             upstreams
                 .cache_bytes(&remote.scope, &key, "", bytes.into())
@@ -401,4 +433,9 @@ impl Context {
         }
         Ok(())
     }
+}
+
+/// Returns the name of a version in the stored records of dates.
+fn version_key(package: &str, version: &str) -> String {
+    format!("{package} {version}")
 }

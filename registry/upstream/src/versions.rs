@@ -141,6 +141,22 @@ pub struct ListedFile {
     pub file_path: String,
     /// The time since which the index lacks it.
     pub removed_at: Option<Timestamp>,
+    stored: Timestamp,
+    modified: Option<Timestamp>,
+    source_url: Option<String>,
+}
+
+impl ListedFile {
+    /// Returns a time at which the file certainly existed: its arrival, or the `Last-Modified` of the upstream's
+    /// own server. Any other host may be the publisher's.
+    pub fn existed(&self, remote: &Remote) -> Timestamp {
+        let origin = |location: &str| remote.url(location).ok().map(|url| url.origin());
+        let source = self.source_url.as_deref().and_then(origin);
+        match self.modified {
+            Some(modified) if source.is_some() && source == origin("") => modified.min(self.stored),
+            _ => self.stored,
+        }
+    }
 }
 
 /// Returns the form in which versions are compared. File names of system packages have no epoch.
@@ -279,8 +295,8 @@ impl Upstreams {
         package: Option<&str>,
     ) -> Result<Vec<ListedFile>, UpstreamError> {
         let query = sql!(
-            "SELECT f.id, f.name, f.version, f.file_path, f.removed_at FROM registry_cached_files f \
-             JOIN registry_cache c ON c.id = f.entry_id WHERE f.listing_hash = $1 \
+            "SELECT f.id, f.name, f.version, f.file_path, f.removed_at, c.stored, c.modified, c.source_url \
+             FROM registry_cached_files f JOIN registry_cache c ON c.id = f.entry_id WHERE f.listing_hash = $1 \
              AND $3 IN ('', f.name) ORDER BY f.checked DESC, f.id LIMIT $2",
             remote.scope.entry_id(listing),
             MAX_LISTED_FILES,

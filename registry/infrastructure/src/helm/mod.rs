@@ -14,7 +14,7 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_common::file_names::check_name;
 use registry_protocol::{
-    Context, Error, Format, Instruction, OrInvalid, PackageIndex, Result, Setup, Upstream,
+    Context, Error, Format, Instruction, OrInvalid, PackageIndex, Release, Result, Setup, Upstream,
 };
 use serde_json::json;
 
@@ -39,7 +39,7 @@ impl Format for Helm {
         version::compare(a, b)
     }
 
-    fn has_claimed_dates(&self) -> bool {
+    fn has_claimed_date(&self, _release: &Release) -> bool {
         true
     }
 

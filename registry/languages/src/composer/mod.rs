@@ -13,8 +13,8 @@ use async_trait::async_trait;
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_protocol::{
-    Context, DigestSet, Error, Format, Inspector, Instruction, PackageIndex, Result, Setup,
-    Upstream,
+    Context, DigestSet, Error, Format, Inspector, Instruction, PackageIndex, Release, Result,
+    Setup, Upstream,
 };
 use serde_json::json;
 
@@ -44,8 +44,8 @@ impl Format for Composer {
         version::compare(a, b)
     }
 
-    fn has_claimed_dates(&self) -> bool {
-        true
+    fn has_claimed_date(&self, release: &Release) -> bool {
+        upstream::has_claimed_date(release)
     }
 
     fn may_list(&self, location: &str, version: &str) -> bool {

@@ -20,6 +20,22 @@ const MAX_METADATA_BYTES: usize = 64 << 20;
 /// The most versions in one document.
 const MAX_VERSIONS: usize = 50_000;
 
+/// The time at which Packagist received a version. Other repositories may copy it from the publisher's `composer.json`.
+const PUBLISHED_TIME: &str = "published-time";
+
+fn is_packagist(url: &str) -> bool {
+    let url = url.to_ascii_lowercase();
+    matches!(
+        url.as_str(),
+        "https://packagist.org" | "https://repo.packagist.org"
+    )
+}
+
+/// Whether a version lacks a date that Packagist has set.
+pub(super) fn has_claimed_date(release: &Release) -> bool {
+    !parse::from_metadata::<Fields>(&release.metadata).contains_key(PUBLISHED_TIME)
+}
+
 #[derive(Deserialize)]
 struct Root {
     #[serde(rename = "metadata-url")]
@@ -49,14 +65,14 @@ pub(super) async fn fetch(upstream: &Upstream, name: &str) -> Result<Option<Pack
         .await?;
     let template = (root.metadata_url)
         .or_invalid("its packages.json has no metadata-url, which Composer 2 repositories have")?;
-    let mut releases = Vec::new();
+    let (mut releases, is_packagist) = (Vec::new(), is_packagist(upstream.url()));
     for file in [name.to_owned(), format!("{name}~dev")] {
         let location = template.replacen("%package%", &file, 1);
         if let Some(bytes) = upstream.get(Fetch::index(location)).await? {
             let name = name.to_owned();
             releases.extend(
                 upstream
-                    .blocking(move || parse_metadata(&name, &bytes))
+                    .blocking(move || parse_metadata(&name, &bytes, is_packagist))
                     .await?,
             );
         }
@@ -70,7 +86,7 @@ pub(super) async fn fetch(upstream: &Upstream, name: &str) -> Result<Option<Pack
     }))
 }
 
-fn parse_metadata(name: &str, bytes: &[u8]) -> Result<Vec<Release>> {
+fn parse_metadata(name: &str, bytes: &[u8], is_packagist: bool) -> Result<Vec<Release>> {
     const WHAT: &str = "its metadata";
     let too_large = || Error::too_large(WHAT, MAX_METADATA_BYTES as u64);
     let mut left = MAX_METADATA_BYTES
@@ -99,23 +115,23 @@ fn parse_metadata(name: &str, bytes: &[u8]) -> Result<Vec<Release>> {
         fields.retain(|field, value| {
             let is_read = matches!(
                 field.as_str(),
-                "version" | "time" | "published-time" | "dist" | "source"
+                "version" | "time" | PUBLISHED_TIME | "dist" | "source"
             );
             (is_read || is_served(field)) && value.get().trim_matches('"') != UNSET
         });
         left = left
             .checked_sub(fields.values().map(|it| it.get().len()).sum())
             .ok_or_else(too_large)?;
-        releases.extend(to_release(name, fields.clone()));
+        releases.extend(to_release(name, fields.clone(), is_packagist));
     }
     Ok(releases)
 }
 
 /// Converts an expanded version, unless it is malformed.
-fn to_release(name: &str, mut fields: Fields) -> Option<Release> {
-    // Packagist sets `published-time`, while `time` is the date that the commit states.
+fn to_release(name: &str, mut fields: Fields, is_packagist: bool) -> Option<Release> {
     let time = |field| parse::parse_time(&text(&fields, field));
-    let published = time("published-time").max(time("time"));
+    let published = time(PUBLISHED_TIME).max(time("time"));
+    let is_vouched = is_packagist && time(PUBLISHED_TIME).is_some();
     let version = text(&fields, "version");
     version::normalize(&version)?;
     let dist = fields
@@ -126,7 +142,11 @@ fn to_release(name: &str, mut fields: Fields) -> Option<Release> {
         None => None,
     };
     // With a source, Composer would go around the registry whenever it refuses an archive.
-    fields.retain(|field, _| is_served(field) || field == "source" && file.is_none());
+    fields.retain(|field, _| {
+        is_served(field)
+            || field == "source" && file.is_none()
+            || field == PUBLISHED_TIME && is_vouched
+    });
     Some(Release {
         metadata: parse::to_metadata(&fields).ok()?,
         files: Vec::from_iter(file),

@@ -57,7 +57,9 @@ async fn index(context: &Context, prefix: String, subdir: &str, file: &str) -> R
                 .into_response());
         }
     };
-    let upstreams = context.large_indexes(&upstream::locations(section)).await?;
+    let upstreams = context
+        .large_indexes(section, &upstream::locations(section))
+        .await?;
     // Every channel has this subdir, so its absence shows a wrong address.
     if context.is_mirror() && subdir == "noarch" && upstreams.is_empty() {
         return Err(Error::not_found(

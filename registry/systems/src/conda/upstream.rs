@@ -326,7 +326,10 @@ pub(super) fn locations(subdir: &str) -> Vec<String> {
 
 pub(super) async fn fetch(upstream: &Upstream, section: &str) -> Result<Vec<PackageIndex>> {
     let (subdir, name) = section.split_once('/').unwrap_or((section, ""));
-    let Some(parsed) = upstream.large_index::<Repodata>(&locations(subdir)).await? else {
+    let Some(parsed) = upstream
+        .large_index::<Repodata>(subdir, &locations(subdir))
+        .await?
+    else {
         return Ok(Vec::new());
     };
     let (subdir, name, remote) = (

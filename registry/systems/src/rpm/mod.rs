@@ -16,7 +16,7 @@ use async_trait::async_trait;
 use axum::response::Response;
 use registry_common::distro::placed;
 use registry_protocol::{
-    Context, Format, Instruction, PackageIndex, Result, Setup, SystemInspector, Upstream,
+    Context, Format, Instruction, PackageIndex, Release, Result, Setup, SystemInspector, Upstream,
 };
 
 #[derive(Debug)]
@@ -84,7 +84,7 @@ impl Format for Rpm {
         true
     }
 
-    fn has_claimed_dates(&self) -> bool {
+    fn has_claimed_date(&self, _release: &Release) -> bool {
         true
     }
 

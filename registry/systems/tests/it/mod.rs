@@ -8,6 +8,7 @@ mod debian;
 mod distro;
 mod generic;
 mod homebrew;
+mod minimum_age;
 mod rotation;
 mod rpm;
 mod winget;

@@ -1,8 +1,11 @@
 //! Metadata, searches, bad input and upstreams over HTTP.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use platform_testkit::Request;
+use registry_protocol::{Documents, Result};
 use registry_testkit::harness::archive::{tar_gz, zip, zip_bomb};
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
@@ -243,17 +246,44 @@ async fn a_version_is_as_old_as_the_first_document_that_listed_it() {
     let modified = [("last-modified", "Fri, 02 Jan 1970 00:00:00 GMT")];
     upstream.put_with(path, &modified, metadata(2));
     assert_eq!(count_and_wait().await, 2);
+    assert_only_packagists_dates_are_trusted(&h).await;
+}
 
-    // At a name's first request, Packagist's own date counts.
-    let stated = "1970-01-02T00:00:00+00:00";
-    let versions = [("1.0.0", stated), ("2.0.0", "2999-01-01T00:00:00+00:00")]
-        .map(|(version, real)| json!({"version": version, "time": stated, "published-time": real}));
-    let other = json!({"packages": {"public/other": versions}});
-    upstream.put("/p2/public/other.json", other.to_string());
-    let index = h.get(&format!("{all}/p2/public/other.json")).await.json();
-    let offered = index["packages"]["public/other"].as_array().unwrap();
-    assert_eq!(
-        Vec::from_iter(offered.iter().map(|it| &it["version"])),
-        ["1.0.0"]
-    );
+/// A repository in memory that responds for any host.
+#[derive(Debug)]
+struct DatedRepository;
+
+#[async_trait::async_trait]
+impl Documents for DatedRepository {
+    async fn get(&self, _url: &str, _accept: &'static str) -> Result<Option<Bytes>> {
+        let date = "2020-01-01T00:00:00+00:00";
+        let document = json!({"metadata-url": "/p2/%package%.json", "packages": {"a/b": [
+            {"version": "1.0.0", "time": date, "published-time": date},
+            {"version": "2.0.0", "time": date, "published-time": "never"},
+            {"version": "3.0.0", "time": date},
+        ]}});
+        Ok(Some(document.to_string().into()))
+    }
+}
+
+async fn assert_only_packagists_dates_are_trusted(h: &Harness) {
+    let format = h.server.format("composer").unwrap();
+    for (url, is_trusted) in [
+        ("https://repo.packagist.org/", true),
+        ("https://repo.packagist.org.example.org", false),
+    ] {
+        let upstream = h
+            .server
+            .foreign_upstream(url.to_owned(), Arc::new(DatedRepository));
+        let package = format
+            .fetch_package(&upstream, "a/b")
+            .await
+            .unwrap()
+            .unwrap();
+        let claimed = package
+            .releases
+            .iter()
+            .map(|it| format.has_claimed_date(it));
+        assert_eq!(Vec::from_iter(claimed), [!is_trusted, true, true], "{url}");
+    }
 }

@@ -10,6 +10,8 @@ use serde_json::{Value, json};
 
 use super::{BASE, conda_package, manifest, tar_bz2};
 
+const LONG_AGO: &[(&str, &str)] = &[("last-modified", "Thu, 01 Jan 1970 00:00:01 GMT")];
+
 async fn index(h: &Harness, path: &str) -> Value {
     let body = expect(200, h.get(path).await).body;
     serde_json::from_slice(&decompress_to_vec("index", &body, 1 << 20).unwrap()).unwrap()
@@ -111,8 +113,8 @@ async fn an_upstream_index_is_filtered_by_build_and_leads_to_no_other_host() {
     }});
     listed["packages.conda"]["lib-1-0.conda"]["url"] = upstream.url.clone().into();
     let text = format!("\u{feff}{listed:#}").replace('\n', "\r\n");
-    upstream.put("/noarch/repodata.json", text.clone());
-    upstream.put("/files/lib-1-0.conda", "content");
+    upstream.put_with("/noarch/repodata.json", LONG_AGO, text.clone());
+    upstream.put_with("/files/lib-1-0.conda", LONG_AGO, "content");
     upstream.put("/files/lib-1-new.conda", "new");
     let rules = VirtualSettings {
         minimum_age_hours: 1,
@@ -156,8 +158,9 @@ async fn a_backdated_build_waits_for_the_minimum_age() {
             records[file] = json!({"name": "lib", "timestamp": 1, "indexed_timestamp": 1});
             upstream.put(&format!("/noarch/{file}"), "content");
         }
-        upstream.put(
+        upstream.put_with(
             "/noarch/repodata.json",
+            if published == 1 { LONG_AGO } else { &[] },
             json!({"packages.conda": records}).to_string(),
         );
         let served = index(&h, &format!("{all}/noarch/repodata.json")).await;

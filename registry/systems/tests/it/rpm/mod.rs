@@ -68,7 +68,7 @@ fn location<'a>(repomd: &'a str, kind: &str) -> &'a str {
         .unwrap()
 }
 
-async fn list(h: &Harness, repository: &str, kind: &str) -> String {
+pub(super) async fn list(h: &Harness, repository: &str, kind: &str) -> String {
     let repomd = expect(
         200,
         h.get(&format!("{repository}/repodata/repomd.xml")).await,
@@ -83,7 +83,7 @@ async fn list(h: &Harness, repository: &str, kind: &str) -> String {
 }
 
 /// Returns the addresses of the packages in `primary.xml`.
-fn locations(primary: &str) -> Vec<String> {
+pub(super) fn locations(primary: &str) -> Vec<String> {
     let document = roxmltree::Document::parse(primary).unwrap();
     let found = document.descendants().filter_map(|it| it.attribute("href"));
     found.map(str::to_owned).collect()

@@ -1,8 +1,5 @@
 //! Remote and virtual registries in front of a repository in createrepo's shape.
 
-use std::time::Duration;
-
-use platform_openpgp::SigningKey;
 use registry_testkit::harness::archive::gzip;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
@@ -225,39 +222,5 @@ async fn a_virtual_registry_lists_the_advisories_of_its_packages() {
         r#"<package name="tool" epoch="0" version="0.9" release="1.el9" arch="x86_64">"#,
     ] {
         assert!(ours.contains(expected), "{expected} in {ours}");
-    }
-}
-
-#[tokio::test]
-async fn a_backdated_version_waits_for_the_minimum_age() {
-    let (h, clock) = Harness::start_with_manual_clock(crate::registry_systems::ALL).await;
-    let (upstream, now) = (
-        StaticUpstream::start().await,
-        h.forge.forge.db.now().seconds(),
-    );
-    let key = SigningKey::generate("Upstream", now).unwrap();
-    let serve = |names: &[&str]| {
-        let entries = String::from_iter(names.iter().map(|it| entry(it, "a.rpm", &sha256(it))));
-        // All entries claim to be very old.
-        let entries = entries.replace("1700000000", "1");
-        let primary = format!("<metadata xmlns:rpm=\"x\">{entries}</metadata>");
-        let repomd = serve_lists(&upstream, &[("primary", primary)]);
-        let signature = key.sign(repomd.as_bytes(), now).unwrap();
-        upstream.put(&format!("{REPOMD}.asc"), signature);
-        upstream.put(REPOMD, repomd);
-    };
-    let rules = VirtualSettings {
-        minimum_age_hours: 2,
-        ..VirtualSettings::default()
-    };
-    let key_text = key.public_text().unwrap();
-    (h.virtual_registry_with_key("rpm", &upstream.url, &key_text, rules)).await;
-    let group = format!("{ALL}/9/os");
-    for (published, count) in [(1, 1), (2, 1), (2, 2)] {
-        serve(&["old", "new"][..published]);
-        let listed = locations(&list(&h, &group, "primary").await);
-        assert_eq!(listed.len(), count, "{listed:?}");
-        h.forge.run_jobs().await;
-        clock.advance(Duration::from_secs(3 * 3600));
     }
 }
