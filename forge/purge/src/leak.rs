@@ -9,7 +9,7 @@ use domain::lfs::{LfsObject, POINTER_BYTES, parse_pointer};
 use domain::limits::LFS_BATCH;
 use git_id::{HashKind, ObjectId, RefName};
 use git_pack::{Draft, Kind, Objects, ReadError};
-use git_services::{DiffOptions, Mode, diff_trees};
+use git_services::{FileChange, Mode, Side, select_changes};
 use git_store::{Reach, Selection, View};
 use platform_db::{Db, DbError, Statement};
 use platform_jobs::JobError;
@@ -125,31 +125,26 @@ pub(crate) fn pointer_id(hash: HashKind, object: &LfsObject) -> Option<ObjectId>
     blob_id(hash, object.pointer().into())
 }
 
-/// Returns the files of a commit that none of its parents has at that path.
+/// Returns the wanted files of a commit that none of its parents has at that path.
 pub(crate) fn added_files(
     objects: &Objects,
     commit: &ObjectId,
+    is_wanted: &dyn Fn(&ObjectId) -> bool,
     cancel: &AtomicBool,
 ) -> Result<BTreeMap<Vec<u8>, ObjectId>, ReadError> {
     let Some(commit) = objects.commit(commit)? else {
         return Ok(BTreeMap::new());
     };
-    let options = DiffOptions {
-        renames: false,
-        ..DiffOptions::default()
-    };
     let added_since = |parent: Option<&ObjectId>| {
         let parent = parent.map(|id| objects.commit(id)).transpose()?.flatten();
         let before = parent.map(|parent| parent.tree);
-        let changes = diff_trees(
-            objects,
-            before.as_ref(),
-            Some(&commit.tree),
-            &options,
-            cancel,
-        )?;
-        let changes = changes.into_iter().filter(|it| !it.is_same_content());
-        let files = changes.filter_map(|it| it.after.filter(|side| side.mode != Mode::Submodule));
+        let is_added = |it: &FileChange| {
+            let is_file = |side: &Side| side.mode != Mode::Submodule && is_wanted(&side.id);
+            !it.is_same_content() && it.after.as_ref().is_some_and(is_file)
+        };
+        let (before, after) = (before.as_ref(), Some(&commit.tree));
+        let changes = select_changes(objects, before, after, usize::MAX, cancel, &is_added)?;
+        let files = changes.into_iter().filter_map(|it| it.after);
         Ok::<_, ReadError>(BTreeMap::from_iter(files.map(|side| (side.path, side.id))))
     };
     let mut added = added_since(commit.parents.first())?;
@@ -248,7 +243,12 @@ impl PurgeModule {
         let added = view.run(move |services| {
             let mut files = Vec::new();
             for commit in &commits {
-                files.extend(added_files(services.objects, commit, services.cancel)?);
+                files.extend(added_files(
+                    services.objects,
+                    commit,
+                    &|_| true,
+                    services.cancel,
+                )?);
             }
             Ok(files)
         });

@@ -169,6 +169,7 @@ fn find_blocked(
 fn locate(objects: &Objects, found: &[ObjectId], tips: &[ObjectId]) -> Result<String, ReadError> {
     let kind_of = |id: &ObjectId| Ok::<_, ReadError>(objects.header(id)?.map(|it| it.kind));
     let (mut open, mut seen) = (VecDeque::new(), HashSet::new());
+    let blocked: HashSet<ObjectId> = found.iter().copied().collect();
     for tip in tips {
         open.push_back(objects.peel(tip)?.unwrap_or(*tip));
     }
@@ -176,8 +177,17 @@ fn locate(objects: &Objects, found: &[ObjectId], tips: &[ObjectId]) -> Result<St
         if !seen.insert(id) || kind_of(&id)? != Some(Kind::Commit) {
             continue;
         }
-        let added = added_files(objects, &id, &AtomicBool::new(false))?;
-        if let Some((path, _)) = added.iter().find(|it| found.contains(it.1)) {
+        let added = match added_files(
+            objects,
+            &id,
+            &|it| blocked.contains(it),
+            &AtomicBool::new(false),
+        ) {
+            // The push is refused all the same.
+            Err(ReadError::TooLarge(_)) => break,
+            added => added?,
+        };
+        if let Some(path) = added.keys().next() {
             return Ok(format!(
                 "commit {id} (at {})",
                 String::from_utf8_lossy(path)

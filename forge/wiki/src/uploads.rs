@@ -1,6 +1,7 @@
 //! Keeping the pasted files that pages link to. A form, REST and git all change a wiki through a push.
 
 use std::collections::HashSet;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use domain::{AccountId, Unit};
@@ -8,7 +9,7 @@ use frontend_core::{AppState, SavedText};
 use frontend_ui::CrossLinks;
 use git_id::ObjectId;
 use git_pack::ReadError;
-use git_services::{DiffOptions, LogOptions, Services};
+use git_services::{LogOptions, Services, visit_changes};
 use git_store::{View, ViewError};
 use platform_db::Batch;
 use platform_jobs::{JobError, Progress, RefsPushed};
@@ -100,10 +101,6 @@ fn changed_pages(
     services: &dyn Services,
     commits: &[ObjectId],
 ) -> Result<Vec<ObjectId>, ReadError> {
-    let options = DiffOptions {
-        renames: false,
-        ..DiffOptions::default()
-    };
     let (objects, mut blobs) = (services.objects(), Vec::new());
     for id in commits {
         let Some(commit) = objects.commit(id)? else {
@@ -113,15 +110,19 @@ fn changed_pages(
             .parents
             .first()
             .map_or(Ok(None), |id| objects.commit(id))?;
-        for change in services.diff_trees(
-            parent.map(|it| it.tree).as_ref(),
-            Some(&commit.tree),
-            &options,
-        )? {
-            if title_of_file(&String::from_utf8_lossy(change.path())).is_some() {
-                blobs.extend(change.after.map(|it| it.id));
-            }
-        }
+        let (before, after) = (parent.map(|it| it.tree), Some(&commit.tree));
+        visit_changes(
+            objects,
+            before.as_ref(),
+            after,
+            services.cancel(),
+            &mut |change| {
+                if title_of_file(&String::from_utf8_lossy(change.path())).is_some() {
+                    blobs.extend(change.after.map(|it| it.id));
+                }
+                Ok(ControlFlow::Continue(()))
+            },
+        )?;
     }
     Ok(blobs)
 }

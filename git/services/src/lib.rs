@@ -49,7 +49,8 @@ pub use change::{
 pub use diff::{
     Algorithm, Change, DiffOptions, FileChange, FileDiff, Hunk, HunkLine, LineKind, LineOptions,
     PatchError, Side, Whitespace, diff_file, diff_text, diff_trees, diff_trees_with_cut,
-    rename_source, visit_changes, word_changes, write_binary_patch, write_hunk, write_patch,
+    rename_source, select_changes, visit_changes, word_changes, write_binary_patch, write_hunk,
+    write_patch,
 };
 pub use history::{
     Comparison, LastChange, LogOptions, LogPage, PathCommit, PathLogPage, compare, count,

@@ -15,6 +15,9 @@ pub const UNFOLDED_ENTRY_BYTES: usize = 200;
 /// The same for an archive: some two million files. A zip's directory is kept in memory until its end.
 pub const ARCHIVE_BYTES: usize = 512 << 20;
 
+/// What the list of changes of a scan or a check may hold, counted like [`UNFOLDED_BYTES`]: some two million files.
+pub const SCANNED_LIST_BYTES: usize = 512 << 20;
+
 /// The most bytes of changed paths that a complete comparison visits: over 400 for each path of two trees at
 /// [`git_pack::MAX_TREE_PATHS`]. Depth has no limit there, and the bytes can grow with its square.
 pub const VISITED_PATH_BYTES: u64 = 4 << 30;

@@ -12,7 +12,9 @@ use crate::blame::{BlameError, BlamedLines, blame};
 use crate::cache::{Cache, Cached, Key};
 use crate::cancel;
 use crate::change::{ChangeError, Integrated, Integration, integrate};
-use crate::diff::{DiffOptions, FileChange, FileDiff, LineOptions, diff_file, diff_trees};
+use crate::diff::{
+    DiffOptions, FileChange, FileDiff, LineOptions, diff_file, diff_trees, select_changes,
+};
 use crate::history::{
     Comparison, LastChange, LogOptions, LogPage, compare, count, last_changes, log, merge_bases,
 };
@@ -142,7 +144,7 @@ pub trait Services {
     ///
     /// # Errors
     ///
-    /// An object is missing or damaged, or nobody waits any more.
+    /// An object is missing or damaged, the work was cancelled, or the list would be incomplete.
     fn diff_trees(
         &self,
         before: Option<&ObjectId>,
@@ -150,6 +152,22 @@ pub trait Services {
         options: &DiffOptions,
     ) -> Result<Vec<FileChange>, ReadError> {
         diff_trees(self.objects(), before, after, options, self.cancel())
+    }
+
+    /// Lists the first changes, at any depth and without renames. See [`select_changes`].
+    ///
+    /// # Errors
+    ///
+    /// An object is missing or damaged, the work was cancelled, or the trees exceed a limit.
+    fn first_changes(
+        &self,
+        before: Option<&ObjectId>,
+        after: Option<&ObjectId>,
+        limit: usize,
+    ) -> Result<Vec<FileChange>, ReadError> {
+        select_changes(self.objects(), before, after, limit, self.cancel(), &|_| {
+            true
+        })
     }
 
     /// See [`blame`](fn@blame).

@@ -23,7 +23,7 @@ pub struct PathEntry {
 pub struct TreeListing {
     /// In the order of trees, each directory before what is in it.
     pub entries: Vec<PathEntry>,
-    /// Whether there are more than were asked for.
+    /// Whether a limit of number, size or depth left out entries.
     pub more: bool,
 }
 
@@ -117,7 +117,11 @@ pub fn list_tree(
             mode,
             id: entry.id,
         });
-        if recursive && mode == Mode::Directory && open.len() < TREE_DEPTH {
+        if recursive && mode == Mode::Directory {
+            if open.len() == TREE_DEPTH {
+                listing.more = true;
+                continue;
+            }
             cancel::check(cancel)?;
             path.push(b'/');
             open.push((path, expect_tree(objects, &entry.id)?.into_iter()));

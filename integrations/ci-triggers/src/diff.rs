@@ -3,7 +3,7 @@
 use ci_workflow::filter::Filter;
 use git_id::ObjectId;
 use git_pack::ReadError;
-use git_services::{DiffOptions, LogOptions, Services};
+use git_services::{LogOptions, Services};
 use git_store::{View, ViewError};
 
 use crate::limits::{DIFF_COMMITS, DIFF_FILES, DIFF_TIMEOUT};
@@ -45,7 +45,9 @@ impl Diff {
             ))
         });
         match read.await {
-            Err(ViewError::TimedOut | ViewError::Read(_)) => Ok(Vec::new()),
+            Err(ViewError::TimedOut | ViewError::TooLarge(_) | ViewError::Read(_)) => {
+                Ok(Vec::new())
+            }
             result => result,
         }
     }
@@ -83,11 +85,8 @@ impl Diff {
             }
         };
         let before = start.map(commit).transpose()?.map(|commit| commit.tree);
-        let options = DiffOptions {
-            renames: false,
-            ..DiffOptions::default()
-        };
-        let changes = services.diff_trees(before.as_ref(), Some(&commit(tip)?.tree), &options)?;
+        let changes =
+            services.first_changes(before.as_ref(), Some(&commit(tip)?.tree), DIFF_FILES + 1)?;
         let paths = changes
             .iter()
             .map(|change| String::from_utf8_lossy(change.path()).into_owned());

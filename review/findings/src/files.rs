@@ -104,7 +104,7 @@ pub fn walk_changes(
     let objects = services.objects();
     let before = base.map(|base| tree_of(objects, &base)).transpose()?;
     let after = tree_of(objects, &commit)?;
-    let changes = services.diff_trees(before.as_ref(), Some(&after), &DiffOptions::default())?;
+    let changes = services.diff_trees(before.as_ref(), Some(&after), &DiffOptions::for_scan())?;
     let (mut walk, mut files, mut bytes) = (FileWalk::default(), 0, 0);
     for change in changes {
         if services.cancel().load(Ordering::Relaxed) {

@@ -152,6 +152,7 @@ impl<'a> Run<'a> {
             (Some(ViewError::TimedOut), _) => {
                 ("The scan exceeded its time limit.".to_owned(), false)
             }
+            (Some(ViewError::TooLarge(limit)), _) => (limit.to_string(), false),
             (Some(error), _) => (public_message(error), true),
             (_, Some(error)) => (public_message(error), true),
             _ => (error.to_string(), true),

@@ -218,7 +218,11 @@ fn last_landed(
     };
     let changed = |from: ObjectId, to: ObjectId| {
         let (from, to) = (tree(objects, from)?, tree(objects, to)?);
-        let changes = services.diff_trees(Some(&from), Some(&to), &options)?;
+        let changes = match services.diff_trees(Some(&from), Some(&to), &options) {
+            // Without paths a commit does not count as landed, so it stays in the message.
+            Err(ReadError::TooLarge(_)) => Vec::new(),
+            changes => changes?,
+        };
         Ok::<HashSet<_>, ReadError>(changes.iter().map(|it| it.path().to_vec()).collect())
     };
     for &commit in commits.iter().rev().skip(1) {

@@ -1,11 +1,13 @@
 //! Comparing a head with its base: merge base, counts and conflicts.
 
+use std::ops::ControlFlow;
+
 use frontend_content::decode_path;
 use git_id::ObjectId;
 use git_pack::{Commit, Draft, ReadError, Signature};
 use git_services::{
     ChangeError, ConflictStyle, DiffOptions, FileChange, LineOptions, MergeOptions, Services,
-    merge_commits,
+    diff_trees_with_cut, merge_commits, visit_changes,
 };
 use serde::{Deserialize, Serialize};
 
@@ -183,8 +185,21 @@ impl Analysis {
     }
 
     fn count(&mut self, services: &dyn Services) -> Result<(), ReadError> {
-        let changes = self.changes(services)?;
-        self.changed_files = changes.len();
+        let (objects, cancel) = (services.objects(), services.cancel());
+        let [before, after] = self.trees(services)?;
+        let (before, after, options) = (Some(&before), Some(&after), DiffOptions::default());
+        // The page of the files says that they are cut.
+        let (changes, is_cut) = diff_trees_with_cut(objects, before, after, &options, cancel)?;
+        self.changed_files = if is_cut { 0 } else { changes.len() };
+        if is_cut {
+            let counted = visit_changes(objects, before, after, cancel, &mut |_| {
+                self.changed_files += 1;
+                Ok(ControlFlow::Continue(()))
+            });
+            if !matches!(counted, Err(ReadError::TooLarge(_))) {
+                counted?;
+            }
+        }
         for change in changes.iter().take(COUNTED_FILES) {
             let diff = services.diff_file(change, &counts_only())?;
             self.additions += u64::from(diff.added);
@@ -193,13 +208,17 @@ impl Analysis {
         Ok(())
     }
 
-    /// Lists the changed files, without reading their lines.
+    fn trees(&self, services: &dyn Services) -> Result<[ObjectId; 2], ReadError> {
+        let tree = |id: &ObjectId| read_commit(services, id).map(|commit| commit.tree);
+        Ok([tree(&self.merge_base)?, tree(&self.head)?])
+    }
+
+    /// Lists all changed files, without reading their lines. It fails with [`ReadError::TooLarge`] rather than omit one.
     pub fn changes(&self, services: &dyn Services) -> Result<Vec<FileChange>, ReadError> {
         if self.purged_head.is_some() {
             return Ok(Vec::new());
         }
-        let before = read_commit(services, &self.merge_base)?.tree;
-        let after = read_commit(services, &self.head)?.tree;
+        let [before, after] = self.trees(services)?;
         services.diff_trees(Some(&before), Some(&after), &DiffOptions::default())
     }
 

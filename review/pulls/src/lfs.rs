@@ -1,6 +1,7 @@
 //! Copying the LFS objects of every commit of a pull request from its fork to the base repository.
 
 use std::collections::HashSet;
+use std::ops::ControlFlow;
 
 use domain::lfs::{LfsObject, parse_pointer};
 use domain::permissions::Flow;
@@ -8,7 +9,7 @@ use domain::{DbError, Repository, RepositoryKey};
 use frontend_content::read_blob;
 use git_id::ObjectId;
 use git_pack::ReadError;
-use git_services::{DiffOptions, Services};
+use git_services::{Services, visit_changes};
 use git_store::View;
 use platform_db::{Batch, SqlBuilder, sql};
 use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
@@ -165,22 +166,22 @@ fn find_pointers(
     commits.retain(|id| Some(*id) > after);
     commits.sort_unstable();
     let last = (commits.len() > LFS_COMMITS_PER_RUN).then(|| commits[LFS_COMMITS_PER_RUN - 1]);
-    let options = DiffOptions {
-        renames: false,
-        ..DiffOptions::default()
-    };
     let (mut seen, mut found) = (HashSet::new(), Vec::new());
     for id in commits.iter().take(LFS_COMMITS_PER_RUN) {
         let commit = read_commit(services, id)?;
         let parent = commit.parents.first().map(|id| read_commit(services, id));
         let before = parent.transpose()?.map(|parent| parent.tree);
-        let changes = services.diff_trees(before.as_ref(), Some(&commit.tree), &options)?;
-        for file in changes.into_iter().filter_map(|change| change.after) {
-            if file.mode.is_file() && seen.insert(file.id) {
+        let (before, after) = (before.as_ref(), Some(&commit.tree));
+        visit_changes(objects, before, after, services.cancel(), &mut |change| {
+            if let Some(file) = change.after
+                && file.mode.is_file()
+                && seen.insert(file.id)
+            {
                 let content = read_blob(objects, &file.id, LFS_POINTER_BYTES)?;
                 found.extend(content.and_then(|it| parse_pointer(&it)));
             }
-        }
+            Ok(ControlFlow::Continue(()))
+        })?;
     }
     Ok((found, last))
 }

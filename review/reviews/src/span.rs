@@ -3,7 +3,8 @@
 use git_id::ObjectId;
 use git_pack::{Draft, ReadError};
 use git_services::{
-    ChangeError, ConflictStyle, DiffOptions, FileChange, MergeOptions, Services, merge_trees,
+    ChangeError, ConflictStyle, DiffOptions, FileChange, MergeOptions, Services,
+    diff_trees_with_cut, merge_trees,
 };
 
 use crate::Span;
@@ -16,12 +17,21 @@ pub fn tree_of(services: &dyn Services, id: ObjectId) -> Result<ObjectId, ReadEr
         .tree)
 }
 
+/// Lists the files that the page of a diff shows, which says when it is cut. No check may rely on it being complete.
 pub(crate) fn changed_files(
     services: &dyn Services,
     span: Span,
 ) -> Result<Vec<FileChange>, ReadError> {
     let (before, after) = (tree_of(services, span.base)?, tree_of(services, span.head)?);
-    services.diff_trees(Some(&before), Some(&after), &DiffOptions::default())
+    let (objects, options) = (services.objects(), DiffOptions::default());
+    let listed = diff_trees_with_cut(
+        objects,
+        Some(&before),
+        Some(&after),
+        &options,
+        services.cancel(),
+    );
+    Ok(listed?.0)
 }
 
 /// Reviewed changes, applied to a later merge base.

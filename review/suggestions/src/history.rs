@@ -6,7 +6,7 @@ use domain::{AccountId, Repository};
 use frontend_content::{SizedCache, Weight, decode_path, sized_cache};
 use git_id::ObjectId;
 use git_pack::ReadError;
-use git_services::{DiffOptions, LogOptions, Services, diff_trees};
+use git_services::{LogOptions, Services};
 use git_store::View;
 use platform_db::{Statement, sql};
 use review_pulls::{Pull, PullError};
@@ -62,21 +62,13 @@ pub(crate) fn changed_paths(
                 .map(|commit| commit.map(|commit| commit.tree))
         };
         let (old, new) = (before.map(tree).transpose()?.flatten(), tree(after)?);
-        let options = DiffOptions {
-            renames: false,
-            ..DiffOptions::default()
+        let changes = match services.first_changes(old.as_ref(), new.as_ref(), PATHS) {
+            Err(ReadError::TooLarge(_)) => Vec::new(),
+            changes => changes?,
         };
-        let changes = diff_trees(
-            objects,
-            old.as_ref(),
-            new.as_ref(),
-            &options,
-            services.cancel(),
-        )?;
         Ok(Arc::new(Paths(
             changes
                 .iter()
-                .take(PATHS)
                 .map(|change| decode_path(change.path()))
                 .collect(),
         )))

@@ -40,7 +40,7 @@ pub(crate) fn changes(
         .map(|base| tree_of(services.objects(), &base))
         .transpose()?;
     let after = tree_of(services.objects(), &target.commit)?;
-    services.diff_trees(before.as_ref(), Some(&after), &DiffOptions::default())
+    services.diff_trees(before.as_ref(), Some(&after), &DiffOptions::for_scan())
 }
 
 /// Returns the directory below which the most absolute paths are in a tree, with a final slash. One answer

@@ -76,8 +76,8 @@ fn is_usable(scan: &Scan, version: &str) -> bool {
         && scan.names_all_failures()
 }
 
-/// Lists the paths and ids of a commit's source files, or nothing if it was pruned. Workflows are left out, because one
-/// finding can stand for several of them.
+/// Lists the paths and ids of a commit's source files, or nothing if it was pruned or is too large. Workflows are left out,
+/// because one finding can stand for several of them.
 fn source_files(
     services: &dyn Services,
     commit: ObjectId,
@@ -85,7 +85,10 @@ fn source_files(
     let Some(commit) = services.objects().commit(&commit)? else {
         return Ok(HashSet::new());
     };
-    let changes = services.diff_trees(None, Some(&commit.tree), &DiffOptions::default())?;
+    let changes = match services.diff_trees(None, Some(&commit.tree), &DiffOptions::default()) {
+        Err(ReadError::TooLarge(_)) => Vec::new(),
+        changes => changes?,
+    };
     let files = changes.into_iter().filter_map(|change| {
         let file = change.after.filter(|it| it.mode.is_file())?;
         let path = str::from_utf8(&file.path).ok()?;

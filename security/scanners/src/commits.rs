@@ -1,12 +1,14 @@
 //! Finding the secrets that commits add. All functions block.
 
 use std::collections::{BTreeMap, HashSet};
+use std::hash::{BuildHasher, RandomState};
+use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use frontend_content::decode_path;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
-use git_services::{DiffOptions, FileChange, Side, diff_trees};
+use git_services::{FileChange, Side, visit_changes};
 use review_findings::limits::FINDINGS_PER_REPORT;
 use scan_core::{Finding, Severity, SkipReason, Skipped, TextFile};
 use scan_secrets::CustomRules;
@@ -104,6 +106,35 @@ fn missing(id: ObjectId) -> ReadError {
     ReadError::Missing { id, referrer: None }
 }
 
+/// The changes in which secrets are searched.
+enum Changes<'a> {
+    Listed(&'a [FileChange]),
+    /// Those between the trees of a commit's parents and its own. They are streamed, so their number needs no memory.
+    Trees {
+        before: &'a [ObjectId],
+        after: ObjectId,
+        /// For a merge, the hashes of the paths that differ from every parent.
+        shared: Option<HashSet<u64>>,
+    },
+}
+
+/// One side of a change.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Version {
+    Old,
+    New,
+}
+
+impl Version {
+    /// Returns this side. Content that stayed the same has no new one.
+    fn of(self, change: &FileChange) -> Option<&Side> {
+        match self {
+            Self::Old => change.before.as_ref(),
+            Self::New => change.after.as_ref().filter(|_| !change.is_same_content()),
+        }
+    }
+}
+
 /// A scan in progress.
 pub(crate) struct CommitScan<'a> {
     objects: &'a Objects,
@@ -112,8 +143,10 @@ pub(crate) struct CommitScan<'a> {
     limits: Limits,
     is_push: bool,
     bytes: u64,
-    /// The blobs without secrets, which are not read again. Some rules depend on the path.
-    clean: HashSet<(ObjectId, Vec<u8>)>,
+    /// The blobs without secrets, which are not read again. Some rules depend on the path, so each has its hash.
+    clean: HashSet<(ObjectId, u64)>,
+    /// Hashes paths with a random key, so that a pusher cannot make two collide.
+    hasher: RandomState,
     /// The hashes of the secrets in all files that were added or changed.
     seen: HashSet<u64>,
     /// The hashes of the secrets that are not reported.
@@ -136,6 +169,7 @@ impl<'a> CommitScan<'a> {
             is_push: false,
             bytes: 0,
             clean: HashSet::new(),
+            hasher: RandomState::new(),
             seen: HashSet::new(),
             ignored: HashSet::new(),
             outcome: Outcome::default(),
@@ -181,9 +215,6 @@ impl<'a> CommitScan<'a> {
                 rest.retain(|id| !reached.contains(id));
                 break;
             }
-            if self.clean.len() > CLEAN_BLOBS {
-                self.clean.clear();
-            }
             self.commit(*commit, parents)?;
         }
         self.outcome.rest = rest;
@@ -196,102 +227,196 @@ impl<'a> CommitScan<'a> {
         commit: ObjectId,
         parents: &[ObjectId],
     ) -> Result<(), ReadError> {
-        let (objects, cancel) = (self.objects, self.cancel);
+        let objects = self.objects;
         let tree = |id: &ObjectId| {
             objects
                 .commit(id)?
                 .map(|it| it.tree)
                 .ok_or_else(|| missing(*id))
         };
-        let options = DiffOptions {
-            renames: false,
-            ..DiffOptions::default()
+        let after = tree(&commit)?;
+        let before = parents.iter().map(tree).collect::<Result<Vec<_>, _>>()?;
+        let mut changes = Changes::Trees {
+            before: &before,
+            after,
+            shared: None,
         };
-        let (after, mut changes) = (tree(&commit)?, Vec::<FileChange>::new());
-        for index in 0..parents.len().max(1) {
-            let before = parents.get(index).map(tree).transpose()?;
-            let mut other = diff_trees(objects, before.as_ref(), Some(&after), &options, cancel)?;
-            if !self.spend(PATH_COST * (other.len() as u64 + 1))? {
-                return Ok(());
+        self.spend(PATH_COST * before.len().max(1) as u64)?;
+        let searched =
+            (self.find_shared(&mut changes)).and_then(|()| self.search(commit, &changes));
+        match searched {
+            Err(ReadError::TooLarge(_)) => {
+                self.outcome.is_cut = true;
+                Ok(())
             }
-            if index > 0 {
-                retain_shared(&mut changes, &other);
-                retain_shared(&mut other, &changes);
-            }
-            changes.extend(other);
+            searched => searched,
         }
-        self.changes(commit, &changes)
     }
 
-    /// Reports the secrets that are in the new side of a change and in the old side of none, so that moving
-    /// a secret does not add it.
+    /// Scans listed changes.
     pub(crate) fn changes(
         &mut self,
         commit: ObjectId,
         changes: &[FileChange],
     ) -> Result<(), ReadError> {
-        let (mut earlier, mut paths) = (None, HashSet::new());
-        let sides = changes.iter().filter(|it| !it.is_same_content());
-        for side in sides
-            .filter_map(|it| it.after.as_ref())
-            .filter(|it| paths.insert(&it.path))
-        {
-            let Some(file) = self.read(side)? else {
-                continue;
-            };
-            let mut secrets = self
-                .rules
-                .find(&file, self.cancel)
-                .ok_or(ReadError::Cancelled)?;
-            if secrets.is_empty() {
-                self.clean.insert((side.id, side.path.clone()));
-                continue;
-            }
-            if !self.is_push {
-                self.seen.extend(secrets.hashes());
-            }
-            let known = match earlier.take() {
-                Some(known) => known,
-                None => self.earlier_secrets(changes)?,
-            };
-            if self.outcome.is_cut {
-                break;
-            }
-            secrets.remove(earlier.insert(known));
-            secrets.remove(&self.ignored);
-            for finding in secrets.into_findings() {
-                // Placing a finding reads the lines above it.
-                self.bytes += u64::from(finding.line);
-                if finding.severity >= self.least_severity() {
-                    self.outcome.secrets.push((finding, commit));
-                }
-            }
+        self.search(commit, &Changes::Listed(changes))
+    }
+
+    /// Limits the changes of a merge to the paths that differ from every parent.
+    fn find_shared(&mut self, changes: &mut Changes<'_>) -> Result<(), ReadError> {
+        let Changes::Trees {
+            before,
+            after,
+            shared,
+        } = changes
+        else {
+            return Ok(());
+        };
+        let (objects, cancel, is_merge) = (self.objects, self.cancel, before.len() > 1);
+        for parent in before.iter().filter(|_| is_merge) {
+            let mut paths = HashSet::new();
+            visit_changes(
+                objects,
+                Some(parent),
+                Some(&*after),
+                cancel,
+                &mut |change| {
+                    let path = self.hasher.hash_one(change.path());
+                    if shared.as_ref().is_none_or(|it| it.contains(&path)) {
+                        paths.insert(path);
+                    }
+                    self.spend(PATH_COST)?;
+                    Ok(self.flow())
+                },
+            )?;
+            *shared = Some(paths);
         }
         Ok(())
     }
 
-    fn earlier_secrets(&mut self, changes: &[FileChange]) -> Result<HashSet<u64>, ReadError> {
-        let mut hashes = HashSet::new();
-        for side in changes.iter().filter_map(|it| it.before.as_ref()) {
-            let Some(file) = self.read(side)? else {
-                continue;
-            };
-            let secrets = self
-                .rules
-                .find(&file, self.cancel)
-                .ok_or(ReadError::Cancelled)?;
-            if secrets.is_empty() {
-                self.clean.insert((side.id, side.path.clone()));
+    /// Calls `visit` for the new or the old version of each change, until the scan is cut.
+    fn visit(
+        &mut self,
+        changes: &Changes<'_>,
+        version: Version,
+        visit: &mut dyn FnMut(&mut Self, &Side) -> Result<(), ReadError>,
+    ) -> Result<(), ReadError> {
+        let (before, after, shared) = match changes {
+            Changes::Listed(changes) => {
+                let mut sides = changes.iter().filter_map(|it| version.of(it));
+                return sides.try_for_each(|side| visit(self, side));
             }
-            hashes.extend(secrets.hashes());
+            Changes::Trees {
+                before,
+                after,
+                shared,
+            } => (*before, after, shared.as_ref()),
+        };
+        let parents = match version {
+            Version::Old => before.len(),
+            Version::New if shared.is_some_and(HashSet::is_empty) => 0,
+            // What differs from every parent differs from the first.
+            Version::New => 1,
+        };
+        let (objects, cancel) = (self.objects, self.cancel);
+        for index in 0..parents {
+            visit_changes(
+                objects,
+                before.get(index),
+                Some(after),
+                cancel,
+                &mut |change| {
+                    if version == Version::New && shared.is_none() {
+                        self.spend(PATH_COST)?;
+                    }
+                    let is_included = change.after.is_none()
+                        || shared
+                            .is_none_or(|it| it.contains(&self.hasher.hash_one(change.path())));
+                    if is_included && let Some(side) = version.of(&change) {
+                        visit(self, side)?;
+                    }
+                    Ok(self.flow())
+                },
+            )?;
         }
+        Ok(())
+    }
+
+    fn flow(&self) -> ControlFlow<()> {
+        match self.outcome.is_cut {
+            true => ControlFlow::Break(()),
+            false => ControlFlow::Continue(()),
+        }
+    }
+
+    /// Reports the secrets that are in the new side of a change and in the old side of none, so that moving
+    /// a secret does not add it.
+    fn search(&mut self, commit: ObjectId, changes: &Changes<'_>) -> Result<(), ReadError> {
+        let mut earlier = None;
+        self.visit(changes, Version::New, &mut |scan, side| {
+            let Some(file) = scan.read(side)? else {
+                return Ok(());
+            };
+            let secrets = scan.rules.find(&file, scan.cancel);
+            let mut secrets = secrets.ok_or(ReadError::Cancelled)?;
+            if secrets.is_empty() {
+                scan.remember_clean(side);
+                return Ok(());
+            }
+            if !scan.is_push {
+                scan.seen.extend(secrets.hashes());
+            }
+            let known = match earlier.take() {
+                Some(known) => known,
+                None => scan.earlier_secrets(changes)?,
+            };
+            if scan.outcome.is_cut {
+                return Ok(());
+            }
+            secrets.remove(earlier.insert(known));
+            secrets.remove(&scan.ignored);
+            for finding in secrets.into_findings() {
+                // Placing a finding reads the lines above it.
+                scan.bytes += u64::from(finding.line);
+                if finding.severity >= scan.least_severity() {
+                    scan.outcome.secrets.push((finding, commit));
+                }
+            }
+            Ok(())
+        })
+    }
+
+    fn earlier_secrets(&mut self, changes: &Changes<'_>) -> Result<HashSet<u64>, ReadError> {
+        let mut hashes = HashSet::new();
+        self.visit(changes, Version::Old, &mut |scan, side| {
+            if let Some(file) = scan.read(side)? {
+                let secrets = scan.rules.find(&file, scan.cancel);
+                let secrets = secrets.ok_or(ReadError::Cancelled)?;
+                if secrets.is_empty() {
+                    scan.remember_clean(side);
+                }
+                hashes.extend(secrets.hashes());
+            }
+            Ok(())
+        })?;
         Ok(hashes)
+    }
+
+    fn remember_clean(&mut self, side: &Side) {
+        if self.clean.len() >= CLEAN_BLOBS {
+            self.clean.clear();
+        }
+        self.clean.insert(self.key(side));
+    }
+
+    fn key(&self, side: &Side) -> (ObjectId, u64) {
+        (side.id, self.hasher.hash_one(&side.path))
     }
 
     /// Reads a file that may have secrets, if the limits allow it.
     fn read(&mut self, side: &Side) -> Result<Option<TextFile>, ReadError> {
         if self.outcome.is_cut
-            || self.clean.contains(&(side.id, side.path.clone()))
+            || self.clean.contains(&self.key(side))
             || self.rules.allows(&decode_path(&side.path))
         {
             return Ok(None);
@@ -303,7 +428,7 @@ impl<'a> CommitScan<'a> {
         Ok(read_side(self.objects, side)?
             .transpose()
             .unwrap_or_else(|skipped| {
-                self.clean.insert((side.id, side.path.clone()));
+                self.remember_clean(side);
                 if self.outcome.skipped.len() < SKIPPED_FILES {
                     self.outcome.skipped.insert(skipped.path.clone(), skipped);
                 }
@@ -321,10 +446,4 @@ impl<'a> CommitScan<'a> {
             self.bytes > self.limits.max_bytes || self.outcome.secrets.len() >= FINDINGS_PER_REPORT;
         Ok(!self.outcome.is_cut)
     }
-}
-
-/// Keeps the deletions, and the changes of the paths that the other list has too.
-fn retain_shared(changes: &mut Vec<FileChange>, other: &[FileChange]) {
-    let paths: HashSet<_> = other.iter().map(FileChange::path).collect();
-    changes.retain(|it| it.after.is_none() || paths.contains(it.path()));
 }

@@ -23,7 +23,10 @@ pub fn find_rename(
     else {
         return Ok(None);
     };
-    let changes = services.diff_trees(Some(&old.id), Some(&new.id), &DiffOptions::default())?;
+    let changes = match services.diff_trees(Some(&old.id), Some(&new.id), &DiffOptions::default()) {
+        Err(ReadError::TooLarge(_)) => return Ok(None),
+        changes => changes?,
+    };
     Ok(changes.into_iter().find_map(|change| {
         let is_rename = change.similarity.is_some() && decode_path(&change.before?.path) == path;
         change.after.filter(|_| is_rename)

@@ -194,7 +194,14 @@ impl Commit {
         if details.files || details.stat {
             let before = parent_tree(services, &parsed)?;
             let options = DiffOptions::default();
-            let changes = services.diff_trees(before.as_ref(), Some(&parsed.tree), &options)?;
+            let (before, after) = (before.as_ref(), Some(&parsed.tree));
+            let changes = match services.diff_trees(before, after, &options) {
+                // Only the first files are listed anyway, and one commit must not fail a list of commits.
+                Err(ReadError::TooLarge(_)) => {
+                    services.first_changes(before, after, MAX_LISTED_FILES)?
+                }
+                changes => changes?,
+            };
             let changes = &changes[..changes.len().min(MAX_LISTED_FILES)];
             if details.files {
                 commit.files = Some(changes.iter().map(AffectedFile::new).collect());

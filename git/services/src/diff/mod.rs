@@ -25,9 +25,9 @@ pub(crate) use lines::{line_changes, merge_changes, split_lines};
 pub(crate) use moves::{DirectoryMoves, Wanted, Why, split_path};
 pub use patch::{PatchError, write_binary_patch, write_hunk, write_patch};
 pub(crate) use renames::detect_wanted_renames;
-pub use trees::visit_changes;
+pub use trees::{select_changes, visit_changes};
 
-use crate::limits::{DIFF_BYTES, DIFF_LINES, LINE_BYTES};
+use crate::limits::{DIFF_BYTES, DIFF_LINES, LINE_BYTES, SCANNED_LIST_BYTES, UNFOLDED_BYTES};
 use crate::mode::Mode;
 
 /// How two trees are compared.
@@ -40,6 +40,8 @@ pub struct DiffOptions {
     /// With more files gone and new than the square of this, multiplied, only those that did not change are
     /// taken for renamed.
     pub rename_limit: usize,
+    /// The most that the list of changes may hold, counted like [`UNFOLDED_BYTES`].
+    pub list_bytes: usize,
     /// How files are compared.
     pub lines: LineOptions,
 }
@@ -60,6 +62,16 @@ pub struct LineOptions {
     pub most_bytes: usize,
 }
 
+impl DiffOptions {
+    /// Returns the defaults with the longer list that a scan or a check may need.
+    pub fn for_scan() -> Self {
+        Self {
+            list_bytes: SCANNED_LIST_BYTES,
+            ..Self::default()
+        }
+    }
+}
+
 impl Default for DiffOptions {
     /// Git's.
     fn default() -> Self {
@@ -67,6 +79,7 @@ impl Default for DiffOptions {
             renames: true,
             similarity: 50,
             rename_limit: 1000,
+            list_bytes: UNFOLDED_BYTES,
             lines: LineOptions::default(),
         }
     }
@@ -150,7 +163,7 @@ pub fn diff_trees(
     options: &DiffOptions,
     cancel: &AtomicBool,
 ) -> Result<Vec<FileChange>, ReadError> {
-    match trees::list_changes(objects, before, after, cancel)? {
+    match trees::list_changes(objects, before, after, options.list_bytes, cancel)? {
         (_, Some(limit)) => Err(limit.into()),
         (changes, None) if !options.renames => Ok(changes),
         (changes, None) => renames::detect_renames(objects, changes, options, cancel),
@@ -170,7 +183,8 @@ pub fn diff_trees_with_cut(
     options: &DiffOptions,
     cancel: &AtomicBool,
 ) -> Result<(Vec<FileChange>, bool), ReadError> {
-    let (mut changes, exceeded) = trees::list_changes(objects, before, after, cancel)?;
+    let (mut changes, exceeded) =
+        trees::list_changes(objects, before, after, options.list_bytes, cancel)?;
     if options.renames {
         changes = renames::detect_renames(objects, changes, options, cancel)?;
     }
@@ -189,7 +203,8 @@ pub fn rename_source(
     path: &[u8],
     cancel: &AtomicBool,
 ) -> Result<Option<Side>, ReadError> {
-    let (mut changes, _) = trees::list_changes(objects, Some(before), Some(after), cancel)?;
+    let (mut changes, _) =
+        trees::list_changes(objects, Some(before), Some(after), UNFOLDED_BYTES, cancel)?;
     changes.retain(|change| change.after.is_none() || change.path() == path);
     let options = DiffOptions::default();
     let changes = renames::detect_renames(objects, changes, &options, cancel)?;

@@ -12,7 +12,7 @@ use git_pack::{MAX_TREE_PATHS, Objects, ReadError, TreeEntry, TreeLimit};
 use super::{FileChange, Side};
 use crate::cancel;
 use crate::limits::{
-    DIFF_DEPTH, UNCHECKED_ENTRIES, UNFOLDED_BYTES, UNFOLDED_ENTRY_BYTES, VISITED_PATH_BYTES,
+    DIFF_DEPTH, SCANNED_LIST_BYTES, UNCHECKED_ENTRIES, UNFOLDED_ENTRY_BYTES, VISITED_PATH_BYTES,
 };
 use crate::mode::Mode;
 use crate::tree::{expect_tree, is_oversized};
@@ -85,18 +85,49 @@ pub fn visit_changes(
     Ok(())
 }
 
-/// Lists the changes that fit in [`UNFOLDED_BYTES`] and [`DIFF_DEPTH`], and returns the limit that left out others.
+/// Lists the first `limit` changes that `is_wanted` accepts, among all that [`visit_changes`] finds.
+///
+/// # Errors
+///
+/// As [`visit_changes`], and [`ReadError::TooLarge`] if the list exceeds [`SCANNED_LIST_BYTES`].
+pub fn select_changes(
+    objects: &Objects,
+    before: Option<&ObjectId>,
+    after: Option<&ObjectId>,
+    limit: usize,
+    cancel: &AtomicBool,
+    is_wanted: &dyn Fn(&FileChange) -> bool,
+) -> Result<Vec<FileChange>, ReadError> {
+    let (mut changes, mut bytes) = (Vec::new(), 0);
+    visit_changes(objects, before, after, cancel, &mut |change| {
+        if changes.len() < limit && is_wanted(&change) {
+            bytes += change.path().len() + UNFOLDED_ENTRY_BYTES;
+            if bytes > SCANNED_LIST_BYTES {
+                return Err(TreeLimit::Changes(changes.len()).into());
+            }
+            changes.push(change);
+        }
+        Ok(match changes.len() < limit {
+            true => ControlFlow::Continue(()),
+            false => ControlFlow::Break(()),
+        })
+    })?;
+    Ok(changes)
+}
+
+/// Lists the changes that fit in `max_bytes` and [`DIFF_DEPTH`], and returns the limit that left out others.
 pub(super) fn list_changes(
     objects: &Objects,
     before: Option<&ObjectId>,
     after: Option<&ObjectId>,
+    max_bytes: usize,
     cancel: &AtomicBool,
 ) -> Result<(Vec<FileChange>, Option<TreeLimit>), ReadError> {
     let (mut changes, mut bytes, mut exceeded) = (Vec::new(), 0, None);
     let walk = visit_changes(objects, before, after, cancel, &mut |change| {
         let path = change.path();
         bytes += path.len() + UNFOLDED_ENTRY_BYTES;
-        if bytes > UNFOLDED_BYTES {
+        if bytes > max_bytes {
             return Err(TreeLimit::Changes(changes.len()).into());
         }
         match path.iter().filter(|byte| **byte == b'/').count() < DIFF_DEPTH {

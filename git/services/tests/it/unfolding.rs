@@ -1,15 +1,15 @@
 //! Trees made to harm whoever walks over them: a few objects that stand for more paths than any memory holds, and
 //! directories in directories without end.
 
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 
 use git_id::ObjectId;
-use git_pack::Draft;
-use git_services::limits::UNCHECKED_ENTRIES;
+use git_pack::{Draft, MAX_TREE_PATHS, ReadError, TreeLimit};
+use git_services::limits::{DIFF_DEPTH, TREE_DEPTH, UNCHECKED_ENTRIES};
 use git_services::{
     ApplyError, ArchiveError, ArchiveOptions, ChangeError, ConflictStyle, DiffOptions, EditError,
     FileAction, FileEdit, Format, MergeOptions, SearchOptions, apply_patch, archive, diff_trees,
-    diff_trees_with_cut, edit_files, languages, list_tree, merge_trees, search,
+    diff_trees_with_cut, edit_files, languages, list_tree, merge_trees, search, visit_changes,
 };
 
 use crate::fixture::{NEVER, Repository};
@@ -96,6 +96,52 @@ fn assert_walks_stop(depth: usize, met: Range<usize>) {
 }
 
 #[test]
+fn a_comparison_is_complete_or_says_that_it_is_not() {
+    let repository = Repository::new();
+    let wide = nested(&repository, 3, 10, "a\n");
+    let oversized = nested(&repository, 8, 10, "a\n");
+    // A draft spares a process for each level.
+    let draft = Draft::new(&repository.objects(), BYTES);
+    let mut deep = wide;
+    for _ in 0..TREE_DEPTH {
+        let entry = [&b"40000 d\0"[..], deep.as_bytes()].concat();
+        deep = draft.make(git_pack::Kind::Tree, entry).unwrap();
+    }
+    let objects = draft.objects();
+    assert!(
+        list_tree(objects, &deep, true, usize::MAX, &NEVER)
+            .unwrap()
+            .more
+    );
+    let short = DiffOptions {
+        // Each of the paths has 158 bytes, and counts 200 more.
+        list_bytes: 10 * 358,
+        ..DiffOptions::default()
+    };
+    let (usual, paths) = (DiffOptions::default(), TreeLimit::Paths(MAX_TREE_PATHS));
+    for (tree, options, limit, files) in [
+        (wide, short, TreeLimit::Changes(10), Some(1000)),
+        (deep, usual, TreeLimit::Depth(DIFF_DEPTH), Some(1000)),
+        (oversized, usual, paths, None),
+    ] {
+        let is_over = |error| matches!(error, ReadError::TooLarge(it) if it == limit);
+        let listed = diff_trees(objects, None, Some(&tree), &options, &NEVER);
+        assert!(listed.is_err_and(is_over), "{limit}");
+        let cut = diff_trees_with_cut(objects, None, Some(&tree), &options, &NEVER);
+        assert!(cut.unwrap().1, "{limit}");
+        let mut count = 0;
+        let walk = visit_changes(objects, None, Some(&tree), &NEVER, &mut |_| {
+            count += 1;
+            Ok(ControlFlow::Continue(()))
+        });
+        match files {
+            Some(files) => assert_eq!((walk.is_ok(), count), (true, files)),
+            None => assert!(walk.is_err_and(is_over)),
+        }
+    }
+}
+
+#[test]
 fn an_archive_of_a_million_empty_directories_ends() {
     let repository = Repository::new();
     let mut inner = tree(&repository, "");
@@ -133,10 +179,6 @@ fn directories_are_followed_as_deep_as_a_thread_can() {
     let repository = Repository::new();
     let [base, ours, theirs] =
         ["a\n", "b\n", "c\n"].map(|content| nested(&repository, 600, 1, content));
-    let objects = repository.objects();
-    let options = DiffOptions::default();
-    let changes = diff_trees(&objects, Some(&base), Some(&ours), &options, &NEVER).unwrap();
-    assert!(changes.is_empty());
     let merged = merge(&repository, [&base, &ours, &theirs]);
     assert!(matches!(merged, Err(ChangeError::TooDeep { .. })));
     let [base, ours, theirs] =
@@ -172,9 +214,7 @@ fn nobody_waits_for_a_patch_that_fits_nowhere_near() {
     let applied = apply_patch(&draft, &tree, patch.as_bytes(), &cancelled);
     let is_cancelled = matches!(
         applied,
-        Err(ApplyError::Change(ChangeError::Read(
-            git_pack::ReadError::Cancelled
-        )))
+        Err(ApplyError::Change(ChangeError::Read(ReadError::Cancelled)))
     );
     assert!(is_cancelled);
 }

@@ -197,7 +197,11 @@ fn measure(
         ..DiffOptions::default()
     };
     let (mut files, mut bytes) = (Vec::new(), 0);
-    for change in services.diff_trees(before.as_ref(), Some(&after), &options)? {
+    let changes = match services.diff_trees(before.as_ref(), Some(&after), &options) {
+        Err(ReadError::TooLarge(_)) => return Ok(None),
+        changes => changes?,
+    };
+    for change in changes {
         for (sign, side) in [(-1, change.before), (1, change.after)] {
             let Some(side) = side.filter(|side| side.mode.is_file()) else {
                 continue;

@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use frontend_content::{BranchCommit, Verification, parent_tree};
 use git_id::ObjectId;
 use git_pack::ReadError;
-use git_services::{DiffOptions, FileChange, Services};
+use git_services::{FileChange, Services};
 use serde_json::json;
 
 use crate::limits::{COMMIT_LIST_BYTES, PUSHED_FILES};
@@ -31,13 +31,7 @@ pub(super) fn changed_files(
     after: Option<ObjectId>,
     limit: usize,
 ) -> Result<Vec<FileChange>, ReadError> {
-    let options = DiffOptions {
-        renames: false,
-        ..DiffOptions::default()
-    };
-    let mut changes = services.diff_trees(before.as_ref(), after.as_ref(), &options)?;
-    changes.truncate(limit);
-    Ok(changes)
+    services.first_changes(before.as_ref(), after.as_ref(), limit)
 }
 
 fn add_files(commit: &mut BranchCommit, changes: &[FileChange]) {

@@ -127,7 +127,13 @@ impl<'a> Versions<'a> {
                 continue;
             }
             let [old, new] = [commit, self.head].map(|it| tree_of(services.objects(), &it));
-            for change in services.diff_trees(Some(&old?), Some(&new?), &DiffOptions::default())? {
+            let changes =
+                match services.diff_trees(Some(&old?), Some(&new?), &DiffOptions::default()) {
+                    // The findings of a moved file then count as new.
+                    Err(ReadError::TooLarge(_)) => continue,
+                    changes => changes?,
+                };
+            for change in changes {
                 if let Some((old, new)) = change.before.zip(change.after)
                     && old.path != new.path
                 {

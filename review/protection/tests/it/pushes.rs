@@ -153,10 +153,10 @@ async fn files_and_history_are_checked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_protected_file_cannot_hide_behind_too_many_paths() {
+async fn a_protected_file_cannot_hide_behind_many_paths_or_levels() {
     let (project, _) = start().await;
     let rule =
-        json!({ "rule_name": "main", "enable_push": true, "protected_file_patterns": "zone" });
+        json!({ "rule_name": "main", "enable_push": true, "protected_file_patterns": "zone;d/**" });
     protect(&project, rule).await;
     // 65,536 long paths come before the protected one.
     let script = r#"blob=$(echo x | git hash-object -w --stdin); entry="100644 blob $blob"
@@ -170,6 +170,9 @@ async fn a_protected_file_cannot_hide_behind_too_many_paths() {
     let arguments = ["commit-tree", tree.trim(), "-p", "HEAD", "-m", "hide"];
     let refspec = format!("{}:main", project.git(&arguments).await);
     push(&project, "bob", &refspec, "zone").await;
+    let deep = format!("{}zone", "d/".repeat(300));
+    project.commit_here(&[(&deep, "x")]).await;
+    push(&project, "bob", MAIN, "d/d/d/").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

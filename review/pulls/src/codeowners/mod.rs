@@ -16,7 +16,7 @@ use domain::{AccountId, Repository, TeamId};
 use file::{File, Location};
 use frontend_content::decode_path;
 use git_id::ObjectId;
-use git_store::View;
+use git_store::{View, ViewError};
 use matching::match_paths;
 use parse::{Effect, Line, is_owner, role};
 use resolve::Owners;
@@ -53,6 +53,18 @@ pub struct OwnedFiles {
 }
 
 impl OwnedFiles {
+    /// Stands for changes that are too many or too deep to be matched with owners.
+    fn unlisted() -> Self {
+        let problem = "The changed files are too many or too deeply nested to find their owners; split the pull request.";
+        Self {
+            approvals: 1,
+            paths: vec!["(too many files to check)".to_owned()],
+            problem: Some(problem.to_owned()),
+            is_orphaned: true,
+            ..Self::default()
+        }
+    }
+
     /// Returns whether a user owns the files by name or by role.
     pub fn names(&self, user: AccountId) -> bool {
         self.users.contains(&user) || self.role_members.contains(&user)
@@ -234,7 +246,14 @@ impl Pulls {
                     BTreeSet::from_iter(sides.flatten().map(|side| decode_path(&side.path)));
                 match_paths(sections, &paths, services.cancel)
             });
-            let matches = matched.await?;
+            let matches = match matched.await {
+                // Any of the files may have an owner, so no approval suffices.
+                Err(ViewError::TooLarge(_)) => {
+                    all[index].push(OwnedFiles::unlisted());
+                    continue;
+                }
+                matches => matches?,
+            };
             let mut lines = Vec::from_iter(matches.iter().filter_map(|it| match &it.rule.effect {
                 Effect::Own(line) => Some(Arc::clone(line)),
                 Effect::Exclude | Effect::Block(_) => None,

@@ -33,7 +33,7 @@ pub(crate) fn changes(
     services.diff_trees(
         base.map(tree).transpose()?.as_ref(),
         Some(&tree(commit)?),
-        &DiffOptions::default(),
+        &DiffOptions::for_scan(),
     )
 }
 

@@ -1,13 +1,14 @@
 //! Searches the commits, tags and files of a repository or its wiki.
 
 use std::collections::HashSet;
+use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use domain::lfs::parse_pointer;
 use domain::{Failure, Repository, RepositoryKey};
 use git_id::ObjectId;
 use git_pack::{Kind, Objects, ReadError};
-use git_services::{DiffOptions, diff_trees};
+use git_services::visit_changes;
 use git_store::View;
 use platform_db::{Batch, Statement};
 use platform_jobs::{Job, JobError, Lane, Progress, RefsPushed};
@@ -113,22 +114,28 @@ impl Round<'_> {
         after: ObjectId,
         found: &mut Candidates,
     ) -> Result<(), ReadError> {
-        let options = DiffOptions {
-            renames: false,
-            ..DiffOptions::default()
-        };
-        let changes = diff_trees(
-            self.objects,
+        let (objects, cancel) = (self.objects, self.cancel);
+        let walk = visit_changes(
+            objects,
             before.as_ref(),
             Some(&after),
-            &options,
-            self.cancel,
-        )?;
-        for side in changes.into_iter().filter_map(|it| it.after) {
-            found.search(&side.path);
-            self.object(&side.id, found)?;
+            cancel,
+            &mut |change| {
+                if let Some(side) = change.after {
+                    found.search(&side.path);
+                    self.object(&side.id, found)?;
+                }
+                Ok(ControlFlow::Continue(()))
+            },
+        );
+        match walk {
+            // A retry would fail too, and keep the other commits from being searched.
+            Err(ReadError::TooLarge(error)) => {
+                tracing::warn!(tree = %after, %error, "a tree was searched for credentials only in part");
+                Ok(())
+            }
+            walk => walk,
         }
-        Ok(())
     }
 
     fn object(&mut self, id: &ObjectId, found: &mut Candidates) -> Result<(), ReadError> {

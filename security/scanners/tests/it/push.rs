@@ -116,6 +116,16 @@ async fn block_refuses_sure_secrets_unless_they_are_bypassed_or_dismissed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn block_refuses_a_secret_below_very_deep_directories() {
+    let harness = start().await;
+    set_mode(&harness, PushProtection::Block).await;
+    let deep = format!("{}a.py", "d/".repeat(300));
+    harness.commit_here(&[(&deep, &token(1))]).await;
+    let text = push(&harness, "project HEAD:main", false).await;
+    assert!(text.contains("found a secret"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn block_refuses_a_secret_that_the_server_would_store_in_lfs() {
     let harness = start().await;
     set_mode(&harness, PushProtection::Block).await;
