@@ -10,7 +10,7 @@ use frontend_core::permission::redirect_former_name;
 use frontend_core::routing::{ApiRouter, extension, get};
 use frontend_core::setup::RepositorySetups;
 use frontend_core::{AppState, Module, Overlay};
-use platform_jobs::ContentReaders;
+use platform_jobs::{ContentReaders, ReaderKind};
 use platform_resources::Work;
 use tower::ServiceExt;
 
@@ -90,7 +90,7 @@ pub(crate) fn measured(state: &Arc<AppState>, site: Router) -> Router {
             }
             Ok::<_, std::convert::Infallible>(response)
         }));
-        ContentReaders::track(work)
+        ContentReaders::track(ReaderKind::Request, work)
     };
     Router::new().fallback_service(tower::service_fn(serve))
 }

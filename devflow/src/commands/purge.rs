@@ -201,11 +201,25 @@ fn progress(purge: &Value) -> String {
             .iter()
             .map(|id| format!("node {id}")),
     );
+    causes.extend(items(&waiting["readers"]).iter().map(describe_reader));
     if purge["is_failing"] == true {
         causes.push("the last attempt failed".to_owned());
     }
-    match causes.is_empty() {
+    let line = match causes.is_empty() {
         true => text(&purge["status"]),
         false => format!("{} ({})", text(&purge["status"]), causes.join(", ")),
+    };
+    match waiting["advice"].is_string() {
+        true => format!("{line}\n  {}", text(&waiting["advice"])),
+        false => line,
     }
+}
+
+fn describe_reader(reader: &Value) -> String {
+    let host = match reader["host"].is_string() {
+        true => format!(" [{}]", text(&reader["host"])),
+        false => String::new(),
+    };
+    let [kind, frontend, since] = ["kind", "frontend_id", "since"].map(|it| text(&reader[it]));
+    format!("a {kind} on frontend {frontend}{host} since {since}")
 }

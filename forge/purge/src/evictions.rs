@@ -2,29 +2,31 @@
 //!
 //! Each frontend follows `content_purge_evictions`, and keeps its id and position in a file beside its caches. Without
 //! that file it starts from the beginning. It also reports the position in `content_purge_frontends`, by which a purge
-//! waits for it. There is no heartbeat: a frontend that stays silent during an eviction counts as stopped, and catches
+//! waits for it. There is no heartbeat between purges: a frontend that stays silent during an eviction counts as stopped, and catches
 //! up before it serves again.
 //!
-//! A frontend reports an eviction only when the requests and jobs have ended that could still read the content before it.
+//! With its position, a frontend reports the requests and jobs that have run since before an eviction, and keeps
+//! reporting until they have ended. They end with its process, so those of a stopped frontend do not count.
 
-use std::collections::VecDeque;
+use std::collections::HashSet;
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use git_id::HashKind;
 use git_store::error_chain;
-use platform_db::{Batch, Db, DbError, ReadPoint, scope, sql};
-use platform_jobs::{EarlierReaders, JobError};
+use platform_db::{Batch, Db, DbError, ReadPoint, SqlBuilder, ToValue, scope, sql};
+use platform_jobs::{JobError, Reader, ReaderHandle, ReaderKind};
 use runtime::{Timestamp, run_blocking};
 use serde::Deserialize;
+use storage_node_api::RepositoryId;
 
 use crate::PurgeModule;
 use crate::limits::{
-    EVICTION_POLL, FRONTEND_RENEWAL, FRONTEND_WAIT, PAGE_ROWS, PAGE_TARGETS, POLL_DELAYS,
-    READER_WAIT, STEP_PAUSE,
+    EVICTION_POLL, FRONTEND_HEARTBEAT, FRONTEND_RENEWAL, FRONTEND_WAIT, INSERTED_ROWS, PAGE_ROWS,
+    PAGE_TARGETS, POLL_DELAYS, STEP_PAUSE,
 };
-use crate::schema::{Purge, Stage, Target, parse};
+use crate::schema::{PurgeId, Target, parse};
 
 const TOPIC: &str = "content_purge_evictions";
 
@@ -35,52 +37,55 @@ const POSITION_FILE: &str = "purge-position";
 #[derive(Debug, Default)]
 pub(crate) struct Follower {
     id: i64,
+    /// The host and the process, by which an administrator finds this frontend.
+    host: String,
     position: u64,
-    /// The last position that was stored in the database, and when.
-    reported: Option<(u64, Timestamp)>,
-    /// The evictions that are done but not reported, the oldest first.
-    unsettled: VecDeque<Unsettled>,
+    /// The last report that was stored in the database, and when.
+    reported: Option<(Report, Timestamp)>,
+    /// The readers that may still store copies, the oldest first, each with the position before its eviction.
+    readers: Vec<(u64, ReaderHandle)>,
 }
 
-/// A page of evictions whose earlier readers may still store copies.
-#[derive(Debug)]
-struct Unsettled {
-    previous_position: u64,
-    readers: EarlierReaders,
-    /// The monotonic time at which the wait ends.
-    deadline: Duration,
+/// A frontend's position, and its oldest earlier reader of each repository.
+#[derive(Debug, PartialEq)]
+struct Report {
+    position: u64,
+    readers: Vec<(u64, Reader)>,
 }
 
 impl Follower {
-    /// Returns the position up to which no earlier reader is waited for.
-    fn settle(&mut self, now: Duration) -> u64 {
-        while let Some(oldest) = self.unsettled.front() {
-            if !oldest.readers.have_ended() {
-                if now < oldest.deadline {
-                    return oldest.previous_position;
-                }
-                tracing::warn!("a purge continues without a request or job that takes too long");
+    /// Forgets the readers that have ended, and returns what is to be reported.
+    fn refresh(&mut self) -> Report {
+        let (mut seen, mut readers) = (HashSet::new(), Vec::new());
+        self.readers.retain(|(position, handle)| {
+            let Some(reader) = handle.running() else {
+                return false;
+            };
+            if seen.insert(reader.repository) {
+                readers.push((*position, reader));
             }
-            self.unsettled.pop_front();
-        }
-        self.position
+            true
+        });
+        let position = self.position;
+        Report { position, readers }
     }
 }
 
-/// A row of `content_purge_frontends`.
+/// A frontend that a purge waits for: for a reader, or else for its eviction.
 #[derive(Debug, Deserialize)]
-pub(crate) struct FrontendRow {
-    position: u64,
-    last_seen: Timestamp,
+pub(crate) struct Awaited {
+    pub(crate) purge_id: PurgeId,
+    pub(crate) frontend_id: i64,
+    pub(crate) host: String,
+    pub(crate) kind: Option<ReaderKind>,
+    pub(crate) since: Option<Timestamp>,
 }
 
-impl FrontendRow {
-    /// Returns whether a purge still waits for it.
-    pub(crate) fn is_awaited(&self, purge: &Purge, now: Timestamp) -> bool {
-        purge.stage == Stage::Evicting
-            && self.position < purge.position
-            && now < self.last_seen.max(purge.since).plus(FRONTEND_WAIT)
-    }
+/// Returns the name of this host and the id of this process.
+fn describe_process() -> String {
+    let host = fs::read_to_string("/proc/sys/kernel/hostname");
+    let host = host.as_deref().map_or("unknown host", str::trim);
+    format!("{host}, process {}", std::process::id())
 }
 
 /// Adds the statement that makes frontends evict a target. A position is at least the time, so that positions also
@@ -98,9 +103,26 @@ pub(crate) fn publish(db: &Db, target: &Target, batch: &mut Batch) {
 }
 
 impl PurgeModule {
-    pub(crate) async fn frontends(&self) -> Result<Vec<FrontendRow>, DbError> {
-        let select = "SELECT position, last_seen FROM content_purge_frontends ORDER BY last_seen DESC LIMIT $1";
-        self.db.fetch_all(sql!(select, PAGE_ROWS)).await
+    /// Returns what some purges that are evicting wait for on running frontends.
+    pub(crate) async fn awaited(&self, purges: &[PurgeId]) -> Result<Vec<Awaited>, DbError> {
+        if purges.is_empty() {
+            return Ok(Vec::new());
+        }
+        let select = sql!(
+            "SELECT p.id AS purge_id, f.id AS frontend_id, f.host, r.kind, r.since FROM content_purges p \
+             JOIN content_purge_frontends f ON f.last_seen + $1 > $2 OR p.since + $1 > $2 \
+             LEFT JOIN content_purge_readers r ON r.frontend_id = f.id AND r.position < p.position \
+             AND (r.storage = '' OR EXISTS \
+             (SELECT 1 FROM content_purge_targets t WHERE t.purge_id = p.id AND t.storage = r.storage)) \
+             WHERE (f.position < p.position OR r.kind IS NOT NULL)",
+            FRONTEND_WAIT.as_secs() * 1000,
+            self.db.now()
+        );
+        let select = SqlBuilder::new(select)
+            .push_in("AND p.id", purges.iter().copied())
+            .push(sql!("ORDER BY r.since, f.id LIMIT $1", PAGE_ROWS))
+            .build();
+        self.db.fetch_all(select).await
     }
 
     /// Evicts what was purged while this frontend was not running. It must not serve if that fails.
@@ -113,6 +135,7 @@ impl PurgeModule {
             id.parse().ok().zip(position.parse().ok())
         });
         (follower.id, follower.position) = stored.unwrap_or_else(|| (self.db.new_id(), 0));
+        follower.host = describe_process();
         self.save(&follower).await;
         let evicted = Box::pin(self.evict_pending(&self.db, &mut follower)).await;
         evicted.map_err(|error| match error.downcast::<DbError>() {
@@ -131,7 +154,7 @@ impl PurgeModule {
         let (mut watch, mut polled) = (db.watch(TOPIC), clock.monotonic());
         let mut has_failed = false;
         loop {
-            let is_settled = self.follower.lock().await.unsettled.is_empty();
+            let is_settled = self.follower.lock().await.readers.is_empty();
             let is_woken = if is_settled {
                 watch.wait(EVICTION_POLL).await
             } else {
@@ -159,17 +182,18 @@ impl PurgeModule {
     /// Does this frontend's pending evictions, and gives its short jobs a moment to end, which saves a poll.
     pub(crate) async fn catch_up_patiently(&self) -> Result<(), JobError> {
         Box::pin(self.catch_up(&self.db)).await?;
-        let earlier: Vec<EarlierReaders> = {
+        let short_jobs: Vec<ReaderHandle> = {
             let follower = self.follower.lock().await;
-            let unsettled = follower.unsettled.iter();
-            unsettled.map(|it| it.readers.clone()).collect()
+            let mut handles = Vec::from_iter(follower.readers.iter().map(|it| it.1.clone()));
+            if handles.is_empty() {
+                return Ok(());
+            }
+            handles.retain(|it| it.running().is_some_and(|it| it.repository.is_none()));
+            handles
         };
-        if earlier.is_empty() {
-            return Ok(());
-        }
         let ended = async {
-            for readers in &earlier {
-                readers.wait_for_short_jobs().await;
+            for job in &short_jobs {
+                job.ended().await;
             }
         };
         tokio::select! {
@@ -187,65 +211,89 @@ impl PurgeModule {
             let select = sql!(select, follower.position, PAGE_TARGETS);
             let page: Vec<(String, String, u64)> = db.fetch_all(select).await?;
             let Some(last) = page.last().map(|it| it.2) else {
-                let age = match follower.unsettled.is_empty() {
+                let age = match follower.readers.is_empty() {
                     true => FRONTEND_RENEWAL,
-                    false => FRONTEND_WAIT / 5,
+                    false => FRONTEND_HEARTBEAT,
                 };
                 self.report(follower, age).await;
                 return Ok(());
             };
             let mut evicted = Vec::new();
             for (storage, hash, _) in page {
-                // It shows that this frontend is running, also if its evictions are slow or fail.
-                self.report(follower, FRONTEND_WAIT / 5).await;
                 let hash = HashKind::from_name(&hash).ok_or("unknown object format")?;
-                let storage = parse(&storage)?;
-                self.state.git.evict(storage, hash).await?;
-                evicted.push(storage);
-                let repository = self
-                    .state
-                    .forge
-                    .repositories
-                    .code_or_wiki_by_storage(storage)
-                    .await?;
-                if let Some(repository) = repository {
-                    for step in self.steps_for(&repository) {
-                        step.evict(&repository).await?;
+                let storage: RepositoryId = parse(&storage)?;
+                let mut eviction = Box::pin(self.evict(storage, hash));
+                loop {
+                    // It shows that this frontend is running, also if the eviction fails or waits for a repack.
+                    self.report(follower, FRONTEND_HEARTBEAT).await;
+                    tokio::select! {
+                        biased;
+                        result = &mut eviction => break result?,
+                        () = self.state.runtime.clock.sleep(FRONTEND_HEARTBEAT) => {}
                     }
                 }
+                evicted.push(storage);
             }
             self.state.forge.blobs.evict_purged().await?;
-            follower.unsettled.push_back(Unsettled {
-                previous_position: follower.position,
-                readers: self.state.git.cache.content_readers.take(&evicted),
-                deadline: self.state.runtime.clock.monotonic() + READER_WAIT,
-            });
-            follower.position = last;
+            let previous = std::mem::replace(&mut follower.position, last);
+            let readers = self.state.git.cache.content_readers.take(&evicted);
+            let readers = readers.into_iter().map(|handle| (previous, handle));
+            follower.readers.extend(readers);
             self.save(follower).await;
         }
     }
 
-    /// Stores the position if it has changed, or if the last report is older than `age`. The next poll repeats a failed
-    /// write, which must not keep a frontend from starting.
+    async fn evict(&self, storage: RepositoryId, hash: HashKind) -> Result<(), JobError> {
+        self.state.git.evict(storage, hash).await?;
+        let repositories = &self.state.forge.repositories;
+        if let Some(repository) = repositories.code_or_wiki_by_storage(storage).await? {
+            for step in self.steps_for(&repository) {
+                step.evict(&repository).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Stores the position and the readers if they have changed, or if the last report is older than `age`. The next poll
+    /// repeats a failed write, which must not keep a frontend from starting.
     async fn report(&self, follower: &mut Follower, age: Duration) {
-        let position = follower.settle(self.state.runtime.clock.monotonic());
-        let now = self.db.now();
-        if (follower.reported).is_some_and(|it| it.0 == position && now < it.1.plus(age)) {
+        let (report, id, now) = (follower.refresh(), follower.id, self.db.now());
+        let reported = follower.reported.as_ref();
+        if reported.is_some_and(|it| it.0 == report && now < it.1.plus(age)) {
             return;
         }
         // A frontend that starts without a quorum would wait for this write instead of serving reads.
         if scope::offline_age().is_some() {
             return;
         }
-        let upsert = "INSERT INTO content_purge_frontends (id, position, last_seen) VALUES ($1, $2, $3) \
-             ON CONFLICT (id) DO UPDATE SET position = excluded.position, last_seen = excluded.last_seen";
+        let upsert = "INSERT INTO content_purge_frontends (id, position, last_seen, host) VALUES ($1, $2, $3, $4) \
+             ON CONFLICT (id) DO UPDATE SET position = excluded.position, last_seen = excluded.last_seen, \
+             host = excluded.host";
         let expire = "DELETE FROM content_purge_frontends WHERE last_seen + $2 < $1";
-        let batch = vec![
-            sql!(upsert, follower.id, position, now),
+        let clear = "DELETE FROM content_purge_readers \
+             WHERE frontend_id = $1 OR frontend_id NOT IN (SELECT f.id FROM content_purge_frontends f)";
+        let mut batch = vec![
+            sql!(upsert, id, report.position, now, follower.host.as_str()),
             sql!(expire, now, FRONTEND_RENEWAL.as_secs() * 3000),
+            sql!(clear, id),
         ];
+        for readers in report.readers.chunks(INSERTED_ROWS) {
+            let rows = readers.iter().map(|(position, reader)| {
+                let storage = reader.repository.map(|it| it.to_string());
+                [
+                    id.to_value(),
+                    storage.unwrap_or_default().to_value(),
+                    position.to_value(),
+                    reader.kind.to_value(),
+                    reader.since.to_value(),
+                ]
+            });
+            let insert =
+                "INSERT INTO content_purge_readers (frontend_id, storage, position, kind, since)";
+            batch.push(SqlBuilder::new(sql!(insert)).push_values(rows).build());
+        }
         match self.db.execute(batch).await {
-            Ok(_) => follower.reported = Some((position, now)),
+            Ok(_) => follower.reported = Some((report, now)),
             Err(error) => tracing::debug!(%error, "cannot report the position among the purges"),
         }
     }

@@ -57,12 +57,22 @@ pub(crate) const EVICTION_POLL: Duration = Duration::from_secs(60);
 /// How long a frontend may be silent during an eviction before it counts as stopped.
 pub(crate) const FRONTEND_WAIT: Duration = Duration::from_secs(150);
 
+/// How often a frontend reports while it evicts, or has readers that a purge may wait for.
+pub(crate) const FRONTEND_HEARTBEAT: Duration = Duration::from_secs(30);
+
 /// How often the modules remove their copies, each time followed by an eviction and a wait for the work in progress. The
 /// second round removes what that work has stored meanwhile, and the third what has been made of such a copy.
 pub(crate) const REMOVAL_ROUNDS: u32 = 3;
 
-/// The longest wait of one round for a request or job. Without it, a slow client could keep content on the disks.
-pub(crate) const READER_WAIT: Duration = Duration::from_secs(30 * 60);
+/// How long a round waits for a request or job before it is repeated, by the number of earlier repetitions. A repetition
+/// also waits for newer readers, so the times grow until a busy repository's work fits into one.
+pub(crate) const READER_WAITS: [Duration; 5] = [
+    Duration::from_secs(60),
+    Duration::from_secs(10 * 60),
+    Duration::from_secs(3600),
+    Duration::from_secs(6 * 3600),
+    Duration::from_secs(24 * 3600),
+];
 
 /// The erasures of the whole site that begin at once within [`ERASURE_WINDOW`].
 pub(crate) const PROMPT_ERASURES: usize = 10;

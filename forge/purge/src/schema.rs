@@ -11,13 +11,16 @@ pub(crate) const SCHEMA: Schema = Schema {
 };
 
 /// * `content_purges`: `since` is the start of the stage, which is in the future if an erasure has to wait, `position` the
-///   last eviction that frontends must reach, and `checked` the last comparison of the waiting forks' refs.
+///   last eviction that frontends must reach, and `checked` the last comparison of the waiting forks' refs. `repeat_count`
+///   counts the rounds that were repeated for an overdue reader, and `erase_at` is the key of the erasure that runs meanwhile.
 /// * `content_purge_targets`: `refs_hash` identifies the refs at the last search, and `updated` is its end. `rounds` counts
 ///   the removals of copies since the objects were dropped.
 /// * `content_purge_objects`: see [`crate::objects`].
 /// * `content_purge_evictions`: the repositories that frontends must evict, in the order of `position`. A row outlives
 ///   its repository, because a frontend may be absent for any time.
 /// * `content_purge_frontends`: the last eviction that each frontend has done.
+/// * `content_purge_readers`: for each frontend and evicted repository, the oldest request or job that has run since
+///   before the eviction after `position`. `storage` is empty for short jobs, which count for every repository.
 /// * `content_purge_erasures`: the start times of recent and planned erasures.
 const TABLES: &str = "
 CREATE TABLE content_purges (
@@ -31,6 +34,8 @@ CREATE TABLE content_purges (
     is_failing BIGINT NOT NULL DEFAULT 0,
     position BIGINT NOT NULL DEFAULT 0,
     waiting_nodes TEXT NOT NULL DEFAULT '',
+    repeat_count BIGINT NOT NULL DEFAULT 0,
+    erase_at BIGINT,
     created BIGINT NOT NULL,
     since BIGINT NOT NULL,
     checked BIGINT NOT NULL,
@@ -67,7 +72,16 @@ CREATE INDEX content_purge_evictions_position ON content_purge_evictions (positi
 CREATE TABLE content_purge_frontends (
     id BIGINT NOT NULL PRIMARY KEY,
     position BIGINT NOT NULL,
-    last_seen BIGINT NOT NULL
+    last_seen BIGINT NOT NULL,
+    host TEXT NOT NULL
+);
+CREATE TABLE content_purge_readers (
+    frontend_id BIGINT NOT NULL,
+    storage TEXT NOT NULL,
+    position BIGINT NOT NULL,
+    kind TEXT NOT NULL,
+    since BIGINT NOT NULL,
+    PRIMARY KEY (frontend_id, storage)
 );
 CREATE TABLE content_purge_erasures (started BIGINT NOT NULL PRIMARY KEY)
 ";
@@ -131,6 +145,8 @@ pub(crate) struct Purge {
     /// Node ids, separated by spaces.
     pub(crate) waiting_nodes: String,
     pub(crate) waiting_targets: u64,
+    pub(crate) repeat_count: u32,
+    pub(crate) erase_at: Option<Timestamp>,
     pub(crate) created: Timestamp,
     pub(crate) since: Timestamp,
     pub(crate) checked: Timestamp,
@@ -143,6 +159,7 @@ impl Purge {
         let select = sql!(
             "SELECT p.id, p.repository_id, p.kind, p.stage, p.creator_id, u.name AS creator, p.domain, \
              p.is_blocking, p.is_failing, p.position, p.waiting_nodes, p.created, p.since, p.checked, p.finished, \
+             p.repeat_count, p.erase_at, \
              (SELECT count(*) FROM content_purge_targets t WHERE t.purge_id = p.id AND t.stage = 'waiting') \
              AS waiting_targets FROM content_purges p LEFT JOIN users u ON u.id = p.creator_id WHERE"
         );

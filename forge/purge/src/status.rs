@@ -1,15 +1,21 @@
 //! The status of purges, as the REST API and the pages show it.
 
-use domain::{Page, Repository, RepositoryKey, Slice, Viewer};
+use std::collections::HashSet;
+
+use domain::permissions::authorize_administration;
+use domain::tokens::Level;
+use domain::{Access, Page, Repository, RepositoryKey, Slice, Viewer};
 use frontend_core::request::BaseUrl;
 use frontend_core::time::rfc3339;
 use platform_db::{DbError, SqlBuilder, sql};
+use platform_jobs::ReaderKind;
 use runtime::Timestamp;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::PurgeModule;
 use crate::error::PurgeError;
+use crate::evictions::Awaited;
 use crate::limits::{LISTED_ITEMS, PAGE_ROWS};
 use crate::schema::{Purge, PurgeId, PurgeKind, Stage};
 
@@ -17,11 +23,15 @@ use crate::schema::{Purge, PurgeId, PurgeKind, Stage};
 pub(crate) const OUT_OF_REACH: [&str; 6] = [
     "Backups that were taken before the purge",
     "Push mirrors, clones, and repositories that were imported or generated from this one",
-    "CI logs, artifacts and caches, packages, and release assets",
+    "CI logs, artifacts and caches, packages, release assets, and files that were pasted into wiki pages",
     "Mails and webhooks that were already sent",
     "The caches of stopped frontends, until they start again",
     "On PostgreSQL, deleted rows until its vacuum reuses their space, and its own logs and archives",
 ];
+
+/// What to do about the readers that a purge waits for.
+const READER_ADVICE: &str = "The purge ends after these requests and jobs, which may still store a copy. \
+    If one is stuck, a site administrator can end it by restarting its frontend.";
 
 /// The status of a purge.
 #[derive(Debug, Serialize, ToSchema)]
@@ -61,8 +71,42 @@ pub(crate) struct PurgeObstacles {
     pub(crate) hidden_repository_count: u64,
     /// The frontends that have not emptied their caches, or whose earlier requests and jobs have not ended.
     pub(crate) frontend_count: u64,
+    /// Those requests and jobs: the oldest of each frontend and repository.
+    pub(crate) readers: Vec<PurgeReader>,
+    /// What an administrator can do about them.
+    pub(crate) advice: Option<String>,
     /// The storage nodes that have not erased the content.
     pub(crate) nodes: Vec<u64>,
+}
+
+/// A request or job in progress that may have read the content.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct PurgeReader {
+    /// `request` or `job`.
+    #[schema(value_type = String)]
+    pub(crate) kind: ReaderKind,
+    pub(crate) frontend_id: i64,
+    /// The frontend's host and process. Only site administrators see it.
+    pub(crate) host: Option<String>,
+    since: String,
+    #[serde(skip)]
+    pub(crate) started: Timestamp,
+}
+
+/// Returns the readers among what a purge waits for.
+fn list_readers(awaited: &[&Awaited], viewer: &Viewer) -> Vec<PurgeReader> {
+    let is_admin = authorize_administration(viewer, Level::Read) == Access::Granted;
+    let readers = awaited.iter().filter_map(|it| {
+        let (kind, started) = it.kind.zip(it.since)?;
+        Some(PurgeReader {
+            kind,
+            frontend_id: it.frontend_id,
+            host: is_admin.then(|| it.host.clone()),
+            since: rfc3339(started),
+            started,
+        })
+    });
+    readers.take(LISTED_ITEMS).collect()
 }
 
 /// Returns the path of the page that lists a repository's purges.
@@ -131,11 +175,10 @@ impl PurgeModule {
         let kept: Vec<(PurgeId, String)> = self.db.fetch_all(kept).await?;
         let keys = Vec::from_iter(waiting.iter().map(|it| it.1));
         let visible = self.state.forge.repositories.visible(viewer, &keys).await?;
-        let frontends = match purges.iter().any(|purge| purge.stage == Stage::Evicting) {
-            true => self.frontends().await?,
-            false => Vec::new(),
-        };
-        let (path, now) = (settings_path(repository), self.db.now());
+        let evicting = purges.iter().filter(|it| it.stage == Stage::Evicting);
+        let evicting = Vec::from_iter(evicting.map(|it| it.id));
+        let awaited = self.awaited(&evicting).await?;
+        let path = settings_path(repository);
         let describe = |purge: Purge| {
             let named = visible
                 .iter()
@@ -143,7 +186,9 @@ impl PurgeModule {
             let mut named = Vec::from_iter(named.take(LISTED_ITEMS).map(Repository::full_name));
             named.sort();
             let kept = kept.iter().filter(|it| it.0 == purge.id).take(LISTED_ITEMS);
-            let behind = frontends.iter().filter(|it| it.is_awaited(&purge, now));
+            let awaited = Vec::from_iter(awaited.iter().filter(|it| it.purge_id == purge.id));
+            let frontends = HashSet::<i64>::from_iter(awaited.iter().map(|it| it.frontend_id));
+            let readers = list_readers(&awaited, viewer);
             let nodes = purge.waiting_nodes.split(' ');
             PurgeStatus {
                 id: purge.id.0,
@@ -159,7 +204,9 @@ impl PurgeModule {
                         .waiting_targets
                         .saturating_sub(named.len() as u64),
                     repositories: named,
-                    frontend_count: behind.count() as u64,
+                    frontend_count: frontends.len() as u64,
+                    advice: (!readers.is_empty()).then(|| READER_ADVICE.to_owned()),
+                    readers,
                     nodes: nodes.filter_map(|id| id.parse().ok()).collect(),
                 },
                 kept_lfs_objects: kept.map(|it| it.1.clone()).collect(),

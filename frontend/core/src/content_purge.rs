@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use async_trait::async_trait;
 use domain::Repository;
 use git_id::{ObjectId, RefName};
-pub use platform_jobs::ContentReaders;
+pub use platform_jobs::{ContentReaders, ReaderKind};
 use platform_jobs::{JobError, Progress};
 
 use crate::api::ApiError;

@@ -82,7 +82,7 @@ pub(crate) async fn dispatch(module: MirrorsModule, _: Dispatch) -> Result<Progr
         let work = Work::new(&module.state.scheduler);
         work.assign(TenantId(owner), Class::Job, 0);
         let task = work.run(Box::pin(module.clone().run(mirror, credentials, permit)));
-        let task = platform_jobs::ContentReaders::track(task);
+        let task = platform_jobs::ContentReaders::track(platform_jobs::ReaderKind::Job, task);
         db.runtime().tasks.spawn("sync a mirror", Box::pin(task));
     }
     Ok(Progress::more_if(!owners.is_empty()))

@@ -8,78 +8,113 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use platform_db::text_enum;
+use runtime::Timestamp;
 use storage_node_api::RepositoryId;
 use tokio::sync::watch::{Receiver, Sender};
 
+/// The repositories that a request or job has opened.
+type Opened = RefCell<HashMap<RepositoryId, Receiver<Reader>>>;
+
 tokio::task_local! {
-    /// The repositories that the current request or job has opened.
-    static OPENED: Option<RefCell<HashMap<RepositoryId, Receiver<()>>>>;
+    /// The current request or job.
+    static CURRENT: Option<(ReaderKind, Opened)>;
+}
+
+text_enum! {
+    /// The kind of work that reads content.
+    pub enum ReaderKind {
+        /// An HTTP request or an SSH command.
+        Request = "request",
+        /// A job, or other background work.
+        Job = "job",
+    }
+}
+
+/// A request or job as a reader of one repository, or of all.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Reader {
+    /// What it is.
+    pub kind: ReaderKind,
+    /// The repository, or `None` for a short job.
+    pub repository: Option<RepositoryId>,
+    /// When it began to read.
+    pub since: Timestamp,
 }
 
 /// The readers of one process. Clones share their state.
 #[derive(Clone, Debug, Default)]
 pub struct ContentReaders(Arc<Mutex<Groups>>);
 
-/// Each reader holds a receiver of its group's channel, on which nothing is sent.
-#[derive(Debug, Default)]
-struct Groups {
-    short_jobs: Option<Sender<()>>,
-    by_repository: HashMap<RepositoryId, Sender<()>>,
-}
+/// The readers by their repository, the oldest first.
+type Groups = HashMap<Option<RepositoryId>, Vec<ReaderHandle>>;
 
-/// The readers that were in progress at some moment.
+/// Observes a reader, which holds a receiver of this channel until it ends. Nothing is sent.
 #[derive(Clone, Debug)]
-pub struct EarlierReaders {
-    short_jobs: Option<Sender<()>>,
-    others: Vec<Sender<()>>,
-}
+pub struct ReaderHandle(Sender<Reader>);
 
 impl ContentReaders {
     /// Runs a request or a job, which stays a reader of each repository that it opens until it ends. A task that
     /// continues the current one also stays a reader of what that has opened.
-    pub fn track<F: Future>(work: F) -> impl Future<Output = F::Output> {
-        let inherited = OPENED.try_with(Clone::clone).ok().flatten();
-        OPENED.scope(Some(inherited.unwrap_or_default()), work)
+    pub fn track<F: Future>(kind: ReaderKind, work: F) -> impl Future<Output = F::Output> {
+        let inherited = CURRENT.try_with(Clone::clone).ok().flatten();
+        let opened = inherited.map(|it| it.1).unwrap_or_default();
+        CURRENT.scope(Some((kind, opened)), work)
     }
 
     /// Runs work that copies nothing, and that no purge waits for.
     pub fn exempt<F: Future>(work: F) -> impl Future<Output = F::Output> {
-        OPENED.scope(None, work)
+        CURRENT.scope(None, work)
     }
 
     /// Records that the current request or job, if there is one, opens a repository.
-    pub fn note_open(&self, id: RepositoryId) {
-        let _ = OPENED.try_with(|opened| {
-            if let Some(opened) = opened {
+    pub fn note_open(&self, id: RepositoryId, now: Timestamp) {
+        let _ = CURRENT.try_with(|current| {
+            if let Some((kind, opened)) = current {
                 let mut opened = opened.borrow_mut();
-                opened.entry(id).or_insert_with(|| self.join(id));
+                let join = || self.join(*kind, Some(id), now);
+                opened.entry(id).or_insert_with(join);
             }
         });
     }
 
-    fn join(&self, id: RepositoryId) -> Receiver<()> {
-        let mut groups = self.lock();
-        let groups = &mut groups.by_repository;
-        // The map grows only with the repositories that are read at once.
-        if groups.len() == groups.capacity() {
-            groups.retain(|_, group| !group.is_closed());
-        }
-        groups.entry(id).or_insert_with(new_group).subscribe()
-    }
-
     /// Returns a guard that counts as a reader of every repository.
-    pub(crate) fn begin_short_job(&self) -> Receiver<()> {
-        let mut groups = self.lock();
-        groups.short_jobs.get_or_insert_with(new_group).subscribe()
+    pub(crate) fn begin_short_job(&self, now: Timestamp) -> Receiver<Reader> {
+        self.join(ReaderKind::Job, None, now)
     }
 
-    /// Returns the readers of some repositories that no earlier call has returned.
-    pub fn take(&self, ids: &[RepositoryId]) -> EarlierReaders {
+    fn join(
+        &self,
+        kind: ReaderKind,
+        repository: Option<RepositoryId>,
+        since: Timestamp,
+    ) -> Receiver<Reader> {
+        let (sender, receiver) = tokio::sync::watch::channel(Reader {
+            kind,
+            repository,
+            since,
+        });
+        let is_running = |handle: &ReaderHandle| !handle.0.is_closed();
+        // The map and its lists grow only with the readers that run at once.
         let mut groups = self.lock();
-        let short_jobs = groups.short_jobs.take();
-        let others = ids.iter().filter_map(|id| groups.by_repository.remove(id));
-        let others = others.collect();
-        EarlierReaders { short_jobs, others }
+        if groups.len() == groups.capacity() {
+            groups.retain(|_, group| group.iter().any(is_running));
+        }
+        let group = groups.entry(repository).or_default();
+        if group.len() == group.capacity() {
+            group.retain(is_running);
+        }
+        group.push(ReaderHandle(sender));
+        receiver
+    }
+
+    /// Returns the readers of some repositories that no earlier call has returned, for each repository the oldest first.
+    pub fn take(&self, ids: &[RepositoryId]) -> Vec<ReaderHandle> {
+        let mut groups = self.lock();
+        let keys = ids.iter().copied().map(Some).chain([None]);
+        keys.filter_map(|key| groups.remove(&key))
+            .flatten()
+            .collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, Groups> {
@@ -87,22 +122,16 @@ impl ContentReaders {
     }
 }
 
-fn new_group() -> Sender<()> {
-    Sender::new(())
-}
-
-impl EarlierReaders {
-    /// Returns whether all of them have ended.
-    pub fn have_ended(&self) -> bool {
-        let mut groups = self.short_jobs.iter().chain(&self.others);
-        groups.all(Sender::is_closed)
+impl ReaderHandle {
+    /// Returns the reader, unless it has ended.
+    pub fn running(&self) -> Option<Reader> {
+        let reader = *self.0.borrow();
+        (!self.0.is_closed()).then_some(reader)
     }
 
-    /// Waits until the short jobs among them have ended.
+    /// Waits until the reader has ended.
     #[boxed::future]
-    pub async fn wait_for_short_jobs(&self) {
-        if let Some(group) = &self.short_jobs {
-            group.closed().await;
-        }
+    pub async fn ended(&self) {
+        self.0.closed().await;
     }
 }

@@ -22,7 +22,7 @@ mod status;
 mod worker;
 
 pub use backlog::Backlog;
-pub use content_readers::{ContentReaders, EarlierReaders};
+pub use content_readers::{ContentReaders, Reader, ReaderHandle, ReaderKind};
 pub use dead::{DeadJob, DeadJobs};
 pub use events::Event;
 pub use events::changes::{ChangeKind, Changes};

@@ -1,5 +1,6 @@
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
+use frontend_core::content_purge::{ContentReaders, ReaderKind};
 use frontend_core::error::error_chain;
 use frontend_core::metrics::Metrics;
 use frontend_core::request::{Fault, streaming_body};
@@ -32,6 +33,8 @@ pub(super) async fn run_service(
         // The receiver is gone if the client disconnected.
         let _ = done.send(result);
     };
+    // It outlasts the handler, which returns at the first output.
+    let task = ContentReaders::track(ReaderKind::Request, task);
     state
         .runtime
         .tasks

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use domain::Viewer;
 use domain::audit::Actor;
 use frontend_core::admission::Tenant;
-use frontend_core::content_purge::ContentReaders;
+use frontend_core::content_purge::{ContentReaders, ReaderKind};
 use frontend_core::request::Peer;
 use frontend_ssh::{Call, Command, Operation, Status, Verb};
 use futures_util::FutureExt;
@@ -73,7 +73,7 @@ pub(super) async fn serve(
     let actor = Actor::new(&call.caller.viewer, Some(call.address));
     let running =
         actor.scope(Work::new(&state.scheduler).run(Box::pin(run(state, &mut call, arrival, id))));
-    match ContentReaders::track(running)
+    match ContentReaders::track(ReaderKind::Request, running)
         .instrument(span.clone())
         .await
     {

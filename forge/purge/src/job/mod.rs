@@ -2,6 +2,7 @@
 
 mod erasures;
 mod forks;
+mod readers;
 mod target;
 
 use std::time::Duration;
@@ -182,12 +183,14 @@ impl PurgeModule {
     /// Ends a round once every frontend has evicted, and its earlier readers have ended. Begins the next one, or the erasure.
     async fn await_frontends(&self, purge: &Purge) -> Result<Next, JobError> {
         Box::pin(self.catch_up_patiently()).await?;
-        let (frontends, now) = (self.frontends().await?, self.db.now());
-        if frontends.iter().any(|it| it.is_awaited(purge, now))
-            || !self.state.forge.blobs.finish_discards().await?
-        {
+        let awaited = self.awaited(&[purge.id]).await?;
+        if !awaited.is_empty() {
+            return Box::pin(self.keep_waiting(purge, &awaited)).await;
+        }
+        if !self.state.forge.blobs.finish_discards().await? {
             return Ok(Next::After(self.poll_delay(purge)));
         }
+        let now = self.db.now();
         // The next purge need not wait for those that have stopped.
         let stopped = sql!(
             "DELETE FROM content_purge_frontends WHERE position < $1",

@@ -191,7 +191,8 @@ impl PurgeModule {
         let mut content = self.content(repository, target, leak).await?;
         if target.rounds == 0 {
             Box::pin(self.remove_lfs(repository, target, leak)).await?;
-        } else if self.refs_hash(repository).await?.as_ref() != Some(&target.refs_hash) {
+        }
+        if self.refs_hash(repository).await?.as_ref() != Some(&target.refs_hash) {
             // A push may have brought back what is not blocked.
             let ids = Vec::from_iter(content.commits.union(&content.blobs).copied());
             let returned = Box::pin(self.present(repository, ids)).await?;

@@ -59,7 +59,7 @@ pub(super) fn out_of_reach() -> Markup {
     }
 }
 
-fn obstacles(purge: &PurgeStatus) -> Markup {
+fn obstacles(visitor: &Visitor, purge: &PurgeStatus) -> Markup {
     let waiting = &purge.waiting_for;
     let (hidden, frontends) = (waiting.hidden_repository_count, waiting.frontend_count);
     let has_any =
@@ -74,8 +74,14 @@ fn obstacles(purge: &PurgeStatus) -> Markup {
                 } } }
                 @if hidden > 0 { li { (plural(hidden, "other fork", "other forks")) ", private or deleted but still restorable" } }
                 @if frontends > 0 { li { (plural(frontends, "frontend", "frontends")) } }
+                @for reader in &waiting.readers { li { div.grow {
+                    "A " (reader.kind.as_str()) " on frontend " (reader.frontend_id)
+                    @if let Some(host) = &reader.host { " (" (host) ")" }
+                    ", started " (relative_time(visitor, reader.started))
+                } } }
                 @for node in &waiting.nodes { li { "Storage node " (node) } }
             } }
+            @if let Some(advice) = &waiting.advice { p { (advice) } }
         }
         @if !purge.kept_lfs_objects.is_empty() {
             (Heading::section("LFS objects that stay on the site").description(
@@ -114,7 +120,7 @@ pub(super) async fn show(
             (Alert::error("The last attempt failed, and is repeated. The server's log has the cause."))
         }
         p { (explain(purge.status)) }
-        (obstacles(&purge))
+        (obstacles(&visitor, &purge))
         (out_of_reach())
         @if purge.is_blocking {
             (DangerZone::new().row(

@@ -6,10 +6,13 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use axum::extract::Path as UrlPath;
+use axum::{Extension, Router};
 use domain::Repository;
 use frontend_code::CodeModule;
 use frontend_core::cluster::{ClusterError, ClusterReport, ClusterSource, Erasure};
 use frontend_core::content_purge::{ContentPurgeStep, FindingSource, Holder, PurgedContent};
+use frontend_core::routing::{extension, get};
 use frontend_core::{AppState, Module};
 use frontend_orgs::OrgsModule;
 use frontend_purge::PurgeModule;
@@ -172,7 +175,22 @@ impl Copier {
     }
 }
 
+/// Does in a request what [`CopyCommit`] does in a job.
+async fn copy_in_request(
+    Extension(copier): Extension<Copier>,
+    UrlPath(commit): UrlPath<String>,
+) -> &'static str {
+    copier.copy(CopyCommit(commit)).await.unwrap();
+    "copied"
+}
+
 impl Module for Copier {
+    fn protocol_routes(&self) -> Router<Arc<AppState>> {
+        Router::new()
+            .route("/copy-commit/{id}", get(copy_in_request))
+            .layer(extension(self.clone()))
+    }
+
     fn register_jobs(&self, registry: &mut Registry) {
         registry.register(self.clone(), Self::copy);
     }

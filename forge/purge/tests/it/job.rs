@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use platform_db::Batch;
+use platform_db::{Batch, sql};
 use platform_jobs::Job;
+use platform_testkit::Browser;
 use platform_testkit::api::{call, send};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::harness::{CopyCommit, PULL_REF, Site, secret, words};
 
@@ -152,49 +153,147 @@ async fn a_running_frontend_evicts_before_the_end_and_a_stopped_one_before_it_se
     );
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_copy_that_a_running_job_stores_late_is_removed_before_the_erasure() {
-    let site = Site::start().await;
+/// Force-pushes a leak away, and returns a later commit that only the purge's recorded ids have.
+async fn lose_descendant(site: &Site) -> String {
     let leak = site.leak().await;
-    // Only the recorded ids have this commit.
     let later = site.commit("later.txt", "harmless").await;
     site.git("push -q origin main").await;
     site.rewind(&leak.commit).await;
-    let (db, mut batch) = (&site.forge.frontend().state().forge.db, Batch::new());
-    CopyCommit(later.clone()).enqueue(db, &mut batch).unwrap();
-    db.execute(batch).await.unwrap();
+    later
+}
 
-    let while_held = async {
+/// Lets a purge wait for a held reader, and returns what it waits for. The steps are short, so that a job keeps its lease.
+async fn wait_while_held(site: &Site, purge: &str, seconds: u64) -> Value {
+    let (frontend, mut status) = (site.forge.frontend(), Value::Null);
+    for _ in 0..seconds / 10 {
+        let now = frontend.state().forge.db.now().0;
+        let due =
+            format!("jobs WHERE name = 'purge.advance' AND (state = 'running' OR run_at <= {now})");
+        while site.count(&due).await > 0 {
+            frontend.worker().run_until_idle().await.unwrap();
+            tokio::task::yield_now().await;
+        }
+        let line = format!("GET {purge}");
+        status = call(&site.forge, "alice", &line, 200).await.json();
+        assert_eq!(status["status"], "evicting");
+        assert_eq!(status["waiting_for"]["frontend_count"], 1);
+        site.clock.advance(Duration::from_secs(10));
+    }
+    status["waiting_for"].clone()
+}
+
+/// Purges while `reader` holds a commit, and checks that the copy that it stores after `while_held` is removed.
+async fn purge_beside(
+    site: &Site,
+    commit: &str,
+    reader: impl Future<Output = ()>,
+    while_held: impl AsyncFnOnce(&str),
+) {
+    let purging = async {
         site.meeting.wait().await;
         let purge = site.purge(secret()).await;
-        for _ in 0..5 {
-            let now = db.now().0;
-            let due = format!(
-                "jobs WHERE name = 'purge.advance' AND (state = 'running' OR run_at <= {now})"
-            );
-            while site.count(&due).await > 0 {
-                site.forge
-                    .frontend()
-                    .worker()
-                    .run_until_idle()
-                    .await
-                    .unwrap();
-                tokio::task::yield_now().await;
-            }
-            let status = call(&site.forge, "alice", &format!("GET {purge}"), 200)
-                .await
-                .json();
-            assert_eq!(status["status"], "evicting");
-            assert_eq!(status["waiting_for"]["frontend_count"], 1);
-            site.clock.advance(Duration::from_secs(10));
-        }
-        assert!(site.has_removed("alice/app", &later) && site.record().erasures.is_empty());
+        Box::pin(while_held(&purge)).await;
+        assert!(site.has_removed("alice/app", commit));
         site.meeting.wait().await;
         purge
     };
-    let ((), purge) = tokio::join!(site.forge.run_jobs(), while_held);
+    let both = Box::pin(async { tokio::join!(reader, purging) });
+    let limit = Duration::from_secs(120);
+    let ((), purge) = tokio::time::timeout(limit, both).await.unwrap();
+    let status = site.reach(&purge, "gone").await;
+    assert_eq!(status["waiting_for"]["readers"], json!([]));
+    assert!(site.has_removed("alice/app", commit));
+}
+
+async fn copy_in_job(site: &Site, commit: &str) {
+    let (db, mut batch) = (&site.forge.frontend().state().forge.db, Batch::new());
+    let job = CopyCommit(commit.to_owned());
+    job.enqueue(db, &mut batch).unwrap();
+    db.execute(batch).await.unwrap();
+    site.forge.run_jobs().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_that_a_running_job_stores_late_is_removed_before_the_erasure() {
+    let site = Site::start().await;
+    let commit = lose_descendant(&site).await;
+    let job = copy_in_job(&site, &commit);
+    purge_beside(&site, &commit, job, async |purge: &str| {
+        wait_while_held(&site, purge, 30).await;
+        assert!(site.record().erasures.is_empty());
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_that_outlasts_the_wait_delays_the_end_but_not_the_erasure() {
+    let site = Site::start().await;
+    let commit = lose_descendant(&site).await;
+    let job = copy_in_job(&site, &commit);
+    purge_beside(&site, &commit, job, async |purge: &str| {
+        wait_while_held(&site, purge, 10).await;
+        // As if another reader had stored copies and ended.
+        site.record().removed.clear();
+        let waiting = wait_while_held(&site, purge, 80).await;
+        assert_eq!(waiting["readers"][0]["kind"], "job");
+        assert!(waiting["advice"].to_string().contains("restarting"));
+        assert_eq!(site.record().erasures.len(), 1);
+    })
+    .await;
+    assert_eq!(site.record().erasures.len(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_in_progress_is_named_and_holds_up_only_purges_of_its_repository() {
+    let site = Site::start().await;
+    site.forge.account("root", true).await;
+    let other = json!({"name": "other", "auto_init": true});
+    send(&site.forge, "bob", "POST /user/repos", other, 201).await;
+    let commit = lose_descendant(&site).await;
+    let path = format!("/copy-commit/{commit}");
+    let request = async { assert_eq!(site.forge.get(&path).await.text(), "copied") };
+    purge_beside(&site, &commit, request, async |purge: &str| {
+        let waiting = wait_while_held(&site, purge, 90).await;
+        let reader = &waiting["readers"][0];
+        assert_eq!(reader["kind"], "request");
+        assert!(reader["since"].is_string() && reader["host"].is_null());
+        assert_eq!(site.record().erasures.len(), 1);
+
+        let browser = Browser::sign_in(&site.forge, "root").await;
+        let page = purge.replace("/repos/alice/app", "/alice/app/settings");
+        let page = browser.page(&page).await;
+        for text in [
+            format!("A request on frontend {}", reader["frontend_id"]),
+            format!("process {}", std::process::id()),
+            "restarting its frontend".to_owned(),
+        ] {
+            assert!(page.contains(&text), "{text}");
+        }
+
+        let line = "POST /repos/bob/other/maintenance";
+        let started = send(&site.forge, "bob", line, json!({"extent": "drop"}), 202).await;
+        let location = started.header("location").unwrap();
+        site.reach(location.split_once("/api/v1").unwrap().1, "gone")
+            .await;
+        assert_eq!(site.status(purge).await["status"], "evicting");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_readers_of_a_killed_frontend_do_not_block_a_purge() {
+    let site = Site::start().await;
+    lose_descendant(&site).await;
+    // The last report of a frontend that had done the first eviction, whose position is the time.
+    let db = &site.forge.frontend().state().forge.db;
+    let frontend = "INSERT INTO content_purge_frontends (id, position, last_seen, host) VALUES (1, $1, $1, 'killed')";
+    let reader = "INSERT INTO content_purge_readers (frontend_id, storage, position, kind, since) VALUES (1, '', 0, 'job', $1)";
+    let batch = vec![sql!(frontend, db.now()), sql!(reader, db.now())];
+    db.execute(batch).await.unwrap();
+    let purge = site.purge(secret()).await;
+    let status = site.reach(&purge, "evicting").await;
+    assert_eq!(status["waiting_for"]["readers"][0]["frontend_id"], 1);
     site.reach(&purge, "gone").await;
-    assert!(site.has_removed("alice/app", &later));
 }
 
 #[tokio::test(flavor = "multi_thread")]

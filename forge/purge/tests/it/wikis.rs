@@ -51,3 +51,27 @@ async fn a_purge_of_the_wiki_removes_and_blocks_its_content_and_leaves_the_code(
             .await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn drop_purges_the_unreachable_history_of_the_wiki_on_request() {
+    let site = Site::start().await;
+    let line = "POST /repos/alice/app/maintenance";
+    let body = json!({"extent": "drop", "wiki": true});
+    send(&site.forge, "alice", line, body.clone(), 404).await;
+    let leak = site.leak().await;
+    let url = site.forge.url("alice", "alice/app.wiki.git");
+    site.git(&format!("push -q {url} main")).await;
+    site.git(&format!("push -qf {url} main~1:refs/heads/main"))
+        .await;
+    site.rewind(&leak.commit).await;
+    let named = json!({"wiki": true, "paths": ["secret.txt"]});
+    site.preview(named.clone()).await;
+
+    let started = send(&site.forge, "alice", line, body, 202).await;
+    let location = started.header("location").unwrap();
+    site.reach(location.split_once("/api/v1").unwrap().1, "gone")
+        .await;
+    let preview = format!("POST {PURGES}/preview");
+    send(&site.forge, "alice", &preview, named, 422).await;
+    assert!(site.has("alice", &leak.blob).await);
+}

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
+use domain::{Failure, Repository};
 use frontend_core::AppState;
 use frontend_core::api::ApiError;
 use frontend_core::api::json::Body;
 use frontend_core::permission::{Administer, Repo};
 use frontend_core::request::BaseUrl;
-use git_store::{Extent, MaintenanceRequest};
+use git_store::{Extent, MaintenanceRequest, View};
 use http::{StatusCode, header};
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -20,6 +21,9 @@ use utoipa::ToSchema;
 pub(super) struct MaintenanceOption {
     #[serde(default)]
     extent: MaintenanceExtent,
+    /// Whether the run is for the wiki instead of the code.
+    #[serde(default)]
+    wiki: bool,
 }
 
 /// The extent of a maintenance run. `geometric`, the default, combines small packs. `full` repacks
@@ -50,19 +54,30 @@ pub(super) async fn request(
     repo: Repo<Administer>,
     Body(body): Body<MaintenanceOption>,
 ) -> Result<Response, ApiError> {
+    let subject = match body.wiki {
+        true => repo.wiki(),
+        false => Repository::clone(&repo),
+    };
+    if body.wiki {
+        let failure = View::open(&state.git, &subject).await.err();
+        if failure.is_some_and(|error| error.failure() == Failure::NotFound) {
+            let message = "the repository has no wiki";
+            return Err(ApiError::new(StatusCode::NOT_FOUND, message));
+        }
+    }
     let extent = match body.extent {
         MaintenanceExtent::Geometric => Extent::Geometric,
         MaintenanceExtent::Full => Extent::Full,
         MaintenanceExtent::Drop => {
             let purges = state.purges.get().ok_or_else(ApiError::not_found)?;
-            let (id, name) = (purges.start(&repo).await?, repo.full_name());
+            let (id, name) = (purges.start(&subject).await?, repo.full_name());
             let location = format!("{}/api/v1/repos/{name}/purges/{id}", base.as_str());
             return Ok((StatusCode::ACCEPTED, [(header::LOCATION, location)]).into_response());
         }
     };
     let request = MaintenanceRequest {
-        id: repo.storage,
-        hash: repo.hash,
+        id: subject.storage,
+        hash: subject.hash,
         extent,
     };
     match state.git.request_maintenance(request) {

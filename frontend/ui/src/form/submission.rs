@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 
 use axum::response::{IntoResponse, Response};
-use frontend_core::content_purge::ContentReaders;
+use frontend_core::content_purge::{ContentReaders, ReaderKind};
 use http::{StatusCode, header};
 use platform_db::{Batch, Db, DbError, Schema, sql};
 use runtime::BoxFuture;
@@ -213,7 +213,9 @@ impl Drop for RunToEnd<'_> {
             && submission.has_started.load(Ordering::Relaxed)
             && !std::thread::panicking()
         {
-            let rest = Box::pin(ContentReaders::track(async move { drop(handler.await) }));
+            let rest = Box::pin(ContentReaders::track(ReaderKind::Request, async move {
+                drop(handler.await)
+            }));
             self.visitor.state().runtime.tasks.spawn("form", rest);
         }
     }

@@ -164,7 +164,7 @@ impl PackCache {
 
     /// Opens a repository. It is not evicted while the entry is held.
     pub(crate) fn entry(&self, id: RepositoryId, hash: HashKind) -> Arc<Entry> {
-        self.content_readers.note_open(id);
+        self.content_readers.note_open(id, self.runtime.clock.now());
         let mut state = self.state();
         state.uses += 1;
         let now = state.uses;

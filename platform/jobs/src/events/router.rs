@@ -108,7 +108,7 @@ impl Router<'_> {
     /// Routes the oldest waiting events of the log, and numbers the changes among them.
     pub(crate) async fn pass(self) -> Result<Pass, DbError> {
         let _passing = self.passing.lock().await;
-        let _reading = self.content_readers.begin_short_job();
+        let _reading = self.content_readers.begin_short_job(self.db.now());
         let select = "SELECT id, octet_length(payload) FROM events WHERE position = 0 ORDER BY ordinal LIMIT $1";
         let select = sql!(select, CHANGES_PER_POSITION);
         let rows: Vec<(i64, usize)> = self.db.fetch_all(select).await?;
@@ -148,7 +148,7 @@ impl Router<'_> {
         source: Source,
         mut rest: Batch,
     ) -> Result<Pass, DbError> {
-        let _reading = self.content_readers.begin_short_job();
+        let _reading = self.content_readers.begin_short_job(self.db.now());
         let mut routes = Vec::new();
         for event in events {
             let subscribers = self.registry.subscribers(&event.name).iter();

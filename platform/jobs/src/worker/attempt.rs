@@ -15,7 +15,7 @@ use crate::claim::Claim;
 use crate::events::delivery::Delivery;
 use crate::limits::LEASE_RENEWAL;
 use crate::registry::Handler;
-use crate::{ContentReaders, JobError, Lane, Progress, error_chain};
+use crate::{ContentReaders, JobError, Lane, Progress, ReaderKind, error_chain};
 
 /// How an attempt ended.
 enum Outcome {
@@ -36,8 +36,8 @@ impl Worker {
         shutdown: &CancellationToken,
     ) -> Result<bool, DbError> {
         let is_short = self.registry.handlers[&job.name].is_short();
-        let _reading = is_short.then(|| self.content_readers.begin_short_job());
-        ContentReaders::track(Box::pin(self.claim_and_run(job, shutdown))).await
+        let _reading = is_short.then(|| self.content_readers.begin_short_job(self.db.now()));
+        ContentReaders::track(ReaderKind::Job, Box::pin(self.claim_and_run(job, shutdown))).await
     }
 
     async fn claim_and_run(
