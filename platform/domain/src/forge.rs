@@ -13,6 +13,7 @@ use crate::avatars::PurgeAvatar;
 use crate::gpg_keys::GpgKeys;
 use crate::lfs::PurgeLfs;
 use crate::policy::Policies;
+use crate::properties::Properties;
 use crate::protection::ProtectedBranches;
 use crate::quotas::{QuotaDefaults, Quotas};
 use crate::secrets::{Keyring, Secrets};
@@ -61,6 +62,8 @@ pub struct Forge {
     pub quotas: Quotas,
     /// Their repositories.
     pub repositories: Repositories,
+    /// The custom properties of repositories.
+    pub properties: Properties,
     /// The statuses of commits.
     pub statuses: Statuses,
     /// Which branches are protected.
@@ -103,6 +106,7 @@ impl Forge {
             audit: AuditBuffer::new(db.clone()),
             leases: Leases::new(db.clone()),
             push_certificates: PushCertificates::new(db.clone()),
+            properties: Properties::new(db.clone()),
             statuses: Statuses::new(db.clone()),
             protected_branches: ProtectedBranches(repositories.clone()),
             repositories,

@@ -36,6 +36,7 @@ mod object_changed;
 pub mod organizations;
 pub mod permissions;
 pub mod policy;
+pub mod properties;
 pub mod protection;
 pub mod published;
 mod push_certificates;

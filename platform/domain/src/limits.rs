@@ -276,3 +276,25 @@ pub const APPS_PER_OWNER: u32 = 100;
 pub const KEYS_PER_APP: u32 = 25;
 /// The most repositories that an installation names.
 pub const INSTALLED_REPOSITORIES: usize = 5000;
+
+/// The most custom properties of one organisation.
+pub const PROPERTIES_PER_ORGANIZATION: usize = 100;
+
+/// The most characters of a custom property's name, and of a value.
+pub const PROPERTY_TEXT: usize = 75;
+
+/// The most characters of a custom property's description.
+pub const PROPERTY_DESCRIPTION: usize = 255;
+
+/// The most allowed values of a custom property.
+pub const PROPERTY_ALLOWED_VALUES: usize = 200;
+
+/// The most repositories whose custom properties one request sets.
+pub const PROPERTY_REPOSITORIES_PER_CHANGE: usize = 30;
+
+/// The most values and choices that one request sets, added up over its repositories.
+pub const PROPERTY_VALUES_PER_CHANGE: usize = 3000;
+
+/// Repositories whose custom properties one query reads. With all properties, they fill one result.
+pub const PROPERTY_REPOSITORIES_PER_QUERY: usize =
+    storage_node_api::limits::MAX_ROWS / PROPERTIES_PER_ORGANIZATION;

@@ -65,6 +65,7 @@ const STEPS: &[(&str, &str)] = &[
     ("name_bindings", include_str!("name_bindings.sql")),
     ("origins", include_str!("origins.sql")),
     ("automation pauses", include_str!("automation_pauses.sql")),
+    ("custom properties", include_str!("properties.sql")),
 ];
 
 /// All migrations, in order.

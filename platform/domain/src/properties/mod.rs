@@ -1,0 +1,27 @@
+//! Custom properties: attributes that an organisation defines and its repositories have values for.
+//!
+//! Rulesets select repositories by them, so only the organisation's owners set a value, unless its
+//! definition admits the repository's administrators too.
+//!
+//! * A row of `repository_properties` holds one value, or one choice of a multi-select property. It
+//!   names the organisation, and counts only while that owns the repository.
+//! * Every stored value is valid under its definition. Guards keep that true in concurrent changes.
+
+mod values;
+
+use platform_db::Db;
+
+pub use values::{PropertyValue, PropertyValues, ValueType};
+
+/// The custom properties of all organisations. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Properties {
+    db: Db,
+}
+
+impl Properties {
+    /// Creates the service over a database.
+    pub fn new(db: Db) -> Self {
+        Self { db }
+    }
+}
