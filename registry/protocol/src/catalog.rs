@@ -9,8 +9,9 @@ use registry_core::{CatalogState, Owners, PackageHead, similar_key};
 use registry_upstream::{CacheScope, NamedRegistry};
 use runtime::Timestamp;
 
+use crate::content_dates::older_than;
 use crate::limits::{MAX_CATALOG_ATTEMPTS, RETAINED_FOR};
-use crate::package::{Origin, older_than};
+use crate::package::Origin;
 use crate::server::{Fingerprint, Weighed};
 use crate::upstream::{Listing, Subject};
 use crate::{Context, Error, IndexFiles, Package, Result, Site};
@@ -285,8 +286,10 @@ impl Context {
                 }
                 let cutoff = source.policy.cutoff_of(name, inputs.now);
                 packages.push(Package {
-                    index: cutoff
-                        .map_or_else(|| Arc::clone(index), |cutoff| older_than(index, cutoff)),
+                    index: cutoff.map_or_else(
+                        || Arc::clone(index),
+                        |cutoff| older_than(index, &listing.cached, cutoff),
+                    ),
                     fingerprint: Fingerprint::default(),
                     origin: origin.clone(),
                 });

@@ -10,16 +10,17 @@ use crate::limits::MAX_UPSTREAM_INDEX_BYTES;
 use crate::upstream::Subject;
 use crate::{BlobId, LargeIndex, ParsedIndex, Result, Upstream};
 
-/// The start of the SHA-256 of a file's name.
+/// The start of the SHA-256 of a file's name and stated digest, so that replaced content is another file.
 type FileKey = [u8; 16];
 
-fn key_of(file: &str) -> FileKey {
-    BlobId::of(file.as_bytes()).as_bytes().as_chunks().0[0]
+fn key_of(file: &str, digest: &str) -> FileKey {
+    let hash = BlobId::of(format!("{file} {digest}").as_bytes());
+    hash.as_bytes().as_chunks().0[0]
 }
 
 /// Returns the keys of two records: the files of the first index followed by its time, and the files with other times.
 fn record_keys(locations: &[String]) -> [String; 2] {
-    ["first-files", "later-files"].map(|kind| format!("{kind} {}", locations.join(" ")))
+    ["first-contents", "later-contents"].map(|kind| format!("{kind} {}", locations.join(" ")))
 }
 
 /// The times at which the files of an index are first known to have existed.
@@ -33,10 +34,10 @@ pub struct FirstListed {
 
 impl FirstListed {
     /// Returns the stated time of a file, or that of its appearance if that is later.
-    pub fn date(&self, file: &str, stated: Option<Timestamp>) -> Option<Timestamp> {
+    pub fn date(&self, file: &str, digest: &str, stated: Option<Timestamp>) -> Option<Timestamp> {
         let other = match self.others.is_empty() {
             true => None,
-            false => self.others.get(&key_of(file)).copied(),
+            false => self.others.get(&key_of(file, digest)).copied(),
         };
         stated.max(Some(other.unwrap_or(self.first)))
     }
@@ -118,7 +119,7 @@ impl Upstream {
             let mut keys = BTreeSet::new();
             parsed
                 .index
-                .visit_files(&mut |file| keys.extend([key_of(file)]))?;
+                .visit_files(&mut |file, digest| keys.extend([key_of(file, digest)]))?;
             Ok(keys)
         };
         self.compare_with_first(section, locations, self.blocking(list).await?)
@@ -138,7 +139,8 @@ impl Upstream {
             let name = file.file_path.rsplit('/').next().unwrap_or_default();
             let existed = file.existed(&self.remote);
             if existed < time {
-                times.insert(key_of(name), existed);
+                let digests = [file.sha256.as_str(), file.md5.as_str(), ""];
+                times.extend(digests.map(|digest| (key_of(name, digest), existed)));
             }
         }
         Ok(times)

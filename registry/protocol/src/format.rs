@@ -108,6 +108,12 @@ pub trait Format: Debug + Send + Sync {
         false
     }
 
+    /// Names the content of an upstream's version without files, such as its commit. The minimum age starts again
+    /// when it changes.
+    fn source_reference(&self, _release: &Release) -> String {
+        String::new()
+    }
+
     /// Whether the upstream's document at a location can list a version. Only such documents date it.
     fn may_list(&self, _location: &str, _version: &str) -> bool {
         true

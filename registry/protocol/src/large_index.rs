@@ -30,8 +30,8 @@ pub trait LargeIndex: Sized + Send + Sync + 'static {
     /// Returns an estimate of its memory.
     fn bytes(&self) -> usize;
 
-    /// Calls `visit` with the name of each file.
-    fn visit_files(&self, visit: &mut dyn FnMut(&str)) -> Result<()>;
+    /// Calls `visit` with the name of each file, and its SHA-256 or else its MD5, which may be empty.
+    fn visit_files(&self, visit: &mut dyn FnMut(&str, &str)) -> Result<()>;
 }
 
 /// A parsed index with the digest of its document.

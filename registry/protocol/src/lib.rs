@@ -16,6 +16,7 @@ mod audit;
 mod bearer;
 mod catalog;
 mod commits;
+mod content_dates;
 mod context;
 mod credentials;
 mod directory;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use platform_db::Slice;
 use registry_core::{NameMatches, PackageHead, Visibility};
 use registry_upstream::{Candidates, Remote, Section};
-use runtime::Timestamp;
 
+use crate::content_dates::older_than;
 use crate::limits::{INDEX_PACKAGES, MAX_FILTERED_RESULTS, MAX_SEARCH_RESULTS};
 use crate::removed::REASON;
 use crate::server::{Fingerprint, Weighed};
@@ -117,27 +117,6 @@ pub(crate) fn sort_releases(format: &dyn Format, index: &mut PackageIndex) {
     index
         .releases
         .sort_by(|a, b| format.compare_versions(&a.version, &b.version));
-}
-
-/// Returns a package without the versions and files that are newer than `cutoff`.
-pub(crate) fn older_than(index: &Arc<PackageIndex>, cutoff: Timestamp) -> Arc<PackageIndex> {
-    let is_old = |published: Option<Timestamp>| published.is_none_or(|time| time <= cutoff);
-    let is_whole =
-        |it: &Release| is_old(it.published) && it.files.iter().all(|file| is_old(file.published));
-    if index.releases.iter().all(is_whole) {
-        return Arc::clone(index);
-    }
-    let mut older = PackageIndex::clone(index);
-    older.releases.retain_mut(|release| {
-        let had_files = !release.files.is_empty();
-        release.files.retain(|file| is_old(file.published));
-        is_old(release.published) && !(had_files && release.files.is_empty())
-    });
-    let releases = &older.releases;
-    older
-        .aliases
-        .retain(|_, version| releases.iter().any(|it| it.version == *version));
-    Arc::new(older)
 }
 
 impl PackageServer {
@@ -400,7 +379,13 @@ impl Context {
         let fingerprint = Fingerprint::of((listing.fingerprint, name, allowed));
         let index = match cutoff {
             Some(cutoff) if listing.has_newer(cutoff) => {
-                let older = async { Ok(Arc::unwrap_or_clone(older_than(index, cutoff))) };
+                let older = async {
+                    Ok(Arc::unwrap_or_clone(older_than(
+                        index,
+                        &listing.cached,
+                        cutoff,
+                    )))
+                };
                 self.server.cached(fingerprint, older).await?
             }
             _ => Arc::clone(index),

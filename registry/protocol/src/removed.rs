@@ -6,6 +6,7 @@ use registry_upstream::{ListedFile, Remote, RemovedVersions};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::content_dates::{CachedRelease, CachedReleases, version_key};
 use crate::limits::{MAX_REMOVED_BYTES, REMOVED_FILE_ROWS};
 use crate::upstream::Subject;
 use crate::{
@@ -205,6 +206,32 @@ impl Context {
             ));
         }
         Ok(removed)
+    }
+
+    /// Returns the cached files of an index, of the `wanted` versions or of all.
+    #[boxed::future]
+    pub(crate) async fn cached_releases(
+        &self,
+        remote: &Remote,
+        subject: Subject<'_>,
+        wanted: Option<&BTreeSet<String>>,
+    ) -> Result<CachedReleases> {
+        let (upstreams, (whole, only)) = (&self.server.upstreams, self.split_subject(subject));
+        let mut files = upstreams.listed_files(remote, &whole.key(), only).await?;
+        files.retain(|it| {
+            wanted.is_none_or(|all| all.contains(&version_key(&it.name, &it.version)))
+        });
+        let mut cached = CachedReleases::new();
+        for (listed, record) in self.read_records(&files).await? {
+            let (mut index, existed) = (PackageIndex::default(), listed.existed(remote));
+            record.restore(&mut index, listed, VersionState::Active);
+            let copies = index.releases.into_iter();
+            (cached
+                .entry(version_key(&listed.name, &listed.version))
+                .or_default())
+            .extend(copies.map(|release| CachedRelease { release, existed }));
+        }
+        Ok(cached)
     }
 
     /// Returns the first record of each file, ordered by name, as far as the limit allows.

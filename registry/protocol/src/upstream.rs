@@ -1,6 +1,5 @@
 //! Reading an upstream's indexes through its remote, and caching what a type parses from them.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
@@ -9,6 +8,7 @@ use http::StatusCode;
 use registry_upstream::{Cached, Fetch, Remote};
 use runtime::Timestamp;
 
+use crate::content_dates::{CachedRelease, CachedReleases};
 use crate::limits::{MAX_UPSTREAM_DOCUMENTS, MAX_UPSTREAM_INDEX_BYTES, REMOVED_FILES_PERIOD};
 use crate::package::sort_releases;
 use crate::parse_permit::ParsePermit;
@@ -155,16 +155,16 @@ pub(crate) struct Listing {
     pub(crate) documents: Vec<(Fetch, Option<BlobId>)>,
     /// The files in `packages` that only the cache still has.
     pub(crate) removed: RemovedFiles,
+    /// The cached files that may stand in for newer ones.
+    pub(crate) cached: CachedReleases,
     created: Timestamp,
 }
 
 impl Weighed for Listing {
     fn bytes(&self) -> usize {
-        self.packages
-            .iter()
-            .map(|index| index.bytes())
-            .sum::<usize>()
-            + 512 * self.documents.len()
+        let packages = self.packages.iter().map(|index| index.bytes());
+        let cached = self.cached.values().flatten().map(|it| it.release.bytes());
+        packages.chain(cached).sum::<usize>() + 512 * self.documents.len()
     }
 }
 
@@ -296,17 +296,11 @@ impl Context {
             .filter_map(|(_, found)| found.as_ref())
             .map(|entry| entry.stored)
             .fold(remote.updated, Ord::max);
-        if needs_times {
-            for is_claimed in [true, false] {
-                self.estimate_times(
-                    remote,
-                    subject,
-                    &mut packages,
-                    (reads.as_slice(), is_claimed),
-                )
-                .await?;
-            }
-        }
+        let cached = match needs_times {
+            true => (self.date_content(remote, subject, &mut packages, &reads)).await?,
+            false => CachedReleases::new(),
+        };
+        let mut times = Vec::from_iter(cached.values().flatten().map(CachedRelease::published));
         let digest =
             |(fetch, found): (Fetch, Option<Cached>)| (fetch, found.map(|entry| entry.blob.digest));
         let documents = Vec::from_iter(reads.into_iter().map(digest));
@@ -314,6 +308,7 @@ impl Context {
             key,
             &removed,
             refused,
+            &times,
             Vec::from_iter(documents.iter().map(|(_, digest)| *digest)),
         ));
         let finish = move || {
@@ -324,13 +319,10 @@ impl Context {
             }
             packages.sort_by_cached_key(|index| index.name.to_lowercase());
             let releases = packages.iter().flat_map(|index| &index.releases);
-            let times = releases.flat_map(|it| {
-                it.files
-                    .iter()
-                    .map(|file| file.published)
-                    .chain([it.published])
-            });
-            let mut times = Vec::from_iter(times.flatten());
+            for release in releases {
+                times.extend(release.files.iter().filter_map(|file| file.published));
+                times.extend(release.published);
+            }
             times.sort_unstable();
             let packages = packages.into_iter().map(Arc::new).collect();
             Ok(Listing {
@@ -340,102 +332,10 @@ impl Context {
                 times,
                 documents,
                 removed,
+                cached,
                 created,
             })
         };
         self.blocking(finish).await
     }
-
-    /// Returns a time at which all documents that can list a version existed.
-    fn listed_since(&self, reads: &[(Fetch, Option<Cached>)], version: &str) -> Timestamp {
-        let lists = reads
-            .iter()
-            .filter(|(fetch, _)| self.format.may_list(&fetch.location, version));
-        let times = lists.filter_map(|(_, found)| found.as_ref().map(Cached::existed));
-        times.max().unwrap_or_else(|| self.now())
-    }
-
-    /// Returns the times at which the versions with a cached file existed.
-    async fn cached_since(
-        &self,
-        remote: &Remote,
-        subject: Subject<'_>,
-    ) -> Result<BTreeMap<String, Timestamp>> {
-        let (upstreams, (whole, only)) = (&self.server.upstreams, self.split_subject(subject));
-        let mut times = BTreeMap::<String, Timestamp>::new();
-        for file in upstreams.listed_files(remote, &whole.key(), only).await? {
-            let existed = file.existed(remote);
-            let time = times
-                .entry(version_key(&file.name, &file.version))
-                .or_insert(existed);
-            *time = existed.min(*time);
-        }
-        Ok(times)
-    }
-
-    /// Dates each undated version by the first index that listed it, or by a cached file if that is older.
-    ///
-    /// With `is_claimed`, it moves the dates that publishers chose forward to that time instead.
-    async fn estimate_times(
-        &self,
-        remote: &Remote,
-        subject: Subject<'_>,
-        packages: &mut [PackageIndex],
-        (reads, is_claimed): (&[(Fetch, Option<Cached>)], bool),
-    ) -> Result<()> {
-        let mut releases = Vec::new();
-        for index in packages {
-            for release in &mut index.releases {
-                let is_selected = match release.published {
-                    Some(_) => is_claimed && self.format.has_claimed_date(release),
-                    None => !is_claimed,
-                };
-                if is_selected {
-                    releases.push((version_key(&index.name, &release.version), release));
-                }
-            }
-        }
-        // An upstream that briefly lists nothing must not lose its dates.
-        if releases.is_empty() {
-            return Ok(());
-        }
-        let key = match is_claimed {
-            true => format!("first-listed {} {}", remote.settings.url, subject.key()),
-            false => format!("first-seen {}", subject.key()),
-        };
-        let (upstreams, blobs) = (&self.server.upstreams, &self.registry().state.forge.blobs);
-        let mut before: BTreeMap<String, Timestamp> = BTreeMap::new();
-        if let Some(entry) = upstreams.cached(&remote.scope, &key).await? {
-            let bytes = blobs
-                .read_to_bytes(&entry.blob, MAX_UPSTREAM_INDEX_BYTES)
-                .await?;
-            before = serde_json::from_slice(&bytes).unwrap_or_default();
-        }
-        let is_complete = releases.iter().all(|(name, _)| before.contains_key(name));
-        let cached = match is_complete {
-            true => BTreeMap::new(),
-            false => Box::pin(self.cached_since(remote, subject)).await?,
-        };
-        let mut after = BTreeMap::new();
-        for (name, release) in releases {
-            let time = before.get(&name).copied().unwrap_or_else(|| {
-                let listed = self.listed_since(reads, &release.version);
-                cached.get(&name).map_or(listed, |time| listed.min(*time))
-            });
-            release.published = release.published.max(Some(time));
-            after.insert(name, time);
-        }
-        if after != before {
-            let bytes = serde_json::to_vec(&after).map_err(Error::internal)?;
-            upstreams
-                .cache_bytes(&remote.scope, &key, "", bytes.into())
-                .await?;
-        }
-        Ok(())
-    }
-}
-
-/// Returns the name of a version in the stored records of dates.
-fn version_key(package: &str, version: &str) -> String {
-    format!("{package} {version}")
 }

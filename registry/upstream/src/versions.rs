@@ -141,6 +141,10 @@ pub struct ListedFile {
     pub file_path: String,
     /// The time since which the index lacks it.
     pub removed_at: Option<Timestamp>,
+    /// The SHA-256 of the cached content.
+    pub sha256: String,
+    /// Its MD5; may be empty.
+    pub md5: String,
     stored: Timestamp,
     modified: Option<Timestamp>,
     source_url: Option<String>,
@@ -295,7 +299,7 @@ impl Upstreams {
         package: Option<&str>,
     ) -> Result<Vec<ListedFile>, UpstreamError> {
         let query = sql!(
-            "SELECT f.id, f.name, f.version, f.file_path, f.removed_at, c.stored, c.modified, c.source_url \
+            "SELECT f.id, f.name, f.version, f.file_path, f.removed_at, c.sha256, c.md5, c.stored, c.modified, c.source_url \
              FROM registry_cached_files f JOIN registry_cache c ON c.id = f.entry_id WHERE f.listing_hash = $1 \
              AND $3 IN ('', f.name) ORDER BY f.checked DESC, f.id LIMIT $2",
             remote.scope.entry_id(listing),

@@ -48,6 +48,10 @@ impl Format for Composer {
         upstream::has_claimed_date(release)
     }
 
+    fn source_reference(&self, release: &Release) -> String {
+        upstream::source_reference(release)
+    }
+
     fn may_list(&self, location: &str, version: &str) -> bool {
         location != "packages.json" && (version::is_dev(version) || !location.contains("~dev"))
     }

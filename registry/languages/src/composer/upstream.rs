@@ -31,9 +31,16 @@ fn is_packagist(url: &str) -> bool {
     )
 }
 
-/// Whether a version lacks a date that Packagist has set.
+/// Whether a version lacks a date that Packagist has set for its content. A branch moves, so it always does.
 pub(super) fn has_claimed_date(release: &Release) -> bool {
-    !parse::from_metadata::<Fields>(&release.metadata).contains_key(PUBLISHED_TIME)
+    version::is_dev(&release.version)
+        || !parse::from_metadata::<Fields>(&release.metadata).contains_key(PUBLISHED_TIME)
+}
+
+/// Returns the repository and the commit of a version without an archive.
+pub(super) fn source_reference(release: &Release) -> String {
+    let source = parse::from_metadata::<Fields>(&release.metadata).remove("source");
+    source.map(|it| it.get().to_owned()).unwrap_or_default()
 }
 
 #[derive(Deserialize)]

@@ -56,6 +56,7 @@ pub(super) struct Record<'a> {
     pub(super) file: &'a str,
     pub(super) version: &'a str,
     pub(super) published: Option<Timestamp>,
+    digest: &'a str,
     pub(super) json: &'a str,
 }
 
@@ -66,10 +67,27 @@ struct Summary {
     name: Value,
     timestamp: Value,
     indexed_timestamp: Value,
+    sha256: Value,
+    md5: Value,
     url: Option<IgnoredAny>,
 }
 
 impl Summary {
+    /// Returns the SHA-256, or else the MD5, without anything that could separate the fields of a line.
+    fn digest(&self) -> String {
+        let stated = [&self.sha256, &self.md5].map(|it| it.as_str().unwrap_or_default());
+        let digest = stated
+            .into_iter()
+            .find(|it| !it.is_empty())
+            .unwrap_or_default();
+        String::from_iter(
+            digest
+                .to_ascii_lowercase()
+                .chars()
+                .filter(char::is_ascii_hexdigit),
+        )
+    }
+
     fn published(&self) -> Option<Timestamp> {
         let time = self
             .indexed_timestamp
@@ -126,11 +144,11 @@ impl LargeIndex for Repodata {
         self.bytes
     }
 
-    fn visit_files(&self, visit: &mut dyn FnMut(&str)) -> Result<()> {
+    fn visit_files(&self, visit: &mut dyn FnMut(&str, &str)) -> Result<()> {
         for name in self.packages.keys() {
             for format in 0..FORMATS.len() {
                 self.visit((name, format), None, |record| {
-                    visit(record.file);
+                    visit(record.file, record.digest);
                     Ok(())
                 })?;
             }
@@ -159,8 +177,9 @@ impl Repodata {
             let published = summary.published();
             self.add_version(name, version, published);
             block += &format!(
-                "{file} {version} {} ",
-                published.unwrap_or_default().millis()
+                "{file} {version} {} {} ",
+                published.unwrap_or_default().millis(),
+                summary.digest()
             );
             if summary.url.is_some() {
                 // A client that followed it would bypass the registry.
@@ -237,15 +256,16 @@ impl Repodata {
         {
             let text = zstd::bulk::decompress(block, *size).map_err(Error::internal)?;
             for line in str::from_utf8(&text).map_err(Error::internal)?.lines() {
-                let mut fields = line.splitn(4, ' ');
-                let [file, version, time, json] =
+                let mut fields = line.splitn(5, ' ');
+                let [file, version, time, digest, json] =
                     std::array::from_fn(|_| fields.next().unwrap_or_default());
                 let stated = time.parse::<u64>().ok().filter(|it| *it > 0).map(Timestamp);
-                let published = listed.map_or(stated, |it| it.date(file, stated));
+                let published = listed.map_or(stated, |it| it.date(file, digest, stated));
                 visit(Record {
                     file,
                     version,
                     published,
+                    digest,
                     json,
                 })?;
             }

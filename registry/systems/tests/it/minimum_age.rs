@@ -1,12 +1,12 @@
-//! The minimum age of all types whose publishers choose the dates in an index.
+//! The minimum age of the types whose publishers choose the dates in an index, or can replace content.
 
 use std::time::Duration;
 
 use platform_openpgp::SigningKey;
-use registry_testkit::harness::archive::gzip;
+use registry_testkit::harness::archive::{gunzip, gzip};
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
-use registry_upstream::{RemoteSettings, Settings, VirtualSettings};
+use registry_upstream::{Remote, RemoteSettings, Settings, VirtualSettings};
 use serde_json::{Value, json};
 
 use super::distro::sha256;
@@ -16,13 +16,44 @@ const VERSIONS: [&str; 3] = ["1.0.0", "2.0.0", "3.0.0"];
 const BACKDATED: &str = "1970-01-01T00:00:01+00:00";
 const LONG_AGO: &[(&str, &str)] = &[("last-modified", "Thu, 01 Jan 1970 00:00:01 GMT")];
 
-fn rpm_indexes(versions: &[&str], key: &SigningKey, now: u64) -> Vec<(String, Vec<u8>)> {
-    let entries = String::from_iter(versions.iter().map(|it| {
+/// Versions, each with the content of its file.
+type Entries<'a> = [(&'a str, &'a str)];
+
+/// Returns a suite that has `amd64`, and with `has_arm` the same files for `arm64` too.
+fn debian_indexes(
+    entries: &Entries<'_>,
+    has_arm: bool,
+    key: &SigningKey,
+    now: u64,
+) -> Vec<(String, Vec<u8>)> {
+    let (mut release, mut files) = ("Suite: stable\nSHA256:\n".to_owned(), Vec::new());
+    for architecture in ["amd64"].into_iter().chain(has_arm.then_some("arm64")) {
+        let text = String::from_iter(entries.iter().map(|(version, content)| {
+            format!(
+                "Package: lib\nVersion: {version}\nArchitecture: {architecture}\n\
+                 Filename: noarch/lib-{version}-0.conda\nSize: 5\nSHA256: {}\n\n",
+                sha256(content)
+            )
+        }));
+        let (path, bytes) = (
+            format!("main/binary-{architecture}/Packages.gz"),
+            gzip(text.as_bytes()),
+        );
+        release += &format!(" {} {} {path}\n", sha256(&bytes), bytes.len());
+        files.push((format!("/dists/stable/{path}"), bytes));
+    }
+    let signed = key.clearsign(&release, now).unwrap();
+    files.push(("/dists/stable/InRelease".to_owned(), signed.into()));
+    files
+}
+
+fn rpm_indexes(versions: &Entries<'_>, key: &SigningKey, now: u64) -> Vec<(String, Vec<u8>)> {
+    let entries = String::from_iter(versions.iter().map(|(it, content)| {
         format!(
             r#"<package type="rpm"><name>lib</name><arch>noarch</arch><version epoch="0" ver="{it}" rel="1"/>
 <checksum type="sha256">{}</checksum><time file="1" build="1"/><size package="5"/>
 <location href="lib-{it}-0.conda"/></package>"#,
-            sha256(it)
+            sha256(content)
         )
     }));
     let primary = gzip(format!("<metadata>{entries}</metadata>").as_bytes());
@@ -43,10 +74,11 @@ fn rpm_indexes(versions: &[&str], key: &SigningKey, now: u64) -> Vec<(String, Ve
 }
 
 /// Returns the path and the content of an index in which every version is backdated.
-fn json_index(kind: &str, versions: &[&str]) -> (String, Vec<u8>) {
-    let entries = versions.iter().map(|it| {
-        let url = format!("/noarch/lib-{it}-0.conda");
-        json!({"name": "lib", "version": it, "urls": [url], "dist": {"type": "zip", "url": url},
+fn json_index(kind: &str, versions: &Entries<'_>) -> (String, Vec<u8>) {
+    let entries = versions.iter().map(|(it, content)| {
+        let (url, hash) = (format!("/noarch/lib-{it}-0.conda"), sha256(content));
+        json!({"name": "lib", "version": it, "urls": [url], "digest": hash, "sha256": hash,
+            "dist": {"type": "zip", "url": format!("/commits/{hash}"), "reference": hash},
             "created": BACKDATED, "time": BACKDATED, "published-time": BACKDATED,
             "timestamp": 1, "indexed_timestamp": 1})
     });
@@ -60,7 +92,7 @@ fn json_index(kind: &str, versions: &[&str]) -> (String, Vec<u8>) {
             json!({"apiVersion": "v1", "entries": {"lib": Vec::from_iter(entries)}}),
         ),
         _ => {
-            let files = versions.iter().map(|it| format!("lib-{it}-0.conda"));
+            let files = versions.iter().map(|(it, _)| format!("lib-{it}-0.conda"));
             (
                 "/noarch/repodata.json",
                 json!({"packages.conda": Value::from_iter(files.zip(entries))}),
@@ -75,6 +107,7 @@ async fn offered(h: &Harness, kind: &str, base: &str) -> Vec<String> {
     let index = match kind {
         "composer" => "p2/acme/lib.json",
         "conda" => "noarch/repodata.json",
+        "debian" => "dists/stable/InRelease",
         "helm" => "index.yaml",
         _ => "noarch/repodata/repomd.xml",
     };
@@ -85,6 +118,17 @@ async fn offered(h: &Harness, kind: &str, base: &str) -> Vec<String> {
             let versions = index["packages"]["acme/lib"].as_array().unwrap().iter();
             let urls = versions.map(|it| it["dist"]["url"].as_str().unwrap());
             Vec::from_iter(urls.map(|it| it.split_once(base).unwrap().1.to_owned()))
+        }
+        "debian" => {
+            let mut paths = Vec::new();
+            for architecture in ["amd64", "arm64"] {
+                let path = format!("{base}/dists/stable/main/binary-{architecture}/Packages.gz");
+                let text =
+                    String::from_utf8(gunzip(&expect(200, h.get(&path).await).body)).unwrap();
+                let files = text.lines().filter_map(|it| it.strip_prefix("Filename: "));
+                paths.extend(files.map(|it| format!("/{it}")));
+            }
+            paths
         }
         "rpm" => {
             let primary = rpm::list(h, &format!("{base}/noarch"), "primary").await;
@@ -109,8 +153,61 @@ async fn offered(h: &Harness, kind: &str, base: &str) -> Vec<String> {
     paths
 }
 
-/// Creates a remote, and returns the addresses of two registries of it: without and with a minimum age.
-async fn connect(h: &Harness, kind: &str, name: &str, remote: RemoteSettings) -> [String; 2] {
+/// Returns the distinct contents of the files that a registry lists.
+async fn offered_contents(h: &Harness, kind: &str, base: &str) -> Vec<String> {
+    let mut contents = Vec::new();
+    for path in offered(h, kind, base).await {
+        contents.push(expect(200, h.get(&format!("{base}{path}")).await).text());
+    }
+    contents.dedup();
+    contents
+}
+
+/// Serves the files of `entries` and their index. Only a changed Debian suite has `arm64`.
+fn serve(
+    upstream: &StaticUpstream,
+    kind: &str,
+    entries: &Entries<'_>,
+    (key, now): (&SigningKey, u64),
+    is_old: bool,
+) {
+    upstream.put(
+        "/packages.json",
+        r#"{"metadata-url": "/p2/%package%.json"}"#,
+    );
+    for (version, content) in entries {
+        let headers = if version == content { LONG_AGO } else { &[] };
+        // The other types name conda's files, because its index cannot name others.
+        upstream.put_with(&format!("/noarch/lib-{version}-0.conda"), headers, *content);
+        upstream.put_with(&format!("/commits/{}", sha256(content)), headers, *content);
+    }
+    let indexes = match kind {
+        "debian" => debian_indexes(entries, entries.iter().any(|it| it.0 != it.1), key, now),
+        "rpm" => rpm_indexes(entries, key, now),
+        _ => vec![json_index(kind, entries)],
+    };
+    for (path, content) in indexes {
+        upstream.put_with(&path, if is_old { LONG_AGO } else { &[] }, content);
+    }
+}
+
+/// Creates a remote, and returns it with the addresses of two registries of it: without and with a minimum age.
+async fn connect(
+    h: &Harness,
+    kind: &str,
+    name: &str,
+    upstream: &StaticUpstream,
+    key: &SigningKey,
+) -> (Remote, [String; 2]) {
+    let remote = RemoteSettings {
+        url: upstream.url.clone(),
+        signing_key: match kind {
+            "debian" | "rpm" => key.public_text().unwrap(),
+            _ => String::new(),
+        },
+        max_age_seconds: 0,
+        ..RemoteSettings::default()
+    };
     let remote = h
         .create_registry(name, kind, Settings::Remote(remote))
         .await;
@@ -124,7 +221,11 @@ async fn connect(h: &Harness, kind: &str, name: &str, remote: RemoteSettings) ->
         h.create_registry(&format!("{name}-{hours}"), kind, Settings::Virtual(rules))
             .await;
     }
-    [0, 2].map(|hours| format!("/api/registries/alice/{name}-{hours}"))
+    let addresses = [0, 2].map(|hours| format!("/api/registries/alice/{name}-{hours}"));
+    (
+        h.server.upstreams.remotes(&remote).await.unwrap().remove(0),
+        addresses,
+    )
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -137,39 +238,14 @@ async fn a_backdated_version_waits_unless_the_server_vouches_for_its_age() {
     let (h, clock) = Harness::start_with_manual_clock(formats.concat().leak()).await;
     let now = h.forge.forge.db.now().seconds();
     let key = SigningKey::generate("Upstream", now).unwrap();
-    let serve = |upstream: &StaticUpstream, kind: &str, count: usize, is_old: bool| {
-        let indexes = match kind {
-            "rpm" => rpm_indexes(&VERSIONS[..count], &key, now),
-            _ => vec![json_index(kind, &VERSIONS[..count])],
-        };
-        for (path, content) in indexes {
-            upstream.put_with(&path, if is_old { LONG_AGO } else { &[] }, content);
-        }
-    };
+    let entries = VERSIONS.map(|it| (it, it));
     let mut cases = Vec::new();
     for kind in ["composer", "conda", "helm", "rpm"] {
         for is_old in [false, true] {
             let upstream = StaticUpstream::start().await;
-            upstream.put(
-                "/packages.json",
-                r#"{"metadata-url": "/p2/%package%.json"}"#,
-            );
-            // All types name the same files, because conda's index cannot name others.
-            for version in VERSIONS {
-                upstream.put_with(&format!("/noarch/lib-{version}-0.conda"), LONG_AGO, version);
-            }
-            serve(&upstream, kind, 2, is_old);
-            let remote = RemoteSettings {
-                url: upstream.url.clone(),
-                signing_key: if kind == "rpm" {
-                    key.public_text().unwrap()
-                } else {
-                    String::new()
-                },
-                max_age_seconds: 0,
-                ..RemoteSettings::default()
-            };
-            let [open, guarded] = connect(&h, kind, &format!("{kind}-{is_old}"), remote).await;
+            serve(&upstream, kind, &entries[..2], (&key, now), is_old);
+            let name = format!("{kind}-{is_old}");
+            let (_, [open, guarded]) = connect(&h, kind, &name, &upstream, &key).await;
             // The first version is cached before any date is recorded, as on an upgraded site.
             let paths = offered(&h, kind, &open).await;
             expect(200, h.get(&format!("{open}{}", paths[0])).await);
@@ -186,7 +262,7 @@ async fn a_backdated_version_waits_unless_the_server_vouches_for_its_age() {
                 matches!((is_old, status), (true, 200) | (false, 403 | 404)),
                 "{guarded}: {status}"
             );
-            serve(&upstream, kind, 3, false);
+            serve(&upstream, kind, &entries, (&key, now), false);
             cases.push((kind, guarded, upstream));
         }
     }
@@ -196,5 +272,56 @@ async fn a_backdated_version_waits_unless_the_server_vouches_for_its_age() {
         for (kind, guarded, _) in &cases {
             assert_eq!(offered(&h, kind, guarded).await.len(), count, "{guarded}");
         }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replaced_content_waits_while_the_cached_file_stays_available() {
+    let formats = [
+        super::ALL,
+        registry_languages::ALL,
+        registry_infrastructure::ALL,
+    ];
+    let (h, clock) = Harness::start_with_manual_clock(formats.concat().leak()).await;
+    let now = h.forge.forge.db.now().seconds();
+    let key = SigningKey::generate("Upstream", now).unwrap();
+    let original = [("1.0.0", "1.0.0"), ("2.0.0", "2.0.0")];
+    let replaced = [("1.0.0", "new 1"), ("2.0.0", "new 2")];
+    let mut cases = Vec::new();
+    for kind in ["composer", "conda", "debian", "helm", "rpm"] {
+        let upstream = StaticUpstream::start().await;
+        let (remote, [_, base]) = connect(&h, kind, kind, &upstream, &key).await;
+        // Debian's index is new, and only a record as release 1.1.0 wrote it shows that its versions are old.
+        serve(&upstream, kind, &original, (&key, now), kind != "debian");
+        if kind == "debian" {
+            let name = "first-seen catalog stable amd64,arm64";
+            let record = r#"{"lib 1.0.0":1000,"lib 2.0.0":1000}"#;
+            let upstreams = &h.server.upstreams;
+            upstreams
+                .cache_bytes(&remote.scope, name, "", record.into())
+                .await
+                .unwrap();
+        }
+        let paths = offered(&h, kind, &base).await;
+        assert_eq!(paths.len(), 2, "{kind}");
+        let [cached, uncached] = [0, 1].map(|at| format!("{base}{}", paths[at]));
+        assert_eq!(expect(200, h.get(&cached).await).text(), "1.0.0", "{kind}");
+
+        serve(&upstream, kind, &replaced, (&key, now), false);
+        let count = usize::from(kind != "conda");
+        assert_eq!(offered(&h, kind, &base).await, paths[..count], "{kind}");
+        assert_eq!(expect(200, h.get(&cached).await).text(), "1.0.0", "{kind}");
+        let status = h.get(&uncached).await.status;
+        assert!(matches!(status, 403 | 404), "{kind}: {status}");
+        cases.push((kind, base, upstream));
+    }
+    h.forge.run_jobs().await;
+    clock.advance(Duration::from_secs(3 * 3600));
+    for (kind, base, _) in &cases {
+        assert_eq!(
+            offered_contents(&h, kind, base).await,
+            ["new 1", "new 2"],
+            "{kind}"
+        );
     }
 }

@@ -45,7 +45,7 @@ pub(super) const BREAKS: &[Break] = &[
              WHERE g.type = 'container' AND f.name_key = u.name_key || '/' || p.name_key)",
     },
     Break {
-        effect: "the minimum age of these registries counts a new version from when it was first seen",
+        effect: "the minimum age of these registries counts a version from when it was first seen",
         step: "add urgent packages to `minimum_age_exempt`",
         query: "SELECT u.name || '/' || g.name AS name FROM registry_registries g JOIN users u ON u.id = g.owner_id \
              WHERE g.type IN ('composer', 'conda', 'helm', 'huggingface', 'rpm') \
