@@ -63,8 +63,15 @@ impl FileRecord {
         }
     }
 
-    /// Adds the file to its package, with its version in `state` if that is missing too.
-    fn restore(self, index: &mut PackageIndex, listed: &ListedFile, state: VersionState) {
+    /// Adds the file to its package, with its version in `state` if that is missing too. With `keeps_first`, the version's
+    /// first file stays the first.
+    fn restore(
+        self,
+        index: &mut PackageIndex,
+        listed: &ListedFile,
+        state: VersionState,
+        keeps_first: bool,
+    ) {
         let Self {
             sha256,
             sha512,
@@ -93,7 +100,10 @@ impl FileRecord {
             Some(_) if file.name.is_empty() => {}
             Some(Release { files, .. }) => {
                 // Types rely on a single file staying the first, and on ordered files staying so.
-                let at = match files.len() > 1 && files.is_sorted_by_key(|it| it.name.clone()) {
+                let at = match !keeps_first
+                    && files.len() > 1
+                    && files.is_sorted_by_key(|it| it.name.clone())
+                {
                     true => files.partition_point(|it| it.name < file.name),
                     false => files.len(),
                 };
@@ -185,6 +195,7 @@ impl Context {
         if !remote.keeps_removed() {
             return Ok(removed);
         }
+        let mut single_files = HashMap::new();
         for (listed, mut record) in self.read_records(&missing).await? {
             // Only its index dates such a file, and the record may have the publisher's date.
             if self.format.has_large_catalogs() {
@@ -198,7 +209,13 @@ impl Context {
                 packages.len() - 1
             });
             let state = state_of(self.format, remote, &packages[at], &listed.version);
-            record.restore(&mut packages[at], listed, state);
+            let keeps_first = *single_files
+                .entry((at, &listed.version))
+                .or_insert_with(|| {
+                    let mut releases = packages[at].releases.iter();
+                    releases.any(|it| it.version == listed.version && it.files.len() == 1)
+                });
+            record.restore(&mut packages[at], listed, state, keeps_first);
             removed.insert((
                 listed.name.to_lowercase(),
                 listed.version.clone(),
@@ -224,7 +241,7 @@ impl Context {
         let mut cached = CachedReleases::new();
         for (listed, record) in self.read_records(&files).await? {
             let (mut index, existed) = (PackageIndex::default(), listed.existed(remote));
-            record.restore(&mut index, listed, VersionState::Active);
+            record.restore(&mut index, listed, VersionState::Active, false);
             let copies = index.releases.into_iter();
             (cached
                 .entry(version_key(&listed.name, &listed.version))
