@@ -23,7 +23,7 @@ struct Change<'a> {
 }
 
 impl Checks {
-    /// Creates a check run on a commit. It replaces an earlier one of the same name.
+    /// Creates a check run on a commit. It replaces an earlier one of the same name, in any letter case.
     #[boxed::future]
     pub async fn create(
         &self,
@@ -129,9 +129,15 @@ impl Change<'_> {
         let has_new_name = run.name != old.name;
         if has_new_name {
             let replace = "UPDATE check_runs SET is_latest = 0, version = version + 1 \
-                WHERE repository_id = $1 AND head_sha = $2 AND is_latest = 1 AND name = $3";
-            self.batch
-                .push(sql!(replace, self.repository.key, run.head_sha, run.name));
+                WHERE repository_id = $1 AND head_sha = $2 AND is_latest = 1 AND lower(name) = lower($3) \
+                AND id <> $4";
+            self.batch.push(sql!(
+                replace,
+                self.repository.key,
+                run.head_sha,
+                run.name,
+                run.id
+            ));
             run.is_latest = true;
         }
         self.batch.push(update_state(&run));
@@ -139,7 +145,7 @@ impl Change<'_> {
             self.checks
                 .upsert_suite(self.scope, &run.head_sha, run.suite_id),
         );
-        if has_new_name && old.is_latest {
+        if old.is_latest && !run.name.eq_ignore_ascii_case(&old.name) {
             self.restore_previous(old).await?;
         }
         if has_new_name
@@ -157,7 +163,7 @@ impl Change<'_> {
             &old.head_sha,
             old.id,
         ));
-        let rest = "AND c.is_latest = 0 AND c.name = $1 ORDER BY c.created DESC, c.id LIMIT 1";
+        let rest = "AND c.is_latest = 0 AND lower(c.name) = lower($1) ORDER BY c.created DESC, c.id LIMIT 1";
         let query = select_reported(self.scope)
             .push(of_commit(self.scope, "c", &old.head_sha))
             .push(sql!(rest, old.name))

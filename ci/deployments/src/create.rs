@@ -222,7 +222,7 @@ impl Deployments {
         let missing = match &new.required_contexts {
             Some(required) => required
                 .iter()
-                .find(|name| passed.iter().all(|it| it.context != **name)),
+                .find(|name| passed.iter().all(|it| !it.has_context(name))),
             None => others.first().map(|it| &it.context),
         };
         let skipped = others

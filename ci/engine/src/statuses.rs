@@ -104,7 +104,7 @@ fn shared_result(jobs: &[Job], job: &Job) -> Option<Conclusion> {
     let name = key(job);
     let results = Vec::from_iter(
         jobs.iter()
-            .filter(|other| key(other) == name)
+            .filter(|other| key(other).eq_ignore_ascii_case(&name))
             .map(Job::result),
     );
     let worst = results.iter().copied().max()?;

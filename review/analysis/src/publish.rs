@@ -84,7 +84,7 @@ impl Analyzer {
     ) -> Result<(), JobError> {
         let (key, head, statuses) = (repository.key, pull.head(), &self.state().forge.statuses);
         let latest = statuses.latest(key, &head).await?;
-        let latest = latest.iter().find(|status| status.context == CONTEXT);
+        let latest = latest.iter().find(|status| status.has_context(CONTEXT));
         let own = verdict(own).filter(|_| pull.is_open());
         if own.is_none() && latest.is_none_or(|it| it.creator_id != Some(BOT_ACCOUNT)) {
             return Ok(());

@@ -81,7 +81,8 @@ impl Merger {
         let mut batch = Batch::new();
         let head = pull.head().to_string();
         let has_moved = head != row.head;
-        let mut contexts: BTreeSet<String> = from_json(&row.contexts)?;
+        let stored: Vec<String> = from_json(&row.contexts)?;
+        let mut contexts = BTreeSet::from_iter(stored.iter().map(|it| it.to_ascii_lowercase()));
         if row.is_queued() {
             row.wake_queue(self.db(), &mut batch)?;
         } else if has_moved {
@@ -116,7 +117,7 @@ impl Merger {
         Ok(Progress::more_if(has_moved))
     }
 
-    /// Returns the contexts of the statuses of the head that the row names.
+    /// Returns the contexts of the statuses of the head that the row names, in lower case.
     async fn reported(&self, row: &Pending) -> Result<BTreeSet<String>> {
         let Ok(head) = row.head.parse() else {
             return Ok(BTreeSet::new());
@@ -127,7 +128,10 @@ impl Merger {
             .statuses
             .latest(row.repository_id, &head)
             .await?;
-        Ok(statuses.into_iter().map(|status| status.context).collect())
+        Ok(statuses
+            .iter()
+            .map(|status| status.context.to_ascii_lowercase())
+            .collect())
     }
 
     /// Acts as the user who requested a pending merge, who must still have write access.

@@ -64,9 +64,10 @@ impl BranchSettings {
         let pattern = Pattern::context(text).ok();
         move |context: &str, job_name: Option<&str>| {
             // A context such as `test [linux]` is also taken literally.
-            context == text
+            context.eq_ignore_ascii_case(text)
                 || pattern.iter().any(|it| it.matches(context))
-                || (self.status_check_job_names && job_name == Some(text))
+                || (self.status_check_job_names
+                    && job_name.is_some_and(|it| it.eq_ignore_ascii_case(text)))
         }
     }
 }

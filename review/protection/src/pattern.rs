@@ -34,9 +34,9 @@ impl Pattern {
         }
     }
 
-    /// Compiles a pattern for status contexts, in which a slash is an ordinary character.
+    /// Compiles a pattern for status contexts, in which a slash is an ordinary character. It matches in any letter case.
     pub(crate) fn context(text: &str) -> Result<Self, String> {
-        compile(&translate(text, ".")?)
+        compile(&format!("(?i){}", translate(text, ".")?))
     }
 
     /// Compiles patterns for paths, separated by semicolons. They match in any letter case.

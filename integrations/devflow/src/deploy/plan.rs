@@ -93,7 +93,7 @@ fn missing_check(statuses: &[Status], required: &[String]) -> Option<String> {
         return Some(format!("The check {} failed", failed.context));
     }
     let pending = checks.iter().find(|it| !it.state.has_passed());
-    let is_absent = |name: &&String| checks.iter().all(|it| it.context != **name);
+    let is_absent = |name: &&String| checks.iter().all(|it| !it.has_context(name));
     match pending
         .map(|it| &it.context)
         .or(required.iter().find(is_absent))

@@ -66,6 +66,10 @@ const STEPS: &[(&str, &str)] = &[
     ("origins", include_str!("origins.sql")),
     ("automation pauses", include_str!("automation_pauses.sql")),
     ("custom properties", include_str!("properties.sql")),
+    (
+        "status contexts in any case",
+        include_str!("status_case.sql"),
+    ),
 ];
 
 /// All migrations, in order.

@@ -1,6 +1,7 @@
 //! Commit statuses: what CI systems and other tools report about a commit.
 //!
 //! A commit keeps every status that was set on it. Of those with one context, the latest counts.
+//! Contexts ignore the case of ASCII letters, which is what `lower` folds in both databases.
 //! CI jobs and check runs are mirrored as statuses, so that rules need to read nothing else. A check
 //! run replaces only the status of another check run.
 //!
@@ -119,6 +120,11 @@ pub struct Status {
 const RUN_PATH: &str = "/actions/runs/";
 
 impl Status {
+    /// Returns whether it has a context, in any letter case.
+    pub fn has_context(&self, context: &str) -> bool {
+        self.context.eq_ignore_ascii_case(context)
+    }
+
     /// Returns whether it mirrors a check run, a CI job or a CI run.
     pub fn is_check(&self) -> bool {
         self.check_run_id.is_some() || self.run_path().is_some()

@@ -138,7 +138,7 @@ impl Statuses {
         Ok(combined)
     }
 
-    /// Returns the contexts of a repository's last [`RECENT_STATUSES`] statuses.
+    /// Returns the contexts of a repository's last [`RECENT_STATUSES`] statuses, each in its latest spelling.
     #[boxed::future]
     pub async fn recent_contexts(
         &self,
@@ -147,6 +147,9 @@ impl Statuses {
         let query = "SELECT context FROM commit_statuses WHERE repository_id = $1 \
                      ORDER BY created DESC LIMIT $2";
         let query = sql!(query, repository, RECENT_STATUSES);
-        Ok(self.db.fetch_all(query).await?.into_iter().collect())
+        let mut contexts: Vec<String> = self.db.fetch_all(query).await?;
+        let mut seen = BTreeSet::new();
+        contexts.retain(|context| seen.insert(context.to_ascii_lowercase()));
+        Ok(BTreeSet::from_iter(contexts))
     }
 }

@@ -149,7 +149,7 @@ impl Statuses {
         };
         batch.push(sql!(
             "UPDATE commit_statuses SET is_latest = 0 \
-             WHERE repository_id = $1 AND commit_id = $2 AND is_latest = 1 AND context = $3 \
+             WHERE repository_id = $1 AND commit_id = $2 AND is_latest = 1 AND lower(context) = lower($3) \
              AND CASE WHEN check_run_id IS NULL THEN 0 ELSE 1 END = CAST($4 AS BIGINT)",
             repository,
             commit,

@@ -1,6 +1,7 @@
 //! Commit statuses.
 
 use domain::statuses::StatusState::{Failure, Success};
+use platform_db::sql;
 use platform_testkit::Browser;
 use platform_testkit::api::listed;
 use serde_json::json;
@@ -16,7 +17,7 @@ async fn the_latest_status_of_each_context_counts() {
     for (context, state, expected) in [
         ("test", "pending", "pending"),
         ("lint", "error", "failure"),
-        ("lint", "skipped", "pending"),
+        ("Lint", "skipped", "pending"),
         ("test", "SUCCESS", "success"),
     ] {
         let new =
@@ -86,8 +87,8 @@ async fn required_contexts_are_patterns() {
     protect(&project, rule).await;
     for (context, state) in [
         ("ci/a", "success"),
-        ("ci/b/c", "failure"),
-        ("test [linux]", "success"),
+        ("CI/b/c", "failure"),
+        ("Test [Linux]", "success"),
     ] {
         let new = json!({ "context": context, "state": state });
         project.send("bob", "POST /statuses/main", new, 201).await;
@@ -105,4 +106,34 @@ async fn required_contexts_are_patterns() {
     let checks = rules.required_checks(&latest);
     let states: Vec<_> = checks.iter().map(|check| check.state).collect();
     assert_eq!(states, [Some(Failure), Some(Success), None]);
+}
+
+#[tokio::test]
+async fn an_upgrade_keeps_only_the_latest_spelling_of_a_context() {
+    let (project, _) = start().await;
+    for (context, state) in [("a", "failure"), ("b", "success"), ("c", "warning")] {
+        let new = json!({ "context": context, "state": state });
+        project.send("bob", "POST /statuses/main", new, 201).await;
+    }
+    // Release 1.1.0 stored both spellings as the latest.
+    let db = &project.forge.forge.db;
+    let respell = sql!("UPDATE commit_statuses SET context = 'B' WHERE context = 'a'");
+    db.execute(respell).await.unwrap();
+    assert_eq!(
+        project.get("/commits/main/status").await["state"],
+        "failure"
+    );
+
+    let migrations = domain::migrations();
+    let upgrade = migrations
+        .iter()
+        .find(|it| it.name == "status contexts in any case");
+    db.execute(sql!(upgrade.unwrap().sql.clone()))
+        .await
+        .unwrap();
+    let combined = project.get("/commits/main/status").await;
+    assert_eq!(
+        (&combined["state"], &combined["total_count"]),
+        (&json!("success"), &json!(2))
+    );
 }
