@@ -36,7 +36,7 @@ mod signed;
 mod tree;
 
 pub use archive::{ArchiveError, ArchiveOptions, Format, FormatContext, FormatRef, archive};
-pub use attributes::is_lfs_path;
+pub use attributes::{has_own_lfs_server, is_lfs_path};
 pub use blame::{
     BlameError, BlamedLines, IGNORE_REVS_FILE, IgnoreRevsProblem, IgnoredRevisions, blame,
 };
@@ -49,12 +49,12 @@ pub use change::{
 pub use diff::{
     Algorithm, Change, DiffOptions, FileChange, FileDiff, Hunk, HunkLine, LineKind, LineOptions,
     PatchError, Side, Whitespace, diff_file, diff_text, diff_trees, diff_trees_with_cut,
-    rename_source, select_changes, visit_changes, word_changes, write_binary_patch, write_hunk,
-    write_patch,
+    rename_source, select_changes, visit_changes, visit_own_changes, word_changes,
+    write_binary_patch, write_hunk, write_patch,
 };
 pub use history::{
-    Comparison, LastChange, LogOptions, LogPage, PathCommit, PathLogPage, compare, count,
-    last_changes, log, merge_bases, path_log, walk_log,
+    Comparison, LastChange, Link, LogOptions, LogPage, PathCommit, PathLogPage, Range, compare,
+    count, last_changes, log, merge_bases, path_log, walk_log,
 };
 pub use languages::{
     ChangedFile, FileClass, LanguageSize, changed_files, is_generated, language_names, languages,

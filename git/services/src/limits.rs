@@ -22,6 +22,9 @@ pub const SCANNED_LIST_BYTES: usize = 512 << 20;
 /// [`git_pack::MAX_TREE_PATHS`]. Depth has no limit there, and the bytes can grow with its square.
 pub const VISITED_PATH_BYTES: u64 = 4 << 30;
 
+/// The most entries of a merge's further parents that a comparison holds at once.
+pub const FURTHER_PARENT_ENTRIES: usize = 1 << 20;
+
 /// The entries after which a walk checks its trees against [`git_pack::MAX_TREE_PATHS`]. Shorter walks save the check.
 pub const UNCHECKED_ENTRIES: usize = 10_000;
 

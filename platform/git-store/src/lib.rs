@@ -46,8 +46,9 @@ pub use metrics::Metrics;
 pub use name_cache::{CachedName, NameCache};
 pub use purge::{DropError, Reach, Selection};
 pub use push::{
-    Authorization, BranchDelegation, CheckError, Confirmation, FirstPush, IncomingPush, PushCheck,
-    PushMethod, PushOrigin, PushSummary, Verdict, decline, is_fast_forward,
+    Authorization, BranchDelegation, CheckError, Confirmation, FirstPush, IncomingPush, NewCommit,
+    NewCommits, NewCommitsError, PushCheck, PushMethod, PushOrigin, PushSummary, Verdict, decline,
+    is_checked_ref, is_fast_forward,
 };
 pub use refs_prefetch::RefsPrefetch;
 pub use site_signer::SiteSigner;

@@ -75,6 +75,13 @@ pub const MAX_CACHED_REF_UPDATES: usize = 256;
 /// The maximum total size of a push's options.
 pub const PUSH_OPTION_BYTES: usize = 8 << 10;
 
+/// The most new commits that the checks of one push examine. Each takes about 300 bytes.
+pub const NEW_COMMITS: usize = 2_000_000;
+
+/// The bytes of changed files that the checks of one push share. Further commits are compared again
+/// for each check.
+pub const SHARED_CHANGE_BYTES: usize = 64 << 20;
+
 /// The length of a frontend's maintenance queue. A repository that does not fit is queued when it
 /// is next opened.
 pub const MAINTENANCE_QUEUE_LENGTH: usize = 1024;

@@ -192,8 +192,8 @@ type Work = Box<dyn FnOnce(&CachedServices<'_>) -> Result<AnyValue, ReadError> +
 
 /// Sets the cancellation flag when dropped.
 #[derive(Debug, Default)]
-struct CancelOnDrop {
-    cancel: Arc<AtomicBool>,
+pub(crate) struct CancelOnDrop {
+    pub(crate) cancel: Arc<AtomicBool>,
 }
 
 impl Drop for CancelOnDrop {

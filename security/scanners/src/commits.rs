@@ -8,12 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use frontend_content::decode_path;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError};
-use git_services::{FileChange, Side, visit_changes};
+use git_services::{FileChange, Link, Range, Side, visit_changes};
 use review_findings::limits::FINDINGS_PER_REPORT;
 use scan_core::{Finding, Severity, SkipReason, Skipped, TextFile};
 use scan_secrets::CustomRules;
-
-use crate::walk::{Link, Range};
 
 /// The largest file that is searched for secrets.
 pub(crate) const FILE_BYTES: u64 = 2 << 20;

@@ -9,6 +9,7 @@ use domain::{AccountId, Repository, RepositoryKey};
 use frontend_content::short_id;
 use git_id::ObjectId;
 use git_pack::not_reached;
+use git_services::{Link, Range};
 use git_store::View;
 use platform_db::Batch;
 use platform_jobs::{Job, JobError, Lane, Progress, RefsPushed};
@@ -22,7 +23,6 @@ use crate::SecurityModule;
 use crate::commits::{CommitScan, FILE_BYTES, Limits, Outcome};
 use crate::inherit::Inheritance;
 use crate::rules;
-use crate::walk::{Link, Range};
 
 /// The time limit of one scan, and of one round.
 pub(crate) const SCAN_TIMEOUT: Duration = Duration::from_secs(9 * 60);

@@ -9,13 +9,13 @@ use std::sync::atomic::AtomicBool;
 use domain::Repository;
 use git_id::ObjectId;
 use git_pack::{History, Objects, ReadError};
+use git_services::{Link, Range};
 use git_store::View;
 use platform_db::sql;
 use platform_jobs::{Job, JobError};
 use review_findings::{BRANCH_SCAN_JOB, Scope};
 
 use crate::history::{SCAN_TIMEOUT, ScanHistory};
-use crate::walk::{Link, Range};
 use crate::{SecurityModule, rules};
 
 /// The most findings of a parent from which a fork inherits.

@@ -13,7 +13,6 @@ mod push;
 mod rules;
 mod sast;
 mod unpinned;
-mod walk;
 
 use std::sync::Arc;
 

@@ -10,8 +10,8 @@ use async_trait::async_trait;
 use frontend_content::{decode_path, short_id};
 use frontend_core::AppState;
 use git_id::ObjectId;
-use git_pack::{Objects, ReadError};
-use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict, View, error_chain};
+use git_pack::ReadError;
+use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict, error_chain};
 use platform_db::{Db, SqlBuilder, sql};
 use platform_resources::metered;
 use review_findings::limits::FINDINGS_PER_REPORT;
@@ -20,16 +20,12 @@ use scan_core::{Finding, Severity, SkipReason, TextFile, excerpt};
 use scan_secrets::CustomRules;
 
 use crate::commits::{CommitScan, FILE_BYTES, Limits, Outcome};
-use crate::walk::Range;
 
 /// The push option that lets secrets through.
 const BYPASS: &str = "secret-scanning.bypass";
 
 /// The limits of `warn`, past which a push is accepted.
 const WARN_LIMITS: Limits = Limits::of_bytes(16 << 20);
-
-/// The most commits that are scanned without comparing them with every ref.
-const QUICK_COMMITS: usize = 100;
 
 /// The time limit of a search in `warn` mode. Only slow custom patterns come near it.
 const WARN_TIME: Duration = Duration::from_secs(120);
@@ -96,10 +92,9 @@ impl SecretCheck {
             let (name, reason) = option.split_once('=').unwrap_or((option, ""));
             (name == BYPASS).then_some(reason)
         });
-        let (objects, is_blocking) = (push.objects().await?, *mode == PushProtection::Block);
-        let is_first = objects.pack_count() == 1;
+        let is_blocking = *mode == PushProtection::Block;
         // A push that creates the repository is checked again once that exists.
-        if is_first && (!is_blocking || bypass.is_some()) {
+        if (!is_blocking || bypass.is_some()) && push.refs_before().await?.refs().is_empty() {
             let stored = state.forge.repositories.by_key(push.repository.key);
             if stored.await?.is_none() {
                 return Ok(Verdict::Allow);
@@ -108,8 +103,7 @@ impl SecretCheck {
         let (limits, time) = budget(push, is_blocking && bypass.is_none());
         let rules = crate::rules::compile(&policy)?;
         let search = async {
-            let mut outcome =
-                scan(&state, push, objects, is_first, (rules.clone(), limits)).await?;
+            let mut outcome = scan(push, rules.clone(), limits).await?;
             outcome.secrets.extend(scan_lfs(push, &rules).await?);
             Ok::<_, CheckError>(outcome)
         };
@@ -226,60 +220,20 @@ fn record_bypass(push: &IncomingPush<'_>, rules: &CustomRules, cause: &str, reas
     push.notify("Push protection was bypassed, which the audit log records.");
 }
 
-/// Scans the commits that no ref reaches yet. Most pushes are small and clean, and for them it is enough to
-/// compare with the refs' old values and the default branch, however many refs there are.
+/// Scans the new commits, the newest first.
 async fn scan(
-    state: &AppState,
     push: &IncomingPush<'_>,
-    objects: Objects,
-    is_first: bool,
-    (rules, limits): (CustomRules, Limits),
+    rules: CustomRules,
+    limits: Limits,
 ) -> Result<Outcome, CheckError> {
-    let updates = || push.updates.iter().filter(|it| !it.new.is_null());
-    let mut range = Range {
-        tips: updates().map(|it| it.new).collect(),
-        known: Vec::new(),
-    };
-    if !is_first {
-        range
-            .known
-            .extend(updates().map(|it| it.old).filter(|old| !old.is_null()));
-        if range.known.len() < range.tips.len() {
-            range.known.extend(
-                View::open(&state.git, push.repository)
-                    .await?
-                    .refs()
-                    .head_id(),
-            );
-        }
-        let (objects, rules, quick) = (objects.clone(), rules.clone(), range.clone());
-        let outcome = blocking(move |cancel| {
-            let (commits, rest) = quick.list(&objects, QUICK_COMMITS, cancel)?;
-            let is_whole = rest.is_empty();
-            is_whole
-                .then(|| {
-                    CommitScan::new(&objects, &rules, limits, cancel)
-                        .for_push()
-                        .commits(&commits, rest)
-                })
-                .transpose()
-        });
-        let is_clean = |it: &Outcome| {
-            !it.is_partial() && it.secrets.iter().all(|it| it.0.severity < Severity::Medium)
-        };
-        if let Some(outcome) = outcome.await?.filter(is_clean) {
-            return Ok(outcome);
-        }
-        range.known = View::open(&state.git, push.repository)
-            .await?
-            .refs()
-            .tips()
-            .collect();
-    }
-    blocking(move |cancel| {
-        CommitScan::new(&objects, &rules, limits, cancel)
-            .for_push()
-            .range(&range)
+    push.read_new_commits(move |new, cancel| {
+        let mut commits = new.commits().iter().rev();
+        let listed = commits.by_ref().take(limits.commits);
+        let listed = Vec::from_iter(listed.map(|it| (it.id, it.parents.clone())));
+        let scan = CommitScan::new(new.objects(), &rules, limits, cancel).for_push();
+        let mut outcome = scan.commits(&listed, Vec::new())?;
+        outcome.is_cut |= commits.next().is_some();
+        Ok(outcome)
     })
     .await
 }

@@ -25,11 +25,20 @@ pub fn is_lfs_path(objects: &Objects, tree: &ObjectId, path: &[u8]) -> Result<bo
     if filter != Attribute::Value(b"lfs".to_vec()) || OWN_FILES.contains(&name) {
         return Ok(false);
     }
+    Ok(!has_own_lfs_server(objects, tree)?)
+}
+
+/// Returns whether a tree's `.lfsconfig` names an LFS server.
+///
+/// # Errors
+///
+/// An object is missing or damaged.
+pub fn has_own_lfs_server(objects: &Objects, tree: &ObjectId) -> Result<bool, ReadError> {
     let config = match objects.entry_at_path(tree, b".lfsconfig")? {
         Some(entry) => read_short(objects, &entry.id)?.unwrap_or_default(),
         None => Vec::new(),
     };
     let config = String::from_utf8_lossy(&config).to_ascii_lowercase();
     let mut keys = config.lines().filter_map(|line| line.split_once('='));
-    Ok(!keys.any(|(key, _)| matches!(key.trim(), "url" | "lfsurl")))
+    Ok(keys.any(|(key, _)| matches!(key.trim(), "url" | "lfsurl")))
 }

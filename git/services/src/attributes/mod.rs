@@ -11,7 +11,7 @@ use git_pack::{Objects, ReadError, TreeEntry};
 use crate::limits::ATTRIBUTES_BYTES;
 use crate::mode::Mode;
 use crate::tree::expect_tree;
-pub use lfs::is_lfs_path;
+pub use lfs::{has_own_lfs_server, is_lfs_path};
 pub(crate) use rules::unquote;
 use rules::{Assignment, Rules};
 

@@ -25,7 +25,7 @@ pub(crate) use lines::{line_changes, merge_changes, split_lines};
 pub(crate) use moves::{DirectoryMoves, Wanted, Why, split_path};
 pub use patch::{PatchError, write_binary_patch, write_hunk, write_patch};
 pub(crate) use renames::detect_wanted_renames;
-pub use trees::{select_changes, visit_changes};
+pub use trees::{select_changes, visit_changes, visit_own_changes};
 
 use crate::limits::{DIFF_BYTES, DIFF_LINES, LINE_BYTES, SCANNED_LIST_BYTES, UNFOLDED_BYTES};
 use crate::mode::Mode;

@@ -12,7 +12,8 @@ use git_pack::{MAX_TREE_PATHS, Objects, ReadError, TreeEntry, TreeLimit};
 use super::{FileChange, Side};
 use crate::cancel;
 use crate::limits::{
-    DIFF_DEPTH, SCANNED_LIST_BYTES, UNCHECKED_ENTRIES, UNFOLDED_ENTRY_BYTES, VISITED_PATH_BYTES,
+    DIFF_DEPTH, FURTHER_PARENT_ENTRIES, SCANNED_LIST_BYTES, UNCHECKED_ENTRIES,
+    UNFOLDED_ENTRY_BYTES, VISITED_PATH_BYTES,
 };
 use crate::mode::Mode;
 use crate::tree::{expect_tree, is_oversized};
@@ -33,11 +34,46 @@ pub fn visit_changes(
     cancel: &AtomicBool,
     visit: &mut dyn FnMut(FileChange) -> Result<ControlFlow<()>, ReadError>,
 ) -> Result<(), ReadError> {
+    walk(objects, (before, after), &[], cancel, visit)
+}
+
+/// Like [`visit_changes`], for the files of a commit's tree that differ from the trees of all its parents. The old side
+/// is the first parent's. Directories that any parent has unchanged are not read.
+///
+/// Parents past [`FURTHER_PARENT_ENTRIES`] are not compared, which can only add changes.
+///
+/// # Errors
+///
+/// As [`visit_changes`].
+pub fn visit_own_changes(
+    objects: &Objects,
+    parents: &[ObjectId],
+    tree: &ObjectId,
+    cancel: &AtomicBool,
+    visit: &mut dyn FnMut(FileChange) -> Result<ControlFlow<()>, ReadError>,
+) -> Result<(), ReadError> {
+    if parents.contains(tree) {
+        return cancel::check(cancel);
+    }
+    let (roots, further) = ((parents.first(), Some(tree)), parents.get(1..));
+    walk(objects, roots, further.unwrap_or_default(), cancel, visit)
+}
+
+/// Visits the changes between two trees, except where one of the `further` trees equals the new one.
+fn walk(
+    objects: &Objects,
+    (before, after): (Option<&ObjectId>, Option<&ObjectId>),
+    further: &[ObjectId],
+    cancel: &AtomicBool,
+    visit: &mut dyn FnMut(FileChange) -> Result<ControlFlow<()>, ReadError>,
+) -> Result<(), ReadError> {
     cancel::check(cancel)?;
     if before == after {
         return Ok(());
     }
-    let mut open = vec![Directory::read(objects, before, after, 0)?];
+    let further = further.iter().copied().map(Some);
+    let further = FurtherParents::read(objects, further, FURTHER_PARENT_ENTRIES)?;
+    let mut open = vec![Directory::read(objects, before, after, further, 0)?];
     let (mut path, mut entries, mut path_bytes) = (Vec::new(), 0_usize, 0_u64);
     while let Some(directory) = open.last_mut() {
         cancel::check(cancel)?;
@@ -53,7 +89,8 @@ pub fn visit_changes(
             return Err(TreeLimit::Paths(MAX_TREE_PATHS).into());
         }
         let value = |it: &TreeEntry| (Mode::of(it.mode), it.id);
-        if old.as_ref().map(value) == new.as_ref().map(value) {
+        let is_same = |it: Option<&TreeEntry>| it.map(value) == new.as_ref().map(value);
+        if is_same(old.as_ref()) || directory.further.versions(entry).any(is_same) {
             continue;
         }
         path.extend_from_slice(&entry.name);
@@ -61,7 +98,8 @@ pub fn visit_changes(
         if Mode::of(entry.mode) == Mode::Directory {
             path.push(b'/');
             let (old, new) = (old.as_ref().map(|it| &it.id), new.as_ref().map(|it| &it.id));
-            open.push(Directory::read(objects, old, new, path.len())?);
+            let further = directory.further.enter(objects, entry)?;
+            open.push(Directory::read(objects, old, new, further, path.len())?);
             continue;
         }
         path_bytes += path.len() as u64;
@@ -124,7 +162,7 @@ pub(super) fn list_changes(
     cancel: &AtomicBool,
 ) -> Result<(Vec<FileChange>, Option<TreeLimit>), ReadError> {
     let (mut changes, mut bytes, mut exceeded) = (Vec::new(), 0, None);
-    let walk = visit_changes(objects, before, after, cancel, &mut |change| {
+    let walked = visit_changes(objects, before, after, cancel, &mut |change| {
         let path = change.path();
         bytes += path.len() + UNFOLDED_ENTRY_BYTES;
         if bytes > max_bytes {
@@ -136,9 +174,9 @@ pub(super) fn list_changes(
         }
         Ok(ControlFlow::Continue(()))
     });
-    match walk {
+    match walked {
         Err(ReadError::TooLarge(limit)) => Ok((changes, exceeded.or(Some(limit)))),
-        walk => walk.map(|()| (changes, exceeded)),
+        walked => walked.map(|()| (changes, exceeded)),
     }
 }
 
@@ -148,6 +186,7 @@ struct Directory {
     prefix: usize,
     old: Peekable<vec::IntoIter<TreeEntry>>,
     new: Peekable<vec::IntoIter<TreeEntry>>,
+    further: FurtherParents,
 }
 
 impl Directory {
@@ -155,19 +194,14 @@ impl Directory {
         objects: &Objects,
         before: Option<&ObjectId>,
         after: Option<&ObjectId>,
+        further: FurtherParents,
         prefix: usize,
     ) -> Result<Self, ReadError> {
-        let read = |id: Option<&ObjectId>| {
-            let entries = id.map(|id| expect_tree(objects, id)).transpose()?;
-            let mut entries = entries.unwrap_or_default();
-            // Old tools wrote unsorted trees.
-            entries.sort_by(tree_order);
-            Ok::<_, ReadError>(entries.into_iter().peekable())
-        };
         Ok(Self {
             prefix,
-            old: read(before)?,
-            new: read(after)?,
+            old: read_sorted(objects, before)?.into_iter().peekable(),
+            new: read_sorted(objects, after)?.into_iter().peekable(),
+            further,
         })
     }
 
@@ -182,6 +216,54 @@ impl Directory {
             self.new.next_if(|_| order.is_ge()),
         )
     }
+}
+
+/// A directory's versions in the parents of a merge after the first.
+struct FurtherParents {
+    trees: Vec<Vec<TreeEntry>>,
+    /// The number of entries that the directories below may hold.
+    room: usize,
+}
+
+impl FurtherParents {
+    fn read(
+        objects: &Objects,
+        ids: impl Iterator<Item = Option<ObjectId>>,
+        mut room: usize,
+    ) -> Result<Self, ReadError> {
+        let mut trees = Vec::new();
+        for id in ids {
+            let entries = read_sorted(objects, id.as_ref())?;
+            let Some(left) = room.checked_sub(entries.len() + 1) else {
+                break;
+            };
+            room = left;
+            trees.push(entries);
+        }
+        Ok(Self { trees, room })
+    }
+
+    /// Returns each parent's entry in the place of `entry`.
+    fn versions<'a>(&'a self, entry: &'a TreeEntry) -> impl Iterator<Item = Option<&'a TreeEntry>> {
+        self.trees.iter().map(move |tree| {
+            let found = tree.binary_search_by(|it| tree_order(it, entry));
+            found.ok().map(|index| &tree[index])
+        })
+    }
+
+    /// Reads the parents' versions of a subdirectory.
+    fn enter(&self, objects: &Objects, entry: &TreeEntry) -> Result<Self, ReadError> {
+        let ids = self.versions(entry).map(|it| it.map(|it| it.id));
+        Self::read(objects, ids, self.room)
+    }
+}
+
+fn read_sorted(objects: &Objects, id: Option<&ObjectId>) -> Result<Vec<TreeEntry>, ReadError> {
+    let entries = id.map(|id| expect_tree(objects, id)).transpose()?;
+    let mut entries = entries.unwrap_or_default();
+    // Old tools wrote unsorted trees.
+    entries.sort_by(tree_order);
+    Ok(entries)
 }
 
 /// The order of entries in a tree, in which the name of a directory ends with a slash.

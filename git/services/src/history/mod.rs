@@ -6,6 +6,7 @@ mod last;
 mod log;
 mod painted;
 mod queue;
+mod range;
 mod walk;
 
 pub use bases::merge_bases;
@@ -14,3 +15,4 @@ pub use compare::{Comparison, compare};
 pub use last::{LastChange, last_changes};
 pub use log::{LogOptions, LogPage, PathCommit, PathLogPage, count, log, path_log, walk_log};
 pub(crate) use queue::ByTime;
+pub use range::{Link, Range};

@@ -2,6 +2,8 @@
 
 use std::error::Error;
 use std::fmt::Debug;
+use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
@@ -9,11 +11,15 @@ use domain::audit::{Actor, Event};
 use domain::{Repository, Viewer};
 use futures_util::future::join_all;
 use git_pack::Objects;
-use git_serve::{CommitError, Push, RefCommand, RefOutcome, RefRejection};
+use git_serve::{CommitError, Push, RefCommand, RefOutcome, RefRejection, RefSnapshot};
+use tokio::sync::OnceCell;
 
+use super::new_commits::{NewCommits, NewCommitsError};
 use super::overrides::Override;
 use super::session::{PushContext, UploadState};
-use crate::{EditedFiles, PackCache};
+use crate::refs::VersionedRefs;
+use crate::view::CancelOnDrop;
+use crate::{CacheError, EditedFiles, PackCache};
 
 static NO_EDITS: EditedFiles = EditedFiles {
     paths: Vec::new(),
@@ -75,6 +81,8 @@ pub struct IncomingPush<'a> {
     target: Option<&'a PushContext>,
     push: &'a Push,
     overrides: Mutex<Vec<Override>>,
+    /// The new commits, and the refs that they were compared with.
+    new_commits: OnceCell<(Arc<NewCommits>, Arc<RefSnapshot>)>,
 }
 
 impl<'a> IncomingPush<'a> {
@@ -95,6 +103,7 @@ impl<'a> IncomingPush<'a> {
             cache,
             target: None,
             overrides: Mutex::default(),
+            new_commits: OnceCell::new(),
             push,
         }
     }
@@ -142,6 +151,11 @@ impl<'a> IncomingPush<'a> {
         self.push.pack.as_ref().map_or(0, |pack| pack.bytes)
     }
 
+    /// Returns the file of the pushed pack, which needs no other pack to be read.
+    pub fn pack_path(&self) -> Option<PathBuf> {
+        self.push.pack.as_ref().map(|pack| pack.pack.clone())
+    }
+
     /// Opens the repository's objects together with the quarantined ones. Reading them blocks.
     #[boxed::future]
     pub async fn objects(&self) -> Result<Objects, CheckError> {
@@ -150,11 +164,87 @@ impl<'a> IncomingPush<'a> {
             Some(target) => cache.objects(&target.entry, target.seen_version()).await?,
             None => Objects::empty(self.repository.hash),
         };
-        let Some(pack) = self.push.pack.as_ref().map(|pack| pack.pack.clone()) else {
+        let Some(pack) = self.pack_path() else {
             return Ok(objects);
         };
         let open = move || objects.with_pack(&pack);
         Ok(cache.blocking("open a quarantined pack", open).await??)
+    }
+
+    /// Returns the commits that the push adds. The first check that asks finds them for all.
+    #[boxed::future]
+    pub async fn new_commits(&self) -> Result<Arc<NewCommits>, CheckError> {
+        let find = || self.find_new_commits();
+        Ok(Arc::clone(&self.new_commits.get_or_try_init(find).await?.0))
+    }
+
+    /// Returns the refs that [`Self::new_commits`] was compared with. Unlike the old values of the
+    /// updates, they are not the client's claim.
+    #[boxed::future]
+    pub async fn refs_before(&self) -> Result<Arc<RefSnapshot>, CheckError> {
+        let find = || self.find_new_commits();
+        Ok(Arc::clone(&self.new_commits.get_or_try_init(find).await?.1))
+    }
+
+    /// Examines the new commits on a blocking thread. The flag is set if the future is dropped.
+    /// A check that returns the error of an exceeded limit refuses the push with its message.
+    pub async fn read_new_commits<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&NewCommits, &AtomicBool) -> Result<T, NewCommitsError> + Send + 'static,
+    ) -> Result<T, CheckError> {
+        let (new, guard) = (self.new_commits().await?, CancelOnDrop::default());
+        let cancel = Arc::clone(&guard.cancel);
+        let read = move || {
+            let result = work(&new, &cancel);
+            // The work may have taken an error for an absence.
+            (!new.objects().is_damaged()).then_some(result)
+        };
+        let result = self.cache.blocking("read new commits", read).await?;
+        Ok(result.ok_or(CacheError::Damaged)??)
+    }
+
+    #[boxed::future]
+    async fn find_new_commits(&self) -> Result<(Arc<NewCommits>, Arc<RefSnapshot>), CheckError> {
+        let Some(target) = self.target else {
+            let refs = VersionedRefs {
+                version: 0,
+                snapshot: Arc::new(RefSnapshot::new(None, Vec::new())),
+            };
+            return self.compare_with(&refs).await;
+        };
+        let cached = target.entry.refs();
+        if let Some(refs) = cached.filter(|refs| refs.version >= target.seen_version()) {
+            let found = self.compare_with(&refs).await?;
+            // A stored commit may have got a branch through another frontend.
+            if !found.0.has_stored() {
+                return Ok(found);
+            }
+        }
+        let refs = self.cache.refs(&target.entry).await?;
+        self.compare_with(&refs).await
+    }
+
+    #[boxed::future]
+    async fn compare_with(
+        &self,
+        refs: &VersionedRefs,
+    ) -> Result<(Arc<NewCommits>, Arc<RefSnapshot>), CheckError> {
+        let stored = match self.target {
+            Some(target) => self.cache.objects(&target.entry, refs.version).await?,
+            None => Objects::empty(self.repository.hash),
+        };
+        let (pack, updates) = (self.pack_path(), self.updates.to_vec());
+        let (refs, guard) = (Arc::clone(&refs.snapshot), CancelOnDrop::default());
+        let cancel = Arc::clone(&guard.cancel);
+        let find = move || {
+            let objects = match pack {
+                Some(pack) => stored.with_pack(&pack)?,
+                None => stored.clone(),
+            };
+            let new = NewCommits::of_push(objects, &stored, &refs, &updates, &cancel)?;
+            Ok::<_, NewCommitsError>((Arc::new(new), refs))
+        };
+        Ok(self.cache.blocking("find new commits", find).await??)
     }
 }
 
@@ -173,6 +263,7 @@ impl PushContext {
             ..IncomingPush::first(&self.cache, actor, repository, &push)
         };
         let rejections = run_checks(&self.pusher.checks, &incoming).await?;
+        drop(incoming.new_commits);
         let overrides = incoming
             .overrides
             .into_inner()
@@ -207,6 +298,15 @@ impl PushContext {
     }
 }
 
+/// Turns the error of a push that is too large to check into a refusal, since a retry would not help.
+fn refuse_excess(error: CheckError, updates: &[RefCommand]) -> Result<Vec<Verdict>, CheckError> {
+    let excess = error.downcast_ref::<NewCommitsError>();
+    let Some(message) = excess.filter(|it| it.is_excess()).map(ToString::to_string) else {
+        return Err(error);
+    };
+    Ok(vec![Verdict::Deny(message); updates.len()])
+}
+
 /// Returns the first objection to each update.
 pub(super) async fn run_checks(
     checks: &[Arc<dyn PushCheck>],
@@ -217,6 +317,7 @@ pub(super) async fn run_checks(
     // Concurrently, because each query of a check may cross regions.
     let results = join_all(checks.iter().map(|check| check.check(push))).await;
     for (check, verdicts) in checks.iter().zip(results) {
+        let verdicts = verdicts.or_else(|error| refuse_excess(error, push.updates));
         let verdicts = verdicts.map_err(not_stored)?;
         if verdicts.len() != rejections.len() {
             let message = format!("{check:?} did not return one verdict per ref");

@@ -8,7 +8,7 @@ use domain::lfs::parse_pointer;
 use domain::{Failure, Repository, RepositoryKey};
 use git_id::ObjectId;
 use git_pack::{Kind, Objects, ReadError};
-use git_services::visit_changes;
+use git_services::{Range, visit_changes};
 use git_store::View;
 use platform_db::{Batch, Statement};
 use platform_jobs::{Job, JobError, Lane, Progress, RefsPushed};
@@ -17,7 +17,6 @@ use serde::{Deserialize, Serialize};
 use super::PublishedModule;
 use super::candidates::{Candidates, FILE_BYTES};
 use crate::history::{JOB_COMMITS, SCAN_TIMEOUT, parse};
-use crate::walk::Range;
 
 /// The commits and bytes after which a round leaves the rest to the next one. The first round of a push is short, because
 /// it runs among the ordinary jobs.

@@ -11,14 +11,15 @@ const EXTRA_STEPS: usize = 20;
 
 /// A part of a history. Both lists may have tags. Ids that lead to no commit are ignored.
 #[derive(Clone, Debug)]
-pub(crate) struct Range {
-    pub(crate) tips: Vec<ObjectId>,
+pub struct Range {
+    /// The commits whose history is listed.
+    pub tips: Vec<ObjectId>,
     /// The commits whose history is left out.
-    pub(crate) known: Vec<ObjectId>,
+    pub known: Vec<ObjectId>,
 }
 
 /// A commit and its parents.
-pub(crate) type Link = (ObjectId, Vec<ObjectId>);
+pub type Link = (ObjectId, Vec<ObjectId>);
 
 struct Node {
     parents: Vec<ObjectId>,
@@ -60,8 +61,13 @@ impl Walk<'_> {
 
 impl Range {
     /// Lists at most `limit` commits, the newest first, and returns the tips of the remaining ones. Unlike
-    /// `git_services::log`, it reads known history only back to the time of the oldest new commit.
-    pub(crate) fn list(
+    /// [`log`](super::log()), it reads known history only back to the time of the oldest new commit. Wrong clocks
+    /// can make it list a known commit, but never hide a new one.
+    ///
+    /// # Errors
+    ///
+    /// An object is missing or damaged, or the work was cancelled.
+    pub fn list(
         &self,
         objects: &Objects,
         limit: usize,
