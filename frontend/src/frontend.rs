@@ -72,6 +72,7 @@ impl Frontend {
     ) -> Self {
         let mut jobs = platform_jobs::Registry::new();
         state.forge.register_jobs(&mut jobs);
+        frontend_core::admin_mail::register_job(&state, &mut jobs);
         for module in &modules {
             module.register_metrics(&mut metrics);
             module.register_jobs(&mut jobs);

@@ -3,21 +3,12 @@
 //! `backup_alerts` holds the level that was last reported for each destination. It changes in the batch that enqueues
 //! the mails, so each change is reported once, whichever frontend sees it.
 
-use std::sync::Arc;
-
-use domain::AccountId;
-use frontend_core::AppState;
-use platform_db::{Batch, Db, DbError, Failure, Guard, ReadPoint, sql};
-use platform_jobs::{Job, JobError, Progress};
-use platform_outbound::Mail;
-use serde::{Deserialize, Serialize};
+use frontend_core::admin_mail::mail_administrators;
+use platform_db::{Batch, Db, DbError, Failure, Guard, sql};
 
 use crate::history::{self, Run};
 use crate::module::Backups;
 use crate::routes::PATH;
-
-/// The most administrators who are mailed.
-const MAX_RECIPIENTS: u32 = 200;
 
 /// The state of the backups. The numbers are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,68 +88,11 @@ impl Backups {
             Level::Failing => "Backups are failing",
         };
         let text = format!("{}\n\nDestination: {}", status.text, self.destination);
-        mail_administrators(db, &mut batch, subject, &text).await?;
+        mail_administrators(db, &mut batch, subject, &text, PATH).await?;
         match db.execute(batch).await {
             // Another frontend was first.
             Err(error) if error.failure() == Failure::Conflict => Ok(()),
             result => result.map(drop),
         }
     }
-}
-
-/// Adds the jobs that mail all administrators to a batch.
-pub(crate) async fn mail_administrators(
-    db: &Db,
-    batch: &mut Batch,
-    subject: &str,
-    text: &str,
-) -> Result<(), DbError> {
-    let select = "SELECT id FROM users WHERE is_admin = 1 AND is_active = 1 ORDER BY id LIMIT $1";
-    let administrators: Vec<AccountId> = db.fetch_all(sql!(select, MAX_RECIPIENTS)).await?;
-    for account in administrators {
-        let mail = AlertMail {
-            account,
-            subject: subject.to_owned(),
-            text: text.to_owned(),
-        };
-        mail.enqueue(db, batch)?;
-    }
-    Ok(())
-}
-
-/// The job that mails one administrator.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct AlertMail {
-    account: AccountId,
-    subject: String,
-    text: String,
-}
-
-impl Job for AlertMail {
-    const NAME: &'static str = "backup.mail";
-    const IS_OUTBOUND: bool = true;
-}
-
-pub(crate) async fn send(state: Arc<AppState>, job: AlertMail) -> Result<Progress, JobError> {
-    let accounts = &state.forge.accounts;
-    let user = accounts.by_id(job.account, ReadPoint::Linearizable).await?;
-    let user = user.filter(|it| it.is_admin && it.is_active && it.is_email_verified);
-    let (mailer, url) = (state.site().mailer.clone(), state.site().link_url.clone());
-    let Some((user, mailer)) = user.zip(mailer) else {
-        return Ok(Progress::Done);
-    };
-    let (text, url) = (job.text, url.unwrap_or_default());
-    let mail = Mail {
-        to: user.email.clone(),
-        subject: job.subject,
-        body: format!("Hello,\n\n{text}\nDetails: {url}{PATH}\n\n-- \nDevFlow Code, {url}\n"),
-        ..Mail::default()
-    };
-    match mailer.send(&state.runtime, &mail).await {
-        Err(error) if error.is_undeliverable() => {
-            tracing::warn!(%error, "dropping a mail that cannot be delivered");
-        }
-        sent => sent?,
-    }
-    Ok(Progress::Done)
 }

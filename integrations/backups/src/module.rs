@@ -13,7 +13,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use runtime::Timestamp;
 
-use crate::alert::{self, Level};
+use crate::alert::Level;
 use crate::history::{self, Run};
 use crate::lost::{self, Search};
 use crate::run::Task;
@@ -207,7 +207,6 @@ impl Module for BackupsModule {
     }
 
     fn register_jobs(&self, registry: &mut platform_jobs::Registry) {
-        registry.register(Arc::clone(&self.0.state), alert::send);
         if let Some(search) = &self.0.search {
             search.register(registry);
         }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use backup::{Holders, Silent, Taken};
 use domain::Forge;
+use frontend_core::admin_mail::mail_administrators;
 use platform_blobs::FindLost;
 use platform_db::{Batch, Db, DbError, Failure, SqlBuilder, sql};
 use platform_jobs::{Job, JobError, Progress, Registry, Schedule};
@@ -20,7 +21,6 @@ use serde::{Deserialize, Serialize};
 
 pub use self::names::Losses;
 pub use self::repair::{RepairError, repair};
-use crate::alert::mail_administrators;
 
 /// The most names on the administrators' list.
 const LISTED_NAMES: usize = 500;
@@ -126,7 +126,8 @@ impl Losses {
                  Run `devflow admin repair` with your backups, or have it pushed or published again.",
                 quote(&new, "\n")
             );
-            mail_administrators(db, &mut batch, "Content is lost", &text).await?;
+            let path = crate::routes::PATH;
+            mail_administrators(db, &mut batch, "Content is lost", &text, path).await?;
         }
         match db.execute(batch).await {
             // Another search was first.
