@@ -13,6 +13,7 @@ mod reference;
 mod schema;
 mod storage;
 
+pub use audit::stream::AuditStreams;
 pub use module::AdminModule;
 pub use pages::SiteCheck;
 pub use policies::RepositoryPolicies;

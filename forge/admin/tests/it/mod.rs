@@ -1,6 +1,7 @@
 //! Administration, the audit log and quotas, tested over HTTP on in-memory storage.
 
 mod audit;
+mod audit_stream;
 mod bound_names;
 mod events;
 mod git_events;

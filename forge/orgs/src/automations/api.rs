@@ -52,7 +52,7 @@ struct AutomationModel {
     /// The id of the webhook, key, rule, workflow or runner itself.
     id: i64,
     /// `webhook`, `push_mirror`, `pull_mirror`, `deploy_key`, `package_replication`, `schedule`,
-    /// `runner`, `runner_token`, `service_token` or `site_task`.
+    /// `runner`, `runner_token`, `service_token`, `audit_stream` or `site_task`.
     kind: &'static str,
     /// Its destination or title.
     name: String,

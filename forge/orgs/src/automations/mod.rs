@@ -192,6 +192,7 @@ impl Context {
             Kind::DeployKey => format!("{}/keys", settings?),
             Kind::Runner | Kind::RunnerToken => format!("{}/actions/runners", settings?),
             Kind::PackageReplication => format!("/{}/-/package-rules/replication/{id}", owner?),
+            Kind::AuditStream => format!("{}/audit-stream", settings?),
             Kind::SiteTask => return None,
             Kind::Schedule => format!("/{}/actions?workflow={id}", repository?),
         })

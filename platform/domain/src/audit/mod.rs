@@ -1,6 +1,6 @@
 //! The append-only audit log.
 //!
-//! Nothing updates an event. Only [`Retention`] deletes one; it outlives its account and repository.
+//! Nothing changes an event's content. Only [`Retention`] deletes one; it outlives its account and repository.
 //!
 //! A use case adds an [`Event`] to the batch that makes its change, so both commit or neither does.
 //! The [`Actor`] is not a parameter: each protocol runs its handlers inside [`Actor::scope`].
@@ -12,6 +12,7 @@ mod buffer;
 mod event;
 mod git;
 mod prepared;
+mod queue;
 mod retention;
 mod search;
 
@@ -19,5 +20,6 @@ pub use actor::Actor;
 pub use buffer::AuditBuffer;
 pub use event::Event;
 pub use prepared::{PendingEvents, PreparedEvent};
+pub use queue::EventQueue;
 pub use retention::Retention;
 pub use search::{ActorFilter, AuditLog, Cursor, Entry, EntryPage, Filter, InvalidCursor, Scope};

@@ -35,8 +35,10 @@ impl PreparedEvent {
     pub(super) fn statement(&self) -> Statement {
         sql!(
             "INSERT INTO audit_events (id, created, action, actor_id, actor_name, sudo_by, \
-             address, owner_id, repository_id, target, details) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
+             address, owner_id, repository_id, target, details, site_queue, owner_queue) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, \
+             (SELECT id FROM audit_queues WHERE owner_id = 0), \
+             (SELECT id FROM audit_queues WHERE owner_id = $8))",
             self.id,
             self.created,
             self.action,

@@ -1,4 +1,4 @@
-//! Deleting old audit events.
+//! Deleting old audit events, except those that a stream has still to send.
 
 use std::time::Duration;
 
@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::audit::AuditLog;
 use crate::audit::git::GIT_PREFIX;
+use crate::audit::queue::IS_UNQUEUED;
 use crate::site_policy::{self, SitePolicy};
 
 const INTERVAL: Duration = Duration::from_secs(3600);
@@ -67,8 +68,11 @@ impl Retention {
                 db.execute(SitePolicy::keep_choices()).await?;
             }
             let delete = sql!(
-                "DELETE FROM audit_events WHERE id IN (SELECT id FROM audit_events \
-                 WHERE action = $1 AND created < $2 ORDER BY created, id LIMIT $3)",
+                format!(
+                    "DELETE FROM audit_events WHERE id IN (SELECT id FROM audit_events e \
+                     WHERE action = $1 AND created < $2 AND {IS_UNQUEUED} \
+                     ORDER BY created, id LIMIT $3)"
+                ),
                 action,
                 db.now()
                     .millis()

@@ -18,7 +18,7 @@ use crate::limits::AUDIT_SCAN_ROWS;
 use crate::search::contains;
 use crate::{AccountId, RepositoryKey};
 
-const COLUMNS: &str = "id, created, action, actor_id, actor_name, sudo_by, address, owner_id, \
+pub(super) const COLUMNS: &str = "id, created, action, actor_id, actor_name, sudo_by, address, owner_id, \
      repository_id, target, details";
 
 const ORDER: &str = "ORDER BY created DESC, id DESC";
@@ -172,15 +172,7 @@ impl AuditLog<'_> {
             self.scan(range.push(sql!(ORDER)).build(), &conditions, limit + 1)
         });
         let mut found = merge(try_join_all(scans).await?, limit);
-        if let Scope::User(account) | Scope::Organization(account) = scope {
-            let is_other = |entry: &&mut Entry| {
-                entry.actor_id.is_some_and(|actor| actor != account) || !entry.sudo_by.is_empty()
-// Publishing a repository must not reveal the addresses of its readers.
-|| (entry.actor_name.is_empty() && entry.action.starts_with(GIT_PREFIX))
-            };
-            let others = found.entries.iter_mut().filter(is_other);
-            others.for_each(|entry| entry.address.clear());
-        }
+        hide_addresses(scope, &mut found.entries);
         Ok(found)
     }
 
@@ -246,6 +238,21 @@ impl AuditLog<'_> {
         let last: Option<(u64, i64)> = self.0.fetch_optional(last).await?;
         let next = last.map(|(time, id)| Cursor(time, id));
         Ok(EntryPage { entries, next })
+    }
+}
+
+/// Clears the addresses that the readers of a scope may not see.
+pub(super) fn hide_addresses(scope: Scope, entries: &mut [Entry]) {
+    let (Scope::User(account) | Scope::Organization(account)) = scope else {
+        return;
+    };
+    for entry in entries {
+        let is_other =
+            entry.actor_id.is_some_and(|actor| actor != account) || !entry.sudo_by.is_empty();
+        // Publishing a repository must not reveal the addresses of its readers.
+        if is_other || (entry.actor_name.is_empty() && entry.action.starts_with(GIT_PREFIX)) {
+            entry.address.clear();
+        }
     }
 }
 

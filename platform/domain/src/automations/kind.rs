@@ -26,6 +26,8 @@ text_enum! {
         RunnerToken = "runner_token",
         /// A token of a service account. It never pauses, but needs rotation when its issuer leaves.
         ServiceToken = "service_token",
+        /// A stream of the audit log of the site or an organisation.
+        AuditStream = "audit_stream",
         /// A [`SiteTask`](crate::automations::SiteTask). It is an automation only while a restore has paused it.
         SiteTask = "site_task",
     }
@@ -43,7 +45,7 @@ pub enum Place {
 }
 
 impl Kind {
-    pub(super) const ALL: [Self; 10] = [
+    pub(super) const ALL: [Self; 11] = [
         Self::Webhook,
         Self::PushMirror,
         Self::PullMirror,
@@ -53,6 +55,7 @@ impl Kind {
         Self::Runner,
         Self::RunnerToken,
         Self::ServiceToken,
+        Self::AuditStream,
         Self::SiteTask,
     ];
 
@@ -68,6 +71,7 @@ impl Kind {
             Self::Runner => "runner",
             Self::RunnerToken => "runner registration token",
             Self::ServiceToken => "service token",
+            Self::AuditStream => "audit stream",
             Self::SiteTask => "site task",
         }
     }
@@ -84,6 +88,7 @@ impl Kind {
             | Self::PushMirror
             | Self::PackageReplication
             | Self::Schedule
+            | Self::AuditStream
             | Self::SiteTask => true,
             Self::PullMirror
             | Self::DeployKey

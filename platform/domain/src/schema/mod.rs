@@ -70,6 +70,7 @@ const STEPS: &[(&str, &str)] = &[
         "status contexts in any case",
         include_str!("status_case.sql"),
     ),
+    ("audit queues", include_str!("audit_queues.sql")),
 ];
 
 /// All migrations, in order.
