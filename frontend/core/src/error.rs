@@ -47,6 +47,7 @@ failing! {
     domain::lfs::StoreError,
     domain::lfs::UnlockError,
     domain::organizations::OrganizationError,
+    domain::properties::PropertyError,
     domain::quotas::QuotaError,
     domain::repositories::ContentError,
     domain::repositories::CreateRepositoryError,

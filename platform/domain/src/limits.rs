@@ -280,7 +280,7 @@ pub const INSTALLED_REPOSITORIES: usize = 5000;
 /// The most custom properties of one organisation.
 pub const PROPERTIES_PER_ORGANIZATION: usize = 100;
 
-/// The most characters of a custom property's name, and of a value.
+/// The most bytes of a custom property's name, and of a value.
 pub const PROPERTY_TEXT: usize = 75;
 
 /// The most characters of a custom property's description.
@@ -294,6 +294,15 @@ pub const PROPERTY_REPOSITORIES_PER_CHANGE: usize = 30;
 
 /// The most values and choices that one request sets, added up over its repositories.
 pub const PROPERTY_VALUES_PER_CHANGE: usize = 3000;
+
+/// The values of custom properties that one statement inserts.
+pub const PROPERTY_ROWS_PER_INSERT: usize = 250;
+
+/// The most audit events of one request that sets custom properties.
+pub const PROPERTY_EVENTS_PER_CHANGE: usize = 150;
+
+/// The most statements that change definitions of custom properties, which leaves room for a form's guards.
+pub const PROPERTY_STATEMENTS: usize = storage_node_api::limits::MAX_STATEMENTS - 16;
 
 /// Repositories whose custom properties one query reads. With all properties, they fill one result.
 pub const PROPERTY_REPOSITORIES_PER_QUERY: usize =

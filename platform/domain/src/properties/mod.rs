@@ -7,10 +7,19 @@
 //!   names the organisation, and counts only while that owns the repository.
 //! * Every stored value is valid under its definition. Guards keep that true in concurrent changes.
 
+mod assign;
+mod define;
+mod definition;
+mod error;
+#[cfg(test)]
+mod tests;
 mod values;
 
 use platform_db::Db;
 
+pub use assign::{Assignment, Editor};
+pub use definition::{Definition, EditableBy};
+pub use error::{Problem, PropertyError};
 pub use values::{PropertyValue, PropertyValues, ValueType};
 
 /// The custom properties of all organisations. Cheap to clone.

@@ -6,9 +6,9 @@ use std::fmt;
 use platform_db::{DbError, SqlBuilder, sql, text_enum};
 use serde::{Deserialize, Serialize};
 
-use crate::RepositoryKey;
 use crate::limits::PROPERTY_REPOSITORIES_PER_QUERY;
 use crate::properties::Properties;
+use crate::{Repository, RepositoryKey};
 
 /// Separates the values of a list in one column. No value contains it.
 pub(super) const SEPARATOR: &str = "\n";
@@ -62,7 +62,7 @@ impl fmt::Display for PropertyValue {
     }
 }
 
-/// A repository's values by property name, defaults included. In JSON it is an object.
+/// A repository's values by property name. In JSON it is an object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(transparent)]
 pub struct PropertyValues(BTreeMap<String, PropertyValue>);
@@ -129,5 +129,18 @@ impl Properties {
             }
         }
         Ok(all)
+    }
+
+    /// Loads the values that were set for a repository, without defaults.
+    #[boxed::future]
+    pub async fn own_values(&self, repository: &Repository) -> Result<PropertyValues, DbError> {
+        let query = "SELECT p.name, p.value_type, string_agg(v.value, CAST($3 AS TEXT)) AS value \
+             FROM repository_properties v JOIN custom_properties p \
+             ON p.owner_id = v.owner_id AND p.name_key = v.name_key \
+             WHERE v.repository_id = $1 AND v.owner_id = $2 GROUP BY p.name, p.value_type";
+        let query = sql!(query, repository.key, repository.owner.id, SEPARATOR);
+        let rows: Vec<(String, ValueType, String)> = self.db.fetch_all(query).await?;
+        let decode = |(name, value_type, text)| (name, PropertyValue::decode(value_type, text));
+        Ok(rows.into_iter().map(decode).collect())
     }
 }

@@ -63,13 +63,19 @@ pub(crate) async fn hand_over_restorable(
     let Some((recipient, name, count)) = found else {
         return Ok(Vec::new());
     };
-    let grants = ["access", "collaborators", "team_repositories"].map(|table| {
+    let tables = [
+        "access",
+        "collaborators",
+        "repository_properties",
+        "team_repositories",
+    ];
+    let deletions = tables.map(|table| {
         sql!(
             format!("DELETE FROM {table} WHERE repository_id IN ({RESTORABLE})"),
             account.id
         )
     });
-    let mut statements = Vec::from(grants);
+    let mut statements = Vec::from(deletions);
     let update = format!(
         "UPDATE removed_repositories SET owner_id = $2, is_private = 1, is_internal = 0 \
          WHERE id IN ({RESTORABLE})"

@@ -141,6 +141,10 @@ impl Repositories {
                 "DELETE FROM repository_licenses WHERE repository_id = $1",
                 key
             ),
+            sql!(
+                "DELETE FROM repository_properties WHERE repository_id = $1",
+                key
+            ),
             sql!("DELETE FROM automations WHERE repository_id = $1", key),
             sql!("DELETE FROM collaborators WHERE repository_id = $1", key),
             sql!(

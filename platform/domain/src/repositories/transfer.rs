@@ -125,8 +125,8 @@ impl Repositories {
     /// Moves a repository to a namespace in which the caller may create repositories, and gives it to
     /// some teams there.
     ///
-    /// It loses its teams and keeps its collaborators. Its audience does not widen: if only the former
-    /// owner's visibility limited it, it becomes internal or private.
+    /// It loses its teams and custom properties, and keeps its collaborators. Its audience does not widen:
+    /// if only the former owner's visibility limited it, it becomes internal or private.
     #[boxed::future]
     pub async fn transfer(
         &self,
@@ -358,6 +358,10 @@ fn push_move(change: &mut Change<TransferError>, repository: &Repository, to: &N
             key
         ),
         sql!(from_teams, key, COLLABORATION),
+        sql!(
+            "DELETE FROM repository_properties WHERE repository_id = $1",
+            key
+        ),
         sql!(
             "UPDATE access SET owner_id = $2 WHERE repository_id = $1",
             key,
