@@ -43,6 +43,7 @@ impl Module for OrgsModule {
 
     fn navigation(&self) -> Vec<NavigationEntry> {
         let mut entries = pages::navigation();
+        entries.extend(pages::property_navigation());
         entries.extend(automations::pages::navigation());
         entries
     }

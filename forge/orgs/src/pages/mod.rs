@@ -8,6 +8,7 @@ mod members;
 mod memberships;
 mod organization;
 mod people;
+mod properties;
 mod team;
 mod team_form;
 mod teams;
@@ -21,6 +22,8 @@ use domain::{Action, Unit};
 use frontend_core::routing::{get, post};
 use frontend_core::{AppState, NavigationArea, NavigationContext, NavigationEntry};
 use frontend_ui::icons;
+
+pub(crate) use properties::navigation as property_navigation;
 
 pub(crate) const STYLE: &str = include_str!("style.css");
 
@@ -67,6 +70,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
         )
         .route(&team("/delete"), post(team_form::delete))
         .merge(handover::routes())
+        .merge(properties::routes())
         .route(memberships::PATH, get(memberships::show))
         .route(
             transfers::INCOMING,

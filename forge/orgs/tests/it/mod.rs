@@ -5,6 +5,7 @@ mod handover;
 mod harness;
 mod invitations;
 mod pages;
+mod properties;
 mod protocols;
 mod rest;
 mod service_accounts;

@@ -6,7 +6,7 @@ use frontend_core::permission::{AnyUnit, Read, Repo};
 use github_core::{Context, Error, Paging, Result, Routes};
 
 pub(crate) fn routes() -> Routes {
-    let lists = ["autolinks", "comments", "invitations", "properties/values"];
+    let lists = ["autolinks", "comments", "invitations"];
     let routes = Routes::new().get("/user/repository_invitations", of_user);
     lists.iter().fold(routes, |all, list| {
         all.get(&format!("/repos/{{owner}}/{{repo}}/{list}"), of_repository)

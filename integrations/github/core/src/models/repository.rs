@@ -5,6 +5,7 @@ use std::slice::from_ref;
 
 use domain::permissions::Rights;
 use domain::permissions::authorize_unit;
+use domain::properties::PropertyValues;
 use domain::repositories::MessagePart;
 use domain::repositories::{MergeMethod, MergeOption};
 use domain::{Access, Action, Unit};
@@ -141,8 +142,7 @@ pub struct Repository {
     source: Option<Box<Repository>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     role_name: Option<&'static str>,
-    /// Always empty, because no property can be defined.
-    custom_properties: serde_json::Map<String, serde_json::Value>,
+    custom_properties: PropertyValues,
 }
 
 /// On GitHub, `watchers` counts stars, and `open_issues` includes pull requests.
@@ -276,15 +276,19 @@ impl Repository {
             .with_visible_counts(viewer, repositories)
             .await?;
         let keys: Vec<_> = rows.iter().map(|row| row.key).collect();
-        let (forks, classes, records) = tokio::join!(
+        let of_organizations = rows.iter().filter(|row| row.owner.is_organization);
+        let of_organizations: Vec<_> = of_organizations.map(|row| row.key).collect();
+        let (forks, classes, properties, records) = tokio::join!(
             forge.repositories.count_forks(viewer, &keys),
             forge.repositories.classify(&keys),
+            forge.properties.values_of(&of_organizations),
             with_records(&cx.state, rows)
         );
-        let (forks, classes) = (forks?, classes?);
+        let (forks, classes, properties) = (forks?, classes?, properties?);
         let models = records?.into_iter().map(|(row, record)| {
             let forks = forks.get(&row.key).copied().unwrap_or_default();
             let mut model = Self::new(cx, &row, &record, forks);
+            model.custom_properties = properties.get(&row.key).cloned().unwrap_or_default();
             if let Some(class) = classes.get(&row.key) {
                 model.topics.clone_from(&class.topics);
                 if row.allows(viewer, Action::Read, Unit::Code) {
@@ -370,7 +374,7 @@ impl Repository {
             settings: Settings::new(row),
             permissions: rights.map(Permissions::of),
             role_name: None,
-            custom_properties: serde_json::Map::new(),
+            custom_properties: PropertyValues::default(),
             organization: None,
             parent: None,
             source: None,

@@ -5,6 +5,7 @@ mod create;
 mod keys;
 mod list;
 mod manage;
+mod properties;
 mod settings;
 mod stars;
 
@@ -18,5 +19,6 @@ pub(crate) fn routes() -> Routes {
         .merge(keys::routes())
         .merge(list::routes())
         .merge(manage::routes())
+        .merge(properties::routes())
         .merge(stars::routes())
 }

@@ -1,8 +1,11 @@
 //! The request body that creates or changes a repository.
 
+use std::collections::BTreeMap;
+
 use axum::http::StatusCode;
 use domain::Unit;
 use domain::permissions::Units;
+use domain::properties::PropertyValue;
 use domain::repositories::MessagePart;
 use domain::repositories::{Edit, MergeMethod, MergeOption, RepositoryVisibility};
 use frontend_repositories::FieldError;
@@ -35,6 +38,7 @@ pub(super) struct Settings {
     pub(super) gitignore_template: String,
     pub(super) license_template: String,
     pub(super) team_id: i64,
+    pub(super) custom_properties: BTreeMap<String, Option<PropertyValue>>,
 
     // Fixed here, so only the value that describes this server is accepted.
     allow_auto_merge: Option<bool>,
@@ -49,7 +53,6 @@ pub(super) struct Settings {
     has_discussions: Unsupported,
     web_commit_signoff_required: Unsupported,
     security_and_analysis: Unsupported,
-    custom_properties: Unsupported,
 }
 
 impl Settings {

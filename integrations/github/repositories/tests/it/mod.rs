@@ -6,5 +6,6 @@ mod commits;
 mod contents;
 pub(crate) mod fixture;
 mod git;
+mod properties;
 mod releases;
 mod repositories;
