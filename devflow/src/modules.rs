@@ -17,7 +17,7 @@ use ci_web::RunsModule;
 use domain::automations::{Automations, Place};
 use frontend::{AppState, Module};
 use frontend_accounts::{AccountsModule, JobsModule};
-use frontend_admin::{AdminModule, RepositoryPolicies, SiteCheck};
+use frontend_admin::{AdminModule, AuditStreams, RepositoryPolicies, SiteCheck};
 use frontend_code::CodeModule;
 use frontend_core::cluster::ClusterSource;
 use frontend_documents::{ChildProcess, Documents};
@@ -80,7 +80,7 @@ use tracker_pages::{IssuePagesModule, open_work};
 use tracker_time::TimeModule;
 
 use crate::config::Config;
-use crate::required_checks::ProtectedChecks;
+use crate::required_checks::connect_merging;
 use crate::site_settings::Site;
 
 /// All package types but container images, ordered by name.
@@ -119,12 +119,11 @@ pub(crate) fn features(
     let pulls = Pulls::new(&tracker);
     let reviews = Reviews::new(&pulls);
     let findings = Findings::new(state, config.security.clone());
-    let merger = Merger::new(&reviews, &protection).with_findings(&findings);
     let engine = Engine::new(state, config.ci.clone());
-    engine.set_required_checks(ProtectedChecks(protection.clone()));
+    let (merger, triggers) = connect_merging(&engine, &reviews, &protection, &findings);
     let (analyzer, images, scanning) =
         scanning(&findings, &reviews, &packages, &engine, config, &http)?;
-    let (ci, dispatch, ci_modules) = ci(&engine, &reviews, &findings, &http);
+    let (ci, dispatch, ci_modules) = ci(&engine, triggers, &reviews, &findings, &http);
     let mirrors = MirrorsModule::new(Arc::clone(state), http.clone());
     let sso = SsoModule::new(state, config.read_sso()?, &http).map_err(anyhow::Error::msg)?;
     let imports = ImportModule::new(&reviews, &mirrors, &packages, http.clone());
@@ -283,13 +282,13 @@ fn pull_requests(merger: &Merger, analyzer: &Analyzer, engine: &Engine, logs: &L
 /// Returns the modules of CI, and those of them that others call.
 fn ci(
     engine: &Engine,
+    triggers: Triggers,
     reviews: &Reviews,
     findings: &Findings,
     http: &HttpClient,
 ) -> (github_actions::Services, Dispatch, Modules) {
     let (logs, artifacts) = (Logs::new(engine, http.clone()), Artifacts::new(engine));
     let dispatch = Dispatch::new(engine, &logs);
-    let triggers = Triggers::new(engine, reviews);
     let proposals = ci_proposals::Proposals::new(engine, reviews, findings);
     let sources = (triggers.clone(), proposals.clone());
     let runs =
@@ -464,15 +463,18 @@ fn admin(
         model: analyzer.model.clone(),
         backups: backups.clone(),
     };
+    let streams = AuditStreams::new(state, http.clone());
     let admin = AdminModule::new(state)
         .with_warnings(&config.warnings)
         .with_check(Arc::new(RestoreCheck(state.forge.automations.clone())))
         .with_check(Arc::new(BackupCheck(backups.clone())))
+        .with_check(Arc::new(streams.clone()))
         .with_check(Arc::new(AdvisoryCheck(advisories)))
         .with_checklist(Arc::new(site.clone()))
         .with_cluster(Arc::clone(cluster));
     Ok(vec![
         Box::new(admin),
+        Box::new(streams),
         Box::new(SiteModule::new(state, Box::new(site))),
         Box::new(backups),
     ])

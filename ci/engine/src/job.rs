@@ -9,7 +9,7 @@ use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::concurrency::Group;
-use crate::limits::one_line;
+use crate::job_names::qualified_name;
 use crate::policy::month;
 use crate::{Conclusion, Json, Run, RunId, Status};
 
@@ -223,7 +223,7 @@ impl Job {
     }
 
     pub(crate) fn full_name(caller: Option<&Self>, name: &str) -> String {
-        one_line(&caller.map_or_else(|| name.to_owned(), |call| format!("{} / {name}", call.name)))
+        qualified_name(caller.map(|call| call.name.as_str()), name)
     }
 
     /// Returns the statements that end its token and count its minutes, if a runner has taken it.

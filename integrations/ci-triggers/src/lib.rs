@@ -6,6 +6,7 @@
 
 mod api;
 mod automation;
+mod checks;
 mod diff;
 mod dispatch;
 mod error;

@@ -38,6 +38,12 @@ pub(crate) const DIFF_FILES: usize = 10_000;
 /// The time after which path filters are given up.
 pub(crate) const DIFF_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The most jobs that a change could start. Above it, no required check counts as skipped.
+pub(crate) const EXPECTED_CHECKS: usize = 10_000;
+
+/// The size of the cache of those jobs' names.
+pub(crate) const EXPECTED_CHECKS_CACHE_BYTES: u64 = 32 << 20;
+
 /// The most schedules of a repository.
 pub(crate) const SCHEDULES: usize = 100;
 

@@ -153,7 +153,7 @@ impl File {
 
 impl Query<'_> {
     /// Applies all filters except those of paths.
-    fn matches(&self, trigger: &Trigger) -> bool {
+    pub(crate) fn matches(&self, trigger: &Trigger) -> bool {
         let has_type = match trigger.types.is_empty() {
             true => !self.needs_listing,
             false => self.action.is_empty() || trigger.types.iter().any(|it| it == self.action),

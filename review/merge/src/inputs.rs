@@ -12,7 +12,7 @@ use frontend_core::error::error_chain;
 use git_id::ObjectId;
 use git_store::View;
 use review_findings::Gate;
-use review_protection::{BranchSettings, EffectiveRules, Person};
+use review_protection::{BranchSettings, EffectiveRules, ExpectedCheck, Person, RequiredCheck};
 use review_pulls::{Attribution, OwnedFiles, Pull};
 use review_reviews::StandingVerdict;
 use runtime::BoxFuture;
@@ -20,9 +20,9 @@ use tokio::sync::{Mutex, OnceCell};
 use tracker_core::query::distinct;
 use tracker_core::{IssueId, Reviewer, Verdict};
 
-use crate::Merger;
 use crate::approvals::needs_reviews;
 use crate::error::{MergeError, Result};
+use crate::{CheckSubject, Merger};
 
 /// Loads one value for each pull request, in their order.
 type Loader<T> = for<'a> fn(&'a Inputs<'a>, &'a [&'a Pull]) -> BoxFuture<'a, Result<Vec<T>>>;
@@ -52,6 +52,7 @@ struct Cache {
     lacks_key: OnceCell<bool>,
     approvers: Mutex<HashMap<Approvers, Option<u64>>>,
     statuses: Loaded<Vec<Status>>,
+    expected_checks: Loaded<Vec<ExpectedCheck>>,
     blockers: Loaded<u64>,
     opinions: Loaded<Opinions>,
     last_pushers: Loaded<Attribution>,
@@ -224,6 +225,15 @@ impl<'a> Inputs<'a> {
         self.get(pull, &self.cache.statuses, need, load).await
     }
 
+    /// Returns the checks of the base's workflows, if a required check is missing.
+    #[boxed::future]
+    pub(crate) async fn expected_checks(&self, pull: &Pull) -> Result<Vec<ExpectedCheck>> {
+        let need: Need = |pull, rules| pull.is_open() && rules.requires_statuses();
+        let load: Loader<_> = |inputs, pulls| inputs.load_expected_checks(pulls);
+        self.get(pull, &self.cache.expected_checks, need, load)
+            .await
+    }
+
     /// Counts the open issues that block it, and that the viewer's account may read.
     #[boxed::future]
     pub(crate) async fn open_blockers(&self, pull: &Pull) -> Result<u64> {
@@ -328,6 +338,28 @@ impl<'a> Inputs<'a> {
         let of_head =
             |head: &String| Vec::from_iter(all.iter().filter(|it| it.commit_id == *head).cloned());
         Ok(heads.iter().map(of_head).collect())
+    }
+
+    #[boxed::future]
+    async fn load_expected_checks(&self, pulls: &[&Pull]) -> Result<Vec<Vec<ExpectedCheck>>> {
+        let mut waiting = Vec::new();
+        for &pull in pulls {
+            let statuses = self.statuses(pull).await?;
+            let checks = self.rules(pull).required_checks(&statuses);
+            if checks.iter().any(RequiredCheck::is_missing) {
+                waiting.push(CheckSubject::head(pull));
+            }
+        }
+        let found = self
+            .merger
+            .expected_checks(self.repository, &waiting)
+            .await?;
+        let ids = waiting.iter().map(|it| it.pull.issue.id);
+        let mut found: HashMap<_, _> = ids.zip(found).collect();
+        Ok(pulls
+            .iter()
+            .map(|it| found.remove(&it.issue.id).unwrap_or_default())
+            .collect())
     }
 
     #[boxed::future]

@@ -41,6 +41,7 @@ mod squash;
 mod stack;
 mod state;
 mod trailers;
+mod workflows;
 
 use std::sync::Arc;
 
@@ -70,6 +71,7 @@ pub use crate::overview::{Overview, ReviewDecision};
 pub use crate::rename::rename_branch;
 pub use crate::stack::Stack;
 pub use crate::state::{AutoMerge, MergeState, auto_merges, queued_condition};
+pub use crate::workflows::{CheckSubject, Workflows};
 
 /// The use cases of merging, and their module. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -79,6 +81,7 @@ pub struct Merger {
     /// The branch rules.
     pub protection: Protection,
     findings: Option<Findings>,
+    workflows: Option<Arc<dyn Workflows>>,
     locks: Arc<merge::BranchLocks>,
 }
 
@@ -89,6 +92,7 @@ impl Merger {
             reviews: reviews.clone(),
             protection: protection.clone(),
             findings: None,
+            workflows: None,
             locks: Arc::default(),
         }
     }

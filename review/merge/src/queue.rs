@@ -10,7 +10,6 @@ use git_store::PushOrigin;
 use platform_db::{Batch, sql};
 use platform_jobs::{Job, JobError, Progress};
 use review_findings::Gate;
-use review_protection::EffectiveRules;
 use serde::{Deserialize, Serialize};
 
 use crate::commit::tip;
@@ -21,7 +20,9 @@ use crate::merge::{Candidate, authorize};
 use crate::pending::Pending;
 use crate::queue_refs::group_branch;
 use crate::requirements::{Purpose, list};
-use crate::{DestroyReason, MergeError, MergeGroup, MergeGroupAction, Merger, RequirementKind};
+use crate::{
+    CheckSubject, DestroyReason, MergeError, MergeGroup, MergeGroupAction, Merger, RequirementKind,
+};
 
 /// Brings a merge queue up to date with its branch, its pull requests and their statuses.
 #[derive(Debug, Serialize, Deserialize)]
@@ -119,7 +120,10 @@ impl Merger {
         // New advisories, or the merge of an entry that this one is based on, start the scans again.
         let is_scanning = rules.iter().any(|rule| rule.block_on_critical_findings)
             && self.gate(repository, &candidate.pull).await? == Gate::Pending;
-        if self.has_passed(row, rules, &group, is_scanning).await? {
+        if self
+            .has_passed(repository, row, &candidate, &group, is_scanning)
+            .await?
+        {
             self.merge_group(row, &candidate, &group).await?;
             return Err(MergeError::AlreadyMerged);
         }
@@ -184,14 +188,22 @@ impl Merger {
     /// failed or time is up.
     async fn has_passed(
         &self,
+        repository: &Repository,
         row: &Pending,
-        rules: &EffectiveRules,
+        candidate: &Candidate,
         group: &MergeGroup,
         is_scanning: bool,
     ) -> Result<bool> {
         let statuses = &self.state().forge.statuses;
-        let checks =
-            rules.required_checks(&statuses.latest(row.repository_id, &group.commit).await?);
+        let statuses = statuses.latest(repository.key, &group.commit).await?;
+        let rules = &candidate.rules;
+        let subject = CheckSubject {
+            pull: &candidate.pull,
+            group: Some(group),
+        };
+        let checks = self
+            .required_checks(repository, subject, rules, &statuses)
+            .await?;
         let failed = checks
             .iter()
             .filter(|check| check.state.is_some_and(StatusState::has_failed));

@@ -6,7 +6,9 @@ use domain::repositories::MergeMethod;
 use domain::statuses::StatusState;
 use domain::{Action, Repository, Viewer};
 use review_findings::Gate;
-use review_protection::{BranchRule, BranchSettings, EffectiveRules, Person, Violations};
+use review_protection::{
+    BranchRule, BranchSettings, EffectiveRules, Person, RequiredCheck, Violations,
+};
 use review_pulls::{Mergeability, Pull, shows_merge};
 use tracker_core::Kind;
 
@@ -269,11 +271,17 @@ impl Inputs<'_> {
     ) -> Result<Requirement> {
         let statuses = self.statuses(pull).await?;
         let checks: Vec<(String, Option<StatusState>)> = match rule {
-            Some(rule) => rule
-                .required_checks(&statuses)
-                .into_iter()
-                .map(|it| (it.pattern, it.state))
-                .collect(),
+            Some(rule) => {
+                let mut checks = rule.required_checks(&statuses);
+                if checks.iter().any(RequiredCheck::is_missing) {
+                    let expected = self.expected_checks(pull).await?;
+                    RequiredCheck::skip_filtered(&mut checks, &expected);
+                }
+                checks
+                    .into_iter()
+                    .map(|it| (it.pattern, it.state))
+                    .collect()
+            }
             None => statuses
                 .into_iter()
                 .map(|it| (it.context, Some(it.state)))

@@ -9,6 +9,7 @@ use frontend_ui::error::PageError;
 use frontend_ui::form::Errors;
 use frontend_ui::icons;
 use maud::{Markup, html};
+use review_merge::CheckSubject;
 use review_protection::RequiredCheck;
 
 use crate::frame::{PullPage, Tab};
@@ -80,22 +81,41 @@ impl<'a> Checks<'a> {
             .protection
             .branch_rules(page.repo(), &page.pull.base_branch)
             .await?;
-        let required = page.pull.is_open().then(|| rules.required_checks(statuses));
+        let (merger, subject) = (&page.merger, CheckSubject::head(&page.pull));
+        let required = match page.pull.is_open() {
+            true => {
+                merger
+                    .required_checks(page.repo(), subject, &rules, statuses)
+                    .await?
+            }
+            false => Vec::new(),
+        };
         Ok(Self {
             statuses,
-            required: required.unwrap_or_default(),
+            required,
             details: Box::pin(page.check_details(statuses)).await?,
         })
     }
 
-    fn missing(&self) -> impl Iterator<Item = &RequiredCheck> {
-        self.required.iter().filter(|check| check.state.is_none())
+    /// Returns the required checks that have no status, as pending or as skipped.
+    fn unreported(&self) -> Vec<(&str, StatusState)> {
+        let mut found = Vec::new();
+        for check in self.required.iter().filter(|it| it.contexts.is_empty()) {
+            let row = (
+                check.pattern.as_str(),
+                check.state.unwrap_or(StatusState::Pending),
+            );
+            if !found.contains(&row) {
+                found.push(row);
+            }
+        }
+        found
     }
 
     /// Returns the combined state, in which a missing check is pending.
     pub(crate) fn state(&self) -> Option<StatusState> {
         let reported = self.statuses.iter().map(|status| status.state);
-        StatusState::combine(reported.chain(self.missing().map(|_| StatusState::Pending)))
+        StatusState::combine(reported.chain(self.unreported().into_iter().map(|it| it.1)))
     }
 
     pub(crate) fn title(&self) -> &'static str {
@@ -121,10 +141,11 @@ impl<'a> Checks<'a> {
         };
         html! {
             ul.list {
-                @for check in self.missing() {
+                @for (name, state) in self.unreported() {
+                    @let text = if state.has_passed() { "Skipped: no changed file matches its workflow's paths" } else { "Waiting for a status to be reported" };
                     li.row.status-row {
-                        (status_icon(StatusState::Pending))
-                        span.grow.wrap { strong { (check.pattern) } " " span.faint { "Waiting for a status to be reported" } }
+                        (status_icon(state))
+                        span.grow.wrap { strong { (name) } " " span.faint { (text) } }
                         (required)
                     }
                 }

@@ -47,7 +47,7 @@ use platform_db::Schema;
 
 pub use api::CommitStatus;
 pub use branch::BranchEditor;
-pub use checks::RequiredCheck;
+pub use checks::{CheckName, ExpectedCheck, RequiredCheck};
 pub use effective::EffectiveRules;
 pub use error::ProtectionError;
 pub use inspect::Violations;

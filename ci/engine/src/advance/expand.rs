@@ -8,6 +8,7 @@ use ci_workflow::{Contexts, Error, JobBody, NodeKind, StepsJob, Value};
 use super::Step;
 use crate::concurrency::Group;
 use crate::job::Plan;
+use crate::job_names::expanded_name;
 use crate::limits::{LABELS, PLAN_BYTES, RUN_JOBS, one_line};
 use crate::{Conclusion, Job, JobId, Json, Status};
 
@@ -158,15 +159,7 @@ impl Step<'_> {
     ) -> Result<(), Error> {
         let graph = self.graph();
         let (caller, file) = (graph.caller(&job.scope), graph.file(&job.scope));
-        let mut name = source.name.text(contexts)?;
-        if name.trim().is_empty() {
-            name.clone_from(&source.id);
-        }
-        if !values.is_empty()
-            && !matches!(&source.name.kind, NodeKind::Text(text) if text.contains("${{"))
-        {
-            name = format!("{name} ({values})");
-        }
+        let name = expanded_name(source, source.name.text(contexts)?, values);
         job.name = Job::full_name(caller, &name);
         job.plan.group = Group::evaluate(&source.concurrency, contexts)?;
         let call = match &source.body {

@@ -25,6 +25,7 @@ mod mirrors;
 mod others;
 mod pulls;
 mod push;
+mod required_checks;
 mod schedule;
 mod updates;
 
@@ -33,7 +34,9 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use ci_engine::{Assignee, Config, Engine, JobApi, Json, Run, RunId, select_runs};
+use ci_engine::{
+    Assignee, Conclusion, Config, Engine, JobApi, Json, Progress, Run, RunId, select_runs,
+};
 use ci_triggers::Triggers;
 use frontend_core::Module;
 use frontend_releases::ReleasesModule;
@@ -78,20 +81,24 @@ fn modules(engine: &Engine) -> Vec<Box<dyn Module>> {
         &registry,
         HttpClient::new(&OutboundConfig::default()).unwrap(),
     );
+    let triggers = Triggers::new(engine, &reviews);
+    let merger = Merger::new(&reviews, &protection).with_workflows(triggers.clone());
     vec![
         Box::new(engine.clone()),
-        Box::new(Triggers::new(engine, &reviews)),
+        Box::new(triggers),
         Box::new(ci_deployments::Deployments::new(engine)),
         Box::new(RegistryModule::new(&registry)),
         Box::new(UpstreamModule::new(&upstreams)),
         Box::new(OciModule::new(&engine.state, &upstreams)),
         Box::new(ReleasesModule::new(&engine.state)),
         Box::new(IssueApiModule::new(&tracker)),
+        Box::new(tracker_pages::IssuePagesModule::new(&tracker)),
         Box::new(tracker),
         Box::new(protection.clone()),
         Box::new(reviews.pulls.clone()),
         Box::new(reviews.clone()),
-        Box::new(Merger::new(&reviews, &protection)),
+        Box::new(review_pages::PullPagesModule::new(&merger)),
+        Box::new(merger),
     ]
 }
 
@@ -184,6 +191,13 @@ impl World {
         runs
     }
 
+    /// Asserts that no run starts, also after an event has waited for its test merge.
+    async fn settle(&self) {
+        self.expect(&[]).await;
+        self.clock.advance(Duration::from_secs(1));
+        self.expect(&[]).await;
+    }
+
     async fn definition(&self, run: &Run) -> Value {
         let query = sql!(
             "SELECT definition FROM ci_definitions WHERE run_id = $1",
@@ -220,6 +234,32 @@ impl World {
         };
         let task = self.engine.assign(&job, runner, Batch::new()).await;
         ci_testkit::context(&task.unwrap().unwrap(), "token").to_owned()
+    }
+
+    /// Ends a run's only job as a runner would.
+    async fn finish(&self, run: &Run, conclusion: Conclusion) {
+        self.job_token(run).await;
+        let job = self.engine.jobs(run.id, run.attempt).await.unwrap()[0].id;
+        for conclusion in [None, Some(conclusion)] {
+            let progress = Progress {
+                conclusion,
+                ..Progress::default()
+            };
+            self.engine
+                .report(job, ci_testkit::RUNNER, &progress)
+                .await
+                .unwrap();
+        }
+        self.forge.run_jobs().await;
+    }
+
+    /// Asserts that the requirements of a pull request mention a text.
+    async fn assert_requirement(&self, number: u64, text: &str) {
+        let found = self
+            .get(&format!("/pulls/{number}/merge/requirements"))
+            .await
+            .to_string();
+        assert!(found.contains(text), "{text} in {found}");
     }
 
     async fn publish(&self, event: &impl Event) {
