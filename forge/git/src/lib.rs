@@ -4,6 +4,7 @@ mod client;
 mod fetch_policy;
 mod lfs;
 pub mod limits;
+mod ref_names;
 mod smart_http;
 mod ssh;
 
@@ -106,10 +107,8 @@ impl Module for GitModule {
     }
 
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
-        vec![Arc::new(lfs::EditCheck {
-            forge: self.state.forge.clone(),
-            max_object_bytes: self.state.config.lfs_max_object_bytes,
-        })]
+        let lfs = lfs::LfsCheck(Arc::downgrade(&self.state.app));
+        vec![Arc::new(ref_names::RefNameCheck), Arc::new(lfs)]
     }
 
     fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {

@@ -47,3 +47,9 @@ pub const ARCHIVE_ARGUMENTS: usize = 256;
 
 /// The maximum total size of those arguments.
 pub const ARCHIVE_ARGUMENT_BYTES: usize = 64 << 10;
+
+/// The most LFS pointers that the new commits of one push may add.
+pub const PUSHED_LFS_POINTERS: usize = 1_000_000;
+
+/// The most characters of a path in the refusal of a push.
+pub const SHOWN_PATH_CHARS: usize = 300;

@@ -4,7 +4,7 @@ use crate::clone_and_push::create;
 use crate::content::{API, forge_with_sample};
 use crate::git::git;
 use crate::http::Request;
-use crate::lfs::{bytes, oid, with_large_file};
+use crate::lfs::{bytes, oid, track_after_adding, with_large_file};
 use crate::site;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -16,6 +16,7 @@ async fn media_is_the_lfs_object_and_raw_its_pointer() {
     git(&work, &["lfs", "track", "*.png"]).await;
     std::fs::write(work.join("logo.png"), b"\x89PNG").unwrap();
     crate::git::commit(&work, "README.md", "![logo](logo.png)").await;
+    track_after_adding(&work).await;
     for (name, hooks) in [("project", "--verify"), ("pointers", "--no-verify")] {
         create(&forge, &alice, name, false).await;
         let url = forge.url("alice", &format!("alice/{name}.git"));

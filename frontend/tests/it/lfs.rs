@@ -32,6 +32,26 @@ pub(crate) fn oid(bytes: &[u8]) -> String {
         .collect()
 }
 
+pub(crate) fn pointer(content: &[u8]) -> String {
+    let (oid, size) = (oid(content), content.len());
+    format!("version https://git-lfs.github.com/spec/v1\noid sha256:{oid}\nsize {size}\n")
+}
+
+/// Lets a working copy push its pointers without their objects, by squashing its history into a commit that tracks no
+/// file and one that restores `.gitattributes`.
+pub(crate) async fn track_after_adding(directory: &Path) {
+    let tree = git(directory, &["rev-parse", "HEAD^{tree}"]).await;
+    git(directory, &["rm", "-q", "--cached", ".gitattributes"]).await;
+    let untracked = git(directory, &["write-tree"]).await;
+    let first = git(directory, &["commit-tree", &untracked, "-m", "add"]).await;
+    let second = git(
+        directory,
+        &["commit-tree", &tree, "-p", &first, "-m", "track"],
+    )
+    .await;
+    git(directory, &["reset", "-q", &second]).await;
+}
+
 /// A repository with a large file in it.
 pub(crate) async fn with_large_file(directory: &Path, content: &[u8]) {
     std::fs::create_dir_all(directory).unwrap();

@@ -243,8 +243,8 @@ impl Far {
 /// for the refs, and then it pushes.
 const WHO_WHAT_AND_REFS: &[&str] = &["facts", "facts", "refs"];
 /// The nearest replica lets the push in, and refs and objects are at hand from the one before: pack and
-/// index are put together, while it is asked once more who pushes, and where.
-const ALL_OF_A_PUSH: &[&str] = &["facts", "facts", "put"];
+/// index are put together, while it is asked once more who pushes, and where, and which files are locked.
+const ALL_OF_A_PUSH: &[&str] = &["facts", "facts", "facts", "put"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_push_waits_for_what_is_there_for_copies_and_for_the_commit() {
@@ -281,7 +281,7 @@ async fn rights_of_which_the_nearest_replica_has_not_heard_are_read_as_new_as_ca
     let rounds = [
         WHO_WHAT_AND_REFS,
         WHO_WHAT_AND_REFS,
-        &["put"],
+        &["facts", "put"],
         &["facts", "facts"],
         &["propose"],
     ];

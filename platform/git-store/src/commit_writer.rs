@@ -281,7 +281,7 @@ impl CommitWriter {
     }
 
     /// Like [`Self::write`], for files that a user changes. `build` makes its tree with
-    /// [`EditedFiles`], so that LFS and its locks apply.
+    /// [`EditedFiles`], so that they go to LFS if it tracks them.
     pub async fn write_files<W>(&self, build: W) -> Result<RefUpdate, CommitWriteError>
     where
         W: Fn(&EditContext<'_>, &mut EditedFiles) -> Result<RefUpdate, CommitWriteError>,
@@ -438,7 +438,7 @@ impl CommitWriter {
             let pack = Bytes::from(pack.bytes);
             push_pack(&repository, &policy, pack, commands, options).await
         };
-        let pushing = domain::audit::Actor::current().scope(pushing);
+        let pushing = domain::audit::Actor::current().scope(domain::read_only::inherit(pushing));
         let pushed = tokio::spawn(pushing.in_current_span()).await;
         let pushed = pushed.map_err(|error| PushPackError::from(ServeError::Worker(error)))?;
         Ok(pushed?)

@@ -1,5 +1,5 @@
 //! The files that a user changes without a git client. Git LFS's client would store some of them in
-//! LFS and check their locks, so the server does both.
+//! LFS, so the server does that.
 
 use bytes::Bytes;
 use chunking::BlobId;
@@ -18,8 +18,8 @@ use crate::{CommitWriteError, CommitWriter, EditContext};
 /// The changed files of a commit that the server makes for a user. A git push has none.
 #[derive(Clone, Debug, Default)]
 pub struct EditedFiles {
-    /// The paths that are added, changed or deleted.
-    pub paths: Vec<Vec<u8>>,
+    /// Whether any file is added, changed or deleted.
+    pub has_changes: bool,
     /// The files of which the commit has only a pointer. They are stored once the push checks pass.
     pub lfs: Vec<LfsFile>,
 }
@@ -62,7 +62,7 @@ impl EditedFiles {
         };
         let mut pointers = Vec::new();
         for change in diff_trees(draft.objects(), Some(before), Some(after), &options, cancel)? {
-            self.paths.push(change.path().to_vec());
+            self.has_changes = true;
             let is_new = !change.is_same_content();
             let Some(side) = change.after.filter(|side| is_new && side.mode.is_file()) else {
                 continue;

@@ -7,8 +7,8 @@
 mod active;
 mod basic;
 mod batch;
+mod check;
 mod context;
-mod edits;
 mod error;
 mod json;
 mod locks;
@@ -20,7 +20,7 @@ mod upload;
 
 pub(crate) use active::ActiveUploads;
 pub(crate) use batch::parse_id;
-pub(crate) use edits::EditCheck;
+pub(crate) use check::LfsCheck;
 pub(crate) use error::{LfsError, no_object};
 pub(crate) use locks::LockPage;
 pub(crate) use routes::routes;

@@ -225,7 +225,7 @@ pub(super) async fn run_detached<T: Send + 'static>(
     work: impl Future<Output = Result<T, LfsError>> + Send + 'static,
 ) -> Result<T, LfsError> {
     let (sender, receiver) = oneshot::channel();
-    let task = async move { drop(sender.send(work.await)) };
+    let task = domain::read_only::inherit(async move { drop(sender.send(work.await)) });
     let tasks = &state.runtime.tasks;
     tasks.spawn("LFS upload", Box::pin(task.in_current_span()));
     receiver.await.unwrap_or_else(|_| {

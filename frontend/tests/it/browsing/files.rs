@@ -191,6 +191,7 @@ async fn lfs_files_are_previewed_only_where_they_were_uploaded() {
     )
     .await;
     let url = project.forge.url("bob", "bob/copy.git");
+    crate::lfs::track_after_adding(&project.work).await;
     project
         .git(&format!("push -q --no-verify {url} main"))
         .await;

@@ -9,16 +9,11 @@ use serde_json::{Value, json};
 use super::{API, PAGE, Project, assert_contains};
 use crate::changes::send;
 use crate::http::Response;
-use crate::lfs::{bytes, cloned, oid};
+use crate::lfs::{bytes, cloned, oid, pointer};
 
 /// While it clones, git 2.39 misses the line after a byte order mark, so no test clones those files.
 const ATTRIBUTES: &str =
     "\u{feff}*.csv filter=lfs\r\n*.bin filter=lfs -text\r\nplain/* !filter\r\n";
-
-fn pointer(content: &[u8]) -> String {
-    let (oid, size) = (oid(content), content.len());
-    format!("version https://git-lfs.github.com/spec/v1\noid sha256:{oid}\nsize {size}\n")
-}
 
 fn create(path: &str, content: impl AsRef<[u8]>) -> Value {
     json!({"operation": "create", "path": path, "content": STANDARD.encode(content)})
@@ -114,8 +109,14 @@ async fn lfs_files_are_uploaded_and_edited_in_the_browser() {
     alice.submit(&edit, &edit, &[("content", content)]).await;
     project.assert_in_lfs("table.csv", content.as_bytes()).await;
 
-    let files = [create("a.bin", [0, 1]), create("b.csv", pointer(b"absent"))];
+    let refused = project
+        .change(&[create("b.csv", pointer(b"absent"))], 403)
+        .await;
+    assert_contains(&refused.message(), &["b.csv is a Git LFS pointer"]);
+    let files = [create("a.bin", [0, 1]), create("b.txt", pointer(b"absent"))];
     project.change(&files, 201).await;
+    let rename = json!({"operation": "rename", "from_path": "b.txt", "path": "b.csv"});
+    project.change(&[rename], 201).await;
     for name in ["a.bin", "b.csv"] {
         let refused = alice.get(&format!("{PAGE}/edit/branch/main/{name}")).await;
         assert_eq!(refused.status, 422, "{name}");

@@ -7,6 +7,7 @@ mod editing;
 mod files;
 mod lfs_edits;
 mod navigation;
+mod refusals;
 mod rest;
 
 use std::ffi::OsStr;

@@ -80,6 +80,7 @@ async fn fetching_a_missing_object_fails() {
     let (_, key) = KeyFile::of_alice(&forge).await;
     let (ssh, work) = (key.git(&forge), forge.path("work"));
     with_large_file(&work, &bytes(12, 1000)).await;
+    crate::lfs::track_after_adding(&work).await;
     let address = url(&forge, "alice/project.git");
     git(&work, &["remote", "add", "origin", &address]).await;
     git(
@@ -159,6 +160,7 @@ async fn credentials_name_the_http_listener_without_a_public_url() {
 async fn with_object(forge: &TestForge, name: &str) {
     let work = forge.path(name);
     with_large_file(&work, &bytes(9, 5000)).await;
+    crate::lfs::track_after_adding(&work).await;
     let address = forge.url("alice", &format!("alice/{name}.git"));
     let push = [
         "push",

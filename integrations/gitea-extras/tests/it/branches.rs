@@ -66,6 +66,7 @@ async fn a_refused_rename_changes_nothing() {
         bob PATCH ~/branches/topic {"name":"a..b"} => 422
         bob PATCH ~/branches/topic {"name":""} => 422
         bob PATCH ~/branches/topic {"name":"topic/a"} => 409
+        bob PATCH ~/branches/topic {"name":"HEAD"} => 403 is ambiguous
         bob PATCH ~/branches/topic {"name":"release/2"} => 403 the branch rule
         bob PATCH ~/branches/stable {"name":"new"} => 403 protected branch
         alice PATCH ~/branches/stable {"name":"release/2"} => 403 the branch rule

@@ -73,7 +73,7 @@ impl PushContext {
             method: match self.pusher.origin {
                 PushOrigin::Merge => Some(PushMethod::Merge),
                 PushOrigin::Restore => Some(PushMethod::Restore),
-                _ => (!self.pusher.edited.paths.is_empty()).then_some(PushMethod::Edit),
+                _ => self.pusher.edited.has_changes.then_some(PushMethod::Edit),
             },
             is_forced: first.filter(|first| forced.all(|it| it == *first)),
         }

@@ -22,7 +22,7 @@ use crate::view::CancelOnDrop;
 use crate::{CacheError, EditedFiles, PackCache};
 
 static NO_EDITS: EditedFiles = EditedFiles {
-    paths: Vec::new(),
+    has_changes: false,
     lfs: Vec::new(),
 };
 
