@@ -7,6 +7,7 @@ use runtime::Runtime;
 use russh::{Limits, MethodKind, MethodSet, SshId};
 
 use crate::algorithms::offered;
+use crate::greeted::IDENTIFICATION;
 use crate::limits::{
     KEEPALIVE, KEEPALIVES, KEY_TRIES, PACKET_BYTES, REKEY_AFTER, REKEY_BYTES, UNSENT_PACKETS,
     WAITING_PACKETS, WINDOW_BYTES,
@@ -45,7 +46,7 @@ impl<S: Shell> Server<S> {
             return Err(ServerError::NoHostKey);
         }
         let mut config = russh::server::Config::default();
-        config.server_id = SshId::Standard(Cow::Borrowed("SSH-2.0-DevFlow"));
+        config.server_id = SshId::Standard(Cow::Borrowed(IDENTIFICATION.trim_end()));
         config.methods = MethodSet::from(&[MethodKind::PublicKey][..]);
         // Whether a key is known is told by the answer, not by its time.
         config.auth_rejection_time = Duration::ZERO;

@@ -16,7 +16,7 @@ encryptionKeysSecret: ""
 
 # The address that users open. Default: that of the ingress, or else each request's Host.
 publicUrl: ""
-# Networks whose forwarding headers are trusted, such as that of the ingress controller's Pods.
+# Networks whose forwarding and PROXY headers are trusted, such as that of the ingress controller's Pods.
 trustedProxies: []
 # Further settings for all nodes and frontends, as TOML text; see docs/configuration.md.
 config: ""
@@ -71,6 +71,8 @@ ssh:
   port: 22
   # The address on pages, such as ssh://git@ssh.example.org. Default: the host of publicUrl and this port.
   publicUrl: ""
+  # Whether trustedProxies may name SSH clients with the PROXY protocol. Turn it on only if the load balancer sends it.
+  proxyProtocol: false
   annotations: {}
 
 ingress:

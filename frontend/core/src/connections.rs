@@ -44,7 +44,7 @@ struct OfAddress {
 #[derive(Debug)]
 pub struct ConnectionSlot {
     limiter: ConnectionLimiter,
-    address: Tenant,
+    address: Option<Tenant>,
     is_unauthenticated: bool,
 }
 
@@ -58,7 +58,8 @@ impl ConnectionLimiter {
     }
 
     /// Takes a slot for a connection, or returns the metric label of the limit that is reached.
-    pub fn take(&self, address: Tenant) -> Result<ConnectionSlot, &'static str> {
+    /// Without an address, as for a trusted proxy, only the totals apply.
+    pub fn take(&self, address: Option<Tenant>) -> Result<ConnectionSlot, &'static str> {
         let mut counts = self.lock();
         if counts.all >= self.limits.all {
             return Err("connections");
@@ -66,15 +67,17 @@ impl ConnectionLimiter {
         if counts.unauthenticated >= self.limits.unauthenticated {
             return Err("strangers");
         }
-        let of_address = counts.of_address.entry(address).or_default();
-        if of_address.all >= self.limits.of_address {
-            return Err("connections_of_address");
+        if let Some(address) = address {
+            let of_address = counts.of_address.entry(address).or_default();
+            if of_address.all >= self.limits.of_address {
+                return Err("connections_of_address");
+            }
+            if of_address.unauthenticated >= self.limits.unauthenticated.div_ceil(SHARES) {
+                return Err("strangers_of_address");
+            }
+            of_address.all += 1;
+            of_address.unauthenticated += 1;
         }
-        if of_address.unauthenticated >= self.limits.unauthenticated.div_ceil(SHARES) {
-            return Err("strangers_of_address");
-        }
-        of_address.all += 1;
-        of_address.unauthenticated += 1;
         counts.all += 1;
         counts.unauthenticated += 1;
         Ok(ConnectionSlot {
@@ -95,7 +98,9 @@ impl ConnectionSlot {
         if std::mem::take(&mut self.is_unauthenticated) {
             let mut counts = self.limiter.lock();
             counts.unauthenticated -= 1;
-            if let Some(of_address) = counts.of_address.get_mut(&self.address) {
+            if let Some(address) = &self.address
+                && let Some(of_address) = counts.of_address.get_mut(address)
+            {
                 of_address.unauthenticated -= 1;
             }
         }
@@ -107,10 +112,12 @@ impl Drop for ConnectionSlot {
         self.is_known();
         let mut counts = self.limiter.lock();
         counts.all -= 1;
-        if let Some(of_address) = counts.of_address.get_mut(&self.address) {
+        if let Some(address) = &self.address
+            && let Some(of_address) = counts.of_address.get_mut(address)
+        {
             of_address.all -= 1;
             if of_address.all == 0 {
-                counts.of_address.remove(&self.address);
+                counts.of_address.remove(address);
             }
         }
     }
@@ -128,7 +135,7 @@ mod tests {
             of_address: 4,
             unauthenticated: 6,
         });
-        let take = |number| limiter.take(Tenant::numbered(number));
+        let take = |number| limiter.take(Some(Tenant::numbered(number)));
         let mut of_first: Vec<_> = (0..3).map(|_| take(1).unwrap()).collect();
         assert_eq!(take(1).unwrap_err(), "strangers_of_address");
         // Authenticated connections free unauthenticated slots.
@@ -146,5 +153,7 @@ mod tests {
         assert_eq!(limiter.lock().of_address.len(), 6);
         drop(unauthenticated);
         assert_eq!(limiter.lock().unauthenticated, 1);
+        let _of_proxy: Vec<_> = (0..5).map(|_| limiter.take(None).unwrap()).collect();
+        assert_eq!(limiter.take(None).unwrap_err(), "strangers");
     }
 }

@@ -3,6 +3,7 @@
 //!
 //! Not here: listeners (`frontend`), page layout (`frontend-ui`) and any route of its own.
 
+pub mod admin_mail;
 pub mod admission;
 pub mod api;
 pub mod auth;
@@ -22,6 +23,7 @@ mod module;
 mod navigation;
 pub mod new_commit;
 pub mod permission;
+pub mod proxy_protocol;
 pub mod purge_steps;
 pub mod reads;
 pub mod request;

@@ -14,6 +14,12 @@ pub const PACE_WINDOW: Duration = Duration::from_secs(60);
 /// Bytes that a client must send in each [`PACE_WINDOW`] in which the server waits for it.
 pub const PACE_BYTES: u64 = 4 << 10;
 
+/// How long a trusted proxy may take for its PROXY header, or for its first bytes if it sends none.
+pub const PROXY_HEADER_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The size limit of a PROXY header with its extensions.
+pub const PROXY_HEADER_BYTES: usize = 4 << 10;
+
 /// How long a shutdown waits for requests to end.
 pub const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
 

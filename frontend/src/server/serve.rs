@@ -20,6 +20,7 @@ use frontend_core::AppState;
 use frontend_core::admission::Tenant;
 use frontend_core::connections::{ConnectionLimiter, ConnectionLimits};
 use frontend_core::limits::{RETRY_AFTER_SECONDS, SHUTDOWN_TIMEOUT};
+use frontend_core::proxy_protocol::ProxyHeader;
 use frontend_core::request::{Ingress, Peer};
 
 /// The pause after `accept` fails, for example because no file descriptor is left.
@@ -38,14 +39,14 @@ pub(crate) async fn serve(
         let renewing = async move { renew(&shared, &certificate).await };
         state.runtime.tasks.spawn("certificate", Box::pin(renewing))
     });
-    let connections = Connections::new(state, router, certificate, closing);
+    let connections = Arc::new(Connections::new(state, router, certificate, closing));
     loop {
         let accepted = tokio::select! {
             accepted = connections.accept(&listener) => accepted,
             () = closing.cancelled() => break,
         };
         match accepted {
-            Ok((stream, peer, permit)) => connections.spawn(stream, peer, permit),
+            Ok((stream, peer, permit)) => connections.receive(stream, peer, permit),
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a connection");
                 state.runtime.clock.sleep(ACCEPT_PAUSE).await;
@@ -133,13 +134,51 @@ impl Connections {
         self.crowded.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn spawn(&self, stream: TcpStream, peer: SocketAddr, permit: OwnedSemaphorePermit) {
+    /// Serves a connection. That of a trusted proxy first waits for its PROXY header, in a task.
+    fn receive(
+        self: &Arc<Self>,
+        mut stream: TcpStream,
+        peer: SocketAddr,
+        permit: OwnedSemaphorePermit,
+    ) {
+        let ingress = Ingress::new(&self.state.config);
+        if !ingress.is_proxy(peer.ip()) {
+            return self.spawn(stream, peer, ingress, permit);
+        }
+        let (this, open) = (Arc::clone(self), self.open.token());
+        let task = async move {
+            let _open = open;
+            let header = tokio::select! {
+                header = ProxyHeader::read(&mut stream, &*this.state.runtime.clock) => header,
+                () = this.closing.cancelled() => return,
+            };
+            // After a header, the requests are the client's own. Their forwarding headers count
+            // only if that client is a trusted proxy too.
+            let (peer, ingress) = match header {
+                Ok(ProxyHeader::Absent) => (peer, ingress),
+                Ok(ProxyHeader::NoClient) => (peer, ingress.without_proxies()),
+                Ok(ProxyHeader::Client(client)) => (SocketAddr::new(client, 0), ingress),
+                Err(error) => return this.state.metrics.cut(error.report(peer.ip())),
+            };
+            this.spawn(stream, peer, ingress, permit);
+        };
+        let tasks = &self.state.runtime.tasks;
+        tasks.spawn("PROXY header", Box::pin(task));
+    }
+
+    fn spawn(
+        &self,
+        stream: TcpStream,
+        peer: SocketAddr,
+        ingress: Ingress,
+        permit: OwnedSemaphorePermit,
+    ) {
         let metrics = self.state.metrics.clone();
         let tenant = Tenant::of(&Viewer::Anonymous, Peer(peer.ip()));
         // A proxy carries the connections of many clients.
         let is_proxy = self.state.config.proxies.includes(peer.ip());
         let slot = (!is_proxy)
-            .then(|| self.by_address.take(tenant))
+            .then(|| self.by_address.take(Some(tenant)))
             .transpose();
         let (router, counted): (_, Box<dyn Any + Send>) = match slot {
             Ok(slot) => (&self.router, Box::new(slot)),
@@ -159,7 +198,7 @@ impl Connections {
             peer,
             tls: certificate.map(|certificate| certificate.acceptor().clone()),
             router: router.clone(),
-            ingress: Ingress::new(&self.state.config),
+            ingress,
             runtime: self.state.runtime.clone(),
             metrics: metrics.clone(),
             close: CloseSignals {

@@ -67,9 +67,9 @@ impl Hub {
         peer: Peer,
         topics: &[Topic],
     ) -> Option<Subscription> {
-        let of_user = self.users.take(Tenant::of(viewer, peer)).ok()?;
+        let of_user = self.users.take(Some(Tenant::of(viewer, peer))).ok()?;
         let address = Tenant::of(&Viewer::Anonymous, peer);
-        let of_address = self.addresses.take(address).ok()?;
+        let of_address = self.addresses.take(Some(address)).ok()?;
         let (mut followers, changed) = (self.lock(), Arc::new(Notify::new()));
         followers.last_id += 1;
         let keys = Vec::from_iter(topics.iter().map(|it| (it.to_string(), followers.last_id)));

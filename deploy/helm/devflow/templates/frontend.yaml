@@ -56,6 +56,7 @@ spec:
             {{- end }}
             {{- with .Values.trustedProxies }}
             - { name: DEVFLOW_FRONTEND__TRUSTED_PROXIES, value: {{ join "," . | quote }} }
+            - { name: DEVFLOW_FRONTEND__SSH__PROXY_PROTOCOL, value: {{ $.Values.ssh.proxyProtocol | default false | quote }} }
             {{- end }}
 ---
 apiVersion: policy/v1

@@ -7,8 +7,9 @@ use frontend_core::admission::Tenant;
 use frontend_core::auth::Throttle;
 use frontend_core::connections::{ConnectionLimiter, ConnectionLimits, ConnectionSlot};
 use frontend_core::limits::SHUTDOWN_TIMEOUT;
+use frontend_core::proxy_protocol::ProxyHeader;
 use frontend_core::request::Peer;
-use frontend_ssh::{HOST_KEY_KINDS, HostKey, HostKeyError, Server, ServerError};
+use frontend_ssh::{Greeted, HOST_KEY_KINDS, HostKey, HostKeyError, Server, ServerError};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -83,7 +84,7 @@ impl SshListener {
     pub(crate) async fn serve(self, state: &Arc<GitState>, closing: &CancellationToken) {
         let abort = CancellationToken::new();
         let config = &state.config.ssh;
-        let connections = Connections {
+        let connections = Arc::new(Connections {
             server: self.server,
             state: Arc::clone(state),
             limiter: ConnectionLimiter::new(ConnectionLimits {
@@ -91,18 +92,18 @@ impl SshListener {
                 of_address: config.max_connections_of_address,
                 unauthenticated: config.max_strangers,
             }),
-            failures: Arc::default(),
+            failures: Throttle::new(state.config.proxies.clone()),
             closing: closing.clone(),
             abort: abort.clone(),
             tracker: TaskTracker::new(),
-        };
+        });
         loop {
             let accepted = tokio::select! {
                 accepted = self.listener.accept() => accepted,
                 () = closing.cancelled() => break,
             };
             match accepted {
-                Ok((stream, peer)) => connections.admit(stream, peer),
+                Ok((stream, peer)) => connections.spawn(stream, peer),
                 Err(error) => {
                     tracing::warn!(%error, "cannot accept a connection");
                     state.runtime.clock.sleep(ACCEPT_RETRY_DELAY).await;
@@ -137,52 +138,81 @@ struct Connections {
     state: Arc<GitState>,
     limiter: ConnectionLimiter,
     /// Counts connections that failed to authenticate, per address.
-    failures: Arc<Throttle>,
+    failures: Throttle,
     closing: CancellationToken,
     abort: CancellationToken,
     tracker: TaskTracker,
 }
 
 impl Connections {
-    fn admit(&self, stream: TcpStream, peer: SocketAddr) {
-        let peer = Peer(peer.ip().to_canonical());
-        let reject = |reason| {
+    /// Takes a slot unless the address is throttled or over a limit. A trusted proxy carries the
+    /// connections of many clients, so only the totals apply to it.
+    fn admit(&self, peer: Peer) -> Option<ConnectionSlot> {
+        let now = self.state.runtime.clock.monotonic();
+        let is_proxy = self.state.config.proxies.includes(peer.0);
+        let address = (!is_proxy).then(|| Tenant::of(&Viewer::Anonymous, peer));
+        let slot = match self.failures.allows_address(peer, now) {
+            true => self.limiter.take(address),
+            false => Err("throttled"),
+        };
+        slot.inspect_err(|&reason| {
             self.state.metrics.ssh.refused(reason);
             tracing::debug!(peer = %peer.0, reason, "connection rejected");
-        };
-        let now = self.state.runtime.clock.monotonic();
-        if !self.failures.allows_address(peer, now) {
-            return reject("throttled");
-        }
-        match self.limiter.take(Tenant::of(&Viewer::Anonymous, peer)) {
-            Ok(slot) => self.spawn(stream, peer, slot),
-            Err(reason) => reject(reason),
-        }
+        })
+        .ok()
     }
 
-    fn spawn(&self, stream: TcpStream, peer: Peer, mut slot: ConnectionSlot) {
-        // Packets are written whole, so Nagle's algorithm would only delay them.
-        let _ = stream.set_nodelay(true);
-        let Ok(local) = stream.local_addr() else {
+    fn spawn(self: &Arc<Self>, stream: TcpStream, peer: SocketAddr) {
+        let peer = Peer(peer.ip().to_canonical());
+        let Some(slot) = self.admit(peer) else {
             return;
         };
-        let local = local.ip().to_canonical();
-        let (server, runtime) = (self.server.clone(), self.state.runtime.clone());
-        let (failures, closing) = (Arc::clone(&self.failures), self.closing.clone());
-        let (abort, token) = (self.abort.clone(), self.tracker.token());
+        let (this, token) = (Arc::clone(self), self.tracker.token());
         let task = async move {
             let _token = token;
-            let on_authenticated = || slot.is_known();
-            let connection = server.connection(stream, peer.0, local, &closing, on_authenticated);
-            let ended = tokio::select! {
-                ended = connection => ended,
-                () = abort.cancelled() => return,
-            };
-            if !ended.is_authenticated && ended.refused_keys > 0 {
-                failures.record_address_failure(peer, runtime.clock.monotonic());
+            tokio::select! {
+                _ = Box::pin(this.serve(stream, peer, slot)) => {}
+                () = this.abort.cancelled() => {}
             }
         };
         let tasks = &self.state.runtime.tasks;
         tasks.spawn("ssh connection", Box::pin(task));
+    }
+
+    /// Serves a connection to its end. Returns `None` if it ends before its session begins.
+    async fn serve(
+        &self,
+        stream: TcpStream,
+        mut peer: Peer,
+        mut slot: ConnectionSlot,
+    ) -> Option<()> {
+        // Packets are written whole, so Nagle's algorithm would only delay them.
+        let _ = stream.set_nodelay(true);
+        let local = stream.local_addr().ok()?.ip().to_canonical();
+        let (config, clock) = (&self.state.config, &*self.state.runtime.clock);
+        let mut stream = Greeted::new(stream).await.ok()?;
+        if config.ssh.proxy_protocol && config.proxies.includes(peer.0) {
+            let header = tokio::select! {
+                header = ProxyHeader::read(stream.get_mut(), clock) => header,
+                () = self.closing.cancelled() => return None,
+            };
+            let header =
+                header.inspect_err(|error| self.state.metrics.ssh.refused(error.report(peer.0)));
+            if let Some(client) = header.ok()?.client() {
+                drop(slot);
+                peer = Peer(client);
+                slot = self.admit(peer)?;
+            }
+        }
+        let on_authenticated = || slot.is_known();
+        let ended = self
+            .server
+            .connection(stream, peer.0, local, &self.closing, on_authenticated)
+            .await;
+        if !ended.is_authenticated && ended.refused_keys > 0 {
+            self.failures
+                .record_address_failure(peer, clock.monotonic());
+        }
+        Some(())
     }
 }

@@ -3,7 +3,7 @@ use std::sync::Arc;
 
 use frontend_ssh::is_in_networks;
 
-/// The proxies whose forwarding headers are trusted. Such headers from other peers are ignored.
+/// The proxies whose forwarding and PROXY headers are trusted. Such headers from other peers are ignored.
 #[derive(Clone, Debug, Default)]
 pub struct Proxies(Option<Arc<str>>);
 

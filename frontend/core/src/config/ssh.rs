@@ -10,6 +10,8 @@ pub struct SshConfig {
     pub max_connections_of_address: usize,
     /// Open connections that have not authenticated yet.
     pub max_strangers: usize,
+    /// Whether trusted proxies may name the client with the PROXY protocol.
+    pub proxy_protocol: bool,
     /// Public keys of certificate authorities. A certificate signs in as the accounts that it names
     /// as principals.
     pub user_authorities: Vec<String>,
@@ -24,6 +26,7 @@ impl Default for SshConfig {
             max_connections: 1024,
             max_connections_of_address: 128,
             max_strangers: 256,
+            proxy_protocol: true,
             user_authorities: Vec::new(),
             public_url: None,
         }

@@ -37,6 +37,15 @@ impl Ingress {
         }
     }
 
+    /// Returns the same, but ignoring all forwarding headers.
+    #[must_use]
+    pub fn without_proxies(self) -> Self {
+        Self {
+            proxies: Proxies::default(),
+            ..self
+        }
+    }
+
     /// Returns whether the address is a trusted proxy.
     pub fn is_proxy(&self, address: IpAddr) -> bool {
         self.proxies.includes(address)

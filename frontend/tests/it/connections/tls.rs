@@ -91,6 +91,29 @@ fn url(address: SocketAddr, repository: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_proxy_header_may_precede_the_handshake() {
+    let forge = site::start().await;
+    let pair = Pair::new(&forge);
+    let (certificate, key) = (pair.certificate.clone(), pair.key.clone());
+    let opened = ServerCertificate::open(certificate, key, Runtime::real().clock.now()).unwrap();
+    let served = forge
+        .over_tls(opened, |config| config.trusted_proxies = "127.0.0.1".into())
+        .await;
+    for header in ["PROXY TCP4 192.0.2.7 192.0.2.1 40000 443\r\n", ""] {
+        let address = super::balancer::balancer(served.http, header).await;
+        let url = format!("https://{address}/api/v1/version");
+        let body = said(&[
+            "--fail",
+            "--cacert",
+            pair.certificate.to_str().unwrap(),
+            &url,
+        ])
+        .await;
+        assert!(body.contains("version"), "{body}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn git_clones_over_http2_and_pushes_without() {
     let forge = site::start().await;
     let alice = forge.user("alice").await;
