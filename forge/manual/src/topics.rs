@@ -90,6 +90,7 @@ const SETTINGS: &[Rule] = &[
     ("transfer|transfers", &[("Transferring a repository", "organizations#transfer")]),
     ("two_factor", &[("Requiring two-factor authentication", "security#require-two-factor-authentication")]),
     ("policy", &[("Policies", "policies")]),
+    ("ip_allow_list", &[("IP allow lists", "ip-allow-lists")]),
     ("usage", &[("Quotas", "administration#quotas"), ("Deduplication", "deduplication")]),
 ];
 

@@ -5,11 +5,11 @@ use async_trait::async_trait;
 use axum::Router;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
-use frontend_ui::icons::{LuScale, LuSettings};
+use frontend_ui::icons::{LuGlobe, LuLock, LuScale, LuSettings};
 use platform_db::{DbError, Schema};
 
 use crate::settings::{Configuration, Settings};
-use crate::{api, pages, policy, store};
+use crate::{allow_list, api, pages, policy, read_only, store};
 
 /// The longest that a frontend keeps old settings if it misses the notification of a change.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -34,12 +34,16 @@ impl Module for SiteModule {
     fn api_routes(&self) -> ApiRouter {
         api::routes()
             .merge(policy::api::routes())
+            .merge(allow_list::api::routes())
+            .merge(read_only::api::routes())
             .layer(extension(self.0.clone()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
         pages::routes()
             .merge(policy::pages::routes())
+            .merge(allow_list::pages::routes())
+            .merge(read_only::pages::routes())
             .layer(extension(self.0.clone()))
     }
 
@@ -53,7 +57,21 @@ impl Module for SiteModule {
             NavigationEntry::new(NavigationArea::Administration, "Settings", pages::PATH)
                 .order(15)
                 .icon(LuSettings),
+            NavigationEntry::new(
+                NavigationArea::Administration,
+                "Read-only mode",
+                read_only::pages::PATH,
+            )
+            .order(16)
+            .icon(LuLock),
             policy(NavigationArea::OrganizationSettings),
+            NavigationEntry::new(
+                NavigationArea::OrganizationSettings,
+                "IP allow list",
+                "/settings/ip_allow_list",
+            )
+            .order(46)
+            .icon(LuGlobe),
             policy(NavigationArea::RepositorySettings),
         ]
     }

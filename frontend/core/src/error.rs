@@ -38,6 +38,7 @@ failing! {
     domain::accounts::EditAccountError,
     domain::accounts::EmailError,
     domain::accounts::SignInError,
+    domain::allow_lists::AllowListError,
     domain::automations::TakeOverError,
     domain::avatars::AvatarError,
     domain::gpg_keys::GpgKeyError,
@@ -115,6 +116,10 @@ pub fn set_retry_after(refusal: &mut Response) {
 
 /// Returns the message for the client. Internal errors are logged and replaced by a generic text.
 pub fn public_message(error: &dyn ToFailure) -> String {
+    // The error of a refused write only says that the database is unavailable.
+    if let Some(window) = domain::read_only::refusal() {
+        return window.to_string();
+    }
     match error.failure() {
         Failure::Internal => {
             tracing::error!(error = %error_chain(error), "a request failed");

@@ -15,6 +15,7 @@ use frontend_core::request::{Area, BaseUrl, Peer, observe, security_headers};
 use frontend_core::routing::{get, post};
 use frontend_core::{AppState, Asset, HelpLookup, NavigationEntry};
 use http::{StatusCode, Uri, header};
+use platform_db::read_only;
 use platform_db::scope::ReadOnly;
 
 use crate::asset::Assets;
@@ -96,7 +97,8 @@ async fn visit(
     next: Next,
 ) -> Response {
     let mut visitor = Visitor::anonymous(site, base, &request);
-    let session = match Session::of(visitor.state(), request.headers()).await {
+    let peer = Peer::of(request.extensions());
+    let session = match Session::of(visitor.state(), request.headers(), peer).await {
         Ok(session) => session,
         Err(error) => {
             let message = public_message(&error);
@@ -111,12 +113,16 @@ async fn visit(
     {
         return Redirect::to(required).into_response();
     }
+    // The required page is a step of signing in.
+    if visitor.user().and_then(required_page).is_some() {
+        read_only::set_enforced(false);
+    }
     let owned = visitor.clone();
     let handler = RunToEnd {
         visitor: &visitor,
-        handler: Some(Box::pin(
-            async move { respond(&owned, request, next).await },
-        )),
+        handler: Some(Box::pin(read_only::inherit(async move {
+            respond(&owned, request, next).await
+        }))),
     };
     let mut response = handler.await;
     set_cookies(&visitor, &mut response);
@@ -184,6 +190,10 @@ async fn respond(visitor: &Visitor, mut request: Request, next: Next) -> Respons
     request.extensions_mut().insert(visitor.clone());
     let may_compress = compression::is_allowed(&request);
     let response = actor.scope(edit::run(visitor, request, next)).await;
+    let response = match read_only::refusal() {
+        Some(window) => crate::form::read_only::refusal(visitor, &window),
+        None => response,
+    };
     let mut response = submission::finish(visitor, response).await;
     let extensions = response.extensions_mut();
     let rejection = extensions.remove::<ApiError>().map(PageError::from_api);

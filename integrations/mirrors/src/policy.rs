@@ -32,8 +32,15 @@ pub async fn check_source(
         return Ok(None);
     };
     let found = repositories.find_as(viewer, &source_owner, &name).await?;
-    let source = found.filter(|it| !it.is_public() && it.is_visible_to(viewer));
+    let source =
+        found.filter(|it| !it.is_public() && it.is_visible_to(&viewer.without_allow_lists()));
     if let Some(source) = &source {
+        // The server would fetch it from its own address.
+        if let Some(client) = viewer.refused_address(source.owner.id) {
+            return Err(PolicyError::Source(domain::permissions::Reason::Address(
+                client,
+            )));
+        }
         let destination = Destination::Repository(owner, visibility);
         repositories.check_copy(source, destination).await?;
     }

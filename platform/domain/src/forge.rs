@@ -7,6 +7,7 @@ use runtime::Runtime;
 use storage_node_api::metadata::MigrateError;
 use storage_node_api::{DedupDomain, ReadPoint, Storage};
 
+use crate::allow_lists::AllowLists;
 use crate::audit::AuditBuffer;
 use crate::automations::Automations;
 use crate::avatars::PurgeAvatar;
@@ -74,6 +75,8 @@ pub struct Forge {
     pub leases: Leases,
     /// The policies of the site and its organisations.
     pub policies: Policies,
+    /// The networks from which organisations may be used.
+    pub allow_lists: AllowLists,
     storage: Arc<dyn Storage>,
 }
 
@@ -104,6 +107,7 @@ impl Forge {
             lfs: Lfs::new(db.clone(), blobs.clone()),
             quotas: Quotas::new(db.clone()),
             audit: AuditBuffer::new(db.clone()),
+            allow_lists: AllowLists::new(db.clone()),
             leases: Leases::new(db.clone()),
             push_certificates: PushCertificates::new(db.clone()),
             properties: Properties::new(db.clone()),

@@ -14,6 +14,7 @@
 //! is done.
 
 pub mod accounts;
+pub mod allow_lists;
 pub mod apps;
 pub mod audit;
 pub mod automations;
@@ -63,7 +64,7 @@ pub use live::Live;
 pub use object_changed::ObjectChanged;
 pub use organizations::Organizations;
 pub use permissions::{Access, Action, Namespace, Unit, Viewer, authorize};
-pub use platform_db::{CommitError, Commits, DbError, Failure, Page, Slice};
+pub use platform_db::{CommitError, Commits, DbError, Failure, Page, Slice, read_only};
 pub use push_certificates::{NewPushCertificate, PushCertificate, PushCertificates};
 pub use repositories::{Repositories, Repository};
 pub use schema::migrations;

@@ -307,3 +307,9 @@ pub const PROPERTY_STATEMENTS: usize = storage_node_api::limits::MAX_STATEMENTS 
 /// Repositories whose custom properties one query reads. With all properties, they fill one result.
 pub const PROPERTY_REPOSITORIES_PER_QUERY: usize =
     storage_node_api::limits::MAX_ROWS / PROPERTIES_PER_ORGANIZATION;
+
+/// The most networks of an organisation's IP allow list.
+pub const ALLOW_LIST_NETWORKS: usize = 200;
+
+/// The most organisations with an IP allow list. Each frontend keeps all lists, and a listing's SQL may name all of their ids.
+pub const ALLOW_LISTS: usize = 500;

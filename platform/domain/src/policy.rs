@@ -47,6 +47,9 @@ pub enum PolicyError {
         "the repository and the new owner are confined to different storage regions: push its content to a new repository, or ask an operator to restore it there from a backup"
     )]
     Residency,
+    /// The content's owner does not accept the client.
+    #[error(transparent)]
+    Source(crate::permissions::Reason),
     /// The policy could not be read.
     #[error(transparent)]
     Db(#[from] DbError),

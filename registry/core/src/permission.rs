@@ -58,7 +58,7 @@ impl Protection {
                 false => AccessLevel::None,
             };
         }
-        if user.is_token_too_old_for(self.owner) {
+        if user.is_refused_by(self.owner) {
             return AccessLevel::None;
         }
         let rights = self.grant.rights_of(user.id);
@@ -89,7 +89,7 @@ impl Protection {
 /// immutability or reveal a package.
 pub(crate) fn authorize(viewer: &Viewer, action: Action, package: &Protection) -> Access {
     decide(viewer, action, package)
-        .explain_token_age(viewer, package.owner, |viewer| {
+        .explain_owner_limits(viewer, package.owner, |viewer| {
             decide(viewer, action, package)
         })
         .explain_withheld(package.grant, |grant| {
@@ -101,7 +101,7 @@ fn decide(viewer: &Viewer, action: Action, package: &Protection) -> Access {
     let is_in_scope = package.is_in_scope
         && !viewer
             .user()
-            .is_some_and(|it| it.is_token_too_old_for(package.owner))
+            .is_some_and(|it| it.is_refused_by(package.owner))
         && limiting_repositories(viewer)
             .is_none_or(|keys| package.repository.is_some_and(|it| keys.contains(&it)));
     let is_visible = package.visibility == Visibility::Public
@@ -169,10 +169,9 @@ fn limiting_repositories(viewer: &Viewer) -> Option<&[RepositoryKey]> {
 
 /// Returns the condition that the viewer sees the package `p`, whose owner is `o`.
 pub fn visible_packages(viewer: &Viewer) -> Statement {
-    if viewer.user().is_none_or(|it| it.aged_token.is_none()) {
+    let Some(accepted) = domain::permissions::owner_limits(viewer, "p.owner_id") else {
         return visible_in_scope(viewer);
-    }
-    let accepted = domain::tokens::accepting_owners(viewer, "p.owner_id");
+    };
     SqlBuilder::new(sql!(format!(
         "(({VISIBILITY} = 'public' OR {accepted}) AND"
     )))

@@ -61,7 +61,7 @@ impl Caller {
         let Some(Claims { proof, scopes }) = key.verify(token, state.runtime.clock.now()) else {
             return Err(Code::Unauthorized.error("the registry token is invalid or has expired"));
         };
-        let viewer = proof.viewer(state).await?;
+        let viewer = proof.viewer(state, peer).await?;
         if viewer == Viewer::Anonymous && proof != Proof::None {
             return Err(Code::Unauthorized.error(
                 "the credentials of this registry token are no longer valid; log in again",

@@ -99,7 +99,8 @@ impl Context {
         let is_read = matches!(self.parts.method, Method::GET | Method::HEAD);
         match key.verify::<(Proof, String)>(signature, self.now()) {
             Some((proof, hash)) if is_read && hash == self.path_hash(&self.path()) => {
-                Ok(Some(proof.viewer(state).await?))
+                let peer = Peer::of(&self.parts.extensions);
+                Ok(Some(proof.viewer(state, peer).await?))
             }
             _ => Ok(None),
         }

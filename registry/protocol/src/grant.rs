@@ -2,6 +2,7 @@
 
 use domain::Viewer;
 use frontend_core::auth::Proof;
+use frontend_core::request::Peer;
 use frontend_core::signed_token::{Purpose, SigningKey};
 use http::{StatusCode, header};
 use runtime::Timestamp;
@@ -39,7 +40,8 @@ impl Context {
         let key = SigningKey::of(state, PURPOSE).await?;
         match key.verify::<Claims>(grant, self.now()) {
             Some((proof, root, path)) if root == self.root() && self.path.starts_with(&path) => {
-                Ok(Some(proof.viewer(state).await?))
+                let peer = Peer::of(&self.parts.extensions);
+                Ok(Some(proof.viewer(state, peer).await?))
             }
             _ => Err(Error::new(
                 StatusCode::UNAUTHORIZED,

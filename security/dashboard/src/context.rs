@@ -196,7 +196,7 @@ impl Context {
         clause.push(readable_repositories(&self.viewer, Unit::Code));
         clause.push(sql!(format!(
             "AND {}",
-            domain::tokens::accepting_owners(&self.viewer, "r.owner_id")
+            domain::permissions::accepting_owners(&self.viewer, "r.owner_id")
         )));
         clause.push(sql!("AND")).push(match self.user() {
             Ok(user) if user.is_admin => sql!("1 = 1"),

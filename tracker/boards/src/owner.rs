@@ -53,7 +53,7 @@ impl Scope {
         let mut rights = Rights::NONE;
         if let Some(user) = privileged_user(viewer).filter(|user| user.job.is_none())
             && !namespace.grant.is_withheld()
-            && !user.is_token_too_old_for(namespace.owner.id)
+            && !user.is_refused_by(namespace.owner.id)
         {
             let select = format!(
                 "SELECT DISTINCT {} FROM team_members m \

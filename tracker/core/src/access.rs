@@ -119,6 +119,10 @@ pub(crate) fn authorize_account(
     }
     is_readable?;
     let user = viewer.user().ok_or(TrackerError::SignIn)?;
+    domain::read_only::note_owner(repository.owner.id.0);
+    if let Some(address) = viewer.refused_address(repository.owner.id) {
+        return Err(TrackerError::Forbidden(Reason::Address(address)));
+    }
     // People take part wherever they can read, but a job only where it may write.
     match user.job {
         None if !repository.is_chosen_by(user) => {

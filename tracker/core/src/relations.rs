@@ -161,10 +161,10 @@ impl Tracker {
         viewer: &Viewer,
         issues: &[IssueId],
     ) -> Result<Vec<u64>, DbError> {
-        // A token's scopes limit what it shows, not which rules apply to its account.
+        // A token's scopes and the address limit what is shown, not which rules apply to the account.
         let account = viewer.user().cloned().map(|mut user| {
             (user.chosen_repositories, user.aged_token) = (None, None);
-            Viewer::with_password(user)
+            Viewer::with_password(user).without_allow_lists()
         });
         let select = "SELECT x.issue_id, count(*) FROM issue_relations x JOIN issues i ON i.id = x.other_id \
             WHERE x.relation = $1 AND i.is_closed = 0 AND x.issue_id";

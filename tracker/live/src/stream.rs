@@ -55,7 +55,7 @@ pub(crate) async fn open(
     let (state, peer) = (&hub.tracker.state, Peer::of(&parts.extensions));
     let cookies = parts.headers.get_all(header::COOKIE).iter();
     let cookies: HeaderMap = cookies.map(|it| (header::COOKIE, it.clone())).collect();
-    let viewer = viewer_of(state, &cookies).await?;
+    let viewer = viewer_of(state, &cookies, peer).await?;
     if state.must_sign_in(&viewer) {
         ApiError::require(domain::Access::SignIn)?;
     }
@@ -78,6 +78,7 @@ pub(crate) async fn open(
         subscription,
         versions,
         cookies,
+        peer,
         account: viewer.account(),
     };
     let changes = stream::unfold(client, |mut client| async move {
@@ -92,8 +93,8 @@ pub(crate) async fn open(
 }
 
 /// Returns the session's viewer. A user who may not open pages yet counts as signed out.
-async fn viewer_of(state: &AppState, cookies: &HeaderMap) -> Result<Viewer, DbError> {
-    let viewer = Session::of(state, cookies).await?.viewer;
+async fn viewer_of(state: &AppState, cookies: &HeaderMap, peer: Peer) -> Result<Viewer, DbError> {
+    let viewer = Session::of(state, cookies, peer).await?.viewer;
     let is_blocked = |user: &User| user.must_change_password || user.must_enroll_two_factor;
     Ok(match viewer.user().is_some_and(is_blocked) {
         true => Viewer::Anonymous,
@@ -105,6 +106,7 @@ struct Client {
     subscription: Subscription,
     versions: Versions,
     cookies: HeaderMap,
+    peer: Peer,
     account: Option<AccountId>,
 }
 
@@ -134,7 +136,9 @@ impl Client {
     async fn check(&mut self) -> Option<String> {
         let hub = &self.subscription.hub;
         let _permit = hub.checks.acquire().await.ok()?;
-        let viewer = viewer_of(&hub.tracker.state, &self.cookies).await.ok()?;
+        let viewer = viewer_of(&hub.tracker.state, &self.cookies, self.peer)
+            .await
+            .ok()?;
         if viewer.account() != self.account {
             return None;
         }

@@ -6,6 +6,7 @@
 //! by not finding the made-up id of one of its parts.
 
 mod account_policies;
+mod allow_list;
 mod backup;
 mod fixture;
 mod github;

@@ -49,6 +49,36 @@ async fn requests(fixture: &Fixture) -> Vec<Request> {
     all
 }
 
+/// Checks that a token of `colleague` neither reads nor changes anything of the organisation.
+pub(super) async fn assert_refused_everywhere(fixture: &Fixture, token: &str) {
+    let (mut violations, mut refused) = (Vec::new(), 0);
+    for request in requests(fixture).await {
+        let line = request.head().lines().next().unwrap().to_owned();
+        let is_change = !line.starts_with("GET") && !line.starts_with("HEAD");
+        if PERSONAL.iter().any(|it| line.contains(it))
+            || is_change && !line.contains(SECRET) && !line.contains("/teams/")
+        {
+            continue;
+        }
+        let response = fixture.send(request, token).await;
+        let (status, text) = (response.status, response.text());
+        refused += usize::from(status == 403);
+        let is_right =
+            match is_change || line.contains(&format!("{SECRET}-")) || line.contains("/projects/1")
+            {
+                // GitHub's search refuses a hidden repository as invalid.
+                true if line.contains("/v3/search/") && status == 422 => true,
+                true => [401, 403, 404].contains(&status),
+                false => status < 500 && !text.contains(&format!("{SECRET}-")),
+            };
+        if !is_right {
+            violations.push(format!("{line}: {status} {text:.120}"));
+        }
+    }
+    assert!(violations.is_empty(), "\n{}", violations.join("\n"));
+    assert!(refused > 400, "{refused}");
+}
+
 #[tokio::test]
 async fn no_route_serves_a_token_that_is_older_than_the_organisation_allows() {
     // Only there can the test change the token's age from outside.
@@ -75,32 +105,7 @@ async fn no_route_serves_a_token_that_is_older_than_the_organisation_allows() {
             json!({ "max_token_days": 7 }),
         )
         .await;
-    let (mut violations, mut refused) = (Vec::new(), 0);
-    for request in requests(&fixture).await {
-        let line = request.head().lines().next().unwrap().to_owned();
-        let is_change = !line.starts_with("GET") && !line.starts_with("HEAD");
-        if PERSONAL.iter().any(|it| line.contains(it))
-            || is_change && !line.contains(SECRET) && !line.contains("/teams/")
-        {
-            continue;
-        }
-        let response = fixture.send(request, &old).await;
-        let (status, text) = (response.status, response.text());
-        refused += usize::from(status == 403);
-        let is_right =
-            match is_change || line.contains(&format!("{SECRET}-")) || line.contains("/projects/1")
-            {
-                // GitHub's search refuses a hidden repository as invalid.
-                true if line.contains("/v3/search/") && status == 422 => true,
-                true => [401, 403, 404].contains(&status),
-                false => status < 500 && !text.contains(&format!("{SECRET}-")),
-            };
-        if !is_right {
-            violations.push(format!("{line}: {status} {text:.120}"));
-        }
-    }
-    assert!(violations.is_empty(), "\n{}", violations.join("\n"));
-    assert!(refused > 400, "{refused}");
+    assert_refused_everywhere(&fixture, &old).await;
     let key = Request::new("POST", "/api/v1/user/keys").body(
         "application/json",
         format!("{{{}}}", super::token_limits::KEY),

@@ -139,11 +139,12 @@ pub(super) async fn submit_code(
 /// `POST /logout`: ends the session.
 pub(super) async fn sign_out(
     visitor: Visitor,
+    Extension(peer): Extension<Peer>,
     headers: HeaderMap,
     form: Result<CsrfForm, PageError>,
 ) -> Result<Response, PageError> {
     let state = visitor.state();
-    let Some(secret) = Session::of(state, &headers).await?.secret else {
+    let Some(secret) = Session::of(state, &headers, peer).await?.secret else {
         // Another site's form carries no cookie, and must not clear it either.
         return Ok(redirect("/").into_response());
     };

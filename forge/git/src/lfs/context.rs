@@ -115,7 +115,7 @@ async fn authenticate_grant(
     let Some(grant) = Grant::of(&head.headers, state).await? else {
         return Err(GitError::sign_in().into());
     };
-    let viewer = async { Ok(grant.viewer(state).await?) };
+    let viewer = async { Ok(grant.viewer(state, Peer::of(&head.extensions)).await?) };
     let mut request =
         GitRequestContext::with(state, viewer, grant.subject(), path, Needs::Nothing).await?;
     let is_covered = |found: &Repository| grant.covers(found.key, operation);

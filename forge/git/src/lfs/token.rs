@@ -10,6 +10,7 @@ use storage_node_api::Timestamp;
 use crate::GitState;
 use crate::limits::LFS_GRANT_LIFE;
 use frontend_core::auth::Proof;
+use frontend_core::request::Peer;
 use frontend_core::signed_token::{Purpose, SigningKey};
 
 /// The `Authorization` scheme of grants.
@@ -71,8 +72,8 @@ impl Grant {
     }
 
     /// Returns the grant's holder, with current permissions.
-    pub(super) async fn viewer(&self, state: &GitState) -> Result<Viewer, DbError> {
-        self.proof.viewer(state).await
+    pub(super) async fn viewer(&self, state: &GitState, peer: Peer) -> Result<Viewer, DbError> {
+        self.proof.viewer(state, peer).await
     }
 }
 

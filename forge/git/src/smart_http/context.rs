@@ -65,7 +65,8 @@ impl GitRequestContext {
         if service == Service::UploadPack
             && !scope::is_stale()
             && let Some(stale) = &state.stale_fetches
-            && let Some(context) = Self::try_stale_fetch(state, stale, headers, path, needs).await
+            && let Some(context) =
+                Self::try_stale_fetch(state, stale, headers, peer, path, needs).await
         {
             return Ok(context);
         }
@@ -117,11 +118,13 @@ impl GitRequestContext {
         state: &GitState,
         stale: &StaleReads,
         headers: &HeaderMap,
+        peer: Peer,
         path: (&str, &str),
         needs: Needs,
     ) -> Option<Self> {
         let read_at = state.runtime.clock.monotonic();
-        let (viewer, found) = try_authorize(&stale.forge, headers, path, Action::Read).await?;
+        let (viewer, found) =
+            try_authorize(&stale.forge, headers, peer, path, Action::Read).await?;
         let cached = CachedName {
             id: found.storage,
             hash: found.hash,
@@ -142,13 +145,14 @@ impl GitRequestContext {
     pub(super) async fn try_stale_push(
         state: &GitState,
         headers: &HeaderMap,
+        peer: Peer,
         (owner, name): (&str, &str),
     ) -> Option<Self> {
         let name = name.strip_suffix(".git").unwrap_or(name);
         let read_at = state.runtime.clock.monotonic();
         let path = (owner, name);
         let (viewer, found) =
-            try_authorize(&state.stale_forge, headers, path, Action::Write).await?;
+            try_authorize(&state.stale_forge, headers, peer, path, Action::Write).await?;
         let (runtime, forge) = (&state.runtime, &state.forge);
         let confirmation = Confirmation::begin(runtime, forge, &viewer, &found, (owner, name));
         // Cached refs are usually enough; see `git_serve::Repository::at_hand`.
@@ -174,13 +178,14 @@ impl GitRequestContext {
 async fn try_authorize(
     forge: &Forge,
     headers: &HeaderMap,
+    peer: Peer,
     (owner, name): (&str, &str),
     action: Action,
 ) -> Option<(Viewer, Repository)> {
     let name = name.strip_suffix(".git").unwrap_or(name);
     let viewer = async {
         match headers.contains_key(header::AUTHORIZATION) {
-            true => holder(forge, headers).await,
+            true => holder(forge, headers, peer).await,
             false => Some(Viewer::Anonymous),
         }
     };

@@ -43,7 +43,8 @@ pub(super) async fn get_pack(
     let token: Option<PackToken> = key.verify(&token, state.runtime.clock.now());
     let token = token.filter(|token| token.file_name() == file);
     let token = token.ok_or_else(invalid_token)?;
-    let viewer = async { Ok(token.proof.viewer(&state).await?) };
+    let peer = Peer::of(&parts.extensions);
+    let viewer = async { Ok(token.proof.viewer(&state, peer).await?) };
     let context = GitRequestContext::with(
         &state,
         viewer,
@@ -84,7 +85,7 @@ pub(super) async fn get_pack(
     set_content_headers(&mut headers, !repository.is_public(), &file, range.as_ref());
     let body = match range {
         Some(range) if parts.method == Method::GET => {
-            let tenant = Tenant::of(&context.viewer, Peer::of(&parts.extensions)).fetching();
+            let tenant = Tenant::of(&context.viewer, peer).fetching();
             let cost = Cost::of_fetch(Some(range.end - range.start));
             let permit = state.fetches.enter(tenant, cost).await?;
             let pack_file = PackFile { header, pack };

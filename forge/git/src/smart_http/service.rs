@@ -201,13 +201,14 @@ async fn admit_push(
     path: (&str, &str),
 ) -> Result<(GitRequestContext, Target, Permit), GitError> {
     let (peer, service) = (Peer::of(&parts.extensions), Service::ReceivePack);
-    let mut context = match GitRequestContext::try_stale_push(state, &parts.headers, path).await {
-        Some(context) => context,
-        None => {
-            let operation = (service, Needs::Refs);
-            GitRequestContext::read(state, &parts.headers, peer, path, operation).await?
-        }
-    };
+    let mut context =
+        match GitRequestContext::try_stale_push(state, &parts.headers, peer, path).await {
+            Some(context) => context,
+            None => {
+                let operation = (service, Needs::Refs);
+                GitRequestContext::read(state, &parts.headers, peer, path, operation).await?
+            }
+        };
     check_content_type(&parts.headers, service)?;
     let target = resolve(state, &context.viewer, service, path, context.found.take()).await?;
     let announced = announced_length(&parts.headers);

@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use domain::Viewer;
 use domain::audit::Actor;
+use domain::read_only::Gate;
 use frontend_core::admission::Tenant;
 use frontend_core::content_purge::{ContentReaders, ReaderKind};
 use frontend_core::request::Peer;
@@ -71,8 +72,9 @@ pub(super) async fn serve(
         otel.name = is_traced.then(|| call.command.verb.name()),
     );
     let actor = Actor::new(&call.caller.viewer, Some(call.address));
-    let running =
-        actor.scope(Work::new(&state.scheduler).run(Box::pin(run(state, &mut call, arrival, id))));
+    let gate = Gate::new(&state.forge.db, true);
+    let running = Box::pin(gate.enter(run(state, &mut call, arrival, id)));
+    let running = actor.scope(Work::new(&state.scheduler).run(running));
     match ContentReaders::track(ReaderKind::Request, running)
         .instrument(span.clone())
         .await
@@ -94,7 +96,8 @@ async fn run(
     arrival: Arrival,
     id: String,
 ) -> Result<Status, GitError> {
-    let beginning = Box::pin(begin(state, &call.caller.viewer, &call.command));
+    let peer = Peer(call.address);
+    let beginning = Box::pin(begin(state, &call.caller.viewer, peer, &call.command));
     let (begun, http_url) = match arrival {
         Arrival::Direct => (
             divertible(true, beginning).await,
@@ -115,7 +118,7 @@ async fn run(
     }
     let invocation = Invocation {
         state,
-        tenant: Tenant::of(&context.viewer, Peer(call.address)),
+        tenant: Tenant::of(&context.viewer, peer),
         context,
         target,
         version: ProtocolVersion::from_header(&call.protocol),
@@ -152,12 +155,13 @@ async fn dispatch(
 async fn begin(
     state: &GitState,
     viewer: &Viewer,
+    peer: Peer,
     command: &Command,
 ) -> Result<(GitRequestContext, Target, Option<Arc<Scope>>), GitError> {
     let service = service(command);
     let is_scoped = service == Service::UploadPack
         && matches!(command.verb, Verb::UploadPack | Verb::LfsAuthenticate);
-    let attempt = || authorize(state, viewer, service, command).boxed();
+    let attempt = || authorize(state, viewer, peer, service, command).boxed();
     let result = match is_scoped {
         true => state.reads.run(&attempt, &Result::is_err).await,
         false if state.reads.is_offline() => Err(ReadOnly),
@@ -190,11 +194,15 @@ fn operation(command: &Command) -> Operation {
 async fn authorize(
     state: &GitState,
     viewer: &Viewer,
+    peer: Peer,
     service: Service,
     command: &Command,
 ) -> Result<(GitRequestContext, Target), GitError> {
     let path = (command.owner.as_str(), command.name.as_str());
-    let current = async { Ok(state.forge.present(viewer, ReadPoint::Linearizable).await?) };
+    let current = async {
+        let current = state.forge.present(viewer, ReadPoint::Linearizable).await?;
+        Ok(state.forge.allow_lists.locate(current, peer.0).await?)
+    };
     let mut context =
         GitRequestContext::with(state, current, viewer.into(), path, Needs::Refs).await?;
     if context.viewer == Viewer::Anonymous {

@@ -12,7 +12,7 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use frontend_core::auth::Proof;
-use frontend_core::request::RELAYED_HEADER;
+use frontend_core::request::{Peer, RELAYED_HEADER};
 use frontend_core::routing::get;
 use frontend_core::signed_token::{Purpose, SigningKey};
 use frontend_ssh::{Call, Command, Status};
@@ -148,7 +148,7 @@ async fn accept(
     };
     let answer = derive_accept_key(challenge.as_bytes());
     let caller = Caller {
-        viewer: ticket.proof.viewer(&state).await?,
+        viewer: ticket.proof.viewer(&state, Peer(ticket.address)).await?,
         name: ticket.name,
     };
     let runtime = state.runtime.clone();

@@ -6,7 +6,7 @@ use axum::response::{IntoResponse, Response};
 use domain::User;
 use domain::permissions::Means;
 use frontend_core::auth::Session;
-use frontend_core::request::read_body;
+use frontend_core::request::{Peer, read_body};
 use frontend_ui::error::PageError;
 use frontend_ui::form::CsrfForm;
 use frontend_ui::format::encode_query;
@@ -92,11 +92,12 @@ pub(super) async fn decide(
 /// Ends the session for a client that asks for a new sign-in.
 pub(super) async fn sign_in_again(
     Extension(module): Extension<OauthModule>,
+    Extension(peer): Extension<Peer>,
     headers: HeaderMap,
     CsrfForm(form): CsrfForm<ContinueForm>,
 ) -> Result<Redirect, PageError> {
     let request = parse(&module, form.request.as_bytes()).await?;
-    if let Some(secret) = Session::of(&module.state, &headers).await?.secret {
+    if let Some(secret) = Session::of(&module.state, &headers, peer).await?.secret {
         module.state.forge.tokens.close_session(&secret).await?;
     }
     Ok(sign_in(&request))

@@ -55,12 +55,13 @@ fn require_usable(viewer: Viewer) -> Result<Viewer, AuthError> {
 
 /// Returns the viewer of a request's access token according to `forge`, which may be stale.
 #[boxed::future]
-pub async fn holder(forge: &Forge, headers: &HeaderMap) -> Option<Viewer> {
+pub async fn holder(forge: &Forge, headers: &HeaderMap, peer: Peer) -> Option<Viewer> {
     let Ok(Some(Credentials::Token(secret))) = Credentials::of(headers) else {
         return None;
     };
     let found = forge.tokens.authenticate(&secret).await;
-    require_usable(Viewer::with_token(found.ok()?)).ok()
+    let viewer = require_usable(Viewer::with_token(found.ok()?)).ok()?;
+    forge.allow_lists.locate(viewer, peer.0).await.ok()
 }
 
 /// Returns the access token of a request without verifying it.
@@ -81,7 +82,8 @@ pub async fn sign_in(
     peer: Peer,
 ) -> Result<Viewer, AuthError> {
     let found = check_password(state, name, password, peer).await?;
-    Ok(Viewer::with_password(found.user))
+    let viewer = Viewer::with_password(found.user);
+    Ok(state.forge.allow_lists.locate(viewer, peer.0).await?)
 }
 
 /// Verifies credentials. Tokens cannot be guessed and are not throttled, so that a forgotten job
@@ -107,7 +109,8 @@ async fn verify(
                 let code = code.ok_or(AuthError::TokenRequired)?;
                 check_second_factor(state, &found.user, code, peer).await?;
             }
-            return require_usable(Viewer::with_password(found.user));
+            let viewer = require_usable(Viewer::with_password(found.user))?;
+            return Ok(state.forge.allow_lists.locate(viewer, peer.0).await?);
         }
     };
     match found {
@@ -122,7 +125,8 @@ async fn verify(
             {
                 scope::require_exact().await;
             }
-            require_usable(Viewer::with_token(found))
+            let viewer = require_usable(Viewer::with_token(found))?;
+            Ok(state.forge.allow_lists.locate(viewer, peer.0).await?)
         }
         Err(AuthenticateError::Db(error)) => Err(error.into()),
         Err(error) => {

@@ -2,7 +2,8 @@
 //!
 //! Git and REST clients use the `Authorization` header. Web pages use a session cookie, which
 //! nothing else accepts, so another site cannot make a browser call the REST API. Failed sign-ins
-//! are counted per account and address, and throttled before any work is done.
+//! are counted per account and address, and throttled before any work is done. Each viewer is bound to the
+//! client's address, for the organisations' allow lists.
 
 mod authenticate;
 mod credentials;

@@ -36,7 +36,7 @@ pub async fn pending_user(state: &AppState, headers: &HeaderMap) -> Result<Optio
     };
     let key = SigningKey::of(state, PURPOSE).await?;
     let proof = key.verify(token, state.runtime.clock.now());
-    let viewer = proof.unwrap_or(Proof::None).viewer(state).await?;
+    let viewer = proof.unwrap_or(Proof::None).holder(state).await?;
     Ok(viewer.user().cloned())
 }
 

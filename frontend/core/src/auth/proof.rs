@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use storage_node_api::{ReadPoint, Timestamp};
 
 use crate::AppState;
+use crate::request::Peer;
 
 /// A serializable record of how a viewer authenticated. Permissions are read again at each use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,10 +75,16 @@ impl Proof {
         }
     }
 
-    /// Returns the viewer with current permissions, or an anonymous one if the credential is no
-    /// longer valid.
+    /// Returns the viewer with current permissions at the address that presents the record, or an
+    /// anonymous one if the credential is no longer valid.
     #[boxed::future]
-    pub async fn viewer(self, state: &AppState) -> Result<Viewer, DbError> {
+    pub async fn viewer(self, state: &AppState, peer: Peer) -> Result<Viewer, DbError> {
+        let viewer = self.holder(state).await?;
+        state.forge.allow_lists.locate(viewer, peer.0).await
+    }
+
+    /// Like [`viewer`](Self::viewer), for finding the account. It must not authorise anything.
+    pub(super) async fn holder(self, state: &AppState) -> Result<Viewer, DbError> {
         let point = ReadPoint::Linearizable;
         let mut known = Timestamp(u64::MAX);
         let (account, means) = match self {

@@ -6,6 +6,7 @@ use platform_db::scope;
 use sha2::{Digest, Sha256};
 
 use crate::AppState;
+use crate::request::Peer;
 
 /// The page on which a password is changed, as in Gitea.
 pub const PASSWORD_PATH: &str = "/user/settings/account";
@@ -30,7 +31,7 @@ pub struct Session {
 impl Session {
     /// Returns a request's session. An invalid or expired cookie counts as none.
     #[boxed::future]
-    pub async fn of(state: &AppState, headers: &HeaderMap) -> Result<Self, DbError> {
+    pub async fn of(state: &AppState, headers: &HeaderMap, peer: Peer) -> Result<Self, DbError> {
         let none = Self {
             viewer: Viewer::Anonymous,
             secret: None,
@@ -39,10 +40,13 @@ impl Session {
             return Ok(none);
         };
         match state.forge.tokens.resume_session(&secret).await {
-            Ok(found) => Ok(Self {
-                viewer: Viewer::with_session(found),
-                secret: Some(secret),
-            }),
+            Ok(found) => {
+                let viewer = Viewer::with_session(found);
+                Ok(Self {
+                    viewer: state.forge.allow_lists.locate(viewer, peer.0).await?,
+                    secret: Some(secret),
+                })
+            }
             Err(AuthenticateError::Db(error)) => Err(error),
             Err(AuthenticateError::Unknown | AuthenticateError::Expired { .. }) => {
                 // Offline, public pages stay readable.

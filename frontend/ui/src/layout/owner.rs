@@ -1,10 +1,13 @@
 use axum::response::Response;
 use domain::accounts::{Owner, Visibility};
+use domain::permissions::Rights;
 use domain::{Namespace, User};
 use frontend_core::{NavigationArea, NavigationContext};
 use maud::{Markup, html};
 
-use crate::components::{Avatar, Tone, badge, date, external_link, icon, tabs, two_factor_notice};
+use crate::components::{
+    Alert, Avatar, Tone, badge, date, external_link, icon, tabs, two_factor_notice,
+};
 use crate::error::PageError;
 use crate::icons;
 use crate::layout::{Page, document, help, social};
@@ -37,8 +40,16 @@ impl Page<'_> {
             user = visitor.state().forge.accounts.by_name(&owner.name).await?;
         }
         let email = user.as_ref().and_then(User::public_email);
+        let has_grant =
+            |user: &User| user.is_admin || namespace.grant.rights_of(user.id) != Rights::NONE;
+        let refused = viewer
+            .refused_address(owner.id)
+            .filter(|_| viewer.user().is_some_and(has_grant));
         let content = html! {
             @if namespace.grant.is_withheld() { (two_factor_notice(&owner.name)) }
+            @if let Some(address) = refused {
+                (Alert::warning(format!("The IP allow list of {} does not include your address {address}, so you see only what is public.", owner.name)))
+            }
             div.with-sidebar {
                 (profile(owner, email, &actions))
                 div { (tabs("Sections", sections)) (self.content) (help::links(visitor)) }

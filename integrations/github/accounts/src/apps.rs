@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::Extension;
 use axum::extract::Path;
 use domain::apps::{App, AppPermissions, Installation, InstallationFilter};
-use domain::permissions::{Audience, Means, authorize_browsing};
+use domain::permissions::{Audience, Means, Reason, authorize_browsing};
 use domain::tokens::Category;
 use domain::{AccountId, RepositoryKey, Slice, Viewer};
 use frontend_core::permission::{Org, Owners};
+use frontend_core::request::Peer;
 use github_core::{
     Body, Context, Error, Paging, Query, Result, Routes, SignedApp, Time, created, models,
     no_content, ok,
@@ -277,11 +278,22 @@ async fn create_token(
     mut cx: Context,
     SignedApp(app, key): SignedApp,
     Path(path): Path<InstallationPath>,
+    extensions: http::Extensions,
     Body(body): Body<TokenBody>,
 ) -> Result {
     let installation = path.find(&cx, &app).await?;
     if installation.suspended.is_some() {
         return Err(Error::forbidden("This installation has been suspended"));
+    }
+    let address = Peer::of(&extensions).0.to_canonical();
+    let list = cx
+        .state
+        .forge
+        .allow_lists
+        .get(installation.owner_id)
+        .await?;
+    if !list.admits(address) {
+        return Err(Error::forbidden(Reason::Address(address).to_string()));
     }
     let permissions = match body.permissions.is_empty() {
         true => installation.permissions(),

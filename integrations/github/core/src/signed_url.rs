@@ -7,6 +7,7 @@ use domain::permissions::Means;
 use domain::{AccountId, Repository, TokenId};
 use frontend_core::AppState;
 use frontend_core::api::SignedViewer;
+use frontend_core::request::Peer;
 use frontend_core::signed_token::{Purpose, SigningKey};
 use platform_db::ReadPoint;
 use runtime::Timestamp;
@@ -95,6 +96,8 @@ pub(crate) async fn authenticate(state: &AppState, request: &mut Request) -> Res
         .forge
         .viewer_of(account, means, updated, ReadPoint::Linearizable)
         .await?;
+    let peer = Peer::of(request.extensions());
+    let viewer = state.forge.allow_lists.locate(viewer, peer.0).await?;
     request.extensions_mut().insert(SignedViewer(viewer));
     Ok(())
 }

@@ -97,6 +97,26 @@ impl Context {
         }
     }
 
+    /// Fails with the reason if only an IP allow list hides a repository from the viewer.
+    pub(crate) async fn require_allowed_address(&self, owner: &str, name: &str) -> Result<()> {
+        use domain::permissions::{Access, Action, Reason, authorize_unit};
+        if self.viewer.refused_by().is_empty() {
+            return Ok(());
+        }
+        let found = self
+            .state
+            .forge
+            .repositories
+            .find_as(&self.viewer, owner, name)
+            .await?;
+        match authorize_unit(&self.viewer, Action::Read, None, found.as_ref()) {
+            access @ Access::Forbidden(Reason::Address(_)) => {
+                Ok(github_core::Error::require(access)?)
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Checks that the token may read a category.
     pub(crate) fn require_scope(&self, category: Category) -> Result<()> {
         Ok(github_core::Error::require(authorize_browsing(

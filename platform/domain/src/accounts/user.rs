@@ -1,7 +1,8 @@
-use platform_db::{Columns, DbError, text_enum};
+use platform_db::{Columns, DbError, read_only, text_enum};
 use storage_node_api::Timestamp;
 
 use crate::AccountId;
+use crate::allow_lists::{Origin, revision_column};
 use crate::social::SocialCounts;
 use crate::tokens::JobGrant;
 
@@ -83,6 +84,8 @@ pub struct User {
     pub chosen_repositories: Option<std::sync::Arc<[crate::RepositoryKey]>>,
     /// The organisations in which it has no rights, if its token is too old for some.
     pub aged_token: Option<std::sync::Arc<crate::tokens::AgedToken>>,
+    /// Where it acts from, as far as IP allow lists are concerned.
+    pub origin: Origin,
     /// The organisation that it belongs to, if it is a service account. This never changes.
     pub service_of: Option<AccountId>,
     /// Whether it is refused because the site requires two-factor authentication and it has none.
@@ -119,6 +122,7 @@ impl User {
             job: None,
             chosen_repositories: None,
             aged_token: None,
+            origin: Origin::default(),
             service_of: None,
             must_enroll_two_factor: false,
         }
@@ -242,8 +246,11 @@ pub fn read_owner(row: &mut Columns) -> Result<Owner, DbError> {
     })
 }
 
-/// The columns of table `users` (as `u`) that [`read_user`] reads.
-pub(crate) const USER_COLUMNS: &str = "u.id, u.name, u.email, u.full_name, u.is_admin, \
+/// The columns of table `users` (as `u`) that [`read_user`] reads. The first lets a request notice a
+/// read-only window without a query of its own.
+pub(crate) const USER_COLUMNS: &str = concat!(
+    "(SELECT max(rw.revision) FROM read_only_windows rw), \
+     u.id, u.name, u.email, u.full_name, u.is_admin, \
      u.is_active, u.visibility, u.is_restricted, u.must_change_password, u.created, u.updated, \
      u.is_organization, u.avatar, u.description, u.website, u.location, \
      u.follower_count, u.following_count, u.starred_count, u.email_key, \
@@ -251,9 +258,12 @@ pub(crate) const USER_COLUMNS: &str = "u.id, u.name, u.email, u.full_name, u.is_
      u.service_of, u.login_name, \
      (SELECT count(*) FROM two_factor_requirements tfr WHERE tfr.owner_id = 0 \
      AND u.is_active = 1 AND u.service_of IS NULL \
-     AND NOT EXISTS (SELECT 1 FROM two_factor tf WHERE tf.user_id = u.id))";
+     AND NOT EXISTS (SELECT 1 FROM two_factor tf WHERE tf.user_id = u.id)), ",
+    revision_column!()
+);
 
 pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
+    read_only::note_revision(row.optional_integer()?.unwrap_or(0));
     Ok(User {
         id: AccountId(row.integer()?),
         name: row.text()?,
@@ -280,6 +290,7 @@ pub(crate) fn read_user(row: &mut Columns) -> Result<User, DbError> {
         service_of: row.optional_integer()?.map(AccountId),
         login_name: row.text()?,
         must_enroll_two_factor: row.boolean()?,
+        origin: Origin::read(row)?,
         job: None,
         chosen_repositories: None,
         aged_token: None,

@@ -1,6 +1,7 @@
 use platform_db::{Columns, DbError};
 
 use crate::accounts::{USER_COLUMNS, read_user};
+use crate::allow_lists::{Origin, revision_column};
 use crate::keys::key::{KEY_COLUMNS, read_key};
 use crate::keys::{Key, KeyOwner, Keys};
 use crate::{AccountId, KeyId, RepositoryKey, User};
@@ -20,7 +21,7 @@ pub enum Holder {
 }
 
 /// A key that stands for one repository.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeployKey {
     /// Its id.
     pub id: KeyId,
@@ -30,10 +31,15 @@ pub struct DeployKey {
     pub read_only: bool,
     /// Who added it, and is named by what is pushed with it.
     pub by: AccountId,
+    /// Where its holder acts from, as far as IP allow lists are concerned.
+    pub origin: Origin,
 }
 
 /// The columns of table `keys` (as `k`) that [`read_deploy_key`] reads.
-pub(crate) const DEPLOY_COLUMNS: &str = "k.id, k.repository_id, k.read_only, k.user_id";
+pub(crate) const DEPLOY_COLUMNS: &str = concat!(
+    "k.id, k.repository_id, k.read_only, k.user_id, ",
+    revision_column!()
+);
 
 pub(crate) fn read_deploy_key(row: &mut Columns) -> Result<DeployKey, DbError> {
     Ok(DeployKey {
@@ -41,6 +47,7 @@ pub(crate) fn read_deploy_key(row: &mut Columns) -> Result<DeployKey, DbError> {
         repository: RepositoryKey(row.integer()?),
         read_only: row.boolean()?,
         by: AccountId(row.integer()?),
+        origin: Origin::read(row)?,
     })
 }
 
@@ -71,6 +78,7 @@ impl Keys {
                 repository,
                 read_only: key.read_only,
                 by,
+                origin: user.origin,
             }),
         }))
     }

@@ -371,6 +371,7 @@ pub(crate) fn forget_account(account: AccountId) -> impl Iterator<Item = Stateme
         "DELETE FROM organization_members WHERE organization_id = $1",
         "DELETE FROM organizations WHERE id = $1",
         "DELETE FROM two_factor_requirements WHERE owner_id = $1",
+        "DELETE FROM allow_lists WHERE organization_id = $1",
         "DELETE FROM custom_properties WHERE owner_id = $1",
         // `delete_orphaned_service_accounts` removes the rest of them.
         "DELETE FROM tokens WHERE user_id IN (SELECT id FROM users WHERE service_of = $1)",

@@ -96,7 +96,7 @@ impl Organizations {
                     SqlBuilder::new(granted_owners(user.id, "m.organization_id", Rights::MEMBER))
                         .push(sql!(format!(
                             "AND {}",
-                            crate::tokens::accepting_owners(viewer, "m.organization_id")
+                            crate::permissions::accepting_owners(viewer, "m.organization_id")
                         )))
                         .build()
                 }

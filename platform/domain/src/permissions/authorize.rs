@@ -1,5 +1,7 @@
 //! Decisions about repositories and about the viewer's own account.
 
+use std::net::IpAddr;
+
 use crate::accounts::{Owner, Visibility};
 use crate::keys::DeployKey;
 use crate::permissions::{AccessLevel, Grant, JobPermission, Rights, SignedIn, Unit, Viewer};
@@ -70,13 +72,22 @@ impl Access {
         }
     }
 
-    /// Turns a refusal into [`Reason::TokenAge`] if a new token would pass. `decide` repeats the decision with one.
-    pub fn explain_token_age(
+    /// Turns a refusal into [`Reason::Address`] if the owner's allow list changes the decision, or into
+    /// [`Reason::TokenAge`] if a new token would pass. `decide` repeats the decision without that limit.
+    pub fn explain_owner_limits(
         self,
         viewer: &Viewer,
         owner: crate::AccountId,
         decide: impl FnOnce(&Viewer) -> Self,
     ) -> Self {
+        if self != Self::Granted
+            && let Some(address) = viewer.refused_address(owner)
+        {
+            return match decide(&viewer.without_allow_lists()) == self {
+                true => self,
+                false => Self::Forbidden(Reason::Address(address)),
+            };
+        }
         let Some(someone) = viewer
             .signed_in()
             .filter(|it| self != Self::Granted && it.user.is_token_too_old_for(owner))
@@ -135,6 +146,11 @@ pub enum Reason {
     /// The token is older than an organisation allows. The viewer may know that the resource exists.
     #[error("the access token is older than the organisation's policy allows: create a new one")]
     TokenAge,
+    /// The organisation's allow list lacks the client's address. The viewer may know that the resource exists.
+    #[error(
+        "the organisation's IP allow list does not include your address {0}: connect from a listed network, or ask an owner to add it"
+    )]
+    Address(IpAddr),
     /// The repository is a private fork whose owner cannot read its origin. The viewer may know that it exists.
     #[error(
         "this fork is locked, because its owner has no access to the repository that it was forked from; it opens again when that access returns"
@@ -220,7 +236,15 @@ pub fn authorize_as(
     }
     let grant = repository.grant;
     let access = decide(viewer, action, unit, needed, repository, grant);
-    let access = access.explain_token_age(viewer, repository.owner.id, |viewer| {
+    // The tracker accepts other scopes than those that are checked here.
+    let lacks_scope = matches!(
+        access,
+        Access::Forbidden(Reason::Scope { .. } | Reason::Permission { .. })
+    );
+    if needed.0 == Level::Write && (access == Access::Granted || lacks_scope) {
+        crate::read_only::note_owner(repository.owner.id.0);
+    }
+    let access = access.explain_owner_limits(viewer, repository.owner.id, |viewer| {
         decide(viewer, action, unit, needed, repository, grant)
     });
     let access = unit.map_or(access, |unit| {
@@ -291,9 +315,9 @@ impl Repository {
         decide(viewer, Action::Read, None, needed, self, self.grant) != Access::Hidden
     }
 
-    /// Returns false if the user acts with a token for other repositories, or with one that is too old here.
+    /// Returns false if the user acts with a token for other repositories, or if the owner refuses the address or the token's age.
     pub fn is_chosen_by(&self, user: &User) -> bool {
-        !user.is_token_too_old_for(self.owner.id)
+        !user.is_refused_by(self.owner.id)
             && user
                 .chosen_repositories
                 .as_ref()
@@ -338,7 +362,11 @@ impl Repository {
 
 /// A deploy key reaches the code and the wiki of its own repository, and nothing else.
 fn deploy_key_rights(key: &DeployKey, repository: &Repository) -> Rights {
-    let level = match key.read_only {
+    let is_refused = key.origin.refused_address(repository.owner.id).is_some();
+    if is_refused && !repository.is_public() {
+        return Rights::NONE;
+    }
+    let level = match key.read_only || is_refused {
         true => AccessLevel::Read,
         false => AccessLevel::Write,
     };

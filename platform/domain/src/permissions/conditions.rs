@@ -1,13 +1,12 @@
 //! SQL conditions for listings. They select what the decision functions do not hide. Like those,
-//! they honour `public-only`, chosen repositories and single permissions. A route checks the token's
+//! they honour `public-only`, allow lists, chosen repositories and single permissions. A route checks the token's
 //! category itself.
 
 use platform_db::{SqlBuilder, Statement, sql};
 
 use crate::permissions::authorize::privileged_user;
 use crate::permissions::{ACCESS_IN_EFFECT, Rights, Unit, fork_lock};
-use crate::tokens::accepting_owners;
-use crate::tokens::{Category, Level, TokenPermission};
+use crate::tokens::{Category, Level, TokenPermission, accepts_token_age};
 use crate::{AccountId, Viewer};
 
 const IS_PUBLIC: &str = "r.is_private = 0 AND u.visibility = 'public'";
@@ -43,6 +42,25 @@ pub fn granted_owners(account: AccountId, column: &str, rights: Rights) -> State
 /// it. The repository's visibility plays no part.
 pub fn granted_repositories(account: AccountId, rights: Rights) -> Statement {
     sql!(on_repository(rights), account)
+}
+
+/// Returns the condition that the owner with the id `column` accepts the viewer's address and the age of its token.
+pub fn accepting_owners(viewer: &Viewer, column: &str) -> String {
+    owner_limits(viewer, column).unwrap_or_else(|| "1 = 1".to_owned())
+}
+
+/// Like [`accepting_owners`], but `None` if all owners accept the viewer.
+pub fn owner_limits(viewer: &Viewer, column: &str) -> Option<String> {
+    let ids: Vec<_> = viewer
+        .refused_by()
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    let address = (!ids.is_empty()).then(|| format!("{column} NOT IN ({})", ids.join(",")));
+    match (address, accepts_token_age(viewer, column)) {
+        (Some(address), Some(age)) => Some(format!("({address} AND {age})")),
+        (address, age) => address.or(age),
+    }
 }
 
 /// Returns the condition that the repositories of the owner `u` exist for the viewer. Those of a
@@ -123,16 +141,15 @@ pub fn notifying_repositories(viewer: &Viewer, unit: Unit) -> Statement {
     condition.build()
 }
 
-/// Returns the condition that the viewer's token reaches the repository `r`, unless it reaches all. The ids are written
+/// Returns the condition that the viewer's token and address reach the repository `r`, unless they reach all. The ids are written
 /// out, because a query may repeat them beyond the limit of parameters.
 pub fn chosen_repositories(viewer: &Viewer) -> Option<String> {
-    let user = viewer.user()?;
-    let accepted = || accepting_owners(viewer, "r.owner_id");
-    let Some(keys) = &user.chosen_repositories else {
-        return user.aged_token.is_some().then(accepted);
+    let Some(keys) = viewer.user().and_then(|it| it.chosen_repositories.as_ref()) else {
+        return owner_limits(viewer, "r.owner_id");
     };
+    let accepted = accepting_owners(viewer, "r.owner_id");
     let ids: Vec<_> = keys.iter().map(ToString::to_string).collect();
-    Some(format!("(r.id IN ({}) AND {})", ids.join(","), accepted()))
+    Some(format!("(r.id IN ({}) AND {accepted})", ids.join(",")))
 }
 
 fn with_unit(viewer: &Viewer, unit: Unit) -> Statement {

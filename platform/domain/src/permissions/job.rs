@@ -83,9 +83,12 @@ impl JobGrant {
     }
 }
 
-/// Returns the viewer's grant if it is a job of this repository, and the unit is available.
+/// Returns the viewer's grant if it is a job of this repository that the owner accepts, and the unit is available.
 fn own_job(viewer: &Viewer, unit: Unit, repository: &Repository) -> Option<JobGrant> {
-    let job = viewer.user()?.job?;
+    let job = viewer
+        .user()
+        .filter(|it| !it.is_refused_by(repository.owner.id))?
+        .job?;
     let is_available = repository.has_unit(unit) && !repository.owner.is_disabled();
     (job.repository == repository.key && is_available).then_some(job)
 }

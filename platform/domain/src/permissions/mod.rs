@@ -5,6 +5,8 @@
 //! [`Access::Hidden`] is the decision both for what does not exist and for what the viewer may not
 //! see. Listings use the SQL conditions, which read the same table.
 //!
+//! A permission to write also tells the task's [read-only gate](crate::read_only) whose data may change.
+//!
 //! Not here: authentication (`tokens`, `accounts`), and how a protocol words a refusal.
 
 mod authorize;
@@ -31,9 +33,9 @@ pub use authorize::{
     authorize_unlimited, may_see_account, privileged_user,
 };
 pub use conditions::{
-    chosen_repositories, granted_owners, granted_repositories, listed_owners,
-    notifying_repositories, readable_repositories, visible_accounts, visible_repositories,
-    visible_teams,
+    accepting_owners, chosen_repositories, granted_owners, granted_repositories, listed_owners,
+    notifying_repositories, owner_limits, readable_repositories, visible_accounts,
+    visible_repositories, visible_teams,
 };
 pub use copy_ban::Destination;
 pub use flow::{Consent, Flow, Widening};

@@ -1,6 +1,6 @@
 //! Decisions about a user or an organisation as the owner of repositories and packages.
 
-use crate::accounts::Owner;
+use crate::accounts::{Owner, Visibility};
 use crate::permissions::authorize::{privileged_user, require, require_permission};
 use crate::permissions::{Access, Grant, Reason, Rights, authorize_unlimited, may_see_account};
 use crate::tokens::{Category, Level, TokenPermission};
@@ -47,7 +47,7 @@ impl Namespace {
     /// Returns a user's rights throughout the namespace, whatever the scopes of the credentials.
     pub fn rights_of(&self, user: &User) -> Rights {
         match user.is_admin || user.id == self.owner.id {
-            _ if user.job.is_some() || user.is_token_too_old_for(self.owner.id) => Rights::NONE,
+            _ if user.job.is_some() || user.is_refused_by(self.owner.id) => Rights::NONE,
             // A service account owns nothing.
             true if user.service_of.is_some() => Rights::NONE,
             true => Rights::ALL,
@@ -66,10 +66,10 @@ impl Namespace {
         may_see_account(viewer, &self.owner) || privileged_user(viewer).is_some_and(belongs)
     }
 
-    /// Makes a decision, and names two-factor authentication or the token's age if that is the cause of a refusal.
+    /// Makes a decision, and names two-factor authentication, the address or the token's age if that is the cause of a refusal.
     fn decide(&self, viewer: &Viewer, decide: impl Fn(&Viewer, &Self) -> Access) -> Access {
         decide(viewer, self)
-            .explain_token_age(viewer, self.owner.id, |viewer| decide(viewer, self))
+            .explain_owner_limits(viewer, self.owner.id, |viewer| decide(viewer, self))
             .explain_withheld(self.grant, |grant| {
                 decide(
                     viewer,
@@ -112,9 +112,13 @@ pub fn authorize_organization_part(
     permission: Option<TokenPermission>,
     organization: &Namespace,
 ) -> Access {
-    organization.decide(viewer, |viewer, it| {
+    let access = organization.decide(viewer, |viewer, it| {
         decide_audience(viewer, audience, level, permission, it)
-    })
+    });
+    if level == Level::Write && access == Access::Granted {
+        crate::read_only::note_owner(organization.owner.id.0);
+    }
+    access
 }
 
 fn decide_audience(
@@ -126,6 +130,10 @@ fn decide_audience(
 ) -> Access {
     if !organization.is_visible_to(viewer) {
         return Access::Hidden;
+    }
+    let owner = &organization.owner;
+    if owner.visibility != Visibility::Public && viewer.refused_address(owner.id).is_some() {
+        return Access::Forbidden(Reason::NotPermitted);
     }
     let is_for_owners = matches!(audience, Audience::Owners | Audience::Billing);
     let is_included = organization.includes(viewer, audience);

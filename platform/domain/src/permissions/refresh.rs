@@ -28,9 +28,17 @@ impl Forge {
 
     /// The viewer as it is now: with the account's present rights, and nobody
     /// in particular if the account, token, session, key or certificate has
-    /// ended since.
+    /// ended since. A client's address is checked against the current allow lists.
     #[boxed::future]
     pub async fn present(&self, viewer: &Viewer, point: ReadPoint) -> Result<Viewer, DbError> {
+        let current = self.reload(viewer, point).await?;
+        match viewer.address() {
+            Some(address) => self.allow_lists.locate(current, address).await,
+            None => Ok(current),
+        }
+    }
+
+    async fn reload(&self, viewer: &Viewer, point: ReadPoint) -> Result<Viewer, DbError> {
         match viewer {
             Viewer::Anonymous => Ok(Viewer::Anonymous),
             Viewer::DeployKey(key) => self.deploy_key(key.id, point).await,

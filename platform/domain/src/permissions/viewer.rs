@@ -119,6 +119,7 @@ impl Viewer {
         Some(Self::SignedIn(Box::new(SignedIn {
             user: User {
                 aged_token: admin.user.aged_token.clone(),
+                origin: admin.user.origin.clone(),
                 ..user
             },
             scopes,

@@ -242,7 +242,7 @@ impl Repositories {
             ))
             .push(sql!(format!(
                 "AND {}",
-                crate::tokens::accepting_owners(viewer, "t.recipient_id")
+                crate::permissions::accepting_owners(viewer, "t.recipient_id")
             )))
             .push(sql!("ORDER BY t.created DESC, t.repository_id"))
             .build();
@@ -294,6 +294,8 @@ fn begin(repository: &Repository, to: &Owner) -> Result<Change<TransferError>, T
     if to.id == repository.owner.id {
         return Err(TransferError::SameOwner);
     }
+    crate::read_only::note_owner(repository.owner.id.0);
+    crate::read_only::note_owner(to.id.0);
     let mut change = Change::new();
     change.require(
         is_unmoved(repository),

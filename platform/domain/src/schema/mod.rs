@@ -71,6 +71,7 @@ const STEPS: &[(&str, &str)] = &[
         include_str!("status_case.sql"),
     ),
     ("audit queues", include_str!("audit_queues.sql")),
+    ("allow lists", include_str!("allow_lists.sql")),
 ];
 
 /// All migrations, in order.

@@ -49,7 +49,7 @@ impl AgedToken {
 
 impl User {
     /// Returns whether the user acts with a token that is older than an owner allows.
-    pub fn is_token_too_old_for(&self, owner: AccountId) -> bool {
+    pub(crate) fn is_token_too_old_for(&self, owner: AccountId) -> bool {
         self.aged_token
             .as_ref()
             .is_some_and(|it| it.organizations.contains(&owner))
@@ -65,13 +65,10 @@ impl User {
     }
 }
 
-/// Returns the condition that the owner with the id `column` accepts the age of the viewer's token.
-pub fn accepting_owners(viewer: &Viewer, column: &str) -> String {
-    match viewer.user().and_then(|it| it.aged_token.as_ref()) {
-        Some(token) => format!(
-            "{column} NOT IN (SELECT tl.id FROM organizations tl WHERE tl.max_token_days BETWEEN 1 AND {})",
-            token.days
-        ),
-        None => "1 = 1".to_owned(),
-    }
+/// Returns the condition that the owner with the id `column` accepts the age of the viewer's token, unless all do.
+pub(crate) fn accepts_token_age(viewer: &Viewer, column: &str) -> Option<String> {
+    let days = viewer.user()?.aged_token.as_ref()?.days;
+    Some(format!(
+        "{column} NOT IN (SELECT tl.id FROM organizations tl WHERE tl.max_token_days BETWEEN 1 AND {days})"
+    ))
 }

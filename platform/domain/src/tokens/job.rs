@@ -79,6 +79,7 @@ impl Scopes {
                 is_restricted: true,
                 max_repositories: 0,
                 may_create_organizations: false,
+                origin: stored.origin,
                 ..User::new(ACTIONS_ACCOUNT, ACTIONS_NAME.to_owned(), stored.created)
             },
         }

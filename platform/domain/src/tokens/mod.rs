@@ -26,7 +26,8 @@ mod session;
 mod token;
 
 pub(crate) use age::AGE_LIMITS;
-pub use age::{AgedToken, accepting_owners};
+pub use age::AgedToken;
+pub(crate) use age::accepts_token_age;
 pub use authenticate::{AuthenticateError, Authenticated};
 pub use create::{CreateTokenError, NewToken};
 pub use expiry::{ExpiringToken, ExpiryWarning};

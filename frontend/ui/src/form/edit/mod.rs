@@ -197,6 +197,11 @@ impl Editing {
             .ok_or_else(malformed)
     }
 
+    /// Returns whether a value differs from the one that the edit form showed. Secrets have no digests, and never do.
+    pub(super) fn has_edited(&self, name: &str, value: &str) -> bool {
+        self.received().is_ok_and(|it| it.is_edited(name, value))
+    }
+
     /// Returns a rejection that makes [`run`] start the request again.
     pub(super) fn restart(&self, body: Bytes) -> PageError {
         self.state().restart = Some(body);
@@ -296,7 +301,8 @@ pub(super) async fn apply(
 async fn run_locked(visitor: &Visitor, mut parts: Parts, body: Bytes, next: Next) -> Response {
     visitor.context.editing.reads.set_recording(true);
     // The save that held the lock may have changed the account itself.
-    let viewer = match Session::of(visitor.state(), &parts.headers).await {
+    let peer = frontend_core::request::Peer::of(&parts.extensions);
+    let viewer = match Session::of(visitor.state(), &parts.headers, peer).await {
         Ok(session) => session.viewer,
         Err(error) => return PageError::from(error).into_response(),
     };

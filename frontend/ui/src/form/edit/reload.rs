@@ -86,7 +86,7 @@ async fn render(
         .as_ref()
         .ok_or_else(malformed)?;
     // The account itself may have changed while this request waited for the lock.
-    let session = Session::of(&site.state, &origin.headers).await?;
+    let session = Session::of(&site.state, &origin.headers, origin.peer).await?;
     let mut request = Request::new(Body::empty());
     *request.uri_mut() = local_path(page)
         .and_then(|it| it.parse().ok())

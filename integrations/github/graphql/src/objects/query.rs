@@ -62,6 +62,9 @@ impl Object for Query {
                     args.bool("followRenames") != Some(false),
                 )
                 .await?;
+                if found.is_none() {
+                    cx.require_allowed_address(owner, name).await?;
+                }
                 found
                     .ok_or_else(|| {
                         Error::not_found(format!("a Repository with the name '{owner}/{name}'"))
