@@ -26,7 +26,7 @@ impl Default for SshConfig {
             max_connections: 1024,
             max_connections_of_address: 128,
             max_strangers: 256,
-            proxy_protocol: true,
+            proxy_protocol: false,
             user_authorities: Vec::new(),
             public_url: None,
         }

@@ -105,6 +105,7 @@ async fn begin_ssh(server: SocketAddr, header: &str) -> Option<BufReader<TcpStre
 async fn ssh_limits_the_named_client_and_not_the_balancer() {
     let forge = site::start_with(|config| {
         config.trusted_proxies = "127.0.0.1".into();
+        config.ssh.proxy_protocol = true;
         config.ssh.max_connections_of_address = 1;
     })
     .await;
