@@ -52,6 +52,9 @@ for (const [name, filters] of runs) {
       '--max-redirects=0',
       '--warnings=off',
       '--no-shrink',
+      // They would make the later requests fail with 503.
+      '--exclude-operation-id=adminMakeSiteReadOnly',
+      '--exclude-operation-id=adminMakeOwnerReadOnly',
       ...filters,
     ];
     assert.equal(await run(program, args, { cwd: server.directory, env: { ...process.env, SCHEMATHESIS_HOOKS: 'hooks' } }), 0);

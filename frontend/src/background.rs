@@ -19,6 +19,7 @@ pub(crate) async fn run(state: &AppState, modules: &[Box<dyn Module>]) {
         crate::residency::caches::watch(state),
         join_all(modules.iter().map(|module| module.run_background())),
         state.forge.audit.run(),
+        state.forge.db.follow_windows(),
         state.git.run_maintenance(),
         state.forge.blobs.run_cache_eviction()
     );

@@ -148,6 +148,8 @@ impl Frontend {
     #[boxed::future]
     pub async fn migrate(&self) -> Result<(), SchemaError> {
         schema::migrate(&self.state, &self.schemas).await?;
+        let windows = self.state.forge.db.load_windows();
+        windows.await.map_err(SchemaError::Settings)?;
         for module in self.modules.iter() {
             module.prepare().await.map_err(SchemaError::Settings)?;
         }

@@ -9,6 +9,7 @@ mod health;
 pub mod limits;
 mod metrics;
 mod openapi;
+mod read_only;
 mod reads;
 mod residency;
 mod router;

@@ -14,7 +14,7 @@ use platform_jobs::{ContentReaders, ReaderKind};
 use platform_resources::Work;
 use tower::ServiceExt;
 
-use crate::{health, openapi};
+use crate::{health, openapi, read_only};
 
 /// Returns every route of a frontend.
 pub(crate) fn build(
@@ -65,6 +65,7 @@ pub(crate) fn build(
         .iter()
         .fold(site, |site, module| module.wrap_site(site))
         .layer(from_fn_with_state(overlays.collect(), serve_overlays))
+        .layer(from_fn_with_state(Arc::clone(state), read_only::enforce))
         .with_state(Arc::clone(state));
     let gateways = modules.iter();
     let gateways = gateways.filter_map(|module| module.gateway_routes(&site));

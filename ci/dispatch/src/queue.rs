@@ -2,6 +2,7 @@
 
 use ci_engine::{Engine, JobId, Json};
 use domain::RepositoryKey;
+use platform_db::read_only::writable_condition;
 use platform_db::{DbError, SqlBuilder, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
@@ -61,7 +62,7 @@ pub(crate) struct Cursor {
 }
 
 impl Cursor {
-    /// Returns the next page, or `None` after the last. It omits the jobs of owners at their limit.
+    /// Returns the next page, or `None` after the last. It omits the jobs of owners that are read-only or at their limit.
     pub(crate) async fn next(
         &mut self,
         engine: &Engine,
@@ -69,11 +70,12 @@ impl Cursor {
         if self.is_at_end {
             return Ok(None);
         }
-        let mut query = SqlBuilder::new(sql!(
+        let mut query = SqlBuilder::new(sql!(format!(
             "SELECT j.id, j.labels, j.runner_group, j.repository_id, r.owner_id, j.priority, j.since \
              FROM ci_jobs j JOIN repositories r ON r.id = j.repository_id \
-             WHERE j.status = 'queued' AND r.state = 'active'"
-        ));
+             WHERE j.status = 'queued' AND r.state = 'active' AND {}",
+            writable_condition("r.owner_id")
+        )));
         if let Some(last) = &self.last {
             let after = "AND (j.priority < $1 OR (j.priority = $1 AND (j.since > $2 OR (j.since = $2 AND j.id > $3))))";
             query.push(sql!(after, last.priority, last.since, last.id));

@@ -28,6 +28,7 @@ const ADMINISTRATION: &[Rule] = &[
     ("jobs", &[("Background jobs", "jobs")]),
     ("load", &[("Load and limits", "load")]),
     ("orgs|membership-policy", &[("Organisations and permissions", "organizations")]),
+    ("read-only", &[("Read-only mode", "read-only")]),
     ("repos", &[("Repositories", "repositories")]),
     ("bound-names", &[("Bound names", "bound-names")]),
     ("reserved-names", &[("Reserved names", "accounts#reserved-names")]),

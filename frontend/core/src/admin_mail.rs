@@ -25,6 +25,7 @@ struct AdminMail {
 impl Job for AdminMail {
     const NAME: &'static str = "admin.mail";
     const IS_OUTBOUND: bool = true;
+    const RUNS_WHILE_READ_ONLY: bool = true;
 }
 
 /// Adds the jobs that mail all administrators to a batch. `path` is the page with the details.

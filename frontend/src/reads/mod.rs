@@ -25,6 +25,8 @@ use runtime::BoxFuture;
 use tokio::sync::Semaphore;
 use tower::ServiceExt;
 
+pub(crate) use self::refusal::json_refusal;
+pub(crate) use self::routes::is_below;
 use self::routes::{Kind, classify};
 
 /// The largest body that is kept for a second attempt.

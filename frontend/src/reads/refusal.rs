@@ -5,8 +5,18 @@ use axum::response::{IntoResponse, Response};
 use http::request::Parts;
 use http::{HeaderValue, Method, StatusCode, Uri, header};
 use platform_db::scope::ReadOnly;
+use serde_json::json;
 
 use super::Service;
+
+/// Returns 503 with the reason why the site is read-only, for clients that read JSON.
+pub(crate) fn json_refusal(reason: &str) -> Response {
+    // REST and LFS clients read the first field, npm the second, and OCI and GraphQL clients the third.
+    let errors = [json!({ "code": "UNAVAILABLE", "message": reason })];
+    let body = json!({ "message": reason, "error": reason, "errors": errors });
+    let headers = [(header::CONTENT_TYPE, "application/json")];
+    (StatusCode::SERVICE_UNAVAILABLE, headers, body.to_string()).into_response()
+}
 
 impl Service {
     /// Returns 503 with the reason, in a form that the client prints.
@@ -31,11 +41,7 @@ impl Service {
                 _ => text(),
             }
         } else {
-            // REST and LFS clients read the first field, npm the second, and OCI and GraphQL clients the third.
-            let json = format!(
-                r#"{{"message":"{ReadOnly}","error":"{ReadOnly}","errors":[{{"code":"UNAVAILABLE","message":"{ReadOnly}"}}]}}"#
-            );
-            (status, [(header::CONTENT_TYPE, "application/json")], json).into_response()
+            json_refusal(&ReadOnly.to_string())
         };
         response
             .headers_mut()

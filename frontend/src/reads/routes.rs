@@ -48,7 +48,8 @@ pub(super) enum Kind {
     Repositories,
 }
 
-fn is_below(path: &str, roots: &[&str]) -> bool {
+/// Returns whether a path is one of `roots` or below one.
+pub(crate) fn is_below(path: &str, roots: &[&str]) -> bool {
     roots
         .iter()
         .filter_map(|root| path.strip_prefix(root))

@@ -37,6 +37,7 @@ mod partial;
 mod parts;
 mod push_checks;
 mod rate_limits;
+mod read_only;
 mod renames;
 mod repository_search;
 mod rest;

@@ -5,7 +5,7 @@ use domain::permissions::Reason;
 use frontend_core::api::ApiError;
 use frontend_core::auth::ENROLL_PATH;
 use http::StatusCode;
-use maud::html;
+use maud::{Markup, html};
 
 use crate::components::Button;
 use crate::format::starts_with_name;
@@ -40,6 +40,11 @@ impl PageError {
 
     /// Renders the error.
     pub fn page(&self, visitor: &Visitor) -> Response {
+        self.page_with(visitor, &html! {})
+    }
+
+    /// Renders the error above more content.
+    pub(crate) fn page_with(&self, visitor: &Visitor, below: &Markup) -> Response {
         // Each module wraps the reason in its own error, so only the text is left of it here.
         let needs_two_factor = self.message == Reason::TwoFactor.to_string();
         let title = match self.status {
@@ -68,6 +73,7 @@ impl PageError {
                     }
                 }
             }
+            (below)
         };
         let mut response = Page { title, content }.render_error(visitor);
         *response.status_mut() = self.status;

@@ -20,6 +20,7 @@ impl Job for TakeBackup {
     const NAME: &'static str = "backup.take";
     const TIMEOUT: Duration = Duration::from_secs(14 * 86_400);
     const LANE: Lane = Lane::Own(1);
+    const RUNS_WHILE_READ_ONLY: bool = true;
 }
 
 /// The work that uses the destination.

@@ -116,6 +116,7 @@ pub(crate) async fn run(triggers: Triggers, job: RunSchedules) -> Result<Progres
     // The schedules of an inactive or deleted repository keep ticking, so that they can resume.
     let mut index = match repositories.by_key(key).await? {
         Some(repository) if triggers.is_active(&repository) => {
+            triggers.db.check_writable(repository.owner.id.0).await?;
             Box::pin(triggers.start_due(&repository, now)).await?
         }
         None if repositories.removed(key).await?.is_none() => {

@@ -66,6 +66,7 @@ pub(crate) async fn run_imports(
     module: ImportModule,
     job: RunImports,
 ) -> Result<Progress, JobError> {
+    module.db.check_writable(job.owner.0).await?;
     let (db, repositories) = (&module.db, &module.state.forge.repositories);
     let now = db.now();
     let due = "m.owner_id = $1 AND m.due <= $2 ORDER BY m.created, m.id";
@@ -102,6 +103,7 @@ pub(crate) async fn run_updates(
     module: ImportModule,
     job: RunUpdates,
 ) -> Result<Progress, JobError> {
+    module.db.check_writable(job.owner.0).await?;
     let (db, now) = (&module.db, module.db.now());
     let next = "SELECT p.id, p.due FROM imports m JOIN import_updates p ON p.id = m.id WHERE m.owner_id = $1 \
                 ORDER BY CASE WHEN p.due <= $2 THEN 0 ELSE p.due END, m.created, m.id LIMIT 1";

@@ -2,6 +2,7 @@
 
 use domain::automations::pause_of;
 use domain::repositories::wiki_counterpart;
+use platform_db::read_only::writable_condition;
 use platform_db::{Batch, Db, DbError, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress, RefsPushed};
 use runtime::Timestamp;
@@ -17,8 +18,10 @@ const ACTIVE: &str = "JOIN repositories r ON r.id = m.repository_id \
 
 /// Returns the rest of a query for mirrors `m` that should start a sync now, which `tail` completes.
 pub(crate) fn startable(now: Timestamp, tail: Statement) -> Statement {
-    let pause = pause_of("m.id");
-    let filter = format!("{ACTIVE} AND {pause} IS NULL AND m.due <= $1 AND m.busy_until <= $1");
+    let (pause, is_writable) = (pause_of("m.id"), writable_condition("r.owner_id"));
+    let filter = format!(
+        "{ACTIVE} AND {pause} IS NULL AND {is_writable} AND m.due <= $1 AND m.busy_until <= $1"
+    );
     SqlBuilder::new(sql!(filter, now)).push(tail).build()
 }
 

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use domain::Repositories;
 use domain::automations::pause_of;
 use frontend_core::admission::Permit;
+use platform_db::read_only::Gate;
 use platform_db::{Batch, DbError, Guard, SqlBuilder, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use platform_resources::{Class, TenantId, Work};
@@ -81,7 +82,13 @@ pub(crate) async fn dispatch(module: MirrorsModule, _: Dispatch) -> Result<Progr
         (mirror.fence, mirror.requests) = (mirror.fence + 1, requests);
         let work = Work::new(&module.state.scheduler);
         work.assign(TenantId(owner), Class::Job, 0);
-        let task = work.run(Box::pin(module.clone().run(mirror, credentials, permit)));
+        let gate = Gate::new(db, true).for_owner(Some(owner));
+        let task = work.run(Box::pin(module.clone().run(
+            mirror,
+            credentials,
+            permit,
+            gate,
+        )));
         let task = platform_jobs::ContentReaders::track(platform_jobs::ReaderKind::Job, task);
         db.runtime().tasks.spawn("sync a mirror", Box::pin(task));
     }
@@ -94,11 +101,13 @@ impl MirrorsModule {
         mirror: Mirror,
         credentials: Result<Credentials, MirrorError>,
         permit: Permit,
+        gate: Gate,
     ) {
         let result = match credentials {
             Ok(credentials) => {
+                // A sync that a read-only window interrupts has no result, so the mirror stays due.
                 let result = tokio::select! {
-                    result = Box::pin(self.sync(&mirror, &credentials)) => Some(result),
+                    result = gate.run_until_refused(Box::pin(self.sync(&mirror, &credentials))) => result.ok(),
                     error = self.hold_lease(&mirror) => error.map(Err),
                 };
                 result.map(|result| redact(result, &credentials))

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use runtime::Runtime;
+use storage_node_api::map::METADATA_GROUP;
 use storage_node_api::order::{
     Command, Committed, ProposeError, ReadError, Refusal, Reply, Request,
 };
@@ -78,6 +79,11 @@ impl Commits {
         slot: Slot,
         command: Command,
     ) -> Result<Committed, CommitError> {
+        // As for a batch, the gate keeps the reason.
+        if !crate::read_only::admits_write().await {
+            let group = METADATA_GROUP;
+            return Err(ProposeError::NoLeader { group }.into());
+        }
         crate::residency::note_write();
         let request = Request {
             id,

@@ -8,6 +8,7 @@ use storage_node_api::{Effect, ReadPoint, RequestId, Retry, Storage, scope};
 
 use crate::deadline::Skew;
 use crate::decode::{at_most_one, decode_rows, exactly_one};
+use crate::read_only::{self, Windows};
 use crate::watch::OwnNotifications;
 use crate::{
     Batch, BatchResults, Columns, DbError, Page, ReadSet, Schema, Slice, SqlBuilder, WRITE_TIMEOUT,
@@ -26,6 +27,7 @@ pub struct Db {
     pub(crate) sequence: Arc<crate::ids::Sequence>,
     notifications: Arc<OwnNotifications>,
     skew: Arc<Skew>,
+    pub(crate) windows: Arc<tokio::sync::watch::Sender<Arc<Windows>>>,
 }
 
 impl Db {
@@ -37,6 +39,7 @@ impl Db {
             sequence: Arc::default(),
             notifications: Arc::default(),
             skew: Arc::default(),
+            windows: Arc::default(),
             point: ReadPoint::Linearizable,
         }
     }
@@ -188,7 +191,7 @@ impl Db {
     #[boxed::future]
     pub async fn record_use(&self, batch: Batch) -> Result<(), DbError> {
         if scope::current().is_none() {
-            self.execute(batch).await?;
+            read_only::exempt(self.execute(batch)).await?;
         } else if scope::offline_age().is_none() {
             let (db, tasks) = (self.clone(), Arc::clone(&self.runtime.tasks));
             let write = async move {
@@ -221,6 +224,10 @@ impl Db {
         &self,
         batch: Batch,
     ) -> Result<Vec<Rows>, ExecuteError> {
+        // Callers see an unavailable database, which none takes for a result. The gate keeps the reason.
+        if !read_only::admits_write().await {
+            return Err(ExecuteError::NoLeader);
+        }
         crate::residency::note_write();
         let id = RequestId::random(&*self.runtime.random);
         let Batch { statements, topics } = batch;

@@ -1,7 +1,10 @@
+use std::sync::Arc;
+
 use storage_node_api::Effect;
 use storage_node_api::metadata::{Constraint, ExecuteError, QueryError};
 
 use crate::Failure;
+use crate::read_only::Window;
 
 /// An error from reading or writing the database.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -18,12 +21,17 @@ pub enum DbError {
     /// A value could not be converted for storing.
     #[error("encode a database value: {0}")]
     Encode(String),
+    /// A read-only window covers the change.
+    #[error("{0}")]
+    ReadOnly(Arc<Window>),
 }
 
 impl DbError {
     /// Classifies the error.
     pub fn failure(&self) -> Failure {
         match self {
+            // On 503, package and image clients retry without showing the message.
+            Self::ReadOnly(_) => Failure::Forbidden,
             Self::Query(QueryError::Unavailable) => Failure::Unavailable,
             Self::Execute(ExecuteError::NoLeader) => Failure::Unavailable,
             Self::Execute(ExecuteError::Full) => Failure::Full,

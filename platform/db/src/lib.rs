@@ -17,6 +17,7 @@ mod error;
 mod failure;
 mod ids;
 mod page;
+pub mod read_only;
 mod read_set;
 mod scan;
 mod schema;

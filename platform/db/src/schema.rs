@@ -25,18 +25,30 @@ impl Schema {
     }
 }
 
-/// This crate's own table, used by [`Counter`](crate::Counter).
+/// This crate's own tables, for [`Counter`](crate::Counter) and [`read_only`](crate::read_only).
 pub const SCHEMA: Schema = Schema {
     module: "db",
-    migrations: &[(
-        "counters",
-        "
+    migrations: &[("counters", COUNTERS), ("read-only windows", WINDOWS)],
+};
+
+const COUNTERS: &str = "
 CREATE TABLE counters (
     scope BIGINT NOT NULL,
     name TEXT NOT NULL,
     value BIGINT NOT NULL,
     PRIMARY KEY (scope, name)
 )
-",
-    )],
-};
+";
+
+/// `owner_id` is 0 for the site. The row of the last change stays, so the highest revision identifies the state.
+const WINDOWS: &str = "
+CREATE TABLE read_only_windows (
+    owner_id BIGINT NOT NULL PRIMARY KEY,
+    name TEXT NOT NULL,
+    message TEXT NOT NULL,
+    since BIGINT NOT NULL,
+    is_open BIGINT NOT NULL,
+    revision BIGINT NOT NULL
+);
+CREATE INDEX read_only_windows_revision ON read_only_windows (revision)
+";

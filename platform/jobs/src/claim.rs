@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use platform_db::read_only::{SITE, Window};
 use platform_db::residency::Confined;
 use platform_db::{Batch, Db, DbError, Statement, sql};
 use runtime::Timestamp;
@@ -72,6 +73,17 @@ impl Claim {
     pub(crate) fn release(&self, at: Timestamp) -> Batch {
         let mut batch = Batch::from(self.requeue(at, self.attempts - 1));
         batch.notify(TOPIC);
+        batch
+    }
+
+    /// Returns the job to the queue without counting the attempt. It becomes a job of the window's owner, so that no
+    /// worker takes it before the window ends.
+    pub(crate) fn pause(&self, now: Timestamp, window: &Window) -> Batch {
+        let mut batch = self.release(now);
+        if window.owner != SITE {
+            let update = "UPDATE jobs SET tenant = $3 WHERE id = $1 AND fence = $2";
+            batch.push(sql!(update, self.id, self.fence, window.owner));
+        }
         batch
     }
 

@@ -52,6 +52,9 @@ pub trait Job: Serialize + DeserializeOwned + Send + 'static {
     /// [`Backlog`](crate::Backlog), so that an outage elsewhere does not stop changes here.
     const IS_OUTBOUND: bool = false;
 
+    /// Whether it runs while the site is [read-only](platform_db::read_only), as a backup must.
+    const RUNS_WHILE_READ_ONLY: bool = false;
+
     /// The workers that run it.
     const LANE: Lane = Lane::Ordinary;
 

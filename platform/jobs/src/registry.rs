@@ -57,6 +57,7 @@ pub(crate) struct Handler {
     pub(crate) timeout: Duration,
     pub(crate) is_scan: bool,
     pub(crate) is_outbound: bool,
+    pub(crate) runs_while_read_only: bool,
     pub(crate) cron: Option<CronJob>,
     pub(crate) lane: Lane,
 }
@@ -135,6 +136,7 @@ impl Registry {
         handler.timeout = J::TIMEOUT;
         handler.is_scan = J::IS_SCAN;
         handler.is_outbound = J::IS_OUTBOUND;
+        handler.runs_while_read_only = J::RUNS_WHILE_READ_ONLY;
         if J::LANE != Lane::Ordinary {
             handler.lane = J::LANE;
         }
@@ -245,6 +247,7 @@ impl Registry {
             timeout: DEFAULT_TIMEOUT,
             is_scan: false,
             is_outbound: false,
+            runs_while_read_only: false,
             cron: None,
             lane: self.lane,
         })

@@ -194,6 +194,7 @@ impl Registry {
         let found = self.locate(viewer, key).await?;
         RegistryError::require(authorize(viewer, P::ACTION, &found.protection))?;
         crate::Migration::check_visibility(found.protection.visibility)?;
+        self.check_writable(P::ACTION, found.owner.id).await?;
         Ok(found)
     }
 
@@ -201,7 +202,17 @@ impl Registry {
     /// the changes are attributed to no account.
     #[boxed::future]
     pub async fn open_for_job(&self, key: PackageKey) -> Result<Authorized<Write>, RegistryError> {
-        self.locate(&Viewer::Anonymous, key).await
+        let found = self.locate(&Viewer::Anonymous, key).await?;
+        self.check_writable(Action::Write, found.owner.id).await?;
+        Ok(found)
+    }
+
+    /// Refuses a change during a read-only window, before its content is stored.
+    async fn check_writable(&self, action: Action, owner: AccountId) -> Result<(), RegistryError> {
+        if action != Action::Read {
+            self.db.check_writable(owner.0).await?;
+        }
+        Ok(())
     }
 
     /// Reads a package again. Only a job can have the right to write without an account.
@@ -306,6 +317,7 @@ impl Registry {
             authorize(viewer, action, &protection)
         };
         RegistryError::require(decide(P::ACTION))?;
+        self.check_writable(P::ACTION, namespace.owner.id).await?;
         Ok(OwnerAccess {
             may_write: decide(Action::Write) == Access::Granted,
             viewer: viewer.clone(),

@@ -137,7 +137,8 @@ impl Context {
             expires: None,
         };
         let actor = Actor::new(&Viewer::with_password(user.clone()), Some(self.peer().0));
-        let (_, secret) = actor.scope(self.tokens().create(user.id, new)).await?;
+        let create = platform_db::read_only::exempt(self.tokens().create(user.id, new));
+        let (_, secret) = actor.scope(create).await?;
         Ok(secret.reveal().to_owned())
     }
 

@@ -380,7 +380,10 @@ async fn open_personal(context: &mut Context) -> Result<()> {
 async fn run(context: &Context) -> Result<Response> {
     let result = match context.parts.method.is_safe() {
         true => context.handle_read().await,
-        false if context.is_audit() => context.format.handle(context).await,
+        false if context.is_audit() => {
+            platform_db::read_only::set_enforced(false);
+            context.format.handle(context).await
+        }
         false => Box::pin(write(context)).await,
     };
     match result {

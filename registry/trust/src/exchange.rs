@@ -241,7 +241,7 @@ impl TrustModule {
             .detail("subject", claim(claims, "sub").unwrap_or_default());
         let sweep = "DELETE FROM trusted_exchanges WHERE expires IN (SELECT expires FROM trusted_exchanges WHERE expires < $1 LIMIT 100)";
         batch.extend([insert, event.statement(db), sql!(sweep, now)]);
-        match db.execute(batch).await {
+        match platform_db::read_only::exempt(db.execute(batch)).await {
             Err(error) if error.failed_guard().is_some() => {
                 Err(refused("it has been used before; request a new one"))
             }

@@ -53,7 +53,8 @@ pub async fn rename_branch(
         is_default,
     };
     // The task goes on if the client disconnects between the steps.
-    let task = tokio::spawn(Actor::current().scope(Box::pin(rename.run(rule))));
+    let renaming = domain::read_only::inherit(Box::pin(rename.run(rule)));
+    let task = tokio::spawn(Actor::current().scope(renaming));
     task.await.map_err(|_| {
         ApiError::new(
             StatusCode::INTERNAL_SERVER_ERROR,

@@ -61,7 +61,7 @@ async fn add_more(fixture: &Fixture, token: &str) {
 }
 
 /// Returns the body of each route that can be read.
-async fn read_all(fixture: &Fixture, token: &str) -> Bodies {
+pub(super) async fn read_all(fixture: &Fixture, token: &str) -> Bodies {
     let description = fixture.description().await;
     let mut bodies = BTreeMap::new();
     for operation in Operation::all(&description) {
@@ -87,7 +87,7 @@ fn without_times_of_use(body: &str) -> String {
 }
 
 /// Describes the responses that differ.
-fn differences(before: &Bodies, after: &Bodies) -> String {
+pub(super) fn differences(before: &Bodies, after: &Bodies) -> String {
     let changed = before
         .iter()
         .filter(|(url, body)| after.get(*url) != Some(body));

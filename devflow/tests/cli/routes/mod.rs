@@ -12,6 +12,7 @@ mod fixture;
 mod github;
 mod operation;
 mod permissions;
+mod read_only;
 mod reads;
 mod site_policy;
 mod token_age;

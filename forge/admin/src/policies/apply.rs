@@ -200,6 +200,9 @@ pub(super) async fn apply(state: Arc<AppState>, job: ApplyPolicy) -> Result<Prog
     else {
         return Ok(Progress::Done);
     };
+    if db.windows().covering(owner.0).is_some() {
+        return continue_at(db, AccountId(owner.0 + 1), RepositoryKey(0)).await;
+    }
     let after = if owner == job.owner {
         job.after
     } else {

@@ -116,6 +116,9 @@ pub(crate) async fn resolve(
     if state.must_sign_in(viewer) {
         return Err(GitError::sign_in());
     }
+    // A push begins with GET, and a fetch continues with POST.
+    let is_push = service == Service::ReceivePack;
+    domain::read_only::set_enforced(is_push);
     let target = Box::pin(authorize_target(
         state,
         viewer,
@@ -124,11 +127,18 @@ pub(crate) async fn resolve(
         repository,
     ))
     .await?;
-    match &target {
+    let owner = match &target {
         Target::Existing(repository) | Target::Delegated(repository) => {
-            state.git.cache.require_resident(repository).await?
+            state.git.cache.require_resident(repository).await?;
+            repository.owner.id
         }
-        Target::New { owner, .. } => state.require_resident(&owner.owner.name).await?,
+        Target::New { owner, .. } => {
+            state.require_resident(&owner.owner.name).await?;
+            owner.owner.id
+        }
+    };
+    if is_push {
+        state.forge.db.check_writable(owner.0).await?;
     }
     Ok(target)
 }

@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use domain::User;
 use domain::accounts::SignInError;
 use domain::audit::Actor;
+use domain::read_only::exempt;
 use domain::two_factor::TwoFactorError;
 
 use crate::AppState;
@@ -40,7 +41,7 @@ pub async fn check_password(
     if !state.throttle.allows(peer, name, now) {
         return Err(AuthError::Throttled);
     }
-    let found = Box::pin(find_match(state, name, password, peer)).await;
+    let found = exempt(Box::pin(find_match(state, name, password, peer))).await;
     // Checked again, so that parallel guesses do not reveal which one was right.
     if !state.throttle.allows(peer, name, now) {
         return Err(AuthError::Throttled);
@@ -102,7 +103,7 @@ pub async fn check_second_factor(
     peer: Peer,
 ) -> Result<(), AuthError> {
     let verify = Box::pin(state.forge.two_factor.verify(user, code));
-    let verified = actor(peer).scope(verify).await;
+    let verified = actor(peer).scope(exempt(verify)).await;
     if verified == Err(TwoFactorError::WrongCode) {
         record_failure(state, &user.name, "two-factor code", peer).await;
     }
@@ -119,7 +120,7 @@ pub async fn record_failure(state: &AppState, name: &str, reason: &str, peer: Pe
     };
     let accounts = &state.forge.accounts;
     let record = accounts.record_failed_sign_in(name, reason, omitted);
-    if let Err(error) = actor(peer).scope(record).await {
+    if let Err(error) = actor(peer).scope(exempt(record)).await {
         tracing::warn!(error = %error_chain(&error), "cannot record a failed sign-in");
     }
 }

@@ -190,6 +190,8 @@ async fn find_permitted(
         Some(needed) => authorize_as(viewer, action, unit, needed, &repository),
         None => authorize_unit(viewer, action, unit, Some(&repository)),
     })?;
+    // Readers change things too, such as stars.
+    domain::read_only::note_owner(repository.owner.id.0);
     if !repository.is_at(&owner, &repo) {
         let present = [repository.owner.name.as_str(), &repository.name];
         return Err(redirect(parts, "repository", &[&owner, &repo], &present));

@@ -73,6 +73,7 @@ impl<A: OrgAudience> Org<A> {
                 &namespace,
             ))?;
         }
+        domain::read_only::note_owner(namespace.owner.id.0);
         Ok(Self {
             namespace,
             audience: PhantomData,

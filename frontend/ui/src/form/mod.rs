@@ -8,6 +8,7 @@ mod errors;
 mod extract;
 mod field;
 mod multipart;
+pub(crate) mod read_only;
 pub(crate) mod submission;
 
 pub use builder::{Form, token_fields};

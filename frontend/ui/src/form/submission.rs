@@ -13,6 +13,7 @@ use std::task::{Context, Poll, ready};
 use axum::response::{IntoResponse, Response};
 use frontend_core::content_purge::{ContentReaders, ReaderKind};
 use http::{StatusCode, header};
+use platform_db::read_only::exempt;
 use platform_db::{Batch, Db, DbError, Schema, sql};
 use runtime::BoxFuture;
 use serde::Deserialize;
@@ -49,6 +50,14 @@ const REPEATED: &str = "This form was already sent, so it was not processed agai
 pub(crate) struct Submission {
     has_started: AtomicBool,
     claim: OnceLock<Claim>,
+    fields: OnceLock<Vec<u8>>,
+}
+
+impl Submission {
+    /// Returns the URL-encoded fields, which are empty until the handler has read the form.
+    pub(super) fn fields(&self) -> &[u8] {
+        self.fields.get().map_or(&[], Vec::as_slice)
+    }
 }
 
 #[derive(Debug)]
@@ -64,6 +73,8 @@ struct Row {
 
 /// Records the submission of these URL-encoded fields, or fails if it is not the first.
 pub(super) async fn claim(visitor: &Visitor, fields: &[u8]) -> Result<(), PageError> {
+    let received = &visitor.context.submission.fields;
+    received.get_or_init(|| fields.to_vec());
     let has_id = form_urlencoded::parse(fields).any(|(name, _)| name == SUBMISSION_FIELD);
     let Some(token) = visitor.form_token.as_ref().filter(|_| has_id) else {
         return Ok(());
@@ -108,7 +119,7 @@ pub(super) async fn lock(visitor: &Visitor, key: &str) -> Result<(), PageError> 
 
 pub(super) async fn unlock(visitor: &Visitor, key: &str) {
     let delete = sql!("DELETE FROM form_submissions WHERE hash = $1", key);
-    if let Err(error) = Box::pin(visitor.state().forge.db.execute(delete)).await {
+    if let Err(error) = exempt(visitor.state().forge.db.execute(delete)).await {
         tracing::warn!(%error, "cannot release the lock of a form");
     }
 }
@@ -145,7 +156,7 @@ async fn insert(db: &Db, hash: &str) -> Result<bool, DbError> {
     batch.push(sql!(sweep, now));
     batch.push(sql!(expire, hash, now));
     let inserted = batch.push(sql!(insert, hash, now.plus(PENDING_SUBMISSION_LIFE)));
-    Ok(db.execute(batch).await?.changed(inserted) == 1)
+    Ok(exempt(db.execute(batch)).await?.changed(inserted) == 1)
 }
 
 /// Stores the result of a first submission, or replaces the response to a repeated one.
@@ -163,7 +174,7 @@ pub(crate) async fn finish(visitor: &Visitor, response: Response) -> Response {
         Some(location) => sql!(update, hash, location, db.now().plus(SUBMISSION_LIFE)),
         None => sql!("DELETE FROM form_submissions WHERE hash = $1", hash),
     };
-    if let Err(error) = Box::pin(db.execute(statement)).await {
+    if let Err(error) = exempt(db.execute(statement)).await {
         tracing::warn!(%error, "cannot record the result of a form");
     }
     response

@@ -2,12 +2,29 @@ use axum::response::Response;
 use frontend_core::NavigationArea;
 use frontend_core::reads::offline_notice;
 use maud::{DOCTYPE, Markup, html};
+use platform_db::read_only::SITE;
 
 use crate::components::Alert;
 use crate::in_place::Rendered;
 use crate::layout::top_bar;
 use crate::theme::THEME_PATH;
 use crate::visitor::Visitor;
+
+/// Returns why the site, or the owner that `scope` begins with, is read-only.
+fn read_only_notice(visitor: &Visitor, scope: Option<&str>) -> Option<String> {
+    let state = visitor.state();
+    offline_notice().or_else(|| {
+        let windows = state.forge.db.windows();
+        let of_owner = || windows.named(scope?.split('/').next()?);
+        let window = windows.covering(SITE).or_else(of_owner)?;
+        let subject = match window.owner {
+            _ if state.must_sign_in(&visitor.viewer) => return None,
+            SITE => "This site",
+            _ => window.name.as_str(),
+        };
+        Some(format!("{subject} is read-only: {}", window.message))
+    })
+}
 
 /// Renders the HTML document. `banner` spans the window between the top bar and the content.
 /// `scope` names the owner or the repository that the page is about, for the search box.
@@ -36,7 +53,7 @@ pub(super) fn render(
                     @if !site.announcement.is_empty() && !visitor.state().must_sign_in(&visitor.viewer) {
                         div #announcement { (Alert::info(&site.announcement)) }
                     }
-                    @if let Some(notice) = offline_notice() { div #read-only { (Alert::warning(notice)) } }
+                    @if let Some(notice) = read_only_notice(visitor, scope) { div #read-only { (Alert::warning(notice)) } }
                     @if let Some(flash) = &context.flash { div #flash { (Alert::new(flash.tone, &flash.message)) } }
                     (content)
                 }

@@ -45,6 +45,7 @@ pub(crate) async fn run(
     job: RunRegistryImports,
 ) -> Result<Progress, JobError> {
     let db = &module.db;
+    db.check_writable(job.owner.0).await?;
     let next = RegistryImport::select(
         job.owner,
         sql!("m.due IS NOT NULL ORDER BY m.due, m.id LIMIT 1"),

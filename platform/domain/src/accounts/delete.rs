@@ -136,6 +136,7 @@ impl Accounts {
     /// set, fails while the account owns anything, and its restorable repositories pass to the caller.
     #[boxed::future]
     pub async fn delete(&self, user: &User, purge: bool) -> Result<(), DeleteUserError> {
+        crate::read_only::note_owner(user.id.0);
         // No valid name or address begins with a slash and lacks an at sign.
         let anonymize = sql!(
             "UPDATE users SET name = 'Ghost', name_key = $1, email = '', email_key = $1, \

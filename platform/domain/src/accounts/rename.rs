@@ -20,6 +20,7 @@ impl Accounts {
         if name == account.name {
             return Ok(());
         }
+        crate::read_only::note_owner(account.id.0);
         let domain = |name: &str| domain_of_owner(&self.db, &self.domains, name);
         if domain(&account.name).is_some_and(|old| domain(name) != Some(old)) {
             return Err(CreateUserError::LeavesDomain(name.to_owned()));

@@ -80,6 +80,10 @@ impl Event {
 
     /// Returns the statement that records the event, for the batch that makes the change.
     pub fn statement(self, db: &Db) -> Statement {
+        // An administrator's change needs no permission of the owner, but has its event.
+        if let Some(owner) = self.owner {
+            crate::read_only::note_owner(owner.0);
+        }
         self.statement_at(db, db.now())
     }
 

@@ -188,6 +188,7 @@ impl Repositories {
         new: NewRepository<'_>,
         is_initializing: bool,
     ) -> Result<Row, CreateRepositoryError> {
+        crate::read_only::note_owner(namespace.owner.id.0);
         let (creator, _) = creator_in(&namespace);
         let row = self.new_row(namespace, new).await?;
         let mut statements = insert(&self.db, &row, creator);

@@ -95,6 +95,7 @@ impl Repositories {
             return Err(ForkRepositoryError::Blocked);
         }
         self.check_fork_policies(from, &namespace.owner).await?;
+        crate::read_only::note_owner(namespace.owner.id.0);
         let random = &*self.db.runtime().random;
         let key = RepositoryKey::random(random);
         // A whole network of forks lives in one slot.

@@ -1,3 +1,4 @@
+use domain::DbError;
 use git_id::ObjectId;
 use git_pack::{Objects, ReadError, ReceivedPack};
 use git_serve::{CommitError, Push, RefOutcome, RefRejection};
@@ -69,14 +70,8 @@ impl PushContext {
             let pack = push.pack.as_ref().zip(stored.as_ref());
             let pack = pack.map(|(pack, stored)| stored.to_pack(pack.checksum, pack.objects));
             // Recheck as late as possible, so that only the commit itself follows the check.
-            let clock = &*self.cache.runtime.clock;
-            let allowed = match (self.pusher.origin, &self.pusher.delegated) {
-                (_, Some(delegated)) => delegated.allows(&push.commands).await,
-                (PushOrigin::Server, _) => Ok(true),
-                _ => self.pusher.authorization.is_still_granted(clock).await,
-            };
-            if !allowed.map_err(not_stored)? {
-                return Ok(decline(&push, "you may no longer push to this repository"));
+            if let Some(reason) = self.late_refusal(&push.commands).await? {
+                return Ok(decline(&push, &reason));
             }
             let request = RequestId::random(&*self.cache.runtime.random);
             certificate.begin(request).await?;
@@ -114,6 +109,28 @@ impl PushContext {
         Ok(outcomes
             .map(|(command, result)| outcome(command, result))
             .collect())
+    }
+
+    /// Returns why a push that was admitted must not commit after all.
+    async fn late_refusal(
+        &self,
+        commands: &[git_serve::RefCommand],
+    ) -> Result<Option<String>, CommitError> {
+        let (authorization, clock) = (&self.pusher.authorization, &*self.cache.runtime.clock);
+        let allowed = match (self.pusher.origin, &self.pusher.delegated) {
+            (_, Some(delegated)) => delegated.allows(commands).await,
+            (PushOrigin::Server, _) => Ok(true),
+            _ => authorization.is_still_granted(clock).await,
+        };
+        if !allowed.map_err(not_stored)? {
+            return Ok(Some("you may no longer push to this repository".to_owned()));
+        }
+        let owner = self.pusher.repository.owner.id;
+        match authorization.forge.db.check_writable(owner.0).await {
+            Ok(()) => Ok(None),
+            Err(DbError::ReadOnly(window)) => Ok(Some(window.to_string())),
+            Err(error) => Err(not_stored(error)),
+        }
     }
 
     /// Points an unborn HEAD to a branch, if the push updated one.

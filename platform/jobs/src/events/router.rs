@@ -204,7 +204,7 @@ impl Router<'_> {
     }
 
     /// Runs the checks and consumers for a short time. An event that follows an undelivered one of its subject is left
-    /// to the job, so that it sees that one's effects.
+    /// to the job, so that it sees that one's effects. So is one of a read-only owner, whose job waits.
     async fn consult(self, events: &[NewEvent], routes: &mut [Route<'_>]) -> Result<(), DbError> {
         let is_asked = |it: &Route<'_>| it.subscriber.is_inline || it.subscriber.check.is_some();
         if !routes.iter().any(is_asked) {
@@ -221,9 +221,10 @@ impl Router<'_> {
                 first.insert(route.event.id);
             }
         }
-        let mut calls = Vec::new();
+        let (mut calls, windows) = (Vec::new(), self.db.windows());
         for route in routes {
-            if is_asked(route) && first.contains(&route.event.id) {
+            let is_paused = windows.covering(route.event.tenant).is_some();
+            if is_asked(route) && first.contains(&route.event.id) && !is_paused {
                 calls.push(self.ask(route));
             }
         }

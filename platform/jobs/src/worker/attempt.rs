@@ -1,9 +1,10 @@
 //! Running claimed jobs and storing their outcomes.
 
 use std::panic::AssertUnwindSafe;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use futures_util::FutureExt;
+use platform_db::read_only::{Gate, Window};
 use platform_db::residency::{Confined, divertible};
 use platform_db::{Batch, DbError};
 use platform_resources::{Class, TenantId, Work};
@@ -26,6 +27,8 @@ enum Outcome {
     Interrupted,
     /// The job needs content that this region must not hold.
     Confined(Confined),
+    /// The site is read-only, or an owner whose data the job changes.
+    Paused(Arc<Window>),
 }
 
 impl Worker {
@@ -74,9 +77,12 @@ impl Worker {
         let outcome = if claim.attempts > handler.max_attempts && !claim.is_cron {
             Outcome::Returned(Err("the worker stopped during the last attempt".into()))
         } else {
+            let gate = Gate::new(&self.db, !handler.runs_while_read_only);
+            let gate = gate.for_owner((!claim.is_cron).then_some(job.tenant));
+            let call = gate.run_until_refused(Box::pin(self.call_divertible(handler, claim)));
             tokio::select! {
                 biased;
-                outcome = work.clone().run(Box::pin(self.call_divertible(handler, claim))) => outcome,
+                outcome = work.clone().run(call) => outcome.unwrap_or_else(Outcome::Paused),
                 () = shutdown.cancelled() => Outcome::Interrupted,
                 () = self.keep_lease(claim) => Outcome::LeaseLost,
             }
@@ -178,6 +184,7 @@ impl Worker {
             Outcome::Returned(Ok(Progress::More)) => return ("more", claim.run_again(now)),
             Outcome::Interrupted => return ("interrupted", claim.release(now)),
             Outcome::Confined(confined) => return ("interrupted", claim.divert(now, &confined)),
+            Outcome::Paused(window) => return ("interrupted", claim.pause(now, &window)),
             Outcome::LeaseLost => return ("interrupted", Batch::new()),
             Outcome::Returned(Err(error)) => error_chain(&*error),
         };

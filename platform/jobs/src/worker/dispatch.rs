@@ -1,10 +1,12 @@
 //! Chooses the next jobs: tenants take turns by their usage, and within a tenant the names take turns.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use platform_db::read_only::Windows;
 use platform_db::{DbError, Watch, sql};
 use platform_resources::TenantId;
 use runtime::Timestamp;
@@ -28,6 +30,7 @@ struct Dispatcher<'a> {
     worker: &'a Worker,
     names: Vec<&'a String>,
     watch: Watch,
+    windows: tokio::sync::watch::Receiver<Arc<Windows>>,
     active: BTreeMap<JobId, Active>,
     /// The count of this process's notifications at the last wake-up.
     own_notifications: u64,
@@ -52,6 +55,7 @@ impl Worker {
             worker: self,
             names,
             watch: self.db.watch(TOPIC),
+            windows: self.db.watch_windows(),
             active: BTreeMap::new(),
             own_notifications: 0,
             served: BTreeSet::new(),
@@ -125,11 +129,13 @@ impl Dispatcher<'_> {
     /// a lost claim costs a commit.
     async fn wait_until(&mut self, time: Timestamp) {
         let worker = self.worker;
-        if self
-            .watch
-            .wait(time.since(worker.db.now()).min(POLL_INTERVAL))
-            .await
-        {
+        let is_notified = tokio::select! {
+            biased;
+            is_notified = self.watch.wait(time.since(worker.db.now()).min(POLL_INTERVAL)) => is_notified,
+            // The end of a read-only window frees its jobs.
+            _ = self.windows.changed() => false,
+        };
+        if is_notified {
             let own = worker.db.own_notifications(TOPIC);
             if std::mem::replace(&mut self.own_notifications, own) == own
                 && worker.has_competitor.load(Ordering::Relaxed)

@@ -2,6 +2,7 @@
 
 mod attempt;
 mod dispatch;
+mod read_only;
 mod residency;
 mod standby;
 mod writer;
@@ -242,8 +243,9 @@ impl Worker {
     #[boxed::future]
     pub async fn is_idle(&self) -> Result<bool, DbError> {
         let select = "SELECT min(due) FROM (SELECT CASE state WHEN 'running' THEN 0 ELSE run_at END AS due FROM jobs";
-        let select = SqlBuilder::new(sql!(select))
-            .push_in("WHERE name", self.job_names())
+        let mut select = SqlBuilder::new(sql!(select));
+        self.skip_paused(select.push_in("WHERE name", self.job_names()));
+        let select = select
             .push(sql!(
                 "UNION ALL SELECT position FROM events WHERE position = 0) AS waiting"
             ))

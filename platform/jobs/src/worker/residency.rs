@@ -28,6 +28,7 @@ impl Worker {
                 .push_in("AND (confined_domain <> 0 OR NOT name", left)
                 .push(sql!(")"));
         }
+        self.skip_paused(&mut select);
         select
     }
 }

@@ -3,12 +3,14 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use platform_db::read_only::exempt;
 use platform_db::{Batch, BatchResults, Db, DbError};
 use serde::de::DeserializeOwned;
 use storage_node_api::limits::MAX_STATEMENTS;
 use tokio::sync::oneshot;
 
 /// Commits the batches that wait at the same time as one. Each running job has at most two waiting.
+/// The read-only window of the job that commits a group does not apply to it.
 #[derive(Debug, Default)]
 pub(crate) struct Writer {
     waiting: Mutex<VecDeque<(Batch, oneshot::Sender<Written>)>>,
@@ -47,7 +49,7 @@ impl Writer {
         match written {
             Ok(written) => Ok(written),
             Err(_) => Ok(Written {
-                results: Arc::new(db.execute(batch).await?),
+                results: Arc::new(exempt(db.execute(batch)).await?),
                 offset: 0,
             }),
         }
@@ -56,7 +58,7 @@ impl Writer {
     async fn commit_group(&self, db: &Db) {
         let (group, senders) = self.take_group();
         if !group.is_empty()
-            && let Ok(results) = db.execute(group).await
+            && let Ok(results) = exempt(db.execute(group)).await
         {
             let results = Arc::new(results);
             for (offset, sender) in senders {

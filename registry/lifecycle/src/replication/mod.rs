@@ -183,6 +183,7 @@ impl Replicate {
         let Some(rule) = found.filter(|rule| !rule.settings.paused && rule.pause.is_none()) else {
             return Ok(Progress::Done);
         };
+        service.db.check_writable(rule.owner_id.0).await?;
         let (db, mut status, mut batch) = (&service.db, rule.status.clone(), Batch::new());
         let progress = match Box::pin(service.push(&rule, &mut status)).await {
             Ok(progress) => {

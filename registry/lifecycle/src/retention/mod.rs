@@ -86,6 +86,7 @@ impl Retain {
         let Some(rule) = service.find_rule::<Retention>(job.rule).await? else {
             return Ok(Progress::Done);
         };
+        service.db.check_writable(rule.owner_id.0).await?;
         let mut status = rule.status.clone();
         let actor = Actor {
             name: format!("retention rule {}", rule.id),

@@ -10,9 +10,9 @@ use crate::components::Alert;
 
 /// Renders the edits of a form that cannot be shown any more. Secrets have no digests, so they are left out.
 pub(super) fn unsaved(reason: &str, rendered: &Snapshot, submitted: &[(String, String)]) -> Markup {
-    let edits = submitted.iter().filter(|(name, value)| {
-        rendered.get(name).is_some_and(|it| !it.is_empty()) && !rendered.contains(name, value)
-    });
+    let edits = submitted
+        .iter()
+        .filter(|(name, value)| rendered.is_edited(name, value));
     html! {
         (Alert::error(reason))
         dl.properties { @for (name, value) in edits {

@@ -64,4 +64,9 @@ impl Snapshot {
         let (_, digests) = self.fields.iter().find(|field| field.0 == name)?;
         Some(digests.split_terminator('.').collect())
     }
+
+    /// Returns whether a field has digests, and none is that of this value.
+    pub(super) fn is_edited(&self, name: &str, value: &str) -> bool {
+        self.get(name).is_some_and(|it| !it.is_empty()) && !self.contains(name, value)
+    }
 }
