@@ -24,6 +24,7 @@ mod report;
 mod requests;
 mod results;
 mod review;
+mod rules;
 mod scale;
 mod space;
 mod stores;
@@ -70,6 +71,8 @@ enum Command {
     Tags(tags::Options),
     /// The Activity page and an undo, in histories of two sizes.
     RefHistory(ref_history::Options),
+    /// Pushes of 1, 1,000 and 50,000 commits, with ten push rules and without.
+    Rules(rules::Options),
     /// Reads and writes in a remote region, and its effect on writes at home.
     Regions(regions::Options),
     /// One owner's requests beside busy tenants, and the costs of bytes and of idling.
@@ -112,6 +115,7 @@ fn main() -> ExitCode {
         Command::Import(options) => import::run(&options),
         Command::Tags(options) => tags::run(&options),
         Command::RefHistory(options) => ref_history::run(&options),
+        Command::Rules(options) => rules::run(&options),
         Command::Regions(options) => regions::run(&options),
         Command::Neighbours(options) => neighbours::run(&options),
         Command::Scale(options) => scale::run(&options),

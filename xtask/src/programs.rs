@@ -98,6 +98,7 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
                 "regions",
                 "requests",
                 "review",
+                "rules",
                 "scale",
                 "mixed",
                 "storm",

@@ -8,7 +8,7 @@ use sha1::{Digest, Sha1};
 
 /// An object's type, as packs and ids write it.
 #[derive(Clone, Copy, Debug)]
-enum Kind {
+pub(crate) enum Kind {
     Commit,
     Tree,
     Blob,
@@ -70,7 +70,7 @@ impl Base {
 }
 
 /// A pack of whole objects.
-fn pack(objects: &[(Kind, &[u8])]) -> Vec<u8> {
+pub(crate) fn pack(objects: &[(Kind, &[u8])]) -> Vec<u8> {
     let mut pack = b"PACK\0\0\0\x02".to_vec();
     pack.extend_from_slice(&(objects.len() as u32).to_be_bytes());
     for (kind, data) in objects {
@@ -101,7 +101,7 @@ pub(crate) fn empty_pack() -> Vec<u8> {
     pack(&[])
 }
 
-fn digest(kind: Kind, data: &[u8]) -> [u8; 20] {
+pub(crate) fn digest(kind: Kind, data: &[u8]) -> [u8; 20] {
     let name = match kind {
         Kind::Commit => "commit",
         Kind::Tree => "tree",
@@ -115,7 +115,7 @@ fn digest(kind: Kind, data: &[u8]) -> [u8; 20] {
         .into()
 }
 
-fn hex(id: &[u8; 20]) -> String {
+pub(crate) fn hex(id: &[u8; 20]) -> String {
     id.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
