@@ -165,7 +165,7 @@ impl Inputs<'_> {
                 .extend(items.iter().any(|item| !item.is_met).then(|| rule.label()));
             for mut item in items {
                 overrides_all &= item.is_met || item.kind.is_overridden(rule, &person);
-                if !item.is_met && rule.is_of_organization() && item.kind != RequirementKind::Queue
+                if !item.is_met && rule.is_inherited() && item.kind != RequirementKind::Queue
                 {
                     item.message = format!("{} The {} requires this.", item.message, rule.label());
                 }

@@ -6,7 +6,6 @@ use frontend_core::permission::{Administer, Repo};
 
 use crate::edit::{Editor, set_pattern};
 use crate::limits::LIST_ITEMS;
-use crate::pattern::Pattern;
 use crate::people::ListChange;
 use crate::rule::Rules;
 use crate::scope::Scope;
@@ -87,7 +86,7 @@ impl BranchEditor {
         self.settings.normalize()?;
         let rules = &self.editor.rules.branches;
         let old = rules.iter().find(|it| it.pattern == self.branch);
-        let mut rule = old.cloned().unwrap_or_else(|| self.editor.blank(rules));
+        let mut rule = old.cloned().unwrap_or_else(|| self.editor.blank());
         set_pattern(&mut rule, pattern)?;
         rule.settings = self.settings;
         self.editor.save(old, rule).await
@@ -199,11 +198,9 @@ impl BranchEditor {
             ));
         }
         let old = self.named();
-        let mut rule = old
-            .cloned()
-            .unwrap_or_else(|| self.editor.blank(&self.editor.rules.branches));
+        let mut rule = old.cloned().unwrap_or_else(|| self.editor.blank());
         set_pattern(&mut rule, Some(self.branch.clone()))?;
-        if !matches!(rule.compiled, Pattern::Name(_)) {
+        if !rule.is_for_one_branch() {
             return Err(ProtectionError::invalid(
                 "branch",
                 "its name reads as a pattern",

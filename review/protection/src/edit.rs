@@ -7,23 +7,27 @@ use axum::extract::FromRequestParts;
 use domain::audit::Event;
 use domain::{DbError, Repository};
 use frontend_core::AppState;
-use frontend_core::api::ApiError;
+use frontend_core::api::{ApiError, SiteAdmin};
 use frontend_core::permission::{Administer, Org, Owners, Repo, path_parameters};
 use frontend_core::setup::{RepositorySetup, SettingsKind};
 use http::request::Parts;
-use platform_db::{Batch, sql};
+use platform_db::Batch;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
-use crate::pattern::Pattern;
+use crate::limits::RULES;
 use crate::people::{ListChange, Names};
-use crate::rule::{DEFAULT_BRANCH, Rules, Settings, TagRule};
+use crate::rule::{Rules, Settings, TagRule};
+use crate::ruleset::DEFAULT_BRANCH;
 use crate::scope::Scope;
 use crate::selection::Selection;
 use crate::settings::BranchProtectionOption;
-use crate::store::{RuleStore, is_within_limit};
-use crate::{Allowlist, BranchRule, Protection, ProtectionError, Rule, RuleId};
+use crate::store::{self, Purpose, RuleStore};
+use crate::{
+    Allowlist, BranchRule, Protection, ProtectionError, Rule, RuleId, RuleSummary, Ruleset,
+    RulesetKind, RulesetSource,
+};
 
 /// The fields of a tag rule. In a request, absent ones keep their value.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -56,10 +60,11 @@ impl TagProtectionOption {
 #[derive(Deserialize)]
 struct HolderPath {
     org: Option<String>,
+    repo: Option<String>,
 }
 
-/// The rules of the repository or organisation in a request's path. As an extractor it requires an
-/// administrator of the former, or an owner of the latter.
+/// The rules of the repository or organisation in a request's path, or else of the site. As an extractor it
+/// requires an administrator of the repository, an owner of the organisation, or a site administrator.
 pub(crate) struct Editor {
     pub(crate) scope: Scope,
     pub(crate) viewer: domain::Viewer,
@@ -75,20 +80,18 @@ impl FromRequestParts<Arc<AppState>> for Editor {
         state: &Arc<AppState>,
     ) -> Result<Self, ApiError> {
         let store = RuleStore::new(&state.forge);
-        let (rules, scope) = if path_parameters::<HolderPath>(parts).await?.org.is_some() {
-            let org = Org::<Owners>::from_request_parts(parts, state)
-                .await?
-                .into_inner();
-            (
-                store.of_organization(org.owner.id).await?,
-                Scope::Organization(Box::new(org)),
-            )
+        let path = path_parameters::<HolderPath>(parts).await?;
+        let scope = if path.org.is_some() {
+            let org = Org::<Owners>::from_request_parts(parts, state).await?;
+            Scope::Organization(Box::new(org.into_inner()))
+        } else if path.repo.is_some() {
+            let repo = Repo::<Administer>::from_request_parts(parts, state).await?;
+            Scope::Repository(Box::new(repo.into_inner()))
         } else {
-            let repo = Repo::<Administer>::from_request_parts(parts, state)
-                .await?
-                .into_inner();
-            (store.own(&repo).await?, Scope::Repository(Box::new(repo)))
+            SiteAdmin::from_request_parts(parts, state).await?;
+            Scope::Site
         };
+        let rules = store.held_by(scope.source()).await?;
         Ok(Self {
             scope,
             viewer: parts
@@ -109,13 +112,13 @@ pub(crate) fn by_id<S>(rules: &[Rule<S>], id: RuleId) -> Result<&Rule<S>, Protec
 }
 
 impl Editor {
-    /// Returns the organisation's rules that apply to this repository. Their selections are left out,
+    /// Returns the rules that this repository inherits. Their selections are left out,
     /// since they may name repositories that the viewer cannot see.
     pub(crate) async fn inherited(&self) -> Result<Rules, DbError> {
         let Some(repository) = self.scope.repository() else {
             return Ok(Rules::default());
         };
-        let mut rules = self.store.inherited(repository).await?;
+        let mut rules = self.store.inherited(repository, Purpose::List).await?;
         rules
             .branches
             .iter_mut()
@@ -124,19 +127,22 @@ impl Editor {
         Ok(rules)
     }
 
-    /// Returns a rule that is not stored yet, and comes after the others.
-    pub(crate) fn blank<S: Settings>(&self, others: &[Rule<S>]) -> Rule<S> {
-        let now = self.store.db.now();
+    /// Returns a ruleset that is not stored yet, and comes after the others of its kind.
+    pub(crate) fn blank_ruleset(&self, kind: RulesetKind) -> Ruleset {
+        let db = &self.store.db;
+        let others = self.rules.all().filter(|it| it.kind == kind);
+        let last = others.map(|it| it.priority).max().unwrap_or(0);
+        Ruleset {
+            priority: last.saturating_add(1),
+            ..Ruleset::blank(RuleId(db.new_id()), self.scope.source(), kind, db.now())
+        }
+    }
+
+    /// Returns a new branch rule or tag rule.
+    pub(crate) fn blank<S: Settings>(&self) -> Rule<S> {
         Rule {
-            id: RuleId(self.store.db.new_id()),
-            pattern: String::new(),
-            priority: others.last().map_or(1, |it| it.priority.saturating_add(1)),
-            settings: S::default(),
-            created: now,
-            updated: now,
-            revision: 0,
-            compiled: Pattern::Name(String::new()),
             selection: self.scope.is_organization().then(Selection::all),
+            ..Rule::of(Arc::new(self.blank_ruleset(S::KIND)))
         }
     }
 
@@ -149,7 +155,7 @@ impl Editor {
         self.check_writable()?;
         let mut rule = old.cloned().unwrap_or_else(|| Rule {
             settings: options.defaults(),
-            ..self.blank(&self.rules.branches)
+            ..self.blank()
         });
         let former = options.branch_name.take().filter(|_| old.is_none());
         let pattern = options.rule_name.take().filter(|it| !it.is_empty());
@@ -158,8 +164,7 @@ impl Editor {
             let message = "name one branch or pattern, without spaces and without refs/heads/";
             return Err(ProtectionError::invalid("rule_name", message));
         }
-        if rule.is_of_organization() && rule.pattern.contains('~') && !rule.is_for_default_branch()
-        {
+        if rule.is_inherited() && rule.pattern.contains('~') && rule.pattern != DEFAULT_BRANCH {
             let message =
                 format!("no branch has ~ in its name; use {DEFAULT_BRANCH} for the default branch");
             return Err(ProtectionError::invalid("rule_name", message));
@@ -187,7 +192,7 @@ impl Editor {
         options: TagProtectionOption,
     ) -> Result<TagRule, ProtectionError> {
         self.check_writable()?;
-        let mut rule = old.cloned().unwrap_or_else(|| self.blank(&self.rules.tags));
+        let mut rule = old.cloned().unwrap_or_else(|| self.blank());
         set_pattern(&mut rule, options.name_pattern)?;
         if let Some(selection) = &mut rule.selection {
             selection.change(options.repositories, options.excluded_repositories)?;
@@ -206,43 +211,75 @@ impl Editor {
     pub(crate) async fn save<S: Settings>(
         &self,
         old: Option<&Rule<S>>,
-        mut rule: Rule<S>,
+        rule: Rule<S>,
     ) -> Result<Rule<S>, ProtectionError> {
-        let db = &self.store.db;
-        rule.updated = db.now();
-        let mut batch = Batch::new();
-        batch.push(self.store.save(&self.scope, &rule));
-        let excess = batch.push(is_within_limit(&self.scope, S::KIND));
-        let action = S::ACTIONS[usize::from(old.is_some())];
-        let event = self
-            .event(action, &rule)
-            .detail("changes", changes(old, &rule));
-        batch.push(event.statement(db));
-        self.announce(old.map_or("created", |_| "edited"), &rule, &mut batch)?;
-        match db.execute(batch).await {
-            Ok(_) => Ok(rule),
-            Err(error) if error.failed_guard() == Some(excess) => {
-                Err(ProtectionError::TooManyRules)
-            }
-            Err(error) if error.failed_guard().is_some() => Err(ProtectionError::Changed),
-            Err(error) if error.failed_constraint().is_some() => {
-                Err(ProtectionError::Exists(rule.pattern))
-            }
-            Err(error) => Err(error.into()),
+        let (ruleset, changes) = (rule.to_ruleset()?, changes(old, &rule));
+        Ok(Rule::of(self.commit(ruleset, changes).await?))
+    }
+
+    /// Stores a new or changed ruleset of any kind. `changes` describes it for the audit log.
+    #[boxed::future]
+    pub(crate) async fn commit(
+        &self,
+        mut ruleset: Ruleset,
+        changes: String,
+    ) -> Result<Arc<Ruleset>, ProtectionError> {
+        self.check_siblings(&ruleset)?;
+        let (db, is_new) = (&self.store.db, ruleset.revision == 0);
+        ruleset.updated = db.now();
+        let mut batch = Batch::from(self.store.save(&ruleset).await?);
+        let excess = batch.push(store::is_within_limit(&ruleset));
+        let duplicate = store::is_name_free(&ruleset).map(|it| batch.push(it));
+        let event = self.event(actions(&ruleset)[usize::from(!is_new)], &ruleset);
+        batch.push(event.detail("changes", changes).statement(db));
+        self.announce(
+            if is_new { "created" } else { "edited" },
+            &ruleset,
+            &mut batch,
+        )?;
+        let Err(error) = db.execute(batch).await else {
+            return Ok(Arc::new(ruleset));
+        };
+        Err(match error.failed_guard() {
+            Some(index) if index == excess => ProtectionError::TooManyRules,
+            Some(index) if Some(index) == duplicate => name_taken(&ruleset),
+            Some(_) => ProtectionError::Changed,
+            None if error.failed_constraint().is_some() => name_taken(&ruleset),
+            None => error.into(),
+        })
+    }
+
+    /// Checks the name and the limit against the loaded rulesets. Guards repeat that for concurrent changes.
+    fn check_siblings(&self, ruleset: &Ruleset) -> Result<(), ProtectionError> {
+        let others = self
+            .rules
+            .all()
+            .filter(|it| it.kind == ruleset.kind && it.id != ruleset.id);
+        let names = Vec::from_iter(others.map(|it| &it.name));
+        if ruleset.has_unique_name() && names.contains(&&ruleset.name) {
+            return Err(name_taken(ruleset));
+        }
+        match names.len() < RULES {
+            true => Ok(()),
+            false => Err(ProtectionError::TooManyRules),
         }
     }
 
-    pub(crate) async fn delete<S: Settings>(&self, rule: &Rule<S>) -> Result<(), ProtectionError> {
+    /// Deletes a ruleset of any kind.
+    pub(crate) async fn remove(&self, ruleset: &Ruleset) -> Result<(), ProtectionError> {
         self.check_writable()?;
-        let delete = match self.scope {
-            Scope::Repository(_) => sql!("DELETE FROM protection_rules WHERE id = $1", rule.id),
-            Scope::Organization(_) => sql!("DELETE FROM organization_rules WHERE id = $1", rule.id),
-        };
-        let event = self.event(S::ACTIONS[2], rule).statement(&self.store.db);
-        let mut batch = Batch::from(vec![delete, event]);
-        self.announce("deleted", rule, &mut batch)?;
+        let mut batch = Batch::from(store::delete(ruleset));
+        batch.push(
+            self.event(actions(ruleset)[2], ruleset)
+                .statement(&self.store.db),
+        );
+        self.announce("deleted", ruleset, &mut batch)?;
         self.store.db.execute(batch).await?;
         Ok(())
+    }
+
+    pub(crate) async fn delete<S>(&self, rule: &Rule<S>) -> Result<(), ProtectionError> {
+        self.remove(&rule.ruleset).await
     }
 
     /// Puts these branch rules of a repository first, in this order. The others follow in theirs.
@@ -256,10 +293,9 @@ impl Editor {
         let mut rules: Vec<_> = rules.iter().collect();
         rules.sort_by_key(|rule| first.iter().take_while(|id| **id != rule.id).count());
         let mut batch = Batch::new();
-        let update =
-            "UPDATE protection_rules SET priority = $1, revision = revision + 1 WHERE id = $2";
-        let numbered = rules.iter().zip(1_u32..);
-        batch.extend(numbered.map(|(rule, priority)| sql!(update, priority, rule.id)));
+        for (rule, priority) in rules.iter().zip(1_u32..) {
+            batch.extend(store::prioritize(&rule.ruleset, priority));
+        }
         let order: Vec<_> = rules.iter().map(|rule| rule.pattern.as_str()).collect();
         let event = self.scope.event("branch_protection.reorder");
         batch.push(
@@ -278,34 +314,48 @@ impl Editor {
         }
     }
 
-    fn announce<S: Settings>(
-        &self,
-        action: &str,
-        rule: &Rule<S>,
-        batch: &mut Batch,
-    ) -> Result<(), DbError> {
+    fn announce(&self, action: &str, ruleset: &Ruleset, batch: &mut Batch) -> Result<(), DbError> {
         let event =
-            |kind| domain::ObjectChanged::new(kind, action, json!(crate::RuleSummary::of(rule)));
-        match self.scope.repository() {
-            None => event("repository_ruleset").of_owner(self.scope.owner().id),
-            Some(repository)
-                if rule
-                    .settings
-                    .of_branch()
-                    .is_some_and(|it| it.ruleset.is_some()) =>
-            {
-                event("repository_ruleset").of(repository)
+            |kind| domain::ObjectChanged::new(kind, action, json!(RuleSummary::of(ruleset)));
+        match (ruleset.source, ruleset.kind) {
+            (RulesetSource::Site, _) => event("repository_ruleset"),
+            (RulesetSource::Organization(id), _) => event("repository_ruleset").of_owner(id),
+            (RulesetSource::Repository(key), RulesetKind::Ruleset) => {
+                event("repository_ruleset").of_key(key)
             }
-            Some(repository) if S::KIND == crate::BranchSettings::KIND => {
-                event("branch_protection_rule").of(repository)
+            (RulesetSource::Repository(key), RulesetKind::BranchRule) => {
+                event("branch_protection_rule").of_key(key)
             }
-            Some(_) => return Ok(()),
+            (RulesetSource::Repository(_), RulesetKind::TagRule) => return Ok(()),
         }
         .add_to(&self.store.db, batch)
     }
 
-    fn event<S>(&self, action: &'static str, rule: &Rule<S>) -> Event {
-        self.scope.event(action).detail("pattern", &rule.pattern)
+    fn event(&self, action: &'static str, ruleset: &Ruleset) -> Event {
+        self.scope.event(action).detail("pattern", &ruleset.name)
+    }
+}
+
+/// Returns the audit actions for creating, editing and deleting a ruleset.
+fn actions(ruleset: &Ruleset) -> [&'static str; 3] {
+    match ruleset.kind {
+        RulesetKind::TagRule => [
+            "tag_protection.create",
+            "tag_protection.edit",
+            "tag_protection.delete",
+        ],
+        _ => [
+            "branch_protection.create",
+            "branch_protection.edit",
+            "branch_protection.delete",
+        ],
+    }
+}
+
+fn name_taken(ruleset: &Ruleset) -> ProtectionError {
+    match ruleset.kind {
+        RulesetKind::Ruleset => ProtectionError::invalid("name", "another ruleset has this name"),
+        _ => ProtectionError::Exists(ruleset.name.clone()),
     }
 }
 
@@ -317,8 +367,7 @@ pub(crate) fn set_pattern<S: Settings>(
         pattern.trim().clone_into(&mut rule.pattern);
     }
     let invalid = |message| ProtectionError::invalid(S::PATTERN_FIELD, message);
-    rule.compiled = S::compile(&rule.pattern).map_err(invalid)?;
-    Ok(())
+    S::compile(&rule.pattern).map(drop).map_err(invalid)
 }
 
 /// Lists the values that differ from the old rule's, or from the defaults, for the audit log.
@@ -330,7 +379,12 @@ fn changes<S: Settings>(old: Option<&Rule<S>>, new: &Rule<S>) -> String {
         values
     };
     let before = old.map_or_else(|| json!(S::default()), describe);
-    let Value::Object(mut after) = describe(new) else {
+    differences(&before, describe(new))
+}
+
+/// Lists the fields of `after` that differ from those of `before`.
+pub(crate) fn differences(before: &Value, after: Value) -> String {
+    let Value::Object(mut after) = after else {
         return String::new();
     };
     after.retain(|name, value| before[name] != *value);
@@ -359,28 +413,49 @@ impl Protection {
         for list in lists {
             (list.users).retain(|id| people.get(id).is_some_and(|it| it.may_read()));
         }
-        self.copy(repository, branches).await?;
-        self.copy(repository, tags).await
-    }
-
-    async fn copy<S: Settings>(
-        &self,
-        repository: &Repository,
-        rules: Vec<Rule<S>>,
-    ) -> Result<(), DbError> {
-        let db = &self.store.db;
-        for mut rule in rules {
-            rule.id = RuleId(db.new_id());
-            let event = Event::for_repository(S::ACTIONS[0], repository);
-            let event = event.detail("pattern", &rule.pattern).statement(db);
-            let insert = self.store.insert(repository, &rule);
-            match db.execute(vec![insert, event]).await {
-                // An earlier attempt copied it.
-                Err(error) if error.failed_constraint().is_some() => {}
-                result => drop(result?),
+        let failed = |error: ProtectionError| match error {
+            ProtectionError::Db(error) => error,
+            other => DbError::Encode(other.to_string()),
+        };
+        let mut copies = Vec::from_iter(branches.iter().map(Rule::to_ruleset));
+        copies.extend(tags.iter().map(Rule::to_ruleset));
+        let present = self.store.own(repository).await?;
+        for copy in copies {
+            let copy = copy.map_err(failed)?;
+            // An earlier attempt may have copied it.
+            let is_present = present
+                .all()
+                .any(|it| it.kind == copy.kind && it.name == copy.name);
+            if !is_present {
+                self.add_copy(repository, copy).await.map_err(failed)?;
             }
         }
         Ok(())
+    }
+
+    #[boxed::future]
+    async fn add_copy(
+        &self,
+        repository: &Repository,
+        original: Ruleset,
+    ) -> Result<(), ProtectionError> {
+        let (db, source) = (&self.store.db, RulesetSource::Repository(repository.key));
+        let blank = Ruleset {
+            priority: original.priority,
+            ..Ruleset::blank(RuleId(db.new_id()), source, original.kind, db.now())
+        };
+        let copy = blank.define(original.document, original.bypass)?;
+        let mut batch = Batch::from(self.store.save(&copy).await?);
+        batch.extend(store::is_name_free(&copy));
+        let event = Event::for_repository(actions(&copy)[0], repository);
+        batch.push(event.detail("pattern", &copy.name).statement(db));
+        match db.execute(batch).await {
+            // The repository got a rule with this pattern meanwhile.
+            Err(error) if error.failed_guard().is_some() || error.failed_constraint().is_some() => {
+                Ok(())
+            }
+            result => Ok(result.map(drop)?),
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use domain::statuses::Status;
 
 use crate::{BranchRule, BranchSettings, RequiredCheck};
 
-/// Every matching rule of the organisation, followed by every matching rule of the repository. Each
+/// Every active ruleset that matches, of the site, the organisation and the repository in this order. Each
 /// must be satisfied on its own, so none can weaken another.
 #[derive(Clone, Debug, Default)]
 pub struct EffectiveRules(pub(crate) Vec<BranchRule>);
@@ -31,7 +31,7 @@ impl EffectiveRules {
     pub fn principal(&self) -> Option<&BranchRule> {
         let own = self
             .iter()
-            .filter(|rule| !rule.is_of_organization() && rule.ruleset.is_none());
+            .filter(|rule| !rule.is_inherited() && !rule.is_ruleset());
         own.min_by_key(|rule| !rule.is_for_one_branch())
             .or(self.last())
     }

@@ -21,10 +21,14 @@ pub enum ProtectionError {
     NotFound,
     #[error("a rule with the pattern {0:?} already exists")]
     Exists(String),
-    #[error("a repository or organisation has at most {RULES} branch rules and {RULES} tag rules")]
+    #[error("at most {RULES} branch rules, {RULES} tag rules and {RULES} rulesets are allowed")]
     TooManyRules,
     #[error("the rule was changed or deleted meanwhile; load it again")]
     Changed,
+    #[error(
+        "frontends of the previous release could not enforce this ruleset; finish upgrading the cluster first"
+    )]
+    Upgrading,
     #[error("{}", Reason::Archived)]
     Archived,
     #[error("at most {INSPECTED_COMMITS} new commits can be checked at once; push fewer at a time")]
@@ -49,7 +53,7 @@ impl ToFailure for ProtectionError {
             Self::NotFound => Failure::NotFound,
             // Gitea reports a duplicate with 403.
             Self::Exists(_) | Self::Archived => Failure::Forbidden,
-            Self::Changed => Failure::Conflict,
+            Self::Changed | Self::Upgrading => Failure::Conflict,
             Self::View(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }

@@ -37,7 +37,8 @@ pub(crate) struct Range {
 
 /// The part of an inspection that reads objects.
 pub(crate) struct Inspection {
-    violations: Violations,
+    /// All but the unsigned commit, which [`Self::finish`] adds.
+    pub(crate) violations: Violations,
     signatures: Option<CommitSignatures>,
     has_too_many_commits: bool,
     /// Whether files change, and only unprotected ones.

@@ -1,13 +1,14 @@
-//! Branch and tag protection, the routes of commit statuses, and the settings page for merging.
+//! Rulesets, their views as branch and tag protection, the routes of commit statuses, and the settings page for merging.
 //!
-//! * [`Protection::branch_rules`] returns the [`EffectiveRules`] of a branch: those of the organisation
-//!   and of the repository. Each [`BranchRule`] dereferences to its [`BranchSettings`].
+//! * A [`Ruleset`] of the site, an organisation or a repository is the one stored form of all rules.
+//! * The [`Evaluator`] evaluates rulesets for ref updates, and a push check enforces its results.
+//! * [`Protection::branch_rules`] returns the active rulesets of a branch as [`EffectiveRules`], from which
+//!   `review-merge` enforces approvals, statuses and the merge queue. Each [`BranchRule`] dereferences to its
+//!   [`BranchSettings`].
 //! * [`Protection::people`] loads the rights and teams of accounts, by which
 //!   [`BranchSettings::may_merge`], [`BranchSettings::counts_review`] and their like decide.
 //! * [`BranchSettings::required_checks`] compares a commit's statuses with the required ones.
 //! * [`Protection::violations`] finds unsigned commits, merge commits and changes of protected files.
-//! * A push check enforces the rules on every ref update. Approvals, statuses and the merge queue
-//!   are enforced by `review-merge`.
 
 mod api;
 mod branch;
@@ -16,7 +17,7 @@ mod combine;
 mod edit;
 mod effective;
 mod error;
-mod exemptions;
+mod evaluate;
 mod inspect;
 mod limits;
 mod pages;
@@ -35,6 +36,7 @@ mod summary;
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use axum::Router;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
@@ -50,15 +52,16 @@ pub use branch::BranchEditor;
 pub use checks::{CheckName, ExpectedCheck, RequiredCheck};
 pub use effective::EffectiveRules;
 pub use error::ProtectionError;
+pub use evaluate::{Attempt, Evaluation, Evaluator, History, RuleResult};
 pub use inspect::Violations;
 pub use people::{Allowlist, Person};
 pub use rename::RuleMove;
 pub use rule::{BranchRule, Rule, RuleId};
-pub use ruleset::{Ruleset, RulesetEditor};
+pub use ruleset::{Enforcement, Ruleset, RulesetEditor, RulesetKind, RulesetSource, Target};
 pub use settings::BranchSettings;
 pub use summary::RuleSummary;
 
-use crate::store::RuleStore;
+use crate::store::{Purpose, RuleStore};
 
 /// The rules of all repositories, and the module that enforces them. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -80,20 +83,22 @@ impl Protection {
         Self { state, store }
     }
 
-    /// Returns the branch rules that a repository inherits, and then its own.
+    /// Returns the rulesets that the [`Evaluator`] needs for a repository: those that select it and are not disabled.
+    #[boxed::future]
+    pub async fn applying_rulesets(
+        &self,
+        repository: &Repository,
+    ) -> Result<Vec<Arc<Ruleset>>, DbError> {
+        self.store.applying(repository, Purpose::Evaluate).await
+    }
+
+    /// Returns the active rules for branches that a repository inherits, and then its own.
     #[boxed::future]
     pub async fn all_branch_rules(
         &self,
         repository: &Repository,
     ) -> Result<Vec<BranchRule>, DbError> {
-        let rules = self.store.rules(repository).await?;
-        Ok(rules
-            .inherited
-            .branches
-            .iter()
-            .chain(&rules.own.branches)
-            .cloned()
-            .collect())
+        Ok(self.store.rules(repository).await?.branches)
     }
 
     /// Like [`Self::branch_rules`], for each of some branches.
@@ -150,6 +155,7 @@ impl Protection {
     }
 }
 
+#[async_trait]
 impl Module for Protection {
     fn schema(&self) -> Option<Schema> {
         Some(store::SCHEMA)
@@ -177,6 +183,14 @@ impl Module for Protection {
 
     fn owned_data(&self) -> Vec<OwnedData> {
         vec![store::OWNED_DATA]
+    }
+
+    async fn prepare(&self) -> Result<(), DbError> {
+        // A rule holds in either table, so a failure need not stop the start.
+        if let Err(error) = self.store.move_former_rules().await {
+            tracing::warn!(%error, "cannot move the rules of an earlier release, retrying at the next start");
+        }
+        Ok(())
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {

@@ -1,7 +1,13 @@
 //! The limits of protection rules.
 
-/// The most branch rules of a repository or organisation, and the most tag rules.
-pub(crate) const RULES: u32 = 100;
+/// The most rulesets of one holder and kind.
+pub(crate) const RULES: usize = 100;
+
+/// The largest document of a ruleset. Every push reads all rules of its repository.
+pub(crate) const DOCUMENT_BYTES: usize = 32 << 10;
+
+/// The most rules that one batch moves out of the tables of release 1.1.0.
+pub(crate) const MOVED_RULES_PER_BATCH: usize = 20;
 
 /// The most characters of one pattern.
 pub(crate) const PATTERN_CHARS: usize = 255;

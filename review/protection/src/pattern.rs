@@ -19,10 +19,15 @@ impl Pattern {
     /// Compiles a pattern for branches.
     pub(crate) fn branch(text: &str) -> Result<Self, String> {
         check_text(text)?;
-        match text.contains(['*', '?', '[', '{', '\\']) {
-            true => compile(&translate(text, "[^/]")?),
-            false => Ok(Self::Name(text.to_lowercase())),
+        match Self::is_name(text) {
+            true => Ok(Self::Name(text.to_lowercase())),
+            false => compile(&translate(text, "[^/]")?),
         }
+    }
+
+    /// Returns whether a pattern for branches has no wildcards.
+    pub(crate) fn is_name(text: &str) -> bool {
+        !text.contains(['*', '?', '[', '{', '\\'])
     }
 
     /// Compiles a pattern for tags, which may also be a regular expression between slashes.

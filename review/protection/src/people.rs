@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use domain::accounts::Owner;
 use domain::permissions::{ACCESS_IN_EFFECT, AccessLevel, Rights};
 use domain::repositories::RepositoryVisibility;
 use domain::tokens::{Level, TokenPermission};
@@ -27,6 +26,9 @@ pub struct Allowlist {
     /// The level from which everyone is included. Only a ruleset sets it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub level: Option<AccessLevel>,
+    /// Whether site administrators are included. Only a ruleset of the site sets it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_site_administrators: bool,
 }
 
 impl Allowlist {
@@ -34,6 +36,7 @@ impl Allowlist {
     pub fn includes(&self, person: &Person) -> bool {
         let is_listed = person.account.is_some_and(|id| self.users.contains(&id))
             || !self.teams.is_disjoint(&person.teams)
+            || self.has_site_administrators && person.is_site_administrator
             || !person.is_deploy_key()
                 && !person.is_service_account
                 && self.level.is_some_and(|it| person.level >= it);
@@ -48,6 +51,7 @@ pub struct Person {
     level: AccessLevel,
     /// Whether it still counts if a list names it.
     is_admitted: bool,
+    pub(crate) is_site_administrator: bool,
     /// Whether it is a service account, which cannot approve.
     pub is_service_account: bool,
     /// The owner's teams that it belongs to, with their ancestors.
@@ -101,6 +105,11 @@ impl Names {
     pub(crate) fn teams(&self, list: &Allowlist) -> Vec<String> {
         sorted(list.teams.iter().filter_map(|id| self.teams.get(id)))
     }
+}
+
+/// Returns the account whose members and teams a list may name. The site has none.
+fn owner_id(scope: &Scope) -> AccountId {
+    scope.owner().map_or(AccountId(0), |it| it.id)
 }
 
 fn sorted<'a>(names: impl Iterator<Item = &'a String>) -> Vec<String> {
@@ -174,6 +183,7 @@ impl RuleStore {
         });
         if only_pushes {
             person.level = person.level.min(AccessLevel::Write);
+            person.is_site_administrator = false;
         }
         Ok(person)
     }
@@ -206,6 +216,7 @@ impl RuleStore {
             };
             let granted = rights.unwrap_or_default().level_on(Unit::Code);
             person.account = Some(id);
+            person.is_site_administrator = is_admin;
             person.is_service_account = service_of != 0;
             person.level = person.level.max(implied).max(granted);
         }
@@ -242,14 +253,14 @@ impl RuleStore {
 
     pub(crate) async fn names(
         &self,
-        owner: &Owner,
+        scope: &Scope,
         lists: Vec<&Allowlist>,
     ) -> Result<Names, DbError> {
         let users: Vec<AccountId> = lists.iter().flat_map(|it| &it.users).copied().collect();
         let teams: Vec<TeamId> = lists.iter().flat_map(|it| &it.teams).copied().collect();
         let of_users = sql!("SELECT id, name FROM users WHERE is_deleted = 0 AND id");
         let of_teams = "SELECT id, name FROM teams WHERE organization_id = $1 AND id";
-        let of_teams = sql!(of_teams, owner.id);
+        let of_teams = sql!(of_teams, owner_id(scope));
         Ok(Names {
             users: self.fetch_in(of_users, &users).await?.into_iter().collect(),
             teams: self.fetch_in(of_teams, &teams).await?.into_iter().collect(),
@@ -266,7 +277,7 @@ impl RuleStore {
         let Some(repository) = scope.repository() else {
             let members = "SELECT account_id FROM organization_members WHERE organization_id = $1 AND account_id";
             return self
-                .fetch_in(sql!(members, scope.owner().id), accounts)
+                .fetch_in(sql!(members, owner_id(scope)), accounts)
                 .await;
         };
         let people = self.people(repository, accounts).await?.into_iter();
@@ -301,11 +312,11 @@ impl RuleStore {
             change.list.users = users.collect::<Result<_, _>>()?;
         }
         if let (field, Some(names)) = change.teams {
-            let owner = scope.owner();
+            let owner = scope.owner().map_or("the site", |it| it.name.as_str());
             // A secret team is added only by someone who sees it.
             let query = SqlBuilder::new(sql!(
                 "SELECT name_key, id FROM teams t WHERE organization_id = $1 AND (",
-                owner.id
+                owner_id(scope)
             ))
             .push(domain::permissions::visible_teams(viewer))
             .push_in("OR id", &change.list.teams)
@@ -313,7 +324,7 @@ impl RuleStore {
             .build();
             let found = self.look_up::<TeamId>(field, names, query);
             let teams = found.await?.into_iter().map(|(name, id)| {
-                let message = format!("{} has no team {name:?}", owner.name);
+                let message = format!("{owner} has no team {name:?}");
                 id.ok_or(ProtectionError::invalid(field, message))
             });
             change.list.teams = teams.collect::<Result<_, _>>()?;

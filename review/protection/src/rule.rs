@@ -1,31 +1,31 @@
-//! Rules, and which of them apply to a ref.
+//! Rulesets seen as branch rules and tag rules: a pattern and its settings.
 
 use std::ops::Deref;
+use std::sync::Arc;
 
 use platform_db::id_type;
 use runtime::Timestamp;
 use serde::Serialize;
-use serde::de::DeserializeOwned;
+use serde_json::json;
 
 use crate::pattern::Pattern;
+use crate::ruleset::RulesetRule;
 use crate::selection::Selection;
-use crate::{Allowlist, BranchSettings, EffectiveRules, Person};
-
-/// In a rule of an organisation, the pattern for each repository's default branch. No branch can
-/// have this name.
-pub(crate) const DEFAULT_BRANCH: &str = "~DEFAULT_BRANCH";
+use crate::{
+    Allowlist, BranchSettings, EffectiveRules, Person, ProtectionError, Ruleset, RulesetKind,
+};
 
 id_type! {
     /// The id of a rule.
     pub struct RuleId;
 }
 
-/// Settings for the refs that match a pattern. It dereferences to the settings.
+/// A ruleset as settings for the refs that it covers. It dereferences to the settings.
 #[derive(Clone, Debug)]
 pub struct Rule<S> {
     /// Its id.
     pub id: RuleId,
-    /// Its pattern, which is also its name.
+    /// Its name, which is the pattern of a branch rule or tag rule.
     pub pattern: String,
     /// Its place among its holder's rules, lowest first.
     pub priority: u32,
@@ -35,9 +35,8 @@ pub struct Rule<S> {
     pub created: Timestamp,
     /// When it last changed.
     pub updated: Timestamp,
-    /// The number of times that it was saved; 0 for a new rule.
-    pub(crate) revision: u64,
-    pub(crate) compiled: Pattern,
+    /// The ruleset as it was loaded.
+    pub ruleset: Arc<Ruleset>,
     /// The repositories of an organisation's rule; `None` for a repository's own.
     pub(crate) selection: Option<Selection>,
 }
@@ -57,35 +56,62 @@ impl<S> Deref for Rule<S> {
 }
 
 impl<S> Rule<S> {
-    /// Returns whether it belongs to an organisation.
-    pub fn is_of_organization(&self) -> bool {
-        self.selection.is_some()
+    pub(crate) fn of(ruleset: Arc<Ruleset>) -> Self
+    where
+        S: Settings,
+    {
+        Self {
+            id: ruleset.id,
+            pattern: ruleset.name.clone(),
+            priority: ruleset.priority,
+            settings: S::of(&ruleset),
+            created: ruleset.created,
+            updated: ruleset.updated,
+            selection: ruleset.conditions.selection(),
+            ruleset,
+        }
     }
 
-    /// Returns whether it applies to a repository of this name.
-    pub(crate) fn selects(&self, name: &str) -> bool {
-        self.selection.as_ref().is_none_or(|it| it.contains(name))
-    }
-
-    fn label_as(&self, kind: &str) -> String {
-        let holder = if self.is_of_organization() {
-            "organisation's "
-        } else {
-            ""
+    /// Returns the ruleset that stores the present values of a branch rule or tag rule.
+    pub(crate) fn to_ruleset(&self) -> Result<Ruleset, ProtectionError>
+    where
+        S: Settings,
+    {
+        let ruleset = Ruleset {
+            priority: self.priority,
+            ..Ruleset::clone(&self.ruleset)
         };
-        format!("{holder}{kind} rule \"{}\"", self.pattern)
+        ruleset.define_protection(
+            &self.pattern,
+            &json!(self.settings),
+            self.selection.as_ref(),
+        )
+    }
+
+    /// Returns whether it belongs to an organisation or the site.
+    pub fn is_inherited(&self) -> bool {
+        self.ruleset.is_inherited()
+    }
+
+    /// Returns whether it is edited as a ruleset, and not as a branch rule or tag rule.
+    pub fn is_ruleset(&self) -> bool {
+        self.ruleset.kind == RulesetKind::Ruleset
+    }
+
+    /// Names it for a message, after "the".
+    pub fn label(&self) -> String {
+        self.ruleset.label()
     }
 }
 
 impl BranchRule {
-    /// Names it for a message, after "the".
-    pub fn label(&self) -> String {
-        match &self.ruleset {
-            Some(_) if self.is_of_organization() => {
-                format!("organisation's ruleset \"{}\"", self.pattern)
+    /// Returns whether a person may delete the branch.
+    pub fn may_delete(&self, person: &Person) -> bool {
+        match self.is_ruleset() {
+            true => {
+                person.may_write() && (self.enable_deletion || self.ruleset.bypass.exempts(person))
             }
-            Some(_) => format!("ruleset \"{}\"", self.pattern),
-            None => self.label_as(BranchSettings::KIND),
+            false => self.enable_deletion && self.may_push(person),
         }
     }
 
@@ -102,7 +128,7 @@ impl BranchRule {
     }
 
     fn exempts_administrator(&self, person: &Person) -> bool {
-        let administers = match self.is_of_organization() {
+        let administers = match self.is_inherited() {
             true => person.is_owner(),
             false => person.is_administrator(),
         };
@@ -140,111 +166,104 @@ impl BranchRule {
 
     /// Returns whether its pattern is the name of one branch.
     pub(crate) fn is_for_one_branch(&self) -> bool {
-        self.ruleset.is_none() && matches!(self.compiled, Pattern::Name(_))
+        !self.is_ruleset() && Pattern::is_name(&self.pattern)
     }
 
     pub(crate) fn is_for_default_branch(&self) -> bool {
-        match &self.ruleset {
-            Some(set) => set.names_default_branch(),
-            None => self.is_of_organization() && self.pattern == DEFAULT_BRANCH,
-        }
+        self.ruleset.conditions.names_default_branch()
     }
 
     /// Returns whether it matches a branch. While there is no `default` branch, any may become that.
     pub(crate) fn covers(&self, branch: &str, default: Option<&str>) -> bool {
-        if let Some(set) = &self.ruleset {
-            return set.covers_branch(branch, default);
-        }
-        match self.is_for_default_branch() {
-            true => default.is_none_or(|default| default == branch),
-            false => self.compiled.matches(branch),
-        }
+        self.ruleset.conditions.matches_ref(branch, default)
     }
 }
 
-impl TagRule {
-    pub(crate) fn label(&self) -> String {
-        self.label_as(Allowlist::KIND)
-    }
-}
-
-/// The settings of one kind of rule.
-pub(crate) trait Settings: Default + Serialize + DeserializeOwned {
-    /// The stored name of the kind.
-    const KIND: &'static str;
+/// The settings of a branch rule or a tag rule.
+pub(crate) trait Settings: Default + Serialize {
+    const KIND: RulesetKind;
     /// The name of the pattern's field in REST and in forms.
     const PATTERN_FIELD: &'static str;
-    /// The audit actions for creating, editing and deleting a rule.
-    const ACTIONS: [&'static str; 3];
 
     fn compile(pattern: &str) -> Result<Pattern, String>;
 
-    fn of_branch(&self) -> Option<&BranchSettings> {
-        None
-    }
+    fn of(ruleset: &Ruleset) -> Self;
 }
 
 impl Settings for BranchSettings {
-    const KIND: &'static str = "branch";
+    const KIND: RulesetKind = RulesetKind::BranchRule;
     const PATTERN_FIELD: &'static str = "rule_name";
-    const ACTIONS: [&'static str; 3] = [
-        "branch_protection.create",
-        "branch_protection.edit",
-        "branch_protection.delete",
-    ];
 
     fn compile(pattern: &str) -> Result<Pattern, String> {
         Pattern::branch(pattern)
     }
 
-    fn of_branch(&self) -> Option<&BranchSettings> {
-        Some(self)
+    fn of(ruleset: &Ruleset) -> Self {
+        ruleset.settings.clone()
     }
 }
 
 impl Settings for Allowlist {
-    const KIND: &'static str = "tag";
+    const KIND: RulesetKind = RulesetKind::TagRule;
     const PATTERN_FIELD: &'static str = "name_pattern";
-    const ACTIONS: [&'static str; 3] = [
-        "tag_protection.create",
-        "tag_protection.edit",
-        "tag_protection.delete",
-    ];
 
     fn compile(pattern: &str) -> Result<Pattern, String> {
         Pattern::tag(pattern)
     }
+
+    fn of(ruleset: &Ruleset) -> Self {
+        match ruleset.rules.first() {
+            Some(RulesetRule::TagProtection(list)) => list.clone(),
+            _ => Self::default(),
+        }
+    }
 }
 
-/// The rules of one repository or organisation, by priority.
+/// Rulesets by their kind, each in their order.
 #[derive(Debug, Default)]
 pub(crate) struct Rules {
     pub(crate) branches: Vec<BranchRule>,
     pub(crate) tags: Vec<TagRule>,
-    /// Its rulesets, for branches and for tags.
-    pub(crate) sets: Vec<BranchRule>,
+    pub(crate) sets: Vec<Arc<Ruleset>>,
 }
 
-/// All rules that apply to a repository.
-#[derive(Debug, Default)]
+impl Rules {
+    pub(crate) fn of(rulesets: Vec<Arc<Ruleset>>) -> Self {
+        let mut rules = Self::default();
+        for it in rulesets {
+            match it.kind {
+                RulesetKind::BranchRule => rules.branches.push(Rule::of(it)),
+                RulesetKind::TagRule => rules.tags.push(Rule::of(it)),
+                RulesetKind::Ruleset => rules.sets.push(it),
+            }
+        }
+        rules
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Ruleset> {
+        let branches = self.branches.iter().map(|it| &it.ruleset);
+        let tags = self.tags.iter().map(|it| &it.ruleset);
+        branches.chain(&self.sets).chain(tags).map(|it| &**it)
+    }
+
+    pub(crate) fn find(&self, id: RuleId) -> Option<&Ruleset> {
+        self.all().find(|it| it.id == id)
+    }
+}
+
+/// The active rulesets for a repository's branches.
+#[derive(Debug)]
 pub(crate) struct RepositoryRules {
-    pub(crate) own: Rules,
-    /// Those of its organisation that select it. Its branch rules include all active rulesets.
-    pub(crate) inherited: Rules,
+    /// The inherited ones come first.
+    pub(crate) branches: Vec<BranchRule>,
     /// Loaded only if a rule needs it.
     pub(crate) default_branch: Option<String>,
 }
 
 impl RepositoryRules {
-    pub(crate) fn is_empty(&self) -> bool {
-        [&self.own, &self.inherited]
-            .iter()
-            .all(|it| it.branches.is_empty() && it.tags.is_empty())
-    }
-
-    /// Returns every rule that matches a branch, the inherited ones first.
+    /// Returns every rule that matches a branch.
     pub(crate) fn for_branch(&self, branch: &str) -> Vec<&BranchRule> {
-        let all = self.inherited.branches.iter().chain(&self.own.branches);
+        let all = self.branches.iter();
         all.filter(|rule| rule.covers(branch, self.default_branch.as_deref()))
             .collect()
     }
@@ -252,11 +271,5 @@ impl RepositoryRules {
     /// Like [`Self::for_branch`], as a value of its own.
     pub(crate) fn effective(&self, branch: &str) -> EffectiveRules {
         EffectiveRules(self.for_branch(branch).into_iter().cloned().collect())
-    }
-
-    /// Returns every tag rule that matches a tag, the inherited ones first.
-    pub(crate) fn for_tag(&self, tag: &str) -> Vec<&TagRule> {
-        let all = self.inherited.tags.iter().chain(&self.own.tags);
-        all.filter(|rule| rule.compiled.matches(tag)).collect()
     }
 }

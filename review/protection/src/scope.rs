@@ -1,13 +1,16 @@
-//! The holder of a set of rules.
+//! The holder of the rules that are being edited.
 
 use domain::accounts::Owner;
 use domain::audit::Event;
 use domain::{Namespace, Repository};
 
-/// A repository, or an organisation whose rules apply to its repositories.
+use crate::RulesetSource;
+
+/// A repository, an organisation or the site.
 pub(crate) enum Scope {
     Repository(Box<Repository>),
     Organization(Box<Namespace>),
+    Site,
 }
 
 impl Scope {
@@ -15,17 +18,27 @@ impl Scope {
         Self::Repository(Box::new(repository.clone()))
     }
 
-    pub(crate) fn owner(&self) -> &Owner {
+    pub(crate) fn source(&self) -> RulesetSource {
         match self {
-            Self::Repository(repository) => &repository.owner,
-            Self::Organization(namespace) => &namespace.owner,
+            Self::Repository(repository) => RulesetSource::Repository(repository.key),
+            Self::Organization(namespace) => RulesetSource::Organization(namespace.owner.id),
+            Self::Site => RulesetSource::Site,
+        }
+    }
+
+    /// Returns the organisation or the repository's owner; `None` for the site.
+    pub(crate) fn owner(&self) -> Option<&Owner> {
+        match self {
+            Self::Repository(repository) => Some(&repository.owner),
+            Self::Organization(namespace) => Some(&namespace.owner),
+            Self::Site => None,
         }
     }
 
     pub(crate) fn repository(&self) -> Option<&Repository> {
         match self {
             Self::Repository(repository) => Some(repository),
-            Self::Organization(_) => None,
+            Self::Organization(_) | Self::Site => None,
         }
     }
 
@@ -40,6 +53,7 @@ impl Scope {
             Self::Organization(namespace) => {
                 Event::new(action, &namespace.owner.name).owner(namespace.owner.id)
             }
+            Self::Site => Event::new(action, "site"),
         }
     }
 }

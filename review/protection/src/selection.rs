@@ -21,20 +21,21 @@ impl Selection {
         }
     }
 
-    /// Returns whether a repository is selected. A pattern that no longer compiles frees none.
+    /// Returns whether a name is selected. A pattern that no longer compiles frees none.
     pub(crate) fn contains(&self, name: &str) -> bool {
-        let name = name.to_lowercase();
-        let matches = |text: &str| match text {
-            "*" => Ok(true),
-            _ => Pattern::branch(&text.to_lowercase()).map(|it| it.matches(&name)),
-        };
+        self.includes(name) && !self.excludes(name)
+    }
+
+    pub(crate) fn includes(&self, name: &str) -> bool {
         self.included
             .iter()
-            .any(|text| matches(text).unwrap_or(true))
-            && !self
-                .excluded
-                .iter()
-                .any(|text| matches(text).unwrap_or(false))
+            .any(|it| matches(it, name).unwrap_or(true))
+    }
+
+    pub(crate) fn excludes(&self, name: &str) -> bool {
+        self.excluded
+            .iter()
+            .any(|it| matches(it, name).unwrap_or(false))
     }
 
     /// Replaces the lists that are given.
@@ -48,8 +49,8 @@ impl Selection {
             ("excluded_repositories", &mut self.excluded, excluded),
         ] {
             if let Some(new) = new {
-                *list =
-                    validate(&new).map_err(|message| ProtectionError::invalid(field, message))?;
+                *list = validate_names(&new, "repository")
+                    .map_err(|message| ProtectionError::invalid(field, message))?;
             }
         }
         if self.included.is_empty() {
@@ -74,8 +75,15 @@ impl Selection {
     }
 }
 
-/// Drops blank patterns, and refuses those that no repository's name can match.
-fn validate(patterns: &[String]) -> Result<Vec<String>, String> {
+fn matches(pattern: &str, name: &str) -> Result<bool, String> {
+    match pattern {
+        "*" => Ok(true),
+        _ => Ok(Pattern::branch(&pattern.to_lowercase())?.matches(&name.to_lowercase())),
+    }
+}
+
+/// Drops blank patterns, and refuses those that no name of a repository, topic or organisation can match.
+pub(crate) fn validate_names(patterns: &[String], noun: &str) -> Result<Vec<String>, String> {
     let patterns = Vec::from_iter(
         patterns
             .iter()
@@ -89,7 +97,7 @@ fn validate(patterns: &[String]) -> Result<Vec<String>, String> {
         Pattern::branch(&text.to_lowercase())?;
         if text.contains(['/', ' ', '~', ';']) || (text.contains(',') && !text.contains('{')) {
             return Err(format!(
-                "{text:?} must be one repository's name without its owner, or a pattern such as app-*"
+                "{text:?} must be the name of one {noun}, without a slash, or a pattern such as app-*"
             ));
         }
     }

@@ -27,14 +27,14 @@ macro_rules! settings {
         pub struct BranchSettings {
             $($(#[$doc])* pub $name: $type,)*
             $($(#[$list_doc])* pub $list: Allowlist,)*
-            /// The ruleset from which these settings were derived.
-            #[serde(skip_serializing_if = "Option::is_none")]
-            pub ruleset: Option<Box<crate::Ruleset>>,
+            /// The only merge methods that a ruleset allows; empty for all.
+            #[serde(skip)]
+            pub merge_methods: Vec<String>,
         }
 
         impl Default for BranchSettings {
             fn default() -> Self {
-                Self { $($name: $default,)* $($list: Allowlist::default(),)* ruleset: None }
+                Self { $($name: $default,)* $($list: Allowlist::default(),)* merge_methods: Vec::new() }
             }
         }
 
@@ -62,7 +62,7 @@ macro_rules! settings {
             /// Describes a rule with all fields present.
             pub(crate) fn of(rule: &BranchRule, names: &Names) -> Self {
                 let settings = rule.settings.clone();
-                let is_name = matches!(rule.compiled, Pattern::Name(_));
+                let is_name = rule.is_for_one_branch();
                 Self {
                     rule_name: Some(rule.pattern.clone()),
                     branch_name: Some(if is_name { rule.pattern.clone() } else { String::new() }),
@@ -222,14 +222,6 @@ impl BranchSettings {
             && (!self.enable_force_push_allowlist || is_listed)
     }
 
-    /// Returns whether a person may delete the branch.
-    pub fn may_delete(&self, person: &Person) -> bool {
-        match &self.ruleset {
-            Some(set) => person.may_write() && (self.enable_deletion || set.exempts(person)),
-            None => self.enable_deletion && self.may_push(person),
-        }
-    }
-
     /// Returns whether a person may merge pull requests.
     pub fn may_merge(&self, person: &Person) -> bool {
         person.may_write() && (!self.enable_merge_whitelist || self.mergers.includes(person))
@@ -250,11 +242,8 @@ impl BranchSettings {
 
     /// Returns whether a merge method can produce what the rule requires.
     pub fn allows_method(&self, method: MergeMethod) -> bool {
-        if self
-            .ruleset
-            .as_ref()
-            .is_some_and(|it| !it.allows_method(method))
-        {
+        let listed = &self.merge_methods;
+        if !listed.is_empty() && !listed.iter().any(|it| it == method.as_str()) {
             return false;
         }
         match method {

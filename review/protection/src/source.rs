@@ -6,8 +6,8 @@ use domain::repositories::Edit;
 use domain::{Action, DbError, Repositories, Repository, Unit, Viewer};
 use platform_db::Db;
 
-use crate::store::RuleStore;
-use crate::{BranchRule, Person};
+use crate::store::{Purpose, RuleStore};
+use crate::{Person, Ruleset, RulesetSource, Target};
 
 #[derive(Debug)]
 pub(crate) struct Source(pub(crate) Db);
@@ -33,7 +33,7 @@ impl ProtectionSource for Source {
         let store = self.store(repositories);
         let rules = store.rules(repository).await?;
         let person = match repository.allows(viewer, Action::Write, Unit::Code) {
-            true if !rules.is_empty() => store.person(viewer, repository).await?,
+            true if !rules.branches.is_empty() => store.person(viewer, repository).await?,
             _ => Person::default(),
         };
         let describe = |branch: &&str| {
@@ -64,33 +64,50 @@ impl ProtectionSource for Source {
             return Ok(lost);
         }
         let store = self.store(repositories);
-        let mut rules = store.inherited(repository).await?;
-        rules
-            .branches
-            .extend(rules.sets.drain(..).filter(BranchRule::is_active));
+        let rules = store.inherited(repository, Purpose::Enforce).await?;
         if let Some(name) = edit.name {
-            let branches = rules.branches.iter().filter(|it| !it.selects(name));
-            let tags = rules.tags.iter().filter(|it| !it.selects(name));
-            let labels = branches
-                .map(|it| it.label())
-                .chain(tags.map(|it| it.label()));
-            let change = "rename the repository";
-            lost.extend(labels.map(|label| LostRule { label, change }));
+            let freed = rules
+                .all()
+                .filter(|it| !it.conditions.matches_repository(repository, name));
+            lost.extend(freed.map(|it| lost_rule(it, "rename the repository")));
         }
-        if let Some(new) = edit.default_branch.filter(|_| !rules.branches.is_empty())
+        let of_branches = Vec::from_iter(rules.all().filter(|it| it.target == Target::Branch));
+        if let Some(new) = edit.default_branch.filter(|_| !of_branches.is_empty())
             && let Some(old) = store.default_branch(repository).await?
         {
-            let is_lost = |rule: &&BranchRule| {
-                let is_freed =
-                    |it: &str| rule.covers(it, Some(&old)) && !rule.covers(it, Some(new));
-                (rule.covers(&old, Some(&old)) && !rule.covers(new, Some(&old)))
-                    || is_freed(&old)
-                    || is_freed(new)
-            };
-            let labels = rules.branches.iter().filter(is_lost).map(|it| it.label());
-            let change = "change the default branch";
-            lost.extend(labels.map(|label| LostRule { label, change }));
+            for ruleset in of_branches {
+                let covers =
+                    |it: &str, default: &str| ruleset.conditions.matches_ref(it, Some(default));
+                let is_freed = |it: &str| covers(it, &old) && !covers(it, new);
+                if (covers(&old, &old) && !covers(new, &old)) || is_freed(&old) || is_freed(new) {
+                    lost.push(lost_rule(ruleset, "change the default branch"));
+                }
+            }
         }
         Ok(lost)
+    }
+
+    async fn lost_by_topics(
+        &self,
+        repositories: &Repositories,
+        repository: &Repository,
+        topics: &[String],
+    ) -> Result<Option<Vec<LostRule>>, DbError> {
+        let store = self.store(repositories);
+        let rules = store.inherited(repository, Purpose::Enforce).await?;
+        let freed = rules
+            .all()
+            .filter(|it| !it.conditions.matches_topics(topics));
+        let lost = Vec::from_iter(freed.map(|it| lost_rule(it, "change the topics")));
+        let depends = rules.all().any(|it| it.conditions.needs_topics());
+        Ok(depends.then_some(lost))
+    }
+}
+
+fn lost_rule(ruleset: &Ruleset, change: &'static str) -> LostRule {
+    LostRule {
+        label: ruleset.label(),
+        change,
+        is_of_site: ruleset.source == RulesetSource::Site,
     }
 }

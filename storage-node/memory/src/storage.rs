@@ -50,6 +50,13 @@ impl MemoryStorage {
         }
     }
 
+    /// Reports an earlier machine version, as a cluster does during an upgrade.
+    #[must_use]
+    pub fn at_machine_version(mut self, machine_version: u32) -> Self {
+        self.map.machine_version = machine_version;
+        self
+    }
+
     /// Drops the chunks whose bytes `is_lost` selects, as a damaged disk would. Returns how many there were.
     pub fn lose_chunks(&self, mut is_lost: impl FnMut(&[u8]) -> bool) -> usize {
         let mut chunks = self.chunks.lock().unwrap_or_else(PoisonError::into_inner);

@@ -129,7 +129,7 @@ pub(super) async fn save_general(
                 .state()
                 .forge
                 .repositories
-                .set_topics(&saved, &topics)
+                .set_topics(&visitor.viewer, &saved, &topics)
                 .await?;
         }
         Ok(saved)

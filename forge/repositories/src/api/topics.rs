@@ -94,11 +94,16 @@ pub(super) async fn list(
 )]
 pub(super) async fn replace(
     State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
     repo: Repo<Maintain>,
     Body(body): Body<TopicNames>,
 ) -> Result<StatusCode, ApiError> {
     let topics = TopicSet::new(body.topics.iter().map(String::as_str))?;
-    state.forge.repositories.set_topics(&repo, &topics).await?;
+    state
+        .forge
+        .repositories
+        .set_topics(&viewer, &repo, &topics)
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -113,10 +118,15 @@ pub(super) async fn replace(
 )]
 pub(super) async fn add(
     State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
     repo: Repo<Maintain>,
     Path((_, _, topic)): Path<(String, String, String)>,
 ) -> Result<StatusCode, ApiError> {
-    state.forge.repositories.add_topic(&repo, &topic).await?;
+    state
+        .forge
+        .repositories
+        .add_topic(&viewer, &repo, &topic)
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -131,10 +141,15 @@ pub(super) async fn add(
 )]
 pub(super) async fn remove(
     State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
     repo: Repo<Maintain>,
     Path((_, _, topic)): Path<(String, String, String)>,
 ) -> Result<StatusCode, ApiError> {
-    state.forge.repositories.remove_topic(&repo, &topic).await?;
+    state
+        .forge
+        .repositories
+        .remove_topic(&viewer, &repo, &topic)
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

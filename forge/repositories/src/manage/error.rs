@@ -77,7 +77,10 @@ impl From<EditRepositoryError> for FieldError {
 
 impl From<TopicError> for FieldError {
     fn from(error: TopicError) -> Self {
-        let is_input = matches!(error, TopicError::Invalid(_) | TopicError::TooMany);
+        let is_input = matches!(
+            error,
+            TopicError::Invalid(_) | TopicError::TooMany | TopicError::Protected(_)
+        );
         Self::of(is_input.then_some("topics"), error)
     }
 }

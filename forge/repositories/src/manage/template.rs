@@ -118,7 +118,9 @@ pub async fn generate(
         let topics = repositories.topics(template.key).await?;
         if items.topics && !topics.is_empty() {
             let topics = TopicSet::new(topics.iter().map(String::as_str))?;
-            repositories.set_topics(&repository, &topics).await?;
+            repositories
+                .set_topics(&committer.viewer, &repository, &topics)
+                .await?;
         }
         if items.avatar
             && let Some(avatar) = state

@@ -105,7 +105,12 @@ impl Snapshot {
         let mut names = ["repository_id", "holder_id", "scope_id", "owner_id"].iter();
         if let Some(column) = names.find_map(|name| page.columns.iter().position(|it| it == name)) {
             let counts = self.other_rows.entry(page.table.clone()).or_default();
-            for id in page.rows.iter().filter_map(|row| row[column].as_integer()) {
+            // A rule that has moved to `rulesets` leaves a row with a negative priority.
+            let priority = page.columns.iter().position(|it| it == "priority");
+            let priority = priority.filter(|_| page.table == "protection_rules");
+            let rows = page.rows.iter();
+            let rows = rows.filter(|row| priority.is_none_or(|it| row[it].as_integer() >= Some(0)));
+            for id in rows.filter_map(|row| row[column].as_integer()) {
                 *counts.entry(id).or_default() += 1;
             }
         }

@@ -50,7 +50,13 @@ pub(super) const COPIED: &[(&str, &str)] = &[
 ];
 
 /// The other tables that a restore reads.
-pub(super) const CONSULTED: &[&str] = &["users", "repositories", "lfs_objects", "blob_recipes"];
+pub(super) const CONSULTED: &[&str] = &[
+    "users",
+    "repositories",
+    "lfs_objects",
+    "blob_recipes",
+    "repository_properties",
+];
 
 /// The text columns that contain ids.
 pub(super) const TEXTS_WITH_IDS: &[&str] = &["change", "reference_key", "pull_key"];
@@ -60,7 +66,7 @@ pub(super) const LEFT_OUT: &[(&str, &[&str])] = &[
     ("collaborators", &["collaborators"]),
     ("grants to teams", &["team_repositories"]),
     ("deploy keys", &["keys"]),
-    ("protection rules", &["protection_rules"]),
+    ("protection rules", &["protection_rules", "rulesets"]),
     ("commit statuses and checks", &["commit_statuses", "check_"]),
     (
         "records of CI, with its secrets and runners",

@@ -3,14 +3,19 @@
 use axum::Extension;
 use frontend_core::permission::{AnyUnit, Org, Owners, Read, Repo};
 use github_core::{Error, Result, Routes, created, ok};
-use github_models::rules::{rules, ruleset};
-use review_protection::{Protection, RuleId, RulesetEditor};
+use github_models::rules::{SITE, rules, ruleset, site_ruleset};
+use review_protection::{Protection, RuleId, RuleSummary, RulesetEditor, RulesetSource};
 use serde_json::{Value, json};
 
 use crate::call::{Call, items, pick, text};
 
 pub(crate) fn routes() -> Routes {
     Routes::new()
+        .get("/enterprises/{enterprise}/rulesets", of_site)
+        .get("/enterprises/{enterprise}/rulesets/{ruleset_id}", of_site)
+        .post("/enterprises/{enterprise}/rulesets", change)
+        .put("/enterprises/{enterprise}/rulesets/{ruleset_id}", change)
+        .delete("/enterprises/{enterprise}/rulesets/{ruleset_id}", change)
         .get("/orgs/{org}/rulesets", of_organization)
         .get("/orgs/{org}/rulesets/{ruleset_id}", of_organization)
         .post("/orgs/{org}/rulesets", change)
@@ -58,12 +63,23 @@ async fn change(editor: RulesetEditor, call: Call) -> Result {
         return Ok(github_core::no_content());
     }
     let saved = editor.save(id, &call.body).await?;
-    let model = call.get_own(&format!("^/rulesets/{}", saved.id)).await?;
+    let holder = call
+        .parameter("enterprise")
+        .map_or("^", |_| crate::ENTERPRISE);
+    let model = call
+        .get_own(&format!("{holder}/rulesets/{}", saved.id))
+        .await?;
     Ok(if id.is_some() {
         ok(&model)
     } else {
         created(&model)
     })
+}
+
+async fn of_site(protection: Extension<Protection>, call: Call) -> Result {
+    call.administer().await?;
+    let all = protection.site_rulesets().await?;
+    respond(&call, all.iter().map(|it| site_ruleset(it, None)).collect())
 }
 
 async fn of_organization(
@@ -106,7 +122,10 @@ async fn of_repository(
                 .inherited_rules(&repo)
                 .await?
                 .iter()
-                .map(|it| ruleset(it, &repo.owner, None)),
+                .map(|it| match it.is_of_site {
+                    true => site_ruleset(it, Some(repo.key)),
+                    false => ruleset(it, &repo.owner, None),
+                }),
         );
     }
     for model in all
@@ -126,14 +145,14 @@ async fn of_branch(repo: Repo<Read>, protection: Extension<Protection>, call: Ca
         .branch_rules(&repo, call.parameter("branch").unwrap_or_default())
         .await?
         .iter()
-        .filter(|it| it.is_of_organization() || it.ruleset.is_some())
+        .filter(|it| it.is_inherited() || it.is_ruleset())
     {
-        let (kind, source) = if rule.is_of_organization() {
-            ("Organization", repo.owner.name.clone())
-        } else {
-            ("Repository", repo.full_name())
+        let (kind, source) = match rule.ruleset.source {
+            RulesetSource::Site => ("Enterprise", SITE.to_owned()),
+            RulesetSource::Organization(_) => ("Organization", repo.owner.name.clone()),
+            RulesetSource::Repository(_) => ("Repository", repo.full_name()),
         };
-        for mut it in rules(Some(&rule.settings)) {
+        for mut it in rules(&RuleSummary::of(&rule.ruleset)) {
             (
                 it["ruleset_source_type"],
                 it["ruleset_source"],

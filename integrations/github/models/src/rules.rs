@@ -1,25 +1,22 @@
-//! An organisation's rules as rulesets, and a repository's rules as the payloads of events show them.
+//! Rulesets, and a repository's branch rules as the payloads of events show them.
 
 use domain::RepositoryKey;
 use domain::accounts::Owner;
 use github_core::NodeId;
 use github_core::Time;
-use review_protection::{BranchSettings, RuleSummary};
+use review_protection::RuleSummary;
 use serde_json::{Value, json};
 
-/// Returns the rules of a ruleset, for the settings of a branch rule or for a tag rule.
-pub fn rules(branch: Option<&BranchSettings>) -> Vec<Value> {
-    let Some(it) = branch else {
+/// Returns the rules of a ruleset, or those that are closest to a branch rule or tag rule.
+pub fn rules(rule: &RuleSummary) -> Vec<Value> {
+    if let Some(document) = &rule.document {
+        return document["rules"].as_array().cloned().unwrap_or_default();
+    }
+    let Some(it) = &rule.branch else {
         return ["creation", "update", "deletion"]
             .map(|kind| json!({ "type": kind }))
             .into();
     };
-    if let Some(set) = &it.ruleset {
-        return set.document["rules"]
-            .as_array()
-            .cloned()
-            .unwrap_or_default();
-    }
     let plain = [
         ("deletion", !it.enable_deletion),
         ("non_fast_forward", !it.enable_force_push),
@@ -52,12 +49,14 @@ pub fn rules(branch: Option<&BranchSettings>) -> Vec<Value> {
     rules
 }
 
-/// Builds a ruleset of `repository`, or else of the organisation, whose other rules are named after their patterns.
-pub fn ruleset(
-    rule: &RuleSummary,
-    organization: &Owner,
-    repository: Option<&domain::Repository>,
-) -> Value {
+/// The name of the site as the source of a ruleset.
+pub const SITE: &str = "site";
+
+/// Returns the document of a ruleset. A branch rule or tag rule is named after its pattern.
+fn document(rule: &RuleSummary) -> Value {
+    if let Some(document) = &rule.document {
+        return document.clone();
+    }
     let (target, prefix) = if rule.branch.is_some() {
         ("branch", "refs/heads/")
     } else {
@@ -76,23 +75,44 @@ pub fn ruleset(
     if let Some((include, exclude)) = &rule.repositories {
         conditions["repository_name"] = json!({ "include": include, "exclude": exclude });
     }
-    let mut model = match rule.branch.as_ref().and_then(|it| it.ruleset.as_ref()) {
-        Some(set) => set.document.clone(),
-        None => {
-            json!({ "name": rule.pattern, "target": target, "enforcement": "active", "conditions": conditions, "rules": rules(rule.branch.as_ref()) })
-        }
-    };
-    let (kind, source, holder) = match repository {
-        Some(it) => ("Repository", it.full_name(), NodeId::Repository(it.key)),
-        None => (
-            "Organization",
-            organization.name.clone(),
-            NodeId::account(organization),
+    json!({ "name": rule.pattern, "target": target, "enforcement": "active", "conditions": conditions, "rules": rules(rule) })
+}
+
+/// Builds a ruleset of `repository`, or else of the organisation.
+pub fn ruleset(
+    rule: &RuleSummary,
+    organization: &Owner,
+    repository: Option<&domain::Repository>,
+) -> Value {
+    match repository {
+        Some(it) => build(
+            rule,
+            "Repository",
+            &it.full_name(),
+            &NodeId::Repository(it.key).to_string(),
         ),
-    };
+        None => build(
+            rule,
+            "Organization",
+            &organization.name,
+            &NodeId::account(organization).to_string(),
+        ),
+    }
+}
+
+/// Builds a ruleset of the site. The site is no node, so the repository through which it is read stands for it.
+pub fn site_ruleset(rule: &RuleSummary, repository: Option<RepositoryKey>) -> Value {
+    let holder =
+        repository.map_or_else(|| SITE.to_owned(), |it| NodeId::Repository(it).to_string());
+    build(rule, "Enterprise", SITE, &holder)
+}
+
+/// `holder` is the node id below which the ruleset can be read.
+fn build(rule: &RuleSummary, kind: &str, source: &str, holder: &str) -> Value {
+    let mut model = document(rule);
     (model["id"], model["node_id"]) = (
         json!(rule.id),
-        json!(NodeId::Ruleset(holder.to_string(), rule.id.0)),
+        json!(NodeId::Ruleset(holder.to_owned(), rule.id.0)),
     );
     (model["source_type"], model["source"]) = (kind.into(), source.into());
     model["source_node_id"] = json!(holder);

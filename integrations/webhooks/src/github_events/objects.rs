@@ -123,7 +123,15 @@ impl Recipients<'_> {
                 json!({ "rule": rules::protection_rule(&rule, self.repository()?.key, &pushers) })
             }
             Event::RepositoryRuleset => {
-                json!({ "repository_ruleset": rules::ruleset(&decode(details)?, &load_account(&self.cx.state, change.owner).await?, self.repository.as_ref()) })
+                let rule = decode::<RuleSummary>(details)?;
+                let model = match rule.is_of_site {
+                    true => rules::site_ruleset(&rule, None),
+                    false => {
+                        let owner = load_account(&self.cx.state, change.owner).await?;
+                        rules::ruleset(&rule, &owner, self.repository.as_ref())
+                    }
+                };
+                json!({ "repository_ruleset": model })
             }
             Event::RepositoryDispatch => {
                 json!({ "branch": self.default_branch(), "client_payload": details["client_payload"] })

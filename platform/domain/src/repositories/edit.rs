@@ -11,7 +11,7 @@ use crate::limits::{DESCRIPTION, WEBSITE};
 use crate::name_bindings::subjects;
 use crate::permissions::{Destination, Unit, Units, fork_lock};
 use crate::policy::PolicyError;
-use crate::protection::LostRule;
+use crate::protection::authorize_loss;
 use crate::published::AudienceWidened;
 use crate::repositories::content::ContentError;
 use crate::repositories::create::check_description;
@@ -31,7 +31,7 @@ const IS_SHARED: &str = "(ou.is_organization = 1 OR ou.visibility <> 'public' OR
 /// Which settings are to change; `None` leaves one as it is.
 #[derive(Clone, Debug, Default)]
 pub struct Edit<'a> {
-    /// The editing user. Only an owner may take a repository out of a rule of its organisation.
+    /// The editing user. Only its holder may take a repository out of an inherited rule.
     pub viewer: Option<&'a Viewer>,
     /// Its name.
     pub name: Option<&'a str>,
@@ -301,7 +301,7 @@ impl Repositories {
         })
     }
 
-    /// Lets only an owner free a repository from rules of its organisation, and returns the event for that.
+    /// Lets only their holders free a repository from inherited rules, and returns the event for that.
     async fn check_rules(
         &self,
         repository: &Repository,
@@ -311,24 +311,7 @@ impl Repositories {
             return Ok(None);
         };
         let lost = rules.lost_rules(self, repository, edit).await?;
-        let Some(LostRule { label, change }) = lost.first() else {
-            return Ok(None);
-        };
-        if !edit
-            .viewer
-            .is_some_and(|viewer| repository.allows(viewer, crate::Action::Own, Unit::Code))
-        {
-            return Err(EditRepositoryError::Protected(format!(
-                "the {label} would no longer apply; ask an owner of the organisation to {change}"
-            )));
-        }
-        let labels = Vec::from_iter(lost.iter().map(|rule| rule.label.as_str()));
-        let event = Event::for_repository("repository.override", repository);
-        Ok(Some(
-            event
-                .detail("unmet", "coverage")
-                .detail("rules", labels.join(", ")),
-        ))
+        authorize_loss(edit.viewer, repository, &lost).map_err(EditRepositoryError::Protected)
     }
 
     /// Checks a new default branch, and returns it unless HEAD points to it already.

@@ -10,6 +10,7 @@ use crate::accounts::USER_IS_LISTED;
 use crate::audit::Event;
 use crate::limits::{TOPIC, TOPICS_PER_REPOSITORY};
 use crate::permissions::visible_repositories;
+use crate::protection::authorize_loss;
 use crate::repositories::{Repositories, Repository};
 use crate::search::contains;
 use crate::{Failure, Page, RepositoryKey, Slice, Viewer};
@@ -42,6 +43,12 @@ pub enum TopicError {
     /// The repository is gone, or does not have the topic.
     #[error("the repository or the topic does not exist")]
     NotFound,
+    /// The change would free the repository from a rule that the viewer does not hold.
+    #[error("{0}")]
+    Protected(String),
+    /// The topics, on which a rule depends, were changed concurrently.
+    #[error("the topics were changed meanwhile; load them again")]
+    Changed,
     /// The database could not be written.
     #[error(transparent)]
     Db(#[from] DbError),
@@ -53,6 +60,8 @@ impl TopicError {
         match self {
             Self::Invalid(_) | Self::TooMany => Failure::Invalid,
             Self::NotFound => Failure::NotFound,
+            Self::Protected(_) => Failure::Forbidden,
+            Self::Changed => Failure::Conflict,
             Self::Db(error) => error.failure(),
         }
     }
@@ -99,6 +108,7 @@ impl Repositories {
     #[boxed::future]
     pub async fn set_topics(
         &self,
+        viewer: &Viewer,
         repository: &Repository,
         topics: &TopicSet,
     ) -> Result<(), TopicError> {
@@ -109,17 +119,26 @@ impl Repositories {
         }
         let mut changes = vec![delete.build()];
         changes.extend(topics.0.iter().map(|it| self.insert_topic(repository, it)));
-        let names = Vec::from_iter(topics.0.iter().map(String::as_str)).join(" ");
-        self.change_topics(repository, changes, ("topics", &names))
+        let result = Vec::from_iter(topics.0.iter().cloned());
+        let names = result.join(" ");
+        self.change_topics(viewer, repository, changes, &result, ("topics", &names))
             .await
     }
 
     /// Adds a topic. Adding it again succeeds.
     #[boxed::future]
-    pub async fn add_topic(&self, repository: &Repository, name: &str) -> Result<(), TopicError> {
+    pub async fn add_topic(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        name: &str,
+    ) -> Result<(), TopicError> {
         let name = normalize_topic(name)?;
         let changes = vec![self.insert_topic(repository, &name)];
-        self.change_topics(repository, changes, ("topic_added", &name))
+        let mut result = self.topics(repository.key).await?;
+        result.retain(|it| *it != name);
+        result.push(name.clone());
+        self.change_topics(viewer, repository, changes, &result, ("topic_added", &name))
             .await
     }
 
@@ -127,14 +146,23 @@ impl Repositories {
     #[boxed::future]
     pub async fn remove_topic(
         &self,
+        viewer: &Viewer,
         repository: &Repository,
         name: &str,
     ) -> Result<(), TopicError> {
         let name = normalize_topic(name)?;
         let delete = "DELETE FROM repository_topics WHERE repository_id = $1 AND topic = $2";
         let changes = vec![sql!(delete, repository.key, name).guarded(Guard::Rows(1))];
-        self.change_topics(repository, changes, ("topic_removed", &name))
-            .await
+        let mut result = self.topics(repository.key).await?;
+        result.retain(|it| *it != name);
+        self.change_topics(
+            viewer,
+            repository,
+            changes,
+            &result,
+            ("topic_removed", &name),
+        )
+        .await
     }
 
     /// Lists the topics that contain `text`, the most used first.
@@ -169,10 +197,42 @@ impl Repositories {
         )
     }
 
+    /// Checks that the viewer may leave the rules that `topics` do not select. Returns the statements that record that, and
+    /// that guard against another result than the checked one.
+    async fn check_topics(
+        &self,
+        viewer: &Viewer,
+        repository: &Repository,
+        topics: &[String],
+    ) -> Result<Vec<Statement>, TopicError> {
+        let Some(rules) = self.protection.get() else {
+            return Ok(Vec::new());
+        };
+        let Some(lost) = rules.lost_by_topics(self, repository, topics).await? else {
+            return Ok(Vec::new());
+        };
+        let event =
+            authorize_loss(Some(viewer), repository, &lost).map_err(TopicError::Protected)?;
+        let all = sql!(
+            "SELECT topic FROM repository_topics WHERE repository_id = $1",
+            repository.key
+        );
+        let checked = SqlBuilder::new(all.clone())
+            .push_in("AND topic", topics)
+            .build();
+        let count = Guard::Rows(topics.len() as u64);
+        let mut statements = vec![all.guarded(count), checked.guarded(count)];
+        statements.extend(event.map(|it| it.statement(&self.db)));
+        Ok(statements)
+    }
+
+    /// Runs `changes`, which lead to the topics `expected`.
     async fn change_topics(
         &self,
+        viewer: &Viewer,
         repository: &Repository,
         changes: Vec<Statement>,
+        expected: &[String],
         (detail, value): (&'static str, &str),
     ) -> Result<(), TopicError> {
         let exists = "SELECT id FROM repositories WHERE id = $1 AND state = 'active'";
@@ -185,6 +245,7 @@ impl Repositories {
             TOPICS_PER_REPOSITORY
         );
         let limit = batch.push(excess.guarded(Guard::Rows(0)));
+        batch.extend(self.check_topics(viewer, repository, expected).await?);
         let event = Event::for_repository("repository.edit", repository);
         batch.push(event.detail(detail, value).statement(&self.db));
         let result = self.db.execute(batch).await;
@@ -192,6 +253,7 @@ impl Repositories {
             .map(drop)
             .map_err(|error| match error.failed_guard() {
                 Some(index) if index == limit => TopicError::TooMany,
+                Some(index) if index > limit => TopicError::Changed,
                 Some(_) => TopicError::NotFound,
                 None => error.into(),
             })

@@ -332,7 +332,7 @@ async fn rules_are_validated_audited_and_deleted_with_their_organisation() {
     acme.send("alice", "DELETE /orgs/other", json!({}), 204)
         .await;
     for (rows, expected) in [
-        ("organization_rules", 0),
+        ("rulesets", 0),
         ("audit_events WHERE action = 'branch_protection.create'", 1),
     ] {
         let count = sql!(format!("SELECT count(*) FROM {rows}"));

@@ -36,7 +36,7 @@ pub(super) async fn models(
     rules: &[BranchRule],
 ) -> Result<Vec<BranchProtection>, ApiError> {
     let lists = rules.iter().flat_map(|rule| rule.lists()).collect();
-    let names = editor.store.names(editor.scope.owner(), lists).await?;
+    let names = editor.store.names(&editor.scope, lists).await?;
     let models = rules.iter().map(|rule| BranchProtection {
         id: rule.id.0,
         fields: BranchProtectionOption::of(rule, &names),

@@ -28,7 +28,7 @@ pub(super) async fn models(
     rules: &[TagRule],
 ) -> Result<Vec<TagProtection>, ApiError> {
     let lists = rules.iter().map(|rule| &rule.settings).collect();
-    let names = editor.store.names(editor.scope.owner(), lists).await?;
+    let names = editor.store.names(&editor.scope, lists).await?;
     let models = rules.iter().map(|rule| TagProtection {
         id: rule.id.0,
         fields: TagProtectionOption::of(rule, &names),

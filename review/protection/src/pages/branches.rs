@@ -14,11 +14,11 @@ use maud::html;
 use super::form::Item::{self, Lines, Number, People, Select, Switch, Text};
 use super::form::{Filled, Input, errors_of, input_of, items_for, parse};
 use super::{RulePath, inherited_list, render, row, url};
-use crate::BranchSettings;
 use crate::edit::Editor;
 use crate::limits::SUGGESTED_CONTEXTS;
 use crate::scope::Scope;
 use crate::settings::BranchProtectionOption;
+use crate::{BranchSettings, RuleId};
 
 #[rustfmt::skip]
 const FORM: &[Item] = &[
@@ -153,13 +153,10 @@ pub(super) async fn show(
     editor: Editor,
     Path(path): Path<RulePath>,
 ) -> Result<Response, PageError> {
-    let mut blank = editor.blank(&editor.rules.branches);
+    let mut blank = editor.blank::<BranchSettings>();
     blank.settings.status_check_job_names = true;
     let rule = path.find(&editor.rules.branches)?.unwrap_or(&blank);
-    let names = editor
-        .store
-        .names(editor.scope.owner(), rule.lists())
-        .await?;
+    let names = editor.store.names(&editor.scope, rule.lists()).await?;
     let mut input = input_of(&BranchProtectionOption::of(rule, &names));
     if path.id.is_none() {
         super::presets::apply(&visitor, &mut input);
@@ -193,11 +190,9 @@ pub(super) async fn delete(
     Path(path): Path<RulePath>,
     _: CsrfForm,
 ) -> Result<Redirect, PageError> {
-    let rule = path
-        .find(&editor.rules.sets)
-        .or_else(|_| path.find(&editor.rules.branches))?;
+    let found = path.id.and_then(|id| editor.rules.find(RuleId(id)));
     editor
-        .delete(rule.ok_or_else(PageError::not_found)?)
+        .remove(found.ok_or_else(PageError::not_found)?)
         .await?;
     Ok(back(&editor, "The rule was deleted."))
 }

@@ -117,7 +117,8 @@ pub(super) fn errors_of(error: ProtectionError, pattern_field: &str) -> Errors {
 pub(super) struct Filled<'a> {
     pub(super) input: &'a Input,
     pub(super) errors: &'a Errors,
-    pub(super) owner: &'a domain::accounts::Owner,
+    /// The account whose repositories and teams are offered; `None` for the site.
+    pub(super) owner: Option<&'a domain::accounts::Owner>,
     /// The names of recently reported checks.
     pub(super) checks: &'a [String],
 }
@@ -148,7 +149,7 @@ impl Filled<'_> {
                     Item::Number(name, label, hint) => (fill(Field::input("number", name, label), name, hint)),
                     Item::Lines(name, label, hint) => {
                         @let field = Field::textarea(name, label).monospace();
-                        @if name.ends_with("repositories") { (fill(field.pick_repositories(&self.owner.name), name, hint)) }
+                        @if let Some(owner) = self.owner.filter(|_| name.ends_with("repositories")) { (fill(field.pick_repositories(&owner.name), name, hint)) }
                         @else if self.checks.is_empty() { (fill(field, name, hint)) }
                         @else { (fill(field.suggestions(self.checks), name, &format!("{hint} Recently reported: {}", self.checks.join(", ")))) }
                     }
@@ -159,7 +160,7 @@ impl Filled<'_> {
                     }
                     Item::People(users, teams) => {
                         (fill(Field::text(users, "Users").pick_users(), users, "Names, separated by commas."))
-                        @if self.owner.is_organization { (fill(Field::text(teams, "Teams").pick_teams(&self.owner.name), teams, "")) }
+                        @if let Some(owner) = self.owner.filter(|it| it.is_organization) { (fill(Field::text(teams, "Teams").pick_teams(&owner.name), teams, "")) }
                     }
                 }
             }

@@ -21,8 +21,8 @@ use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 
-use crate::Rule;
 use crate::scope::Scope;
+use crate::{Rule, RulesetSource, Target};
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     const REPOSITORY: &str = "/{owner}/{repo}/settings";
@@ -97,6 +97,7 @@ fn url(scope: &Scope, page: &str) -> String {
     match scope {
         Scope::Repository(repo) => format!("/{}/settings/{page}", repo.full_name()),
         Scope::Organization(org) => format!("/org/{}/settings/{page}", org.owner.name),
+        Scope::Site => format!("/admin/{page}"),
     }
 }
 
@@ -117,13 +118,18 @@ async fn render(
             let title = &format!("{title} · {}", org.owner.name);
             Page { title, content }.in_organization_settings(visitor, org)
         }
+        Scope::Site => Page { title, content }.in_administration(visitor),
     };
     Ok((errors.status(), page).into_response())
 }
 
+fn owner_name(scope: &Scope) -> &str {
+    scope.owner().map_or("the site", |it| it.name.as_str())
+}
+
 /// Renders the organisation's rules on a repository's page; nothing if there are none.
 fn inherited_list<S>(scope: &Scope, rules: &[Rule<S>], summary: impl Fn(&S) -> String) -> Markup {
-    let title = format!("Rules of {}", scope.owner().name);
+    let title = format!("Rules of {}", owner_name(scope));
     html! {
         @if !rules.is_empty() {
             (Heading::section(title.as_str()).description("They apply in addition to this repository's rules. Only the organisation's owners can change them."))
@@ -156,31 +162,27 @@ fn row<S>(visitor: &Visitor, list: &str, rule: &Rule<S>, summary: &str) -> Marku
     }
 }
 
-/// Renders the rulesets for tags or for branches; nothing if there are none.
+/// Renders the rulesets for tags, or else those for branches and pushes; nothing if there are none.
 async fn ruleset_list(
     visitor: &Visitor,
     editor: &crate::edit::Editor,
     for_tags: bool,
 ) -> Result<Markup, PageError> {
     let inherited = editor.inherited().await?.sets;
-    let all = editor
-        .rules
-        .sets
-        .iter()
-        .chain(&inherited)
-        .filter_map(|it| Some((it, it.ruleset.as_ref()?)));
-    let all = Vec::from_iter(all.filter(|it| it.1.is_for_tags() == for_tags));
+    let all = editor.rules.sets.iter().chain(&inherited);
+    let all = Vec::from_iter(all.filter(|it| (it.target == Target::Tag) == for_tags));
     Ok(html! {
         @if !all.is_empty() {
             (Heading::section("Rulesets").description("Each active one applies in addition to the rules. They are changed through GitHub's API."))
-            div.card { ul.list { @for (rule, set) in all {
+            div.card { ul.list { @for rule in all {
                 li.row {
-                    div.grow { span.name { (rule.pattern) } p { @if !rule.is_active() { "Disabled · " } (set.summary()) } }
-                    @if rule.is_of_organization() == editor.scope.is_organization() {
+                    div.grow { span.name { (rule.name) } p { (rule.summary()) } }
+                    @if rule.source == editor.scope.source() {
                         (Confirm::new(visitor, url(&editor.scope, &format!("branches/{}/delete", rule.id)), "Delete ruleset")
                             .message(html! { "Its refs will no longer be protected by it." })
                             .trigger(Button::plain("Delete").danger().small()))
-                    } @else { span.muted { (editor.scope.owner().name) } }
+                    } @else if rule.source == RulesetSource::Site { span.muted { "Site" } }
+                    @else { span.muted { (owner_name(&editor.scope)) } }
                 }
             } } }
         }

@@ -82,7 +82,7 @@ async fn page(
         .chain(&inherited)
         .map(|rule| &rule.settings)
         .collect();
-    let names = editor.store.names(scope.owner(), lists).await?;
+    let names = editor.store.names(scope, lists).await?;
     let summary = |list: &Allowlist| {
         let people = [names.users(list), names.teams(list)].concat().join(", ");
         if people.is_empty() {
@@ -91,7 +91,7 @@ async fn page(
             people
         }
     };
-    let (edited, blank) = (path.find(rules)?, editor.blank(rules));
+    let (edited, blank) = (path.find(rules)?, editor.blank::<Allowlist>());
     let stored = input_of(&TagProtectionOption::of(edited.unwrap_or(&blank), &names));
     let filled = Filled {
         input: &input.unwrap_or(stored),

@@ -3,7 +3,9 @@
 mod pages;
 mod pushes;
 mod rules;
+mod rulesets;
 mod statuses;
+mod upgrade;
 
 use std::sync::{Arc, OnceLock};
 

@@ -205,7 +205,7 @@ async fn rules_are_copied_from_a_template_and_purged() {
         .await;
     let repositories = &protection.state.forge.repositories;
     repositories.delete(&template).await.unwrap();
-    for (table, left) in [("protection_rules", 2), ("commit_statuses", 0)] {
+    for (table, left) in [("rulesets", 2), ("commit_statuses", 0)] {
         let count = sql!(format!("SELECT count(*) FROM {table}"));
         assert_eq!(forge.forge.db.fetch_one::<u64>(count).await, Ok(left));
     }

@@ -36,7 +36,7 @@ async fn visible_rules(cx: &Context, repo: &Repo) -> Result<Vec<BranchRule>> {
             .all_branch_rules(repo)
             .await?
             .into_iter()
-            .filter(|it| it.ruleset.is_none())
+            .filter(|it| !it.is_ruleset())
             .collect()),
         false => Ok(Vec::new()),
     }

@@ -35,7 +35,7 @@ async fn topics(cx: Context, repo: Repo<Read, AnyUnit>, paging: Paging) -> Resul
 async fn replace_topics(cx: Context, repo: Repo<Maintain>, Body(body): Body<Topics>) -> Result {
     let repositories = &cx.state.forge.repositories;
     let topics = TopicSet::new(body.names.iter().map(String::as_str))?;
-    repositories.set_topics(&repo, &topics).await?;
+    repositories.set_topics(&cx.viewer, &repo, &topics).await?;
     Ok(ok(&Topics {
         names: repositories.topics(repo.key).await?,
     }))
