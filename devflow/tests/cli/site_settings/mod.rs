@@ -154,13 +154,19 @@ async fn a_scheduled_backup_brings_one_repository_back_without_its_grants() {
         json!([true, true, false, false])
     );
 
+    let undefined = site.send("DELETE /api/v3/orgs/acme/properties/schema/gone");
+    assert_eq!(undefined.await.status, 204);
     let restore = "admin restore --config @/site.toml --data @/data --repository";
     let report = site.sandbox.run(&format!("{restore} Acme/App"));
     let left_out = report.split_once("left out:").unwrap().1;
     assert!(
-        ["collaborators: 1", "webhooks: 1"]
-            .iter()
-            .all(|it| left_out.contains(it)),
+        [
+            "collaborators: 1",
+            "webhooks: 1",
+            "custom property gone=soon"
+        ]
+        .iter()
+        .all(|it| left_out.contains(it)),
         "{report}"
     );
     for (arguments, error) in [

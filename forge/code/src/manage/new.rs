@@ -94,7 +94,7 @@ async fn create_from(
             gitignores: &form.gitignores,
             license: &form.license,
         };
-        return create(state, committer, namespace, new, files).await;
+        return create(state, committer, namespace, new, files, None).await;
     }
     if form.readme || form.sha256 || !form.gitignores.is_empty() || !form.license.is_empty() {
         let message = "a template decides the files and the hash function; \

@@ -36,7 +36,7 @@ async fn create(
         .filter(|_| !label_set.is_empty());
     let known = labels.iter().flat_map(|it| it.presets()).chain([""]);
     require_one_of("issue_labels", label_set, &known.collect::<Vec<_>>())?;
-    let mut repo = manage::create(state, committer, namespace, new, files).await?;
+    let mut repo = manage::create(state, committer, namespace, new, files, None).await?;
     if let Some(labels) = labels {
         let added = labels.add_preset(label_set, &repo).await;
         repo = manage::remove_on_error(state, repo, added).await?;

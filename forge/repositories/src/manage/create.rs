@@ -1,6 +1,9 @@
 //! Creating a repository with its first commit.
 
+use std::slice::from_ref;
+
 use domain::permissions::{Reason, authorize_namespace, privileged_user};
+use domain::properties::Assignment;
 use domain::repositories::{NewRepository, RepositoryVisibility};
 use domain::{Namespace, Repository, Unit, Viewer};
 use frontend_core::api::ApiError;
@@ -62,7 +65,7 @@ impl InitialFiles<'_> {
     }
 }
 
-/// Creates a repository in a namespace that was loaded for the committer.
+/// Creates a repository in a namespace that was loaded for the committer. Its custom properties hold from the start.
 #[boxed::future]
 pub async fn create(
     state: &AppState,
@@ -70,6 +73,7 @@ pub async fn create(
     namespace: Namespace,
     new: NewRepository<'_>,
     files: InitialFiles<'_>,
+    properties: Option<&Assignment>,
 ) -> Result<Repository, FieldError> {
     authorize_owner(committer, &namespace)?;
     authorize_visibility(&committer.viewer, new.visibility)?;
@@ -78,17 +82,31 @@ pub async fn create(
     let edits = files.render(&new, holder.unwrap_or(&owner.name), &day(now(state))[..4])?;
     let commit = initial_commit(state, committer)?;
     let repositories = &state.forge.repositories;
-    if edits.is_empty() {
+    if edits.is_empty() && properties.is_none_or(Assignment::is_empty) {
         return Ok(repositories.create(namespace, new).await?);
     }
     let repository = repositories.begin_initializing(namespace, new).await?;
-    let writer = committer.writer(state, repository.clone(), Unit::Code);
-    let write = writer.write(move |context| {
-        commit.create(context, |tree| {
-            Ok(edit_files(context.draft, tree, edits.clone())?)
-        })
-    });
-    let written = write.await.map(drop).map_err(ApiError::from);
+    let fill = async {
+        // Rulesets select by the values, and must see the first commit.
+        if let Some(values) = properties {
+            state
+                .forge
+                .properties
+                .assign(values, from_ref(&repository))
+                .await?;
+        }
+        if !edits.is_empty() {
+            let writer = committer.writer(state, repository.clone(), Unit::Code);
+            let write = writer.write(move |context| {
+                commit.create(context, |tree| {
+                    Ok(edit_files(context.draft, tree, edits.clone())?)
+                })
+            });
+            write.await?;
+        }
+        Ok::<_, ApiError>(())
+    };
+    let written = fill.await;
     publish(state, &repository, written).await?;
     let Some(license) = licenses::find(files.license) else {
         return Ok(repository);

@@ -55,6 +55,9 @@ pub enum RestoreError {
     /// A file could not be stored.
     #[error(transparent)]
     Blob(#[from] platform_blobs::BlobError),
+    /// A custom property could not be set.
+    #[error(transparent)]
+    Property(#[from] domain::properties::PropertyError),
     /// The live database failed.
     #[error(transparent)]
     Db(#[from] platform_db::DbError),

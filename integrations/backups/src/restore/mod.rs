@@ -6,6 +6,7 @@
 mod error;
 mod files;
 mod ids;
+mod properties;
 mod rows;
 mod snapshot;
 mod tables;
@@ -252,6 +253,9 @@ impl Source {
         }
         .copy(&mut self.snapshot, old_key)
         .await?;
+        let lost = properties::restore(forge, &self.snapshot, target).await?;
+        let mut left_out = self.snapshot.left_out(old_key);
+        left_out.extend(lost.iter().map(|it| (format!("custom property {it}"), 1)));
         publish(forge, target, &self.row, backup.id()).await?;
         Ok(Restored {
             name: target.full_name(),
@@ -268,7 +272,7 @@ impl Source {
                     counts["release_assets"] + counts["issue_attachments"],
                 ),
             ],
-            left_out: self.snapshot.left_out(old_key),
+            left_out,
             bytes_read: backup.bytes_read(),
         })
     }

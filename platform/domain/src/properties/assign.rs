@@ -13,7 +13,6 @@ use crate::permissions::{Audience, authorize_organization};
 use crate::properties::{
     Definition, EditableBy, Problem, Properties, PropertyError, PropertyValue,
 };
-use crate::repositories::is_unmoved;
 use crate::tokens::Level;
 use crate::{Access, AccountId, Namespace, Organizations, Repository, Viewer};
 
@@ -113,7 +112,8 @@ impl Properties {
         Ok(Assignment { owner, entries })
     }
 
-    /// Stores the values for all of the repositories or none. Their other values stay.
+    /// Stores the values for all of the repositories or none. Their other values stay. A repository may still be
+    /// hidden, so that rulesets select it from its first commit.
     #[boxed::future]
     pub async fn assign(
         &self,
@@ -140,9 +140,11 @@ impl Properties {
             .build()
             .guarded(Guard::Rows(entries.len() as u64));
         change.guard(unchanged, PropertyError::Changed);
+        let is_unmoved = "SELECT id FROM repositories WHERE id = $1 AND owner_id = $2 \
+             AND state IN ('active', 'importing')";
         for repository in repositories {
             change.require(
-                is_unmoved(repository),
+                sql!(is_unmoved, repository.key, owner),
                 PropertyError::NotFound("repository"),
             );
         }
@@ -153,6 +155,11 @@ impl Properties {
 }
 
 impl Assignment {
+    /// Returns whether it names no property.
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
     fn statements(&self, repositories: &[Repository]) -> Vec<Statement> {
         let delete = "DELETE FROM repository_properties WHERE owner_id = $1";
         let delete = SqlBuilder::new(sql!(delete, self.owner))

@@ -95,6 +95,7 @@ pub(super) async fn create(cx: &Context, input: Input<'_>) -> Result<Record> {
         owner,
         new_repository(input),
         InitialFiles::default(),
+        None,
     );
     let created = created.await.map_err(ApiError::from)?;
     let completed = complete(cx, &created, website, team.as_deref()).await;

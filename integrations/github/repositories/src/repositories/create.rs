@@ -1,7 +1,5 @@
 //! Creating repositories: empty, from a template, or as a fork.
 
-use std::slice::from_ref;
-
 use axum::http::StatusCode;
 use domain::properties::Editor;
 use domain::repositories::{
@@ -78,11 +76,11 @@ async fn create(cx: &Context, committer: &Committer, owner: Namespace, body: &Se
     let (properties, editor) = (&state.forge.properties, Editor::of(&cx.viewer, &owner));
     let values = Vec::from_iter(body.custom_properties.clone());
     let assignment = properties.prepare(owner.owner.id, editor, values).await?;
-    let mut repo = frontend_repositories::create(state, committer, owner, new, files)
-        .await
-        .map_err(refusal)?;
+    let mut repo =
+        frontend_repositories::create(state, committer, owner, new, files, Some(&assignment))
+            .await
+            .map_err(refusal)?;
     let configure = async {
-        properties.assign(&assignment, from_ref(&repo)).await?;
         if rest.website.is_some() || !rest.merge_options.is_empty() {
             repo = edit(state, &cx.viewer, &repo, rest).await?;
         }

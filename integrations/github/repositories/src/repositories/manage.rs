@@ -24,6 +24,18 @@ async fn show(cx: Context, repo: Repo<Read, AnyUnit>) -> Result {
 
 async fn edit(cx: Context, repo: Repo<Maintain>, Patch(body, nulls): Patch<Settings>) -> Result {
     let mut edit = body.to_edit(repo.visibility)?;
+    // Clients send back the model that they have read, so unchanged values pass.
+    if !body.custom_properties.is_empty() {
+        let stored = cx.state.forge.properties.values(repo.key).await?;
+        if body
+            .custom_properties
+            .iter()
+            .any(|(name, value)| stored.get(name) != value.as_ref())
+        {
+            let message = "set them with PATCH /repos/{owner}/{repo}/properties/values";
+            return Err(Error::invalid("Repository", "custom_properties", message));
+        }
+    }
     edit.description = edit
         .description
         .or(nulls.contains("description").then_some(""));

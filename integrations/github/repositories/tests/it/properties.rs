@@ -73,6 +73,8 @@ alice PATCH $app {"properties":[{"property_name":"stack","value":"go\nrust"}]} =
 alice PATCH $app {"properties":[{"property_name":"tier","values":"low"}]} => 422; body has unknown field
 alice PATCH $app {"properties":[{"property_name":"pci"},{"property_name":"PCI"}]} => 422; body has named twice
 alice PATCH $all {"repository_names":["app","project"],"properties":[]} => 422; body has no repository
+alice PATCH /repos/acme/app {"description":"New","custom_properties":{"tier":"high"}} => 422; body has properties/values
+alice PATCH /repos/acme/app {"description":"New","custom_properties":{"tier":"low","stack":["rust","go"]}} => 200; /description = New
 alice PATCH $all {"properties":[]} => 422; body has 1 to 30
 alice POST /user/repos {"name":"own","custom_properties":{"tier":"low"}} => 422; body has has not defined it
 "#;
