@@ -20,6 +20,7 @@ mod oauth;
 mod packages;
 mod paging;
 pub mod registries;
+mod rules;
 mod shared;
 mod source;
 
@@ -29,4 +30,5 @@ pub use error::SourceError;
 pub use oauth::Application;
 pub use packages::{ImageReader, Package, PackageFile, Packages};
 pub use paging::{Cursor, Page};
+pub use rules::RuleKind;
 pub use source::{Listing, Post, Source};

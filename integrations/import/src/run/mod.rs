@@ -23,6 +23,7 @@ mod refs;
 mod releases;
 mod reviews;
 pub(crate) mod rows;
+mod rules;
 mod stop;
 mod tables;
 pub(crate) mod text;
@@ -142,7 +143,13 @@ impl<'a> Run<'a> {
             (_, Some(listing), Some(source)) => {
                 return Box::pin(self.import_page(source, listing)).await;
             }
-            (Stage::Code, ..) => Box::pin(self.fetch_code(false)).await?,
+            (Stage::Code, ..) => {
+                // A mirror takes no pushes, so it needs no rules.
+                if let Some(source) = source.filter(|_| self.import.plan.options.mirror.is_none()) {
+                    Box::pin(self.note_rules(source)).await?;
+                }
+                Box::pin(self.fetch_code(false)).await?;
+            }
             (Stage::PullRefs, ..) => Box::pin(self.fetch_pull_refs()).await?,
             (Stage::Wiki, ..) => Box::pin(self.fetch_wiki()).await?,
             (Stage::Lfs, ..) => Box::pin(self.fetch_lfs()).await?,

@@ -13,6 +13,7 @@ mod pages;
 mod plain;
 mod recovery;
 mod registries;
+mod rules;
 mod samples;
 mod update;
 
