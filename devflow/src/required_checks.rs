@@ -17,7 +17,7 @@ pub(crate) fn connect_merging(
     findings: &Findings,
 ) -> (Merger, Triggers) {
     engine.set_required_checks(ProtectedChecks(protection.clone()));
-    let triggers = Triggers::new(engine, reviews);
+    let triggers = Triggers::new(engine, reviews).with_rules(protection);
     let merger = Merger::new(reviews, protection).with_findings(findings);
     (merger.with_workflows(triggers.clone()), triggers)
 }

@@ -68,7 +68,7 @@ impl Engine {
             ("sha", run.sha.clone()),
             ("workflow", run.name.clone()),
             ("workflow_ref", definition.files[0].full_ref()),
-            ("workflow_sha", run.sha.clone()),
+            ("workflow_sha", definition.files[0].sha.clone()),
         ] {
             github.set(name, value);
         }

@@ -10,10 +10,11 @@ use runtime::Timestamp;
 use crate::concurrency::Group;
 use crate::definition::{Definition, Fault, File};
 use crate::limits::{INPUT_BYTES, PAYLOAD_BYTES, message, one_line};
+use crate::required::NAME_PREFIX;
 use crate::run::derive_id;
 use crate::{
-    Conclusion, Engine, Error, ForkApproval, JobApi, Json, Result, Run, RunChanged, RunId, Scope,
-    Status, WorkflowId, contexts,
+    CentralFile, Conclusion, Engine, Error, ForkApproval, JobApi, Json, Result, Run, RunChanged,
+    RunId, Scope, Status, WorkflowId, contexts,
 };
 
 /// A workflow that an event starts. Fields without a comment are as in [`Run`].
@@ -25,8 +26,10 @@ pub struct NewRun {
     /// When the event happened, which orders the runs of a concurrency group.
     pub time: Timestamp,
     pub path: String,
-    /// The workflow's file, which may be faulty. It is from the commit `sha`.
+    /// The workflow's file, which may be faulty. It is from the commit `sha`, unless `central` is set.
     pub content: Vec<u8>,
+    /// The place of the file of a required workflow. `path` is then its [`required_path`](crate::required_path).
+    pub central: Option<CentralFile>,
     pub event: String,
     /// `github.event`, of at most [`PAYLOAD_BYTES`] as JSON.
     pub payload: Value,
@@ -66,6 +69,14 @@ impl NewRun {
             )));
         }
         Ok(())
+    }
+
+    fn to_file(&self, repository: &Repository) -> File {
+        let (name, path, reference, sha) = match &self.central {
+            Some(it) => (it.repository.clone(), &it.path, &it.reference, &it.sha),
+            None => (repository.full_name(), &self.path, &self.git_ref, &self.sha),
+        };
+        File::new(name, path, reference, sha.clone(), &self.content)
     }
 
     fn to_row(&self, repository: &Repository, now: Timestamp) -> Run {
@@ -121,16 +132,9 @@ impl Engine {
             "run {} {} {}",
             row.workflow_id, new.event, new.occurrence
         ));
-        let file = File::new(
-            repository.full_name(),
-            &new.path,
-            &new.git_ref,
-            new.sha.clone(),
-            &new.content,
-        );
         let cause = self.origin_of(repository, new.cause).await?;
         let mut definition = Definition {
-            files: vec![file],
+            files: vec![new.to_file(repository)],
             github: contexts::fixed_github(&new, &self.account_name(new.actor_id).await?),
             api: new.api,
             inputs: new.inputs,
@@ -288,7 +292,8 @@ pub(crate) fn evaluate(
 
 pub(crate) fn take_name(run: &mut Run, workflow: &Workflow) {
     if !workflow.name.trim().is_empty() {
-        run.name = one_line(&workflow.name);
+        let prefix = if run.is_required() { NAME_PREFIX } else { "" };
+        run.name = one_line(&format!("{prefix}{}", workflow.name.trim()));
     }
 }
 

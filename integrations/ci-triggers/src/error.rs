@@ -22,6 +22,9 @@ pub enum Error {
     /// The origin of a commit could not be read.
     #[error(transparent)]
     Origin(#[from] review_pulls::PullError),
+    /// A required workflow could not be read.
+    #[error(transparent)]
+    Required(#[from] review_merge::MergeError),
     /// The database failed.
     #[error(transparent)]
     Db(#[from] DbError),
@@ -44,6 +47,7 @@ impl ToFailure for Error {
             Self::Payload(error) => error.failure(),
             Self::View(error) => error.failure(),
             Self::Origin(error) => error.failure(),
+            Self::Required(error) => error.failure(),
             Self::Db(error) => error.failure(),
         }
     }

@@ -17,6 +17,7 @@ mod ignored;
 mod index;
 mod limits;
 mod pages;
+mod required;
 mod schedule;
 mod source;
 mod start;
@@ -35,6 +36,7 @@ use frontend_core::{AppState, Module};
 use git_store::PushCheck;
 use platform_db::{Db, Schema};
 use platform_jobs::Registry;
+use review_protection::Protection;
 use review_reviews::Reviews;
 
 pub use crate::error::Error;
@@ -49,6 +51,7 @@ pub struct Triggers {
     state: Arc<AppState>,
     db: Db,
     reviews: Reviews,
+    protection: Option<Protection>,
     hint: Arc<PushHint>,
 }
 
@@ -60,8 +63,16 @@ impl Triggers {
             state: Arc::clone(&engine.state),
             db: engine.db.clone(),
             reviews: reviews.clone(),
+            protection: None,
             hint: Arc::default(),
         }
+    }
+
+    /// Makes it start the workflows that rules require.
+    #[must_use]
+    pub fn with_rules(mut self, protection: &Protection) -> Self {
+        self.protection = Some(protection.clone());
+        self
     }
 
     /// Updates `ci_workflows` from the default branch before a page lists it. An error is only logged,

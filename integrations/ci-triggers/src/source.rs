@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use ci_engine::CentralFile;
 use ci_engine::limits::one_line;
 use ci_workflow::{DIRECTORIES, Errors, MAX_FILE_BYTES, Trigger, Workflow};
 use git_id::{ObjectId, RefName};
@@ -21,6 +22,8 @@ pub(crate) struct File {
     /// Its `name`, or else its path.
     pub(crate) name: String,
     pub(crate) triggers: Result<Vec<Trigger>, Errors>,
+    /// Its place, if a rule requires it. `path` then only identifies its runs.
+    pub(crate) central: Option<CentralFile>,
 }
 
 /// The workflows of one commit, which become runs on one ref.
@@ -128,19 +131,24 @@ impl File {
                 .map(|blob| blob.data)
                 .unwrap_or_default(),
         };
+        Ok(Self::parse(path, content))
+    }
+
+    pub(crate) fn parse(path: String, content: Vec<u8>) -> Self {
         let workflow = Workflow::parse(&content);
         let name = workflow
             .as_ref()
             .ok()
             .map(|workflow| one_line(&workflow.name));
-        Ok(Self {
+        Self {
             name: name
                 .filter(|name| !name.is_empty())
                 .unwrap_or_else(|| one_line(&path)),
             triggers: workflow.map(|workflow| workflow.triggers),
             path,
             content,
-        })
+            central: None,
+        }
     }
 
     pub(crate) fn trigger(&self, event: &str) -> Option<&Trigger> {

@@ -187,6 +187,7 @@ impl Triggers {
             let new = NewRun {
                 path: file.path.clone(),
                 content: file.content.clone(),
+                central: file.central.clone(),
                 title: title.clone(),
                 ..run.clone()
             };

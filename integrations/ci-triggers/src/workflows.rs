@@ -8,7 +8,7 @@ use domain::audit::Event;
 use platform_db::{SqlBuilder, sql};
 
 use crate::Triggers;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::limits::WORKFLOWS;
 
 /// Returns the name of a workflow's file.
@@ -63,6 +63,11 @@ impl Triggers {
         is_disabled: bool,
     ) -> Result<WorkflowRow> {
         let workflow = self.workflow(repository, name).await?;
+        if is_disabled && workflow.is_required() {
+            return Err(Error::forbidden(
+                "a rule requires this workflow, so it cannot be disabled",
+            ));
+        }
         if workflow.is_disabled != is_disabled {
             let action = if is_disabled {
                 "workflow.disable"

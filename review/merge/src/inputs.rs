@@ -12,7 +12,9 @@ use frontend_core::error::error_chain;
 use git_id::ObjectId;
 use git_store::View;
 use review_findings::Gate;
-use review_protection::{BranchSettings, EffectiveRules, ExpectedCheck, Person, RequiredCheck};
+use review_protection::{
+    BranchSettings, EffectiveRules, ExpectedCheck, Person, PullViolation, RequiredCheck,
+};
 use review_pulls::{Attribution, OwnedFiles, Pull};
 use review_reviews::StandingVerdict;
 use runtime::BoxFuture;
@@ -22,7 +24,7 @@ use tracker_core::{IssueId, Reviewer, Verdict};
 
 use crate::approvals::needs_reviews;
 use crate::error::{MergeError, Result};
-use crate::{CheckSubject, Merger};
+use crate::{CheckSubject, Merger, RequiredRun};
 
 /// Loads one value for each pull request, in their order.
 type Loader<T> = for<'a> fn(&'a Inputs<'a>, &'a [&'a Pull]) -> BoxFuture<'a, Result<Vec<T>>>;
@@ -51,15 +53,17 @@ struct Cache {
     person: OnceCell<Person>,
     lacks_key: OnceCell<bool>,
     approvers: Mutex<HashMap<Approvers, Option<u64>>>,
+    team_names: OnceCell<HashMap<TeamId, String>>,
     statuses: Loaded<Vec<Status>>,
     expected_checks: Loaded<Vec<ExpectedCheck>>,
+    required_runs: Loaded<Vec<RequiredRun>>,
     blockers: Loaded<u64>,
     opinions: Loaded<Opinions>,
     last_pushers: Loaded<Attribution>,
     contributors: Loaded<Option<Attribution>>,
     code_owners: Loaded<Vec<OwnedFiles>>,
     unresolved_threads: Loaded<u64>,
-    unsigned_commits: Loaded<Option<ObjectId>>,
+    violations: Loaded<Vec<PullViolation>>,
     gates: Loaded<Gate>,
     parents: Loaded<Option<u64>>,
 }
@@ -217,6 +221,19 @@ impl<'a> Inputs<'a> {
         Ok(count)
     }
 
+    /// Returns the names of the required reviewers' teams that the viewer sees.
+    #[boxed::future]
+    pub(crate) async fn team_names(&self) -> Result<&HashMap<TeamId, String>> {
+        let mut teams = Vec::new();
+        for rules in self.rules.values() {
+            for rule in rules.iter() {
+                teams.extend(rule.required_reviewers.iter().map(RequiredReviewer::team));
+            }
+        }
+        let load = self.merger.protection.team_names(self.viewer, self.repository, &teams);
+        Ok(self.cache.team_names.get_or_try_init(|| load).await?)
+    }
+
     /// Returns the latest status of each context of the head.
     #[boxed::future]
     pub(crate) async fn statuses(&self, pull: &Pull) -> Result<Vec<Status>> {
@@ -232,6 +249,14 @@ impl<'a> Inputs<'a> {
         let load: Loader<_> = |inputs, pulls| inputs.load_expected_checks(pulls);
         self.get(pull, &self.cache.expected_checks, need, load)
             .await
+    }
+
+    /// Returns the runs of the workflows that its rules require.
+    #[boxed::future]
+    pub(crate) async fn required_runs(&self, pull: &Pull) -> Result<Vec<RequiredRun>> {
+        let need: Need = |pull, rules| pull.is_open() && !rules.required_workflows().is_empty();
+        let load: Loader<_> = |inputs, pulls| inputs.load_required_runs(pulls);
+        self.get(pull, &self.cache.required_runs, need, load).await
     }
 
     /// Counts the open issues that block it, and that the viewer's account may read.
@@ -287,14 +312,17 @@ impl<'a> Inputs<'a> {
             .await
     }
 
-    /// Returns one of its commits that has no verified signature.
+    /// Returns the rules that its commits break.
     #[boxed::future]
-    pub(crate) async fn unsigned_commit(&self, pull: &Pull) -> Result<Option<ObjectId>> {
-        let need: Need =
-            |pull, rules| pull.is_open() && rules.iter().any(|it| it.require_signed_commits);
-        let load: Loader<_> = |inputs, pulls| inputs.load_unsigned_commits(pulls);
-        self.get(pull, &self.cache.unsigned_commits, need, load)
-            .await
+    pub(crate) async fn violations(&self, pull: &Pull) -> Result<Vec<PullViolation>> {
+        let need: Need = |pull, rules| {
+            pull.is_open()
+                && rules
+                    .with_push_rulesets()
+                    .any(|it| it.ruleset.checks_commits())
+        };
+        let load: Loader<_> = |inputs, pulls| inputs.load_violations(pulls);
+        self.get(pull, &self.cache.violations, need, load).await
     }
 
     #[boxed::future]
@@ -363,6 +391,15 @@ impl<'a> Inputs<'a> {
     }
 
     #[boxed::future]
+    async fn load_required_runs(&self, pulls: &[&Pull]) -> Result<Vec<Vec<RequiredRun>>> {
+        let subjects = Vec::from_iter(pulls.iter().map(|it| CheckSubject::head(it)));
+        let workflows = Vec::from_iter(pulls.iter().map(|it| self.rules(it).required_workflows()));
+        self.merger
+            .required_runs_of(self.repository, &subjects, &workflows)
+            .await
+    }
+
+    #[boxed::future]
     async fn load_blockers(&self, pulls: &[&Pull]) -> Result<Vec<u64>> {
         let ids = Vec::from_iter(pulls.iter().map(|it| it.issue.id));
         Ok(self
@@ -424,11 +461,14 @@ impl<'a> Inputs<'a> {
     }
 
     #[boxed::future]
-    async fn load_unsigned_commits(&self, pulls: &[&Pull]) -> Result<Vec<Option<ObjectId>>> {
-        let ranges = Vec::from_iter(pulls.iter().map(|it| [it.analysis.base, it.head()]));
+    async fn load_violations(&self, pulls: &[&Pull]) -> Result<Vec<Vec<PullViolation>>> {
+        let mut ranges = Vec::new();
+        for pull in pulls {
+            ranges.push(([pull.analysis.base, pull.head()], self.rules(pull)));
+        }
         let (protection, view) = (&self.merger.protection, self.view().await?);
         Ok(protection
-            .unsigned_commits(self.viewer, view, ranges)
+            .pull_violations(self.viewer, view, &ranges)
             .await?)
     }
 }

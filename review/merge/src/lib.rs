@@ -14,6 +14,7 @@ mod api;
 mod approvals;
 mod auto;
 mod commit;
+mod commit_rules;
 pub mod conditions;
 mod content_purge;
 mod credentials;
@@ -71,7 +72,7 @@ pub use crate::overview::{Overview, ReviewDecision};
 pub use crate::rename::rename_branch;
 pub use crate::stack::Stack;
 pub use crate::state::{AutoMerge, MergeState, auto_merges, queued_condition};
-pub use crate::workflows::{CheckSubject, Workflows};
+pub use crate::workflows::{CheckSubject, RequiredRun, RunState, Workflows};
 
 /// The use cases of merging, and their module. Cheap to clone.
 #[derive(Clone, Debug)]

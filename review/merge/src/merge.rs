@@ -275,6 +275,10 @@ impl Merger {
             Box::pin(require_deferrable(viewer, candidate)).await?;
         }
         if !found.is_ready() && !is_forced {
+            if found.lacks(RequirementKind::Statuses) {
+                self.start_missing_runs(repository, pull, &candidate.rules, user.id)
+                    .await?;
+            }
             let is_hopeless =
                 found.lacks(RequirementKind::Open) || found.lacks(RequirementKind::Draft);
             if !request.when_ready || is_hopeless {

@@ -184,7 +184,7 @@ impl Merger {
         Ok(group)
     }
 
-    /// Returns whether a group's required statuses passed and no scan is awaited. Fails if a status
+    /// Returns whether a group's required statuses and workflows passed and no scan is awaited. Fails if a status
     /// failed or time is up.
     async fn has_passed(
         &self,
@@ -204,13 +204,20 @@ impl Merger {
         let checks = self
             .required_checks(repository, subject, rules, &statuses)
             .await?;
+        let mut runs = self.required_runs(repository, subject, rules).await?;
+        if let Some(run) = runs.iter().find(|run| run.status().has_failed()) {
+            return Err(MergeError::Cancelled(format!("the {}", run.describe())));
+        }
+        runs.retain(|run| !run.status().has_passed());
         let failed = checks
             .iter()
             .filter(|check| check.state.is_some_and(StatusState::has_failed));
         let failed = list(failed.map(|check| &check.pattern));
         let waiting = checks.iter().filter(|check| !check.has_passed());
         let scans = is_scanning.then_some("security scans");
-        let waiting = list(waiting.map(|check| check.pattern.as_str()).chain(scans));
+        let waiting = waiting.map(|check| check.pattern.as_str());
+        let workflows = runs.iter().map(|run| run.workflow.path.as_str());
+        let waiting = list(waiting.chain(workflows).chain(scans));
         let is_late = |built: runtime::Timestamp| {
             rules
                 .queue()

@@ -7,7 +7,7 @@ use domain::statuses::StatusState;
 use domain::{Action, Repository, Viewer};
 use review_findings::Gate;
 use review_protection::{
-    BranchRule, BranchSettings, EffectiveRules, Person, RequiredCheck, Violations,
+    BranchRule, BranchSettings, EffectiveRules, Person, RequiredCheck, Target,
 };
 use review_pulls::{Mergeability, Pull, shows_merge};
 use tracker_core::Kind;
@@ -120,8 +120,10 @@ impl Inputs<'_> {
     #[boxed::future]
     async fn evaluate(&self, pull: &Pull, purpose: Purpose) -> Result<Requirements> {
         let (viewer, repository, rules) = (self.viewer, self.repository, self.rules(pull));
-        let lacks_key =
-            rules.iter().any(|rule| rule.require_signed_commits) && self.lacks_key().await?;
+        let lacks_key = rules
+            .with_push_rulesets()
+            .any(|rule| rule.require_signed_commits)
+            && self.lacks_key().await?;
         let mut found = Requirements {
             head: pull.head(),
             items: state_items(pull),
@@ -143,10 +145,11 @@ impl Inputs<'_> {
                 false => Ok(None),
             }
         };
+        let has_rules = rules.with_push_rulesets().next().is_some();
         let person = async {
-            match rules.is_empty() {
-                true => Ok(Person::default()),
-                false => self.person().await,
+            match has_rules {
+                true => self.person().await,
+                false => Ok(Person::default()),
             }
         };
         let (blockers, statuses, person) = tokio::try_join!(blockers, statuses, person)?;
@@ -157,16 +160,17 @@ impl Inputs<'_> {
                 .push(RequirementKind::Dependencies.unmet(message));
         }
         found.items.extend(statuses);
-        let mut overrides_all = !rules.is_empty();
-        for rule in rules.iter() {
+        let mut overrides_all = has_rules;
+        for rule in rules.with_push_rulesets() {
             let items = self.rule_items(pull, rule, method, lacks_key).await?;
             found
                 .unmet_rules
                 .extend(items.iter().any(|item| !item.is_met).then(|| rule.label()));
             for mut item in items {
                 overrides_all &= item.is_met || item.kind.is_overridden(rule, &person);
-                if !item.is_met && rule.is_inherited() && item.kind != RequirementKind::Queue
-                {
+                let is_complete =
+                    [RequirementKind::Queue, RequirementKind::PushRules].contains(&item.kind);
+                if !item.is_met && rule.is_inherited() && !is_complete {
                     item.message = format!("{} The {} requires this.", item.message, rule.label());
                 }
                 if !found.items.contains(&item) {
@@ -193,6 +197,10 @@ impl Inputs<'_> {
         method: Option<MergeMethod>,
         lacks_key: bool,
     ) -> Result<Vec<Requirement>> {
+        let commits = self.commit_items(pull, rule, method, lacks_key);
+        if rule.ruleset.target == Target::Push {
+            return commits.await;
+        }
         let (rules, view) = (self.rules(pull), self.view().await?);
         let range = [pull.analysis.merge_base, pull.analysis.base, pull.head()];
         let statuses = async {
@@ -201,20 +209,11 @@ impl Inputs<'_> {
                 false => Ok(None),
             }
         };
-        let violations = async {
-            let protection = &self.merger.protection;
-            let mut found = protection
-                .violations(self.viewer, view, rule, range)
-                .await?;
-            if rule.require_signed_commits {
-                found.unsigned_commit = self.unsigned_commit(pull).await?;
-            }
-            Ok(found)
-        };
-        let (statuses, violations, reviews) =
-            tokio::try_join!(statuses, violations, self.review_items(pull, rule))?;
+        let (statuses, commits, reviews) =
+            tokio::try_join!(statuses, commits, self.review_items(pull, rule))?;
         let mut items = Vec::from_iter(statuses.into_iter().chain(reviews));
-        items.extend(commit_items(rule, &violations, method, lacks_key));
+        items.extend(self.workflow_items(pull, rule).await?);
+        items.extend(commits);
         if rule.block_on_critical_findings {
             items.push(self.findings_item(pull).await?);
         }
@@ -394,43 +393,4 @@ fn permission_item(
         None => return None,
     };
     Some(RequirementKind::Permission.unmet(message))
-}
-
-/// Returns what the rule requires of commits and files.
-fn commit_items(
-    rule: &BranchSettings,
-    violations: &Violations,
-    method: Option<MergeMethod>,
-    lacks_key: bool,
-) -> Vec<Requirement> {
-    let mut items = Vec::new();
-    let is_fast_forward = method == Some(MergeMethod::FastForward);
-    if rule.require_signed_commits {
-        let unsigned = violations
-            .unsigned_commit
-            .map(|id| format!("The commit {id} has no verified signature."));
-        let rewritten = (lacks_key && !is_fast_forward).then(|| {
-            "The server has no signing key, so only a fast-forward keeps all commits signed."
-                .to_owned()
-        });
-        items.push(RequirementKind::SignedCommits.item(
-            unsigned.or(rewritten),
-            "All commits have verified signatures.",
-        ));
-    }
-    if rule.require_linear_history {
-        let problem = match method {
-            Some(MergeMethod::Squash | MergeMethod::Rebase) => None,
-            Some(MergeMethod::FastForward) => violations
-                .merge_commit
-                .map(|id| format!("The history must be linear, and {id} is a merge commit.")),
-            _ => Some("The history must be linear; squash or rebase.".to_owned()),
-        };
-        items.push(RequirementKind::LinearHistory.item(problem, "The history stays linear."));
-    }
-    if !rule.protected_file_patterns.is_empty() {
-        let problem = naming("Protected files are changed", &violations.protected_files);
-        items.push(RequirementKind::ProtectedFiles.item(problem, "No protected file is changed."));
-    }
-    items
 }

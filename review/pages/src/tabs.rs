@@ -2,14 +2,15 @@
 
 use axum::response::Response;
 use domain::statuses::{Status, StatusState};
+use domain::{Action, Unit};
 use frontend_code_ui::{commit_list_at, status_icon, status_rows};
 use frontend_content::short_id;
-use frontend_ui::components::{EmptyState, Pager, Tone, badge};
+use frontend_ui::components::{Button, EmptyState, Pager, Tone, badge};
 use frontend_ui::error::PageError;
 use frontend_ui::form::Errors;
 use frontend_ui::icons;
 use maud::{Markup, html};
-use review_merge::CheckSubject;
+use review_merge::{CheckSubject, RequiredRun, RunState};
 use review_protection::RequiredCheck;
 
 use crate::frame::{PullPage, Tab};
@@ -71,6 +72,10 @@ pub(crate) async fn checks(page: PullPage) -> Result<Response, PageError> {
 pub(crate) struct Checks<'a> {
     statuses: &'a [Status],
     required: Vec<RequiredCheck>,
+    /// The required workflows that have no run, and so no statuses.
+    unstarted: Vec<RequiredRun>,
+    /// The button that starts them, if the viewer may.
+    start: Markup,
     details: std::collections::HashMap<String, Markup>,
 }
 
@@ -90,8 +95,18 @@ impl<'a> Checks<'a> {
             }
             false => Vec::new(),
         };
+        let mut unstarted = match page.pull.is_open() {
+            true => merger.required_runs(page.repo(), subject, &rules).await?,
+            false => Vec::new(),
+        };
+        unstarted.retain(|it| matches!(it.state, RunState::Missing | RunState::Unavailable(_)));
+        let may_start =
+            !unstarted.is_empty() && page.repo().allows(page.viewer(), Action::Write, Unit::Code);
+        let start = html! { @if may_start { (page.form("start_workflows").inline(Button::submit("Start").small())) } };
         Ok(Self {
             statuses,
+            unstarted,
+            start,
             required,
             details: Box::pin(page.check_details(statuses)).await?,
         })
@@ -115,6 +130,7 @@ impl<'a> Checks<'a> {
     /// Returns the combined state, in which a missing check is pending.
     pub(crate) fn state(&self) -> Option<StatusState> {
         let reported = self.statuses.iter().map(|status| status.state);
+        let reported = reported.chain(self.unstarted.iter().map(RequiredRun::status));
         StatusState::combine(reported.chain(self.unreported().into_iter().map(|it| it.1)))
     }
 
@@ -141,6 +157,14 @@ impl<'a> Checks<'a> {
         };
         html! {
             ul.list {
+                @for run in &self.unstarted {
+                    li.row.status-row {
+                        (status_icon(run.status()))
+                        span.grow.wrap { "The " (run.describe()) "." }
+                        @if run.state == RunState::Missing { (self.start) }
+                        (required)
+                    }
+                }
                 @for (name, state) in self.unreported() {
                     @let text = if state.has_passed() { "Skipped: no changed file matches its workflow's paths" } else { "Waiting for a status to be reported" };
                     li.row.status-row {

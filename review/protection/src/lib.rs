@@ -8,7 +8,7 @@
 //! * [`Protection::people`] loads the rights and teams of accounts, by which
 //!   [`BranchSettings::may_merge`], [`BranchSettings::counts_review`] and their like decide.
 //! * [`BranchSettings::required_checks`] compares a commit's statuses with the required ones.
-//! * [`Protection::violations`] finds unsigned commits, merge commits and changes of protected files.
+//! * [`Protection::pull_violations`] applies the rules for commits and their files to pull requests.
 
 mod api;
 mod branch;
@@ -24,7 +24,9 @@ mod pages;
 mod pattern;
 mod people;
 mod push;
+mod push_rules;
 mod rename;
+mod reviewers;
 mod rule;
 mod ruleset;
 mod scope;
@@ -53,11 +55,14 @@ pub use checks::{CheckName, ExpectedCheck, RequiredCheck};
 pub use effective::EffectiveRules;
 pub use error::ProtectionError;
 pub use evaluate::{Attempt, Evaluation, Evaluator, History, RuleResult};
-pub use inspect::Violations;
 pub use people::{Allowlist, Person};
+pub use push_rules::PullViolation;
 pub use rename::RuleMove;
+pub use reviewers::RequiredReviewer;
 pub use rule::{BranchRule, Rule, RuleId};
-pub use ruleset::{Enforcement, Ruleset, RulesetEditor, RulesetKind, RulesetSource, Target};
+pub use ruleset::{
+    Enforcement, RequiredWorkflow, Ruleset, RulesetEditor, RulesetKind, RulesetSource, Target,
+};
 pub use settings::BranchSettings;
 pub use summary::RuleSummary;
 

@@ -90,8 +90,11 @@ impl Step<'_> {
             .any(|it| it.scope == job.scope && skipped.contains(&it.job_key))
     }
 
-    /// Returns whether branch protection lists a job or one of its calls. A skipped check would pass.
+    /// Returns whether branch protection lists a job, one of its calls or its workflow. A skipped check would pass.
     fn is_required(&self, job: &Job) -> bool {
+        if self.run.is_required() {
+            return true;
+        }
         let Some(is_listed) = &self.required_checks else {
             return false;
         };

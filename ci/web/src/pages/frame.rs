@@ -202,7 +202,11 @@ impl Frame {
                 }
             }
             p { "Details" }
-            (Link::new("Workflow file", self.file_link(&attempt.run.path, None)).icon(icons::LuFileCode))
+            @if attempt.run.is_required() {
+                span.small.faint { "A rule requires this workflow, whose file is in a central repository." }
+            } @else {
+                (Link::new("Workflow file", self.file_link(&attempt.run.path, None)).icon(icons::LuFileCode))
+            }
         }
     }
 }

@@ -97,8 +97,10 @@ impl Frame {
                 (Alert::error(html! {
                     strong { "The workflow file is invalid." }
                     pre.wrap { (run.message) }
-                    a href=(self.file_link(&run.path, run.error_line)) {
-                        "Open " (file_name(&run.path)) @if let Some(line) = run.error_line { " at line " (line) }
+                    @if !run.is_required() {
+                        a href=(self.file_link(&run.path, run.error_line)) {
+                            "Open " (file_name(&run.path)) @if let Some(line) = run.error_line { " at line " (line) }
+                        }
                     }
                 }))
             } @else if !run.message.is_empty() {

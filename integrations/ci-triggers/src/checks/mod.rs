@@ -3,13 +3,15 @@
 //! Nothing is stored on the commit, because one commit can be the head of pull requests with different bases.
 
 mod expected;
+mod required;
 
 use async_trait::async_trait;
 use ci_engine::{Conclusion, Run, select_runs};
-use domain::{DbError, Repository};
+use domain::{AccountId, DbError, Repository};
 use platform_db::{SqlBuilder, sql};
-use review_merge::{CheckSubject, MergeError, Workflows};
-use review_protection::ExpectedCheck;
+use review_merge::{CheckSubject, MergeError, RequiredRun, Workflows};
+use review_protection::{ExpectedCheck, RequiredWorkflow};
+use review_pulls::Pull;
 
 use crate::Triggers;
 
@@ -21,6 +23,19 @@ impl Workflows for Triggers {
         subjects: &[CheckSubject<'_>],
     ) -> Result<Vec<Vec<ExpectedCheck>>, MergeError> {
         expected::load(self, repository, subjects).await
+    }
+
+    async fn required_runs(
+        &self,
+        repository: &Repository,
+        subjects: &[CheckSubject<'_>],
+        workflows: &[Vec<RequiredWorkflow>],
+    ) -> Result<Vec<Vec<RequiredRun>>, MergeError> {
+        required::load(self, repository, subjects, workflows).await
+    }
+
+    async fn start_required(&self, pull: &Pull, actor: AccountId) -> Result<(), MergeError> {
+        Ok(self.start_missing(pull, actor).await?)
     }
 }
 

@@ -85,7 +85,8 @@ pub(super) async fn on_change(triggers: Triggers, event: IssueChanged) -> JobRes
 }
 
 impl Triggers {
-    /// Starts the workflows of each activity type of a change. `run` describes the pull request, if any.
+    /// Starts the workflows of each activity type of a change. `run` describes the pull request, if any,
+    /// and may have an occurrence that several changes share.
     pub(super) async fn start_activities(
         &self,
         repository: &Repository,
@@ -129,7 +130,10 @@ impl Triggers {
             let subject = body.get("issue").unwrap_or(&body["pull_request"]);
             let run = NewRun {
                 event: query.event.to_owned(),
-                occurrence: format!("{} {action} {}", event.entry, activity.key),
+                occurrence: match run.occurrence.is_empty() {
+                    true => format!("{} {action} {}", event.entry, activity.key),
+                    false => run.occurrence.clone(),
+                },
                 time: event.time,
                 title: subject["title"].as_str().unwrap_or_default().to_owned(),
                 actor_id: Some(event.actor),

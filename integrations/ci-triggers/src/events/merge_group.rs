@@ -8,6 +8,7 @@ use super::{DONE, JobResult};
 use crate::Triggers;
 use crate::error::Result;
 use crate::limits::WORKFLOWS;
+use crate::required::GROUP_EVENTS;
 use crate::source::{Query, Source};
 use crate::start::EventPayload;
 
@@ -77,7 +78,10 @@ async fn start(triggers: &Triggers, event: &MergeGroupChanged) -> Result<()> {
         branch: base,
         ..Query::default()
     };
-    let files = source.select(&query).await?;
+    let branch = base.unwrap_or_default();
+    let required = Box::pin(triggers.required_files(&repository, branch, GROUP_EVENTS)).await?;
+    let mut files = source.select(&query).await?;
+    files.extend(&required);
     if !files.is_empty() {
         let context = triggers.context(&repository, actor).await?;
         let payload = EventPayload::new(context.dialect, context.merge_group(event).await?.body);
@@ -85,7 +89,7 @@ async fn start(triggers: &Triggers, event: &MergeGroupChanged) -> Result<()> {
         let occurrence = format!("{} {commit} {built}", event.head_ref);
         let run = NewRun {
             title: source.subject(),
-            base_branch: base.unwrap_or_default().to_owned(),
+            base_branch: branch.to_owned(),
             pull_number: Some(event.number),
             ..triggers.new_run(EVENT, occurrence, actor)
         };

@@ -6,6 +6,7 @@ mod merge_group;
 mod publication;
 mod pull;
 mod push;
+mod required;
 mod workflow_run;
 
 use integrations_webhooks::payload::github_actions;
@@ -35,4 +36,5 @@ pub(crate) fn register(triggers: &Triggers, registry: &mut Registry) {
     registry.subscribe(NAME, triggers.clone(), workflow_run::on_change);
     registry.subscribe(NAME, triggers.clone(), deployment::on_change);
     registry.register(triggers.clone(), pull::on_retry);
+    registry.register(triggers.clone(), required::run);
 }

@@ -48,6 +48,10 @@ pub(super) async fn on_change(
         let (query, run) = describe(TARGET, event, &pull);
         Box::pin(triggers.start_activities(repository, event, &source, query, run)).await?;
     }
+    Box::pin(super::required::on_change(
+        triggers, repository, event, &pull,
+    ))
+    .await?;
     DONE
 }
 
@@ -63,7 +67,7 @@ pub(super) async fn on_retry(triggers: Triggers, Retry { event, waits }: Retry) 
 }
 
 /// Loads a pull request as it is now, unless the change is a push that a later one has replaced.
-async fn load(
+pub(super) async fn load(
     triggers: &Triggers,
     repository: &Repository,
     event: &IssueChanged,
@@ -79,7 +83,7 @@ async fn load(
 }
 
 /// Returns whether a change has one of the types that a workflow gets by default.
-fn is_default_type(event: &IssueChanged) -> bool {
+pub(super) fn is_default_type(event: &IssueChanged) -> bool {
     matches!(
         event.change,
         Change::Opened | Change::Reopened | Change::HeadPushed { .. }
@@ -97,7 +101,11 @@ fn is_review(event: &IssueChanged) -> bool {
     event_names(event) != ["pull_request"]
 }
 
-fn describe<'a>(name: &'a str, event: &IssueChanged, pull: &'a Pull) -> (Query<'a>, NewRun) {
+pub(super) fn describe<'a>(
+    name: &'a str,
+    event: &IssueChanged,
+    pull: &'a Pull,
+) -> (Query<'a>, NewRun) {
     let query = Query {
         event: name,
         needs_listing: !is_default_type(event) && !is_review(event),
@@ -135,27 +143,16 @@ async fn start_own_code(
         return Ok(());
     }
     let (view, head) = (triggers.view(repository).await?, pull.head());
-    let mut target = (format!("refs/pull/{}/head", pull.number()), head);
-    if let Some(merge) = pull.merge {
-        target = (format!("refs/heads/{}", pull.base_branch), merge.commit);
-    } else if pull.is_open() && pull.has_base_branch && mergeability == Mergeability::Clean {
-        match test_merge(&view, event, pull).await? {
-            Some(merge) => target = merge,
-            None if waits < MERGE_REF_WAITS => {
-                let (retry, mut batch) = (
-                    Retry {
-                        event: event.clone(),
-                        waits: waits + 1,
-                    },
-                    Batch::new(),
-                );
-                retry.enqueue_after(&triggers.db, &mut batch, MERGE_REF_PAUSE)?;
-                triggers.db.execute(batch).await?;
-                return Ok(());
-            }
-            None => {}
-        }
-    }
+    let Some(target) = code_ref(&view, event, pull, waits).await? else {
+        let (event, mut batch) = (event.clone(), Batch::new());
+        let retry = Retry {
+            event,
+            waits: waits + 1,
+        };
+        retry.enqueue_after(&triggers.db, &mut batch, MERGE_REF_PAUSE)?;
+        triggers.db.execute(batch).await?;
+        return Ok(());
+    };
     let source = Source::read(&view, &target.0, target.1).await?;
     let Some(source) = source.filter(|source| !source.files.is_empty()) else {
         return Ok(());
@@ -174,6 +171,31 @@ async fn start_own_code(
         Box::pin(triggers.start_activities(repository, event, &source, query, run)).await?;
     }
     Ok(())
+}
+
+/// Returns the ref and the commit on which a pull request's code runs, or `None` to wait for its test merge.
+pub(super) async fn code_ref(
+    view: &Arc<View>,
+    event: &IssueChanged,
+    pull: &Pull,
+    waits: u32,
+) -> Result<Option<(String, ObjectId)>> {
+    if let Some(merge) = pull.merge {
+        return Ok(Some((
+            format!("refs/heads/{}", pull.base_branch),
+            merge.commit,
+        )));
+    }
+    if pull.is_open() && pull.has_base_branch && pull.analysis.mergeability == Mergeability::Clean {
+        let merge = test_merge(view, event, pull).await?;
+        if merge.is_some() || waits < MERGE_REF_WAITS {
+            return Ok(merge);
+        }
+    }
+    Ok(Some((
+        format!("refs/pull/{}/head", pull.number()),
+        pull.head(),
+    )))
 }
 
 /// Returns the merge ref and its commit, if that merges the head. Its base may lag, unless the change
@@ -202,7 +224,7 @@ async fn test_merge(
 
 /// Returns whether the runs of a pull request's code are restricted like a fork's, and whether they wait
 /// for approval. Both hold if an outside maintainer pushed either side of the test merge.
-async fn restrictions(
+pub(super) async fn restrictions(
     triggers: &Triggers,
     repository: &Repository,
     pull: &Pull,

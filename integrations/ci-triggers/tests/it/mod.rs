@@ -26,6 +26,7 @@ mod others;
 mod pulls;
 mod push;
 mod required_checks;
+mod required_workflows;
 mod schedule;
 mod updates;
 
@@ -81,7 +82,7 @@ fn modules(engine: &Engine) -> Vec<Box<dyn Module>> {
         &registry,
         HttpClient::new(&OutboundConfig::default()).unwrap(),
     );
-    let triggers = Triggers::new(engine, &reviews);
+    let triggers = Triggers::new(engine, &reviews).with_rules(&protection);
     let merger = Merger::new(&reviews, &protection).with_workflows(triggers.clone());
     vec![
         Box::new(engine.clone()),
@@ -95,6 +96,7 @@ fn modules(engine: &Engine) -> Vec<Box<dyn Module>> {
         Box::new(tracker_pages::IssuePagesModule::new(&tracker)),
         Box::new(tracker),
         Box::new(protection.clone()),
+        Box::new(required_workflows::RulesetRoutes),
         Box::new(reviews.pulls.clone()),
         Box::new(reviews.clone()),
         Box::new(review_pages::PullPagesModule::new(&merger)),

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use frontend_content::short_id;
 use git_id::ObjectId;
 use git_pack::{Kind, Objects, ReadError};
 use git_serve::RefCommand;
@@ -12,13 +11,14 @@ use git_store::{CheckError, PushOrigin};
 use tokio::sync::OnceCell;
 
 use super::{Evaluation, Evaluator, RuleResult};
-use crate::inspect::{Inspection, Range};
+use crate::inspect::match_files;
+use crate::push_rules::Findings;
 use crate::ruleset::RulesetRule;
-use crate::{
-    BranchSettings, ProtectionError, Ruleset, RulesetKind, RulesetSource, Target, Violations,
-};
+use crate::{BranchSettings, Ruleset, RulesetKind, RulesetSource, Target};
 
 const NO_PUSH: &str = "does not allow you to push to this branch; \
+     push to another branch and open a pull request";
+const NO_WORKFLOWS: &str = "requires workflows, which run only for pull requests; \
      push to another branch and open a pull request";
 const NO_FORCE: &str = "does not allow you to force-push; \
      add commits on top of the branch instead of rewriting it";
@@ -44,29 +44,35 @@ pub(super) struct Contents {
     is_forced: bool,
     /// Whether files change, and only unprotected ones.
     pub(super) is_unprotected: bool,
-    has_too_many_commits: bool,
-    violations: Violations,
+    /// The first few protected files that change.
+    protected_files: Vec<String>,
 }
 
 /// One ruleset and one update.
 pub(crate) struct Check<'a> {
     pub(crate) evaluator: &'a Evaluator<'a>,
+    /// All rulesets that are evaluated for the update.
+    pub(crate) rulesets: &'a [Arc<Ruleset>],
     pub(crate) ruleset: &'a Arc<Ruleset>,
     pub(crate) update: &'a RefCommand,
     contents: OnceCell<Contents>,
+    pub(crate) findings: OnceCell<Arc<Findings>>,
 }
 
 impl<'a> Check<'a> {
     pub(super) fn new(
         evaluator: &'a Evaluator<'a>,
+        rulesets: &'a [Arc<Ruleset>],
         ruleset: &'a Arc<Ruleset>,
         update: &'a RefCommand,
     ) -> Self {
         Self {
             evaluator,
+            rulesets,
             ruleset,
             update,
             contents: OnceCell::new(),
+            findings: OnceCell::new(),
         }
     }
 }
@@ -122,6 +128,10 @@ impl Check<'_> {
                 let applies = !is_new || self.ruleset.kind == RulesetKind::BranchRule;
                 (applies && !is_merge).then(|| Violation::new("pull_request", NO_PUSH))
             }
+            RulesetRule::Workflows(it) => {
+                let is_exempt = is_merge || (is_new && it.do_not_enforce_on_create);
+                (!is_exempt).then(|| Violation::new("statuses", NO_WORKFLOWS))
+            }
             RulesetRule::NonFastForward => {
                 let is_forced = !is_new && self.contents().await?.is_forced;
                 is_forced.then(|| Violation::new("force_push", NO_FORCE))
@@ -138,8 +148,9 @@ impl Check<'_> {
                 );
                 (!names.is_empty()).then(|| Violation::new("statuses", reason))
             }
-            RulesetRule::RequiredSignatures => self.contents().await?.unsigned_commit(),
-            RulesetRule::RequiredLinearHistory => self.contents().await?.merge_commit(),
+            RulesetRule::RequiredSignatures
+            | RulesetRule::RequiredLinearHistory
+            | RulesetRule::Push(_) => self.push_violation(rule).await?,
             RulesetRule::ProtectedFiles => self.contents().await?.protected_files(),
             // The last two were expanded.
             RulesetRule::Deletion
@@ -193,23 +204,7 @@ impl Check<'_> {
         let read = tokio::task::spawn_blocking(move || {
             read_contents(&objects, &settings, &update, &known)
         });
-        let Some((is_forced, inspection)) = read.await?? else {
-            return Ok(Contents::default());
-        };
-        let mut contents = Contents {
-            is_forced,
-            is_unprotected: inspection.is_unprotected,
-            has_too_many_commits: false,
-            violations: inspection.violations.clone(),
-        };
-        match inspection
-            .finish(evaluator.state, evaluator.attempt.actor)
-            .await
-        {
-            Err(ProtectionError::TooManyCommits) => contents.has_too_many_commits = true,
-            violations => contents.violations = violations?,
-        }
-        Ok(contents)
+        Ok(read.await??)
     }
 }
 
@@ -217,14 +212,13 @@ fn peel(objects: &Objects, id: ObjectId) -> Result<ObjectId, ReadError> {
     Ok(objects.peel(&id)?.unwrap_or(id))
 }
 
-/// Returns whether an update rewrites history, and what it adds to the history of `known`; `None` for a tag of a blob or
-/// tree. This blocks.
+/// Returns whether an update rewrites history, and which files it changes. A tag of a blob or tree has no contents. This blocks.
 fn read_contents(
     objects: &Objects,
     settings: &BranchSettings,
     update: &RefCommand,
     known: &[ObjectId],
-) -> Result<Option<(bool, Inspection)>, ReadError> {
+) -> Result<Contents, ReadError> {
     let (old, new, cancel) = (
         update.old,
         peel(objects, update.new)?,
@@ -235,7 +229,7 @@ fn read_contents(
             .header(&new)?
             .is_some_and(|it| it.kind != Kind::Commit)
     {
-        return Ok(None);
+        return Ok(Contents::default());
     }
     // A client may name an old value that the ref never had.
     let mut known = Vec::from_iter(known.iter().filter_map(|id| peel(objects, *id).ok()));
@@ -247,45 +241,17 @@ fn read_contents(
     let is_forced = !old.is_null() && !bases.contains(&old);
     let start = if old.is_null() { &bases } else { &known };
     let start = start.first().copied();
-    let inspection = Inspection::read(objects, settings, Range { known, start, new }, &cancel)?;
-    Ok(Some((is_forced, inspection)))
+    let (protected_files, is_unprotected) = match_files(objects, settings, start, new, &cancel)?;
+    Ok(Contents {
+        is_forced,
+        is_unprotected,
+        protected_files,
+    })
 }
 
 impl Contents {
-    fn too_many_commits(&self) -> Option<Violation> {
-        let reason = || {
-            format!(
-                "checks every commit, and {}",
-                ProtectionError::TooManyCommits
-            )
-        };
-        self.has_too_many_commits
-            .then(|| Violation::new("commit_limit", reason()))
-    }
-
-    fn unsigned_commit(&self) -> Option<Violation> {
-        self.too_many_commits().or_else(|| {
-            let reason = format!(
-                "requires signed commits, and {} has no verified signature; sign it with a key of the \
-                 account that has the committer's address",
-                short_id(self.violations.unsigned_commit.as_ref()?)
-            );
-            Some(Violation::new("signed_commits", reason))
-        })
-    }
-
-    fn merge_commit(&self) -> Option<Violation> {
-        self.too_many_commits().or_else(|| {
-            let reason = format!(
-                "requires a linear history, and {} is a merge commit; rebase instead of merging",
-                short_id(self.violations.merge_commit.as_ref()?)
-            );
-            Some(Violation::new("linear_history", reason))
-        })
-    }
-
     fn protected_files(&self) -> Option<Violation> {
-        let files = self.violations.protected_files.join(", ");
+        let files = self.protected_files.join(", ");
         let reason = format!(
             "protects {files}; leave that unchanged, or ask an administrator to merge the change"
         );

@@ -21,7 +21,7 @@ impl Check<'_> {
         if self.is_allowed(rule, person) {
             return Ok(Some("allowlist"));
         }
-        if ruleset.target != Target::Branch {
+        if ruleset.target == Target::Tag {
             return Ok(None);
         }
         let is_about_pushing = matches!(
@@ -30,12 +30,15 @@ impl Check<'_> {
                 | RulesetRule::Update
                 | RulesetRule::PullRequest(_)
                 | RulesetRule::MergeQueue(_)
+                | RulesetRule::Workflows(_)
                 | RulesetRule::RequiredStatusChecks(_)
         );
         let is_about_files = matches!(rule, RulesetRule::ProtectedFiles);
         let is_about_commits = matches!(
             rule,
-            RulesetRule::RequiredSignatures | RulesetRule::RequiredLinearHistory
+            RulesetRule::RequiredSignatures
+                | RulesetRule::RequiredLinearHistory
+                | RulesetRule::Push(_)
         );
         // No pull request could create the first branches.
         if (is_about_pushing || is_about_files)

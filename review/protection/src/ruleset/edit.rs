@@ -100,9 +100,16 @@ impl Editor {
         let bypass = self
             .resolve_actors(&document["bypass_actors"], &present.bypass)
             .await?;
+        let stored = present.required_workflows();
+        let reviewers = present.settings.required_reviewers.clone();
         let mut draft = present.define(document, bypass)?;
+        self.check_reviewers(&draft.settings.required_reviewers, &reviewers)
+            .await?;
         draft.conditions.validate(draft.source)?;
         draft.settings.normalize()?;
+        draft
+            .check_workflows(&self.store.repositories, &stored)
+            .await?;
         Ok(draft)
     }
 

@@ -7,6 +7,7 @@ mod bypass;
 mod conditions;
 mod edit;
 mod rules;
+mod workflows;
 
 use domain::{AccountId, RepositoryKey};
 use git_id::RefName;
@@ -21,6 +22,7 @@ use self::conditions::Conditions;
 pub(crate) use self::conditions::DEFAULT_BRANCH;
 pub use self::edit::RulesetEditor;
 pub(crate) use self::rules::RulesetRule;
+pub use self::workflows::RequiredWorkflow;
 use crate::selection::Selection;
 use crate::{BranchSettings, ProtectionError, RuleId};
 

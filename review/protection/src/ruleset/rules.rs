@@ -1,9 +1,13 @@
 //! The types of rules, their parameters, and the settings that merges derive from them.
 
+use std::sync::Arc;
+
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::workflows::Workflows;
 use super::{Bypass, RulesetKind, Target, read};
+use crate::push_rules::PushRule;
 use crate::{Allowlist, BranchSettings, ProtectionError};
 
 pub(super) const BRANCH_PROTECTION: &str = "branch_protection";
@@ -21,6 +25,9 @@ pub(crate) enum RulesetRule {
     PullRequest(PullRequest),
     RequiredStatusChecks(Checks),
     MergeQueue(Queue),
+    Workflows(Workflows),
+    /// A push rule that has parameters.
+    Push(Arc<PushRule>),
     /// The protected files of a branch rule. No document has it.
     ProtectedFiles,
     /// All settings of a branch rule. It [expands](Self::expand) to other rules.
@@ -38,6 +45,7 @@ pub(crate) struct PullRequest {
     required_approving_review_count: u32,
     required_review_thread_resolution: bool,
     allowed_merge_methods: Vec<String>,
+    required_reviewers: Vec<crate::RequiredReviewer>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -126,6 +134,7 @@ impl RulesetRule {
                 }
                 Self::RequiredStatusChecks(given)
             }
+            "workflows" => Self::Workflows(Workflows::parse(parameters)?),
             "merge_queue" => Self::MergeQueue(read("rules", parameters)?),
             // Their lists hold ids, which only the editors of branch and tag rules check.
             BRANCH_PROTECTION if kind == RulesetKind::BranchRule => {
@@ -134,7 +143,10 @@ impl RulesetRule {
             TAG_PROTECTION if kind == RulesetKind::TagRule => {
                 Self::TagProtection(Allowlist::deserialize(parameters).map_err(unreadable)?)
             }
-            name => return Err(invalid(format!("this server cannot enforce `{name:.100}`"))),
+            name => match PushRule::parse(name, parameters)? {
+                Some(rule) => Self::Push(rule),
+                None => return Err(invalid(format!("this server cannot enforce `{name:.100}`"))),
+            },
         })
     }
 
@@ -150,6 +162,8 @@ impl RulesetRule {
             Self::PullRequest(_) => "pull_request",
             Self::RequiredStatusChecks(_) => "required_status_checks",
             Self::MergeQueue(_) => "merge_queue",
+            Self::Workflows(_) => "workflows",
+            Self::Push(rule) => rule.name,
             Self::ProtectedFiles => "protected_files",
             Self::BranchProtection(_) => BRANCH_PROTECTION,
             Self::TagProtection(_) => TAG_PROTECTION,
@@ -164,13 +178,15 @@ impl RulesetRule {
             | Self::Deletion
             | Self::NonFastForward
             | Self::RequiredLinearHistory
-            | Self::RequiredSignatures
             | Self::RequiredStatusChecks(_) => &[Target::Branch, Target::Tag],
             Self::PullRequest(_)
             | Self::MergeQueue(_)
+            | Self::Workflows(_)
             | Self::ProtectedFiles
             | Self::BranchProtection(_) => &[Target::Branch],
             Self::TagProtection(_) => &[Target::Tag],
+            Self::RequiredSignatures => &[Target::Branch, Target::Tag, Target::Push],
+            Self::Push(rule) => rule.targets(),
         }
     }
 
@@ -226,20 +242,24 @@ pub(super) fn derive_settings(rules: &[RulesetRule], bypass: &Bypass) -> BranchS
                 it.required_approvals = given.required_approving_review_count;
                 it.require_resolved_threads = given.required_review_thread_resolution;
                 it.merge_methods.clone_from(&given.allowed_merge_methods);
+                it.required_reviewers.clone_from(&given.required_reviewers);
             }
             RulesetRule::RequiredStatusChecks(given) => {
                 (it.enable_push, it.enable_status_check) = (false, true);
                 it.status_check_contexts = given.contexts();
                 it.block_on_outdated_branch = given.strict_required_status_checks_policy;
             }
+            RulesetRule::Workflows(_) => it.enable_push = false,
             RulesetRule::MergeQueue(given) => {
                 (it.enable_push, it.enable_merge_queue) = (false, true);
                 it.merge_queue_method = given.merge_method.to_ascii_lowercase();
                 it.merge_queue_builds = given.max_entries_to_build;
                 it.merge_queue_timeout_minutes = given.check_response_timeout_minutes;
             }
-            RulesetRule::Creation | RulesetRule::ProtectedFiles | RulesetRule::TagProtection(_) => {
-            }
+            RulesetRule::Creation
+            | RulesetRule::Push(_)
+            | RulesetRule::ProtectedFiles
+            | RulesetRule::TagProtection(_) => {}
         }
     }
     it.enable_checked_push = it.enable_status_check && !it.enable_merge_whitelist;
