@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use domain::{AccountId, Repository};
-use review_protection::{BranchSettings, Person};
+use review_protection::{BranchSettings, Person, RequiredReviewer};
 use review_pulls::{Attribution, OwnedFiles, Pull};
 use review_reviews::StandingVerdict;
 use tracker_core::{Reviewer, Verdict};
@@ -115,6 +115,31 @@ impl Tally<'_> {
         )
     }
 
+    /// Returns the requirement of a team, one of whose files changes. `name` is the team's, if the viewer sees it.
+    fn team(&self, entry: &RequiredReviewer, name: Option<&String>, file: &str) -> Requirement {
+        let is_member = |id: AccountId| {
+            self.people
+                .get(&id)
+                .is_some_and(|it| it.teams.contains(&entry.team()))
+        };
+        let valid = self
+            .with(Verdict::Approved)
+            .filter(|it| {
+                self.counts(it.reviewer) && !self.is_outdated(it) && is_member(it.reviewer)
+            })
+            .count() as u64;
+        let required = u64::from(entry.minimum_approvals);
+        let team = name.map_or_else(
+            || "a team that is secret or does not exist here".to_owned(),
+            |name| format!("the team {name}"),
+        );
+        let tally = format!(
+            "It changes {file}, and has {valid} of {} by writers in {team}.",
+            count(required, "required approval")
+        );
+        RequirementKind::Approvals.item((valid < required).then(|| tally.clone()), &tally)
+    }
+
     fn code_owners(&self, owned: &[OwnedFiles], author: AccountId) -> Requirement {
         // An administrator takes part in the repair of a file that nobody else can approve.
         let is_by_administrator = self
@@ -159,6 +184,7 @@ pub(crate) fn needs_reviews(rule: &BranchSettings) -> bool {
         || rule.require_code_owner_approval
         || rule.require_last_push_approval
         || rule.require_resolved_threads
+        || !rule.required_reviewers.is_empty()
 }
 
 impl Inputs<'_> {
@@ -232,6 +258,8 @@ impl Inputs<'_> {
             rule.required_approvals
                 .max(rule.require_last_push_approval.into()),
         );
+        let teams = self.affected_reviewers(pull, rule).await?;
+        let needs_owners = rule.require_code_owner_approval || !teams.is_empty();
         let services = tally
             .people
             .iter()
@@ -239,7 +267,7 @@ impl Inputs<'_> {
         let services = services.map(|(id, _)| *id).collect();
         tally.exclude(BY_SERVICE_ACCOUNT, &services);
         tally.exclude(BY_INITIATOR, &initiators.accounts);
-        if initiators.has_unknown && (required > 0 || rule.require_code_owner_approval) {
+        if initiators.has_unknown && (required > 0 || needs_owners) {
             // Any one of the approvers could be that person.
             required = required.max(1) + 1;
             tally.notes.push(UNKNOWN_INITIATOR);
@@ -253,7 +281,7 @@ impl Inputs<'_> {
         let is_approved = tally.with(Verdict::Approved).next().is_some();
         if is_approved
             && !initiators.has_unknown
-            && (required > 0 || rule.require_code_owner_approval)
+            && (required > 0 || needs_owners)
             && let Some(contributors) = self.contributors(pull).await?
             && tally.discount(&contributors)
         {
@@ -269,7 +297,28 @@ impl Inputs<'_> {
             tally.notes.push(TOO_FEW_APPROVERS);
         }
         let approvals = (required > 0).then(|| tally.approvals(required));
-        Ok(approvals.into_iter().chain(last_push).collect())
+        let mut items = Vec::from_iter(approvals.into_iter().chain(last_push));
+        for (entry, file) in teams {
+            let name = self.team_names().await?.get(&entry.team());
+            items.push(tally.team(&entry, name, &file));
+        }
+        Ok(items)
+    }
+
+    /// Returns the rule's required reviewers whose files it changes, each with one of those files.
+    async fn affected_reviewers(
+        &self,
+        pull: &Pull,
+        rule: &BranchSettings,
+    ) -> Result<Vec<(RequiredReviewer, String)>> {
+        if rule.required_reviewers.is_empty() || !pull.is_open() {
+            return Ok(Vec::new());
+        }
+        let (view, range) = (self.view().await?, [pull.analysis.merge_base, pull.head()]);
+        let protection = &self.merger.protection;
+        Ok(protection
+            .affected_reviewers(view, &rule.required_reviewers, range)
+            .await?)
     }
 }
 

@@ -14,6 +14,7 @@ use git_store::View;
 use review_findings::Gate;
 use review_protection::{
     BranchSettings, EffectiveRules, ExpectedCheck, Person, PullViolation, RequiredCheck,
+    RequiredReviewer,
 };
 use review_pulls::{Attribution, OwnedFiles, Pull};
 use review_reviews::StandingVerdict;
@@ -230,7 +231,10 @@ impl<'a> Inputs<'a> {
                 teams.extend(rule.required_reviewers.iter().map(RequiredReviewer::team));
             }
         }
-        let load = self.merger.protection.team_names(self.viewer, self.repository, &teams);
+        let load = self
+            .merger
+            .protection
+            .team_names(self.viewer, self.repository, &teams);
         Ok(self.cache.team_names.get_or_try_init(|| load).await?)
     }
 

@@ -21,6 +21,9 @@ pub(crate) const LIST_ITEMS: usize = 100;
 /// The most approvals that a rule can require.
 pub(crate) const APPROVALS: u32 = 100;
 
+/// The most entries of `required_reviewers`, as on GitHub.
+pub(crate) const REQUIRED_REVIEWERS: usize = 15;
+
 /// The default of how many entries of a merge queue are tested at once.
 pub(crate) const DEFAULT_QUEUE_BUILDS: u32 = 5;
 
@@ -33,8 +36,35 @@ pub(crate) const DEFAULT_QUEUE_MINUTES: u32 = 60;
 /// The most minutes that a merge queue waits for statuses.
 pub(crate) const QUEUE_MINUTES: u32 = 24 * 60;
 
-/// The most new commits of one update whose signatures and parents are checked.
-pub(crate) const INSPECTED_COMMITS: usize = 10_000;
+/// The most characters of a push rule's pattern for messages, addresses or names.
+pub(crate) const TEXT_PATTERN_CHARS: usize = 1024;
+
+/// The most paths or extensions of a push rule.
+pub(crate) const PUSH_RULE_ITEMS: usize = 200;
+
+/// The most bytes of all paths of a push rule, compiled.
+pub(crate) const COMPILED_PATHS_BYTES: usize = 4 << 20;
+
+/// The highest limit of a file's size, in MiB.
+pub(crate) const FILE_MEBIBYTES: u64 = 2048;
+
+/// The highest limit of a path's length.
+pub(crate) const PATH_CHARS: usize = 32_767;
+
+/// The memory for compiled push rules.
+pub(crate) const CACHED_PUSH_RULE_BYTES: u64 = 32 << 20;
+
+/// The memory that one of them is charged. The `regex` crate does not report a size.
+pub(crate) const TYPICAL_PATTERN_BYTES: usize = 64 << 10;
+
+/// The most files over the limit that one commit can move.
+pub(crate) const MOVED_LARGE_FILES: usize = 10_000;
+
+/// The most signatures that are in memory at once.
+pub(crate) const SIGNATURES_PER_BATCH: usize = 500;
+
+/// The most characters of a path or text that a message repeats.
+pub(crate) const SHOWN_CHARS: usize = 200;
 
 /// The most ids in one query.
 pub(crate) const IDS_PER_QUERY: usize = 500;

@@ -5,7 +5,7 @@
 
 use regex::{Regex, RegexBuilder};
 
-use crate::limits::{COMPILED_PATTERN_BYTES, PATTERN_CHARS};
+use crate::limits::{COMPILED_PATHS_BYTES, COMPILED_PATTERN_BYTES, PATTERN_CHARS};
 
 /// A compiled pattern.
 #[derive(Clone, Debug)]
@@ -55,6 +55,20 @@ impl Pattern {
         patterns.map(compile).collect()
     }
 
+    /// Compiles a line of `.gitignore`, without its `!`. It covers what is below a matching directory.
+    pub(crate) fn gitignore(text: &str, is_case_sensitive: bool) -> Result<Self, String> {
+        let name = text.trim_matches('/');
+        check_text(name)?;
+        let is_anchored = text.trim_end_matches('/').contains('/');
+        let start = if is_anchored { "" } else { "**/" };
+        let end = if text.ends_with('/') { "/**" } else { "{,/**}" };
+        // Braces are ordinary characters there.
+        let name = name.replace("\\{", "{").replace('{', "\\{");
+        let expression = translate(&format!("{start}{name}{end}"), "[^/]")?;
+        let flags = if is_case_sensitive { "" } else { "(?i)" };
+        compile(&format!("{flags}{expression}"))
+    }
+
     pub(crate) fn matches(&self, name: &str) -> bool {
         match self {
             Self::Name(own) => name.to_lowercase() == *own,
@@ -73,10 +87,34 @@ pub(crate) fn check_text(text: &str) -> Result<(), String> {
     }
 }
 
+/// Compiles patterns for paths into one, which matches in any letter case. A pattern without wildcards, or with a slash at its
+/// end, also matches everything below a directory.
+pub(crate) fn compile_paths(patterns: &[&str]) -> Result<Regex, String> {
+    let mut expressions = Vec::new();
+    for text in patterns {
+        let glob = text.trim_start_matches("./").trim_matches('/');
+        let below = match glob {
+            "" => return Err(format!("the pattern {text:?} names no file")),
+            _ if text.ends_with('/') => "/**",
+            _ if Pattern::is_name(glob) => "{,/**}",
+            _ => "",
+        };
+        expressions.push(translate(&format!("{glob}{below}"), "[^/]")?);
+    }
+    compile_regex(
+        &format!("(?i){}", expressions.join("|")),
+        COMPILED_PATHS_BYTES,
+    )
+}
+
 fn compile(expression: &str) -> Result<Pattern, String> {
-    let mut builder = RegexBuilder::new(expression);
-    let built = builder.size_limit(COMPILED_PATTERN_BYTES).build();
-    built.map(Pattern::Regex).map_err(|error| {
+    compile_regex(expression, COMPILED_PATTERN_BYTES).map(Pattern::Regex)
+}
+
+/// Compiles a regular expression into at most `bytes`.
+pub(crate) fn compile_regex(expression: &str, bytes: usize) -> Result<Regex, String> {
+    let built = RegexBuilder::new(expression).size_limit(bytes).build();
+    built.map_err(|error| {
         let text = error.to_string();
         let cause = text.lines().last().unwrap_or_default();
         let cause = cause.trim_start_matches("error: ");
@@ -127,7 +165,18 @@ fn translate(glob: &str, one: &str) -> Result<String, String> {
 
 #[cfg(test)]
 mod tests {
-    use super::Pattern;
+    use super::{Pattern, compile_paths};
+
+    #[test]
+    fn restricted_paths_match_as_documented() {
+        let paths = compile_paths(&["a/**/*", "b/*", "*.pem", "**/.env", "/c", "**/d/"]).unwrap();
+        for path in "a/x a/x/y A/.x b/x k.PEM .env x/.env c c/x d/x x/d/y".split(' ') {
+            assert!(paths.is_match(path), "{path}");
+        }
+        for path in "a x/a/y b/x/y x/k.pem x.env cc x/c d".split(' ') {
+            assert!(!paths.is_match(path), "{path}");
+        }
+    }
 
     #[test]
     fn patterns_match_as_documented() {

@@ -142,7 +142,7 @@ impl Protection {
 
 impl RuleStore {
     /// Runs a query that ends in a column, for any number of values of that column.
-    async fn fetch_in<T: DeserializeOwned>(
+    pub(crate) async fn fetch_in<T: DeserializeOwned>(
         &self,
         query: Statement,
         values: &[impl ToValue + Sync],

@@ -30,11 +30,14 @@ macro_rules! settings {
             /// The only merge methods that a ruleset allows; empty for all.
             #[serde(skip)]
             pub merge_methods: Vec<String>,
+            /// The teams whose approval a ruleset requires for some files.
+            #[serde(skip)]
+            pub required_reviewers: Vec<crate::RequiredReviewer>,
         }
 
         impl Default for BranchSettings {
             fn default() -> Self {
-                Self { $($name: $default,)* $($list: Allowlist::default(),)* merge_methods: Vec::new() }
+                Self { $($name: $default,)* $($list: Allowlist::default(),)* merge_methods: Vec::new(), required_reviewers: Vec::new() }
             }
         }
 

@@ -1,6 +1,9 @@
 //! The people whom a ruleset does not bind.
 
+use std::collections::BTreeSet;
+
 use domain::permissions::{AccessLevel, visible_teams};
+use domain::{DbError, TeamId};
 use platform_db::{SqlBuilder, sql};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -75,6 +78,23 @@ impl Editor {
         Ok(bypass)
     }
 
+    /// Finds a team that a ruleset may name: one of the owner's that the viewer sees or that is `present`, or any for the site.
+    pub(crate) async fn find_team(
+        &self,
+        id: i64,
+        present: &BTreeSet<TeamId>,
+    ) -> Result<Option<TeamId>, DbError> {
+        let mut query = SqlBuilder::new(sql!("SELECT id FROM teams t WHERE id = $1", id));
+        if let Some(owner) = self.scope.owner() {
+            query
+                .push(sql!("AND organization_id = $1 AND (", owner.id))
+                .push(visible_teams(&self.viewer))
+                .push_in("OR id", present)
+                .push(sql!(")"));
+        }
+        self.store.db.fetch_optional(query.build()).await
+    }
+
     async fn resolve_actor(
         &self,
         actor: &Actor,
@@ -88,15 +108,7 @@ impl Editor {
             ("RepositoryRole", 5, _) => one.level = Some(AccessLevel::Admin),
             ("RepositoryRole", 4, _) => one.level = Some(AccessLevel::Write),
             ("Team", id, _) => {
-                let mut query = SqlBuilder::new(sql!("SELECT id FROM teams t WHERE id = $1", id));
-                if let Some(owner) = owner {
-                    query
-                        .push(sql!("AND organization_id = $1 AND (", owner))
-                        .push(visible_teams(&self.viewer))
-                        .push_in("OR id", &present.teams)
-                        .push(sql!(")"));
-                }
-                let team = db.fetch_optional(query.build()).await?;
+                let team = self.find_team(id, &present.teams).await?;
                 one.teams
                     .insert(team.ok_or_else(|| invalid(format!("there is no team {id}")))?);
             }

@@ -120,6 +120,7 @@ fn fits_former_table(ruleset: &Ruleset) -> bool {
         && ruleset.target != Target::Push
         && ruleset.enforcement != Enforcement::Evaluate
         && !ruleset.conditions.has_more_than_names()
+        && ruleset.settings.required_reviewers.is_empty()
         && ruleset.rules.iter().all(fits)
 }
 
