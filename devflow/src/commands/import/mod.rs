@@ -73,7 +73,7 @@ pub(crate) struct ImportArguments {
     /// Also import the source owner's packages that belong to no repository, as private ones
     #[arg(long)]
     owner_packages: bool,
-    /// Also copy a GitHub organisation's teams, grants, rules, variables and webhooks into --owner
+    /// Also copy a GitHub organisation's teams, grants, rules, properties, variables and webhooks into --owner
     #[arg(long, requires_all = ["owner", "source_token_file"])]
     organization: bool,
     /// File with lines such as `octocat,alice`: a GitHub login, and the account that gets its access

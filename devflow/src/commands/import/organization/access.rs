@@ -101,6 +101,8 @@ impl Migration {
             list(&self.forge, &all.to).await?,
             Vec::new(),
         );
+        let slug = |it: &Value| Some((it["id"].as_i64()?, text(it, "slug").to_owned()));
+        self.team_slugs = waiting.iter().filter_map(slug).collect();
         // A team of this name has the owners here.
         waiting.retain(|it| {
             !text(it, "slug").eq_ignore_ascii_case("owners")

@@ -3,7 +3,10 @@
 //! A run adds what is missing and changes nothing that exists, so it can be repeated when more accounts are mapped.
 
 mod access;
-mod rules;
+mod parts;
+mod properties;
+mod protection;
+mod rulesets;
 mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,6 +55,8 @@ pub(super) struct Migration {
     accounts: BTreeMap<String, String>,
     /// The teams here, by their slugs at the source.
     teams: BTreeMap<String, Value>,
+    /// The slugs of all of the source's teams, by their ids there.
+    team_slugs: BTreeMap<i64, String>,
     added: BTreeMap<&'static str, u64>,
     notes: BTreeSet<String>,
     failures: Vec<String>,
@@ -96,6 +101,18 @@ fn request<'a>(
         }
     }
     .boxed()
+}
+
+async fn get(client: &Client, path: &str) -> anyhow::Result<Value> {
+    let body = request(client, Method::GET, path, &Value::Null).await;
+    body.with_context(|| format!("read {path}"))
+}
+
+/// Returns whether a read failed because the source's release or plan lacks the feature, or hides it from the token.
+fn is_unavailable(error: &anyhow::Error) -> bool {
+    error.downcast_ref::<RequestError>().is_some_and(|it| {
+        it.status == Some(StatusCode::NOT_FOUND) || it.to_string().starts_with("Upgrade")
+    })
 }
 
 /// Reads a whole list, which may be the one list in an object.
@@ -241,6 +258,7 @@ impl Migration {
                 to: format!("orgs/{owner}"),
             },
             teams: BTreeMap::new(),
+            team_slugs: BTreeMap::new(),
             added: BTreeMap::new(),
             notes: BTreeSet::new(),
             failures: Vec::new(),
@@ -290,13 +308,15 @@ impl Migration {
             if holder.to.starts_with("repos/") {
                 results.extend([
                     self.copy_collaborators(holder).await,
-                    self.copy_protection(holder).await,
+                    Box::pin(self.copy_protection(holder)).await,
                     self.note_environments(holder).await,
                 ]);
             }
             results.into_iter().for_each(|it| self.check(it));
         }
-        let result = self.copy_rulesets(&repositories).await;
+        let result = Box::pin(self.copy_properties(&repositories)).await;
+        self.check(result);
+        let result = Box::pin(self.copy_rulesets(&repositories)).await;
         self.check(result);
         println!("organisation: {} added", self.added.values().sum::<u64>());
         let counts = self

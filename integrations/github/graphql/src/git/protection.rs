@@ -134,7 +134,7 @@ impl RepositoryObject for RuleNode {
             "databaseId" => rule.id.0.into(),
             "pattern" => rule.pattern.as_str().into(),
             "allowsDeletions" => it.enable_deletion.into(),
-            "allowsForcePushes" => it.enable_force_push.into(),
+            "allowsForcePushes" => (it.enable_force_push && !it.enable_force_push_allowlist).into(),
             "dismissesStaleReviews" => it.drops_stale_approvals().into(),
             "isAdminEnforced" => it.block_admin_merge_override.into(),
             "requireLastPushApproval" => it.require_last_push_approval.into(),

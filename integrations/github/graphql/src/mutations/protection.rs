@@ -7,7 +7,7 @@ use domain::tokens::{Level, TokenPermission};
 use domain::{Action, Repository, Unit};
 use github_core::NodeId;
 use github_repositories::{apply_protection, requires_reviews};
-use review_protection::{BranchEditor, BranchSettings, RuleId};
+use review_protection::{Allowlist, BranchEditor, BranchSettings, RuleId};
 use serde_json::{Value as Json, json};
 
 use super::input::{find_repository, unsupported};
@@ -16,7 +16,7 @@ use crate::context::Context;
 use crate::engine::{Input, Record, Result};
 use crate::nodes::not_found;
 
-const REFUSED: &str = "blocksCreations bypassForcePushActorIds lockAllowsFetchAndMerge lockBranch requiredDeploymentEnvironments \
+const REFUSED: &str = "blocksCreations lockAllowsFetchAndMerge lockBranch requiredDeploymentEnvironments \
     requiresDeployments restrictsReviewDismissals reviewDismissalActorIds";
 
 async fn open(cx: &Context, input: Input<'_>) -> Result<(Arc<Repository>, BranchEditor)> {
@@ -129,6 +129,7 @@ pub(super) async fn save(cx: &Context, input: Input<'_>) -> Result<Record> {
     if !is_new {
         keep_unnamed(&mut editor.settings, old, input);
     }
+    set_force_pushers(cx, &repository, &mut editor, input).await?;
     let id = NodeId::BranchProtectionRule(
         repository.key,
         editor.save_rule(input.string("pattern")).await?.id.0,
@@ -137,6 +138,40 @@ pub(super) async fn save(cx: &Context, input: Input<'_>) -> Result<Record> {
         "branchProtectionRule",
         crate::git::node(cx, &repository, &id).await?,
     ))
+}
+
+/// Applies `bypassForcePushActorIds`. As on GitHub, the list counts unless `allowsForcePushes` admits everyone.
+async fn set_force_pushers(
+    cx: &Context,
+    repository: &Repository,
+    editor: &mut BranchEditor,
+    input: Input<'_>,
+) -> Result<()> {
+    let Some(ids) = input.short_list("bypassForcePushActorIds")? else {
+        return Ok(());
+    };
+    let found = people(cx, repository, Some(ids)).await?;
+    let names = |list: &str| {
+        let all = found[list].as_array().into_iter().flatten();
+        Vec::from_iter(all.filter_map(Json::as_str).map(str::to_owned))
+    };
+    let mut users = names("users");
+    users.extend(editor.app_logins(&names("apps")).await?);
+    let list = editor
+        .resolve(
+            &editor.settings.force_pushers,
+            Some(users),
+            Some(names("teams")),
+        )
+        .await?;
+    let it = &mut editor.settings;
+    let admits_all = input
+        .bool("allowsForcePushes")
+        .unwrap_or(it.enable_force_push && !it.enable_force_push_allowlist);
+    it.enable_force_push_allowlist = !admits_all && list != Allowlist::default();
+    it.enable_force_push = admits_all || it.enable_force_push_allowlist;
+    it.force_pushers = list;
+    Ok(())
 }
 
 #[boxed::future]
