@@ -47,6 +47,8 @@ text_enum! {
         LinearHistory = "linear_history",
         /// No protected file changes.
         ProtectedFiles = "protected_files",
+        /// The commits and their files satisfy the push rules.
+        PushRules = "push_rules",
         /// Merges go through the merge queue.
         Queue = "queue",
     }

@@ -175,7 +175,7 @@ impl Overview<'_> {
         if let Some((_, stage, message)) = known.into_iter().find(|it| it.0) {
             return Ok(Some((stage, message.to_owned())));
         }
-        if !rules.is_empty() || flags.has_blockers {
+        if rules.with_push_rulesets().next().is_some() || flags.has_blockers {
             let found = self.requirements(pull).await?;
             let unmet = found
                 .unmet()

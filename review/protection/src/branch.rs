@@ -230,5 +230,8 @@ impl BranchEditor {
 
 fn matching(rules: &Rules, branch: &str) -> EffectiveRules {
     let all = rules.branches.iter();
-    EffectiveRules(all.filter(|it| it.covers(branch, None)).cloned().collect())
+    EffectiveRules(
+        all.filter(|it| it.covers(branch, None)).cloned().collect(),
+        Vec::new(),
+    )
 }

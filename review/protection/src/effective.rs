@@ -9,7 +9,11 @@ use crate::{BranchRule, BranchSettings, RequiredCheck};
 /// Every active ruleset that matches, of the site, the organisation and the repository in this order. Each
 /// must be satisfied on its own, so none can weaken another.
 #[derive(Clone, Debug, Default)]
-pub struct EffectiveRules(pub(crate) Vec<BranchRule>);
+pub struct EffectiveRules(
+    pub(crate) Vec<BranchRule>,
+    /// The active push rulesets. They do not make a branch protected.
+    pub(crate) Vec<BranchRule>,
+);
 
 impl Deref for EffectiveRules {
     type Target = [BranchRule];
@@ -21,11 +25,16 @@ impl Deref for EffectiveRules {
 
 impl From<BranchRule> for EffectiveRules {
     fn from(rule: BranchRule) -> Self {
-        Self(vec![rule])
+        Self(vec![rule], Vec::new())
     }
 }
 
 impl EffectiveRules {
+    /// Returns the rules, and then the repository's active push rulesets.
+    pub fn with_push_rulesets(&self) -> impl Iterator<Item = &BranchRule> {
+        self.0.iter().chain(&self.1)
+    }
+
     /// Returns the rule that stands for all where an API has room for one name: the repository's rule for exactly this
     /// branch, or else its first pattern, or else the last inherited rule.
     pub fn principal(&self) -> Option<&BranchRule> {

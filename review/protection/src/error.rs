@@ -6,7 +6,7 @@ use frontend_core::error::ToFailure;
 use git_store::ViewError;
 use http::StatusCode;
 
-use crate::limits::{INSPECTED_COMMITS, RULES};
+use crate::limits::RULES;
 
 /// An error from changing or evaluating a rule.
 #[derive(Debug, thiserror::Error)]
@@ -31,8 +31,6 @@ pub enum ProtectionError {
     Upgrading,
     #[error("{}", Reason::Archived)]
     Archived,
-    #[error("at most {INSPECTED_COMMITS} new commits can be checked at once; push fewer at a time")]
-    TooManyCommits,
     #[error(transparent)]
     View(#[from] ViewError),
     #[error(transparent)]
@@ -49,7 +47,7 @@ impl ProtectionError {
 impl ToFailure for ProtectionError {
     fn failure(&self) -> Failure {
         match self {
-            Self::Invalid { .. } | Self::TooManyRules | Self::TooManyCommits => Failure::Invalid,
+            Self::Invalid { .. } | Self::TooManyRules => Failure::Invalid,
             Self::NotFound => Failure::NotFound,
             // Gitea reports a duplicate with 403.
             Self::Exists(_) | Self::Archived => Failure::Forbidden,

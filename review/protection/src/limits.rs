@@ -6,6 +6,12 @@ pub(crate) const RULES: usize = 100;
 /// The largest document of a ruleset. Every push reads all rules of its repository.
 pub(crate) const DOCUMENT_BYTES: usize = 32 << 10;
 
+/// The largest submission of a ruleset's form, in which a byte of the document can take three.
+pub(crate) const RULESET_FORM_BYTES: usize = 4 * DOCUMENT_BYTES;
+
+/// The most lines of one field of that form.
+pub(crate) const FORM_LINES: usize = 1000;
+
 /// The most rules that one batch moves out of the tables of release 1.1.0.
 pub(crate) const MOVED_RULES_PER_BATCH: usize = 20;
 

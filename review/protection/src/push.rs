@@ -1,18 +1,20 @@
 //! The push check, which turns the evaluations of rulesets into verdicts and audit events.
 
 use std::collections::BTreeSet;
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
 use frontend_core::AppState;
-use git_id::ObjectId;
+use git_id::{ObjectId, RefName};
 use git_pack::Objects;
 use git_serve::RefCommand;
-use git_store::{CheckError, IncomingPush, PushCheck, PushOrigin, Verdict, View};
+use git_store::{
+    CheckError, IncomingPush, NewCommits, PushCheck, PushOrigin, Verdict, View, is_checked_ref,
+};
 use tokio::sync::OnceCell;
 
 use crate::store::{Purpose, RuleStore};
-use crate::{Attempt, Evaluation, Evaluator, History, Ruleset};
+use crate::{Attempt, Evaluation, Evaluator, History, Ruleset, Target};
 
 /// Enforces the rules. The state owns its push checks, so the reference is weak.
 #[derive(Debug)]
@@ -22,12 +24,14 @@ pub(crate) struct Enforcer(pub(crate) Weak<AppState>);
 impl PushCheck for Enforcer {
     async fn check(&self, push: &IncomingPush<'_>) -> Result<Vec<Verdict>, CheckError> {
         let mut verdicts = vec![Verdict::Allow; push.updates.len()];
-        if push.origin == PushOrigin::Server {
+        let is_server = push.origin == PushOrigin::Server;
+        if is_server && !is_bot_commit(push) {
             return Ok(verdicts);
         }
         let state = self.0.upgrade().ok_or("the frontend is shutting down")?;
         let store = RuleStore::new(&state.forge);
-        let rulesets = store.applying(push.repository, Purpose::Evaluate).await?;
+        let mut rulesets = store.applying(push.repository, Purpose::Evaluate).await?;
+        rulesets.retain(|it| !is_server || it.target == Target::Push);
         if rulesets.is_empty() {
             return Ok(verdicts);
         }
@@ -53,6 +57,12 @@ impl PushCheck for Enforcer {
         }
         Ok(verdicts)
     }
+}
+
+/// Returns whether the server commits to a branch for one of its bots. A later merge takes those files as checked.
+fn is_bot_commit(push: &IncomingPush<'_>) -> bool {
+    let is_bot = push.actor.user().is_some_and(|it| it.job.is_some());
+    is_bot && push.updates.iter().any(|it| is_checked_ref(&it.name))
 }
 
 /// Reports the active rules that an update has bypassed, if there are any.
@@ -103,6 +113,21 @@ impl PushHistory<'_> {
 impl History for PushHistory<'_> {
     async fn objects(&self) -> Result<Objects, CheckError> {
         self.push.objects().await
+    }
+
+    async fn head(&self) -> Result<Option<(RefName, Option<ObjectId>)>, CheckError> {
+        if self.push.is_preview() {
+            // The default branch that the repository will get.
+            return Ok(Some((RefName::branch("main")?, None)));
+        }
+        let refs = self.push.refs_before().await?;
+        Ok(refs
+            .head_target()
+            .map(|name| (name.clone(), refs.head_id())))
+    }
+
+    async fn new_commits(&self) -> Result<Option<Arc<NewCommits>>, CheckError> {
+        self.push.new_commits().await.map(Some)
     }
 
     async fn has_branches(&self) -> Result<bool, CheckError> {

@@ -256,6 +256,8 @@ impl Rules {
 pub(crate) struct RepositoryRules {
     /// The inherited ones come first.
     pub(crate) branches: Vec<BranchRule>,
+    /// Those for every ref.
+    pub(crate) pushes: Vec<BranchRule>,
     /// Loaded only if a rule needs it.
     pub(crate) default_branch: Option<String>,
 }
@@ -270,6 +272,7 @@ impl RepositoryRules {
 
     /// Like [`Self::for_branch`], as a value of its own.
     pub(crate) fn effective(&self, branch: &str) -> EffectiveRules {
-        EffectiveRules(self.for_branch(branch).into_iter().cloned().collect())
+        let rules = self.for_branch(branch).into_iter().cloned().collect();
+        EffectiveRules(rules, self.pushes.clone())
     }
 }

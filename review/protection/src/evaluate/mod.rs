@@ -12,14 +12,15 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use domain::{Repository, Viewer};
 use frontend_core::AppState;
-use git_id::ObjectId;
+use git_id::{ObjectId, RefName};
 use git_pack::Objects;
 use git_serve::RefCommand;
-use git_store::{CheckError, PushOrigin};
+use git_store::{CheckError, NewCommits, PushOrigin};
 use platform_db::text_enum;
 use tokio::sync::OnceCell;
 
-use self::check::Check;
+pub(crate) use self::check::{Check, Violation};
+use crate::push_rules::Scans;
 use crate::store::RuleStore;
 use crate::{Enforcement, Person, Ruleset};
 
@@ -73,6 +74,17 @@ pub trait History: Sync {
         ruleset: &Ruleset,
         default_branch: Option<&str>,
     ) -> Result<Vec<ObjectId>, CheckError>;
+
+    /// Returns the default branch and its tip, if they are known. Other branches may take in its commits unchecked.
+    async fn head(&self) -> Result<Option<(RefName, Option<ObjectId>)>, CheckError> {
+        Ok(None)
+    }
+
+    /// Returns the commits that are new to the repository, with one tip for each update. Without them, push rulesets see
+    /// what the updates add to the [accepted tips](Self::accepted_tips).
+    async fn new_commits(&self) -> Result<Option<Arc<NewCommits>>, CheckError> {
+        Ok(None)
+    }
 }
 
 /// Ref updates that are made together.
@@ -98,6 +110,7 @@ pub struct Evaluator<'a> {
     person: OnceCell<Person>,
     has_branches: OnceCell<bool>,
     default_branch: OnceCell<Option<String>>,
+    pub(crate) scans: Scans,
 }
 
 impl<'a> Evaluator<'a> {
@@ -110,6 +123,7 @@ impl<'a> Evaluator<'a> {
             person: OnceCell::new(),
             has_branches: OnceCell::new(),
             default_branch: OnceCell::new(),
+            scans: Scans::default(),
         }
     }
 }
@@ -128,7 +142,7 @@ impl Evaluator<'_> {
             if ruleset.enforcement == Enforcement::Disabled {
                 continue;
             }
-            let check = Check::new(self, ruleset, update);
+            let check = Check::new(self, rulesets, ruleset, update);
             let Err(error) = check.run(&mut all).await else {
                 continue;
             };
@@ -166,7 +180,10 @@ impl Evaluator<'_> {
     }
 
     /// Returns the default branch if a ruleset names it, and there is one.
-    async fn default_branch(&self, ruleset: &Ruleset) -> Result<Option<&str>, CheckError> {
+    pub(crate) async fn default_branch(
+        &self,
+        ruleset: &Ruleset,
+    ) -> Result<Option<&str>, CheckError> {
         if !ruleset.conditions.names_default_branch() || self.is_initial().await? {
             return Ok(None);
         }

@@ -214,8 +214,10 @@ impl RuleStore {
         repository: &Repository,
         mut rulesets: Vec<Arc<Ruleset>>,
     ) -> Result<RepositoryRules, DbError> {
-        rulesets.retain(|it| it.target == Target::Branch);
-        let branches = Vec::from_iter(rulesets.into_iter().map(BranchRule::of));
+        rulesets.retain(|it| it.target != Target::Tag);
+        let rules = rulesets.into_iter().map(BranchRule::of);
+        let (branches, pushes): (Vec<_>, Vec<_>) =
+            rules.partition(|it| it.ruleset.target == Target::Branch);
         let needs_default = branches.iter().any(BranchRule::is_for_default_branch);
         let default_branch = match needs_default {
             true => self.default_branch(repository).await?,
@@ -223,6 +225,7 @@ impl RuleStore {
         };
         Ok(RepositoryRules {
             branches,
+            pushes,
             default_branch,
         })
     }

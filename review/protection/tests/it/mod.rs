@@ -1,6 +1,7 @@
 //! Tests of protection and commit statuses through git, REST and the pages.
 
 mod pages;
+mod push_rules;
 mod pushes;
 mod rules;
 mod rulesets;

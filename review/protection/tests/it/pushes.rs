@@ -15,7 +15,7 @@ const MAIN: &str = "HEAD:refs/heads/main";
 const NO_PUSH: &str = "the branch rule \"main\" does not allow you to push";
 
 /// Creates a key, registers it with a request, and returns its path.
-async fn add_key(project: &Project, user: &str, line: &str, name: &str) -> String {
+pub(super) async fn add_key(project: &Project, user: &str, line: &str, name: &str) -> String {
     let path = project.forge.path(name);
     let mut keygen = Command::new("ssh-keygen");
     keygen.args(["-q", "-N", "", "-t", "ed25519", "-f"]);

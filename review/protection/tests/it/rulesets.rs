@@ -32,7 +32,7 @@ pub(super) const OF_SITE: &str = "/admin/rulesets";
 
 /// Mounts the editor, whose routes belong to GitHub's API.
 #[derive(Debug)]
-struct EditorRoutes;
+pub(super) struct EditorRoutes;
 
 #[derive(Deserialize)]
 struct IdPath {
